@@ -50,6 +50,7 @@ require (
 	go.yaml.in/yaml/v3 v3.0.5 // the configuration, with the line of each error
 	golang.org/x/crypto v0.58.0 // driver libvirt: SSH
 	golang.org/x/sync v0.25.0 // groups of goroutines
+	golang.org/x/sys v0.49.0 // the agent: its watchdog, memory and priority
 	golang.org/x/term v0.47.0 // commands: how wide the terminal is
 	golang.org/x/text v0.43.0 // files that are saved as UTF-16
 	golang.org/x/time v0.15.0 // drivers: how often a service is asked
@@ -140,7 +141,6 @@ require (
 	go.yaml.in/yaml/v2 v2.4.4 // indirect
 	golang.org/x/net v0.61.0 // indirect
 	golang.org/x/oauth2 v0.37.0 // indirect
-	golang.org/x/sys v0.49.0 // indirect
 	google.golang.org/api v0.298.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260715232425-e75dac1f907d // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260819154853-08b0e4226688 // indirect

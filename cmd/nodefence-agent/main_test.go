@@ -1,0 +1,28 @@
+package main
+
+import (
+	"io"
+	"strings"
+	"testing"
+)
+
+func TestFlags(t *testing.T) {
+	for _, wrong := range []string{"", "--node=", "--address=node-1", "--address=0.0.0.0", "--port=0", "--port=70000", "--interval=0s", "--interval=1h", "--timeout=1s", "--timeout=10.5s", "--server=http://127.0.0.1", "arm"} {
+		_, err := parse(strings.Fields("--node=n1 --address=::1 --server=https://127.0.0.1 "+wrong), io.Discard)
+		flag, _, _ := strings.Cut(wrong, "=")
+		if (err == nil) != (wrong == "") || err != nil && !strings.Contains(err.Error(), flag) {
+			t.Errorf("%q: %v", wrong, err)
+		}
+	}
+}
+
+func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
+	r, w := io.Pipe()
+	defer r.Close()
+	log := impatient(w)
+	for range 1000 {
+		if _, err := io.WriteString(log, "line\n"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}

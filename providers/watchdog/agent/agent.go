@@ -1,0 +1,144 @@
+// Package agent runs on a node, and feeds its hardware watchdog for as long as package protocol permits.
+//
+// Five loops share one Agent: renew.go writes the Lease, keep.go alone touches the device, plea.go asks peers and answers
+// them, and look.go finds peers and inspects the machine. None waits for another, so that a slow disk or API server
+// starves no watchdog.
+package agent
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"crypto/sha256"
+	"encoding/base64"
+	"fmt"
+	"log/slog"
+	"net/netip"
+	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/host"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// Machine is the computer that the agent runs on; host.Linux is the real one.
+type Machine interface {
+	// Uptime goes on while the machine sleeps.
+	Uptime() time.Duration
+	Inspect() host.Facts
+	// Open starts the watchdog, or takes over one that runs.
+	Open() (host.Watchdog, error)
+	// Load and Save keep one value over restarts and resets. Load leaves it alone where none was saved.
+	Load(into any) error
+	Save(value any) error
+	// Sync writes what the machine has cached to its disks.
+	Sync()
+}
+
+// Socket is a *net.UDPConn.
+type Socket interface {
+	ReadFromUDPAddrPort([]byte) (int, netip.AddrPort, error)
+	WriteToUDPAddrPort([]byte, netip.AddrPort) (int, error)
+	Close() error
+}
+
+// Settings are what an agent is made from.
+type Settings struct {
+	Node string
+	// Address is where other agents reach Socket.
+	Address netip.AddrPort
+	// DomainLabel is the label of the Node that names its failure domain.
+	DomainLabel string
+	// Interval is the time between renewals. A permit lasts for two.
+	Interval time.Duration
+	// AllowVirtual is for tests: the watchdog of a virtual machine proves nothing.
+	AllowVirtual bool
+
+	API     *API
+	Machine Machine
+	Socket  Socket
+	Log     *slog.Logger
+}
+
+// Agent is one run of the agent.
+type Agent struct {
+	Settings
+	key  ed25519.PrivateKey
+	self protocol.Peer
+	// news has the Lease renewed now.
+	news chan struct{}
+
+	mu     sync.Mutex
+	permit protocol.Permit
+	ledger protocol.Ledger
+	facts  host.Facts
+	node   metadata
+	peers  []protocol.Peer
+	// chosen is set once peers were looked for.
+	chosen bool
+	test   protocol.Test
+	order  protocol.Order
+	// why the watchdog is not to be relied on; empty while it is armed.
+	why string
+	// renewed is when the newest renewal was sent that was answered, and troubled when one was last overdue.
+	renewed, troubled time.Duration
+	rounds            map[nonce]*round
+}
+
+// memory is what the machine keeps for its agent.
+type memory struct {
+	Seed string `json:"seed"`
+	// RunsIn is the boot in which the watchdog was started and not stopped.
+	RunsIn string        `json:"runsIn,omitempty"`
+	Test   protocol.Test `json:"test,omitzero"`
+	// Lived is how long the machine is known to have run after the last feed of that test, and Slack how much longer it may have.
+	Lived time.Duration `json:"livedNanoseconds,omitempty"`
+	Slack time.Duration `json:"slackNanoseconds,omitempty"`
+}
+
+// Run works until ctx has ended and the watchdog is stopped. That takes an answer of the API server, so it goes on for as
+// long as there is none. It closes the socket.
+func Run(ctx context.Context, s Settings) error {
+	var answering, loops sync.WaitGroup
+	defer answering.Wait()
+	defer s.Socket.Close()
+	a := &Agent{
+		Settings: s, news: make(chan struct{}, 1), facts: s.Machine.Inspect(), why: starting,
+		permit: protocol.Permit{Limit: 2 * s.Interval}, ledger: protocol.Ledger{Run: rand.Text()}, rounds: map[nonce]*round{},
+	}
+	k := &keeper{Agent: a, boot: a.facts.BootID}
+	if err := k.remember(); err != nil {
+		return fmt.Errorf("node %s: %w", s.Node, err)
+	}
+	// Machines that were made from one image have the same seed.
+	seed := sha256.Sum256([]byte(k.memory.Seed + "/" + a.facts.SystemUUID + "/" + s.Node))
+	a.key = ed25519.NewKeyFromSeed(seed[:])
+	a.self = protocol.Peer{Node: s.Node, Address: s.Address.String(), Key: base64.StdEncoding.EncodeToString(a.key[ed25519.SeedSize:])}
+
+	working, stop := context.WithCancel(context.WithoutCancel(ctx))
+	defer loops.Wait()
+	defer stop()
+	answering.Go(a.answer)
+	for _, loop := range []func(context.Context){a.renew, a.plead, a.look} {
+		loops.Go(func() { loop(working) })
+	}
+	k.keep(ctx)
+	return nil
+}
+
+// locked runs what reads or changes the state that the loops share.
+func (a *Agent) locked(do func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	do()
+}
+
+// pause waits, and tells whether to go on.
+func pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-time.After(d):
+		return true
+	}
+}

@@ -1,0 +1,292 @@
+package agent
+
+import (
+	"encoding/json"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+var seeds = flag.Int("seeds", 8, "how many lives TestSeeds draws")
+
+func (m *machine) order(boot string, lasts time.Duration) {
+	text, _ := json.Marshal(protocol.Order{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
+	l := m.w.leases[m.name]
+	l.Metadata.Annotations[protocol.OrderKey] = string(text)
+	m.w.store(l)
+}
+
+// armed is play with watchdogs that have passed their tests.
+func armed(t *testing.T, racks string, story func(*world)) {
+	play(t, racks, func(w *world) {
+		for _, m := range w.machines {
+			m.order(m.facts.BootID, time.Minute)
+		}
+		w.pass(90 * time.Second)
+		for _, m := range w.machines {
+			m.want("", 1, 0)
+			m.resets = 0
+		}
+		story(w)
+	})
+}
+
+// want holds the machine to why it is not covered, and to how often it was reset and called ended.
+func (m *machine) want(why string, resets, proofs int) {
+	m.w.t.Helper()
+	got := m.says().Uncovered(false)
+	if !strings.Contains(got, why) || why == "" && got != "" || m.resets != resets || m.proofs != proofs {
+		m.w.t.Errorf("%s: %q, %d resets, %d proofs; want %q, %d, %d", m.name, got, m.resets, m.proofs, why, resets, proofs)
+	}
+}
+
+func (w *world) wantWell(machines []*machine) {
+	w.t.Helper()
+	for _, m := range machines {
+		m.want("", 0, 0)
+	}
+}
+
+func TestRackWithoutPower(t *testing.T) {
+	armed(t, "aaabbbccc", func(w *world) {
+		for _, m := range w.machines[:3] {
+			m.powerOff()
+		}
+		w.pass(time.Minute)
+		for _, m := range w.machines[:3] {
+			m.want("", 0, 1)
+		}
+		w.wantWell(w.machines[3:])
+	})
+}
+
+// TestRackCutOff: its machines see each other, and are most of the cluster.
+func TestRackCutOff(t *testing.T) {
+	armed(t, "aaaaaaaabbbccc", func(w *world) {
+		for _, m := range w.machines[:8] {
+			m.side = 1
+		}
+		w.pass(3 * time.Minute)
+		for _, m := range w.machines[:8] {
+			m.want("", 1, 1) // once: without the API server it is not armed again
+		}
+		w.wantWell(w.machines[8:])
+	})
+}
+
+// TestOutageResetsNobody: the API server goes at any moment between two renewals, with a whole rack, and is found again by
+// one after the other.
+func TestOutageResetsNobody(t *testing.T) {
+	for phase := range 5 {
+		armed(t, "aabbcc", func(w *world) {
+			w.pass(time.Duration(phase) * time.Second)
+			w.away = true
+			for _, m := range w.machines[4:] {
+				m.powerOff()
+			}
+			w.pass(3 * time.Minute)
+			w.away = false
+			for _, m := range w.machines {
+				m.noAPI = true
+			}
+			for _, m := range w.machines {
+				m.noAPI = false
+				w.pass(15 * time.Second)
+			}
+			w.wantWell(w.machines[:4])
+		})
+	}
+}
+
+func TestOneLosesTheAPIServer(t *testing.T) {
+	armed(t, "abc", func(w *world) {
+		m := w.machines[0]
+		m.noAPI = true
+		w.pass(time.Minute)
+		m.want("", 0, 0)
+		w.pass(2 * time.Minute)
+		m.want("", 1, 1)
+	})
+}
+
+func TestEnds(t *testing.T) {
+	for name, story := range map[string]func(*world, *machine){
+		"in order": func(w *world, m *machine) {
+			m.agent.terminate()
+			w.pass(2 * time.Second)
+			if m.agent != nil {
+				w.t.Error("it still runs")
+			}
+			w.pass(2 * time.Minute)
+			m.want("told to end", 0, 0)
+		},
+		"in order, without the API server": func(w *world, m *machine) {
+			w.away = true
+			m.agent.terminate()
+			w.pass(2 * time.Minute)
+			w.away = false
+			w.pass(time.Minute)
+			m.want("told to end", 0, 0)
+		},
+		"in order, cut off": func(w *world, m *machine) {
+			m.side = 1
+			m.agent.terminate()
+			w.pass(2 * time.Minute)
+			m.want("", 1, 1)
+		},
+		"all at once": func(w *world, _ *machine) {
+			for _, m := range w.machines {
+				m.agent.terminate()
+			}
+			w.pass(2 * time.Minute)
+			for _, m := range w.machines {
+				m.want("told to end", 0, 0)
+			}
+		},
+		"killed, and started again": func(w *world, m *machine) {
+			m.kill()
+			w.pass(5 * time.Second)
+			m.boot()
+			w.pass(2 * time.Minute)
+			m.want("", 0, 0)
+		},
+		"killed again and again, cut off": func(w *world, m *machine) {
+			m.side = 1
+			for range 30 {
+				m.kill()
+				m.boot()
+				w.pass(3 * time.Second)
+			}
+			m.want("", 1, 1)
+		},
+		"stalled before its last feed, and killed after it": func(w *world, m *machine) {
+			for before := m.says().Sequence; m.says().Sequence == before; {
+				w.pass(time.Second)
+			}
+			m.side = 1
+			w.pass(8 * time.Second)
+			m.stall = 9 * time.Second
+			w.pass(18 * time.Second)
+			m.kill()
+			w.pass(9 * time.Second)
+			m.want("", 0, 0)
+			w.pass(time.Minute)
+			m.want("", 1, 1)
+		},
+		"a new kernel": func(w *world, m *machine) {
+			m.facts.Settings = "second"
+			w.pass(time.Minute)
+			m.want("have changed", 0, 0)
+		},
+		"another device": func(w *world, m *machine) {
+			m.kill()
+			m.identity = "other"
+			m.boot()
+			w.pass(20 * time.Second)
+			m.want(`"lab" was tested`, 0, 0)
+		},
+		"shared storage is mounted": func(w *world, m *machine) {
+			m.facts.Obstacle = "nfs"
+			w.pass(time.Minute)
+			m.want("nfs", 0, 0)
+		},
+		"its peers leave": func(w *world, m *machine) {
+			w.machines[1].agent.terminate()
+			w.pass(30 * time.Second)
+			w.away = true
+			w.machines[2].powerOff()
+			w.pass(time.Minute)
+			m.want("fewer than 2", 0, 0)
+		},
+	} {
+		t.Run(name, func(t *testing.T) { armed(t, "abc", func(w *world) { story(w, w.machines[0]) }) })
+	}
+}
+
+func TestTrial(t *testing.T) {
+	meanwhile := func(do func(*machine)) func(*machine) {
+		return func(m *machine) { m.w.after(9*time.Second, func() { do(m) }) }
+	}
+	for name, c := range map[string]struct {
+		setUp  func(*machine)
+		why    string
+		resets int
+		bound  time.Duration
+	}{
+		"keeps its time":     {func(*machine) {}, "", 1, 46 * time.Second},
+		"takes twice":        {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
+		"takes half":         {func(m *machine) { m.takes /= 2 }, "may fire while all is well", 1, 0},
+		"is ignored":         {func(m *machine) { m.takes = 0 }, "is ignored", 0, 0},
+		"takes a minute":     {func(m *machine) { m.takes = time.Minute }, "is ignored", 0, 0},
+		"softdog":            {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
+		"is taken":           {func(m *machine) { m.identity = "" }, "another program", 0, 0},
+		"the disk stalls":    {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
+		"the disk is slow":   {meanwhile(func(m *machine) { m.stall = time.Second }), "", 1, 50 * time.Second},
+		"the agent restarts": {meanwhile(func(m *machine) { m.kill(); m.boot() }), "ended before", 0, 0},
+		"an old order":       {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
+		"of another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
+		"virtual":            {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
+		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
+			m.takes = 0
+			m.w.pass(16 * time.Second)
+			m.kill()
+			m.w.pass(bootsWithin + time.Minute)
+			m.powerOff()
+			m.boot()
+		}, "ended before", 0, 0},
+	} {
+		t.Run(name, func(t *testing.T) {
+			play(t, "abc", func(w *world) {
+				m := w.machines[0]
+				m.order(m.facts.BootID, time.Minute)
+				c.setUp(m)
+				w.pass(2 * time.Minute)
+				m.want(c.why, c.resets, 0)
+				if got := m.says().Bound(); c.why == "" && got != c.bound {
+					t.Errorf("the bound is %s, want %s", got, c.bound)
+				}
+			})
+		})
+	}
+}
+
+// TestSeeds has everything go wrong. The world sees to it that no machine is called ended that runs.
+func TestSeeds(t *testing.T) {
+	proofs := 0
+	for seed := range uint64(*seeds) {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) {
+			r := rand.New(rand.NewPCG(seed, 0))
+			armed(t, "abcabc"[:3+r.IntN(4)], func(w *world) {
+				for range 30 {
+					m := w.machines[r.IntN(len(w.machines))]
+					mishaps := []func(){
+						m.kill, m.powerOff, m.boot, m.boot,
+						func() { m.side = r.IntN(3) },
+						func() { m.noAPI = !m.noAPI },
+						func() { w.away = r.IntN(3) == 0 },
+						func() { w.loss, w.late = r.Float64()/3, time.Second<<r.IntN(6)/4 },
+						func() { w.loss, w.late = 0, 0 },
+						func() { m.stall = time.Duration(r.IntN(10)) * time.Second },
+						func() { delete(w.leases, m.name) },
+						func() { m.side, m.noAPI = 0, false },
+						func() { m.boot(); m.agent.terminate() },
+					}
+					mishaps[r.IntN(len(mishaps))]()
+					w.pass(time.Duration(r.IntN(40)) * time.Second)
+				}
+				for _, m := range w.machines {
+					proofs += m.proofs
+				}
+			})
+		})
+	}
+	t.Logf("%d proofs", proofs)
+	if proofs == 0 {
+		t.Error("nothing was ever proved")
+	}
+}

@@ -1,0 +1,121 @@
+package agent
+
+import (
+	"bytes"
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// API is the way to the API server. client-go alone would take more memory than the whole agent may lock.
+type API struct {
+	// Server is its URL.
+	Server    string
+	Transport http.RoundTripper
+	// Token is asked for each call: the kubelet replaces it.
+	Token func() ([]byte, error)
+}
+
+// NewAPI speaks as the ServiceAccount whose ca.crt and token lie in a directory.
+func NewAPI(server, account string) (*API, error) {
+	pem, err := os.ReadFile(filepath.Join(account, "ca.crt"))
+	if err != nil {
+		return nil, fmt.Errorf("read the ServiceAccount: %w", err)
+	}
+	roots := x509.NewCertPool()
+	if !roots.AppendCertsFromPEM(pem) {
+		return nil, fmt.Errorf("%s/ca.crt holds no certificate", account)
+	}
+	// HTTP/1.1: a call that hangs takes its connection with it, and the next one may reach another API server.
+	t := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 1, MaxResponseHeaderBytes: 64 << 10}
+	t.TLSHandshakeTimeout = callWithin
+	t.DialContext = (&net.Dialer{Timeout: callWithin}).DialContext
+	return &API{Server: server, Transport: t, Token: func() ([]byte, error) { return os.ReadFile(filepath.Join(account, "token")) }}, nil
+}
+
+const (
+	leases = "/apis/coordination.k8s.io/v1/namespaces/" + protocol.Namespace + "/leases"
+	// mostBytes bounds an answer: the longest is a list of mostCandidates Leases.
+	mostBytes = 1 << 20
+	// callWithin bounds a call.
+	callWithin = 5 * time.Second
+)
+
+type lease struct {
+	Metadata metadata `json:"metadata"`
+	Spec     struct {
+		HolderIdentity string `json:"holderIdentity"`
+		RenewTime      string `json:"renewTime"`
+	} `json:"spec"`
+}
+
+type metadata struct {
+	Name            string            `json:"name"`
+	UID             string            `json:"uid,omitempty"`
+	ResourceVersion string            `json:"resourceVersion,omitempty"`
+	Labels          map[string]string `json:"labels,omitempty"`
+	Annotations     map[string]string `json:"annotations,omitempty"`
+	OwnerReferences []map[string]any  `json:"ownerReferences,omitempty"`
+}
+
+var errNotFound = errors.New("not found")
+
+// call sends one request, with a body unless that is nil.
+func (api *API) call(ctx context.Context, method, path string, body *lease, answer any) error {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	token, err := api.Token()
+	if err != nil {
+		return fmt.Errorf("read the ServiceAccount: %w", err)
+	}
+	var sent []byte
+	if body != nil {
+		sent, err = json.Marshal(body)
+		if err != nil {
+			return err
+		}
+	}
+	r, err := http.NewRequestWithContext(ctx, method, api.Server+path, bytes.NewReader(sent))
+	if err != nil {
+		return err
+	}
+	r.Header.Set("Authorization", "Bearer "+strings.TrimSpace(string(token)))
+	r.Header.Set("Content-Type", "application/json")
+	r.Header.Set("User-Agent", "nodefence-agent")
+	resp, err := api.Transport.RoundTrip(r)
+	if err == nil {
+		defer resp.Body.Close()
+		err = decode(resp, answer)
+	}
+	if err != nil {
+		return fmt.Errorf("%s %s: %w", method, r.URL, err)
+	}
+	return nil
+}
+
+func decode(resp *http.Response, answer any) error {
+	text, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, mostBytes))
+	switch {
+	case err != nil:
+		return err
+	case resp.StatusCode == http.StatusOK, resp.StatusCode == http.StatusCreated:
+		return json.Unmarshal(text, answer)
+	case resp.StatusCode == http.StatusNotFound:
+		return errNotFound
+	}
+	var status struct{ Message string }
+	_ = json.Unmarshal(text, &status) // a proxy's page has none
+	return fmt.Errorf("status %d: %.300s", resp.StatusCode, status.Message)
+}

@@ -1,0 +1,155 @@
+package agent
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/host"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+const (
+	// feedEvery is a tenth of the shortest timeout.
+	feedEvery = 500 * time.Millisecond
+	// armAgain is when a device is tried again that could not be used.
+	armAgain = 30 * time.Second
+
+	starting = "the agent is looking for its peers"
+)
+
+// keeper is the one who touches the watchdog and the machine's memory.
+type keeper struct {
+	*Agent
+	boot   string
+	memory memory
+	// dog is nil while the device is not open.
+	dog host.Watchdog
+	// trouble is why the device could not be used, and counts until again.
+	trouble string
+	again   time.Duration
+	starved bool
+}
+
+// keep arms, feeds and disarms, until ctx has ended and the watchdog is stopped.
+func (k *keeper) keep(ctx context.Context) {
+	for ; ; time.Sleep(feedEvery) {
+		why, ordered := k.obstacle(ctx)
+		if why != "" {
+			k.say(why)
+		}
+		var free bool
+		k.locked(func() { free = k.why != "" && k.permit.Free() })
+		runs := k.dog != nil || k.memory.RunsIn == k.boot
+		switch {
+		case runs && free:
+			k.fail(k.disarm())
+		case k.dog != nil:
+			k.feed()
+		case !runs && ctx.Err() != nil:
+			return
+		case free && ordered:
+			k.try(ctx)
+		case free && why == "":
+			k.fail(k.arm())
+		}
+	}
+}
+
+// obstacle says why the watchdog is not to be armed, or nothing; and whether that is because a person wants it tested.
+func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	switch o := k.order; {
+	case ctx.Err() != nil:
+		return "the agent was told to end", false
+	case o.ID != "" && o.ID != k.test.ID && o.BootID == k.boot && time.Now().Before(o.Until):
+		return "the watchdog is being tested", true
+	case k.Machine.Uptime() < k.again:
+		return k.trouble, false
+	case !k.chosen:
+		return starting, false
+	}
+	return cmp.Or(k.unsuited(), k.statement(k.peers).Unfit(k.AllowVirtual)), false
+}
+
+// unsuited says what stands in the way whatever a test finds, or nothing. It needs the lock.
+func (k *keeper) unsuited() string {
+	if k.facts.Virtual != "" && !k.AllowVirtual {
+		return protocol.IsVirtual
+	}
+	return k.facts.Obstacle
+}
+
+// say has the Lease tell why the watchdog is not to be relied on; without a reason, that it is.
+func (k *keeper) say(why string) {
+	var before string
+	k.locked(func() { before, k.why = k.why, why })
+	if why == before {
+		return
+	}
+	k.renewNow()
+	if why == "" {
+		k.Log.Info("the watchdog is armed")
+	} else {
+		k.Log.Warn("the machine is not covered", "why", why)
+	}
+}
+
+func (k *keeper) fail(err error) {
+	if err != nil {
+		k.trouble = err.Error()
+		k.again = k.Machine.Uptime() + armAgain
+	}
+}
+
+func (k *keeper) feed() {
+	var may bool
+	k.locked(func() { may = k.permit.MayFeed(k.Machine.Uptime()) })
+	if may {
+		k.fail(k.dog.Feed())
+	} else if !k.starved {
+		k.Log.Error("neither the API server nor enough peers answer: the watchdog is not fed, and will reset the machine")
+	}
+	k.starved = !may
+}
+
+// open starts the watchdog. That is written down first: if this agent is killed, the next one has to stop it.
+func (k *keeper) open() (err error) {
+	k.memory.RunsIn = k.boot
+	err = k.Machine.Save(k.memory)
+	if err == nil {
+		k.dog, err = k.Machine.Open()
+	}
+	if err != nil {
+		k.memory.RunsIn = ""
+		return errors.Join(err, k.Machine.Save(k.memory))
+	}
+	return nil
+}
+
+func (k *keeper) arm() error {
+	if err := k.open(); err != nil {
+		return err
+	}
+	if is, was := k.dog.Identity(), k.memory.Test.Identity; is != was {
+		return fmt.Errorf("the device is %q, and %q was tested: nodefence watchdog test %s", is, was, k.Node)
+	}
+	k.say("")
+	return nil
+}
+
+// disarm stops the watchdog, also one that an agent before has left running.
+func (k *keeper) disarm() (err error) {
+	if k.dog == nil {
+		k.dog, err = k.Machine.Open()
+	}
+	if err == nil {
+		err = k.dog.Disarm()
+	}
+	k.dog = nil
+	k.memory.RunsIn = ""
+	return errors.Join(err, k.Machine.Save(k.memory))
+}

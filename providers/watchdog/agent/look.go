@@ -1,0 +1,121 @@
+package agent
+
+import (
+	"context"
+	"crypto/sha256"
+	"fmt"
+	"iter"
+	"net/http"
+	"net/url"
+	"slices"
+	"strconv"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+const (
+	// lookEvery is how often the machine is inspected and the peers are greeted.
+	lookEvery = 10 * time.Second
+	// chooseSeldom is how often peers are chosen anew although all answer, and chooseAlone while there are too few. At first
+	// it is more often: other agents are only starting.
+	chooseSeldom = 15 * time.Minute
+	chooseAlone  = time.Minute
+	// Peers are chosen among so many.
+	enoughCandidates = 2 * protocol.MostPeers
+	mostCandidates   = 128
+)
+
+// lots are labels that a 256th of all agents share, a 64th, and so on up to all. By them an agent lists a few others
+// from all over a cluster of any size.
+func lots(node string) iter.Seq2[string, string] {
+	return func(yield func(string, string) bool) {
+		lot := int(sha256.Sum256([]byte(node))[0])
+		for of := 256; of > 0; of /= 4 {
+			if !yield("nodefence.io/lot-"+strconv.Itoa(of), strconv.Itoa(lot%of)) {
+				return
+			}
+		}
+	}
+}
+
+// look keeps what is known of the machine and of the peers up to date.
+func (a *Agent) look(ctx context.Context) {
+	var peers []protocol.Peer
+	var due, wait time.Duration
+	for more := true; more; more = pause(ctx, lookEvery) {
+		facts := a.Machine.Inspect()
+		a.locked(func() { a.facts = facts })
+		if len(a.greet(ctx, peers)) < len(peers) {
+			due, wait = 0, 0
+		}
+		if a.Machine.Uptime() < due {
+			continue
+		}
+		chosen, err := a.choose(ctx)
+		if err != nil {
+			a.Log.Warn("peers are not chosen anew", "error", err)
+			continue
+		}
+		peers = chosen
+		a.locked(func() { a.peers, a.chosen = chosen, true })
+		due = a.Machine.Uptime() + wait
+		wait = min(wait*3/2+lookEvery, chooseSeldom)
+		if len(peers) < protocol.LeastPeers {
+			wait = min(wait, chooseAlone)
+		}
+	}
+}
+
+// greet gives those that answer, at the second try at the latest.
+func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []protocol.Peer) {
+	for try := 0; try < 2 && len(there) < len(peers); try++ {
+		missing := slices.DeleteFunc(slices.Clone(peers), func(p protocol.Peer) bool { return slices.Contains(there, p) })
+		there = append(there, a.ask(ctx, greeting, missing)...)
+	}
+	return there
+}
+
+// choose finds peers among the agents that answer: a firewall between them shows now, and not in an outage.
+func (a *Agent) choose(ctx context.Context) ([]protocol.Peer, error) {
+	var node struct{ Metadata metadata }
+	if err := a.API.call(ctx, http.MethodGet, "/api/v1/nodes/"+a.Node, nil, &node); err != nil {
+		return nil, err
+	}
+	a.locked(func() { a.node = node.Metadata })
+	others, err := a.candidates(ctx)
+	if err != nil {
+		return nil, err
+	}
+	all := make([]protocol.Peer, len(others))
+	for i := range others {
+		all[i] = others[i].Self
+	}
+	there := a.greet(ctx, all)
+	others = slices.DeleteFunc(others, func(s protocol.Statement) bool { return !slices.Contains(there, s.Self) })
+	return protocol.Choose(a.Node, node.Metadata.Labels[a.DomainLabel], others), nil
+}
+
+// candidates lists the smallest lot that has enough.
+func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, err error) {
+	for label, lot := range lots(a.Node) {
+		var list struct{ Items []lease }
+		// From the API server's cache: etcd would have to give it all Leases.
+		path := fmt.Sprintf("%s?resourceVersion=0&labelSelector=%s", leases, url.QueryEscape(label+"="+lot))
+		if err := a.API.call(ctx, http.MethodGet, path, nil, &list); err != nil {
+			return nil, err
+		}
+		others = others[:0]
+		for i := range list.Items[:min(len(list.Items), mostCandidates)] {
+			m := &list.Items[i].Metadata
+			s, err := protocol.Parse(m.Annotations[protocol.StatementKey])
+			if err == nil && s.Self.Node == m.Name && m.Name != a.Node {
+				others = append(others, s)
+			}
+		}
+		if len(others) >= enoughCandidates {
+			break
+		}
+	}
+	return others, nil
+}

@@ -1,0 +1,141 @@
+package agent
+
+import (
+	"context"
+	"crypto/ed25519"
+	"crypto/rand"
+	"encoding/base64"
+	"errors"
+	"net"
+	"net/netip"
+	"regexp"
+	"slices"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// A datagram is its kind, a nonce, a signature, and the name of the node that sends it. A question has zeros for a
+// signature, which makes it as long as its answer: nobody gains by asking in another's name. An answer signs the whole
+// question.
+const (
+	// greeting asks whether the peer is there, plea for an excuse, and longPlea for one beyond patience.
+	greeting byte = iota + 1
+	plea
+	longPlea
+	granted
+
+	signatureAt = 1 + len(nonce{})
+	nameAt      = signatureAt + ed25519.SignatureSize
+)
+
+type nonce [16]byte
+
+var nodeName = regexp.MustCompile(`^[-a-z0-9.]{1,253}$`)
+
+const (
+	// patience is for how long an agent is excused by peers that reach the API server: it may have lost one of several, or
+	// be the last to find its way back after an outage. Safety does not hang on it.
+	patience = time.Minute
+	// answerWithin is how long answers are waited for, and the time between pleas.
+	answerWithin = time.Second
+	// breather follows each datagram: a flood must not have a real-time process take a whole processor.
+	breather = 100 * time.Microsecond
+)
+
+// round is one question to several peers.
+type round struct {
+	question        []byte
+	asked, answered []protocol.Peer
+}
+
+// plead asks for excuses while renewals are overdue.
+func (a *Agent) plead(ctx context.Context) {
+	for ctx.Err() == nil {
+		sent := a.Machine.Uptime()
+		kind := plea
+		var peers []protocol.Peer
+		a.locked(func() {
+			if sent-a.renewed > patience {
+				kind = longPlea
+			}
+			if sent-a.renewed > a.Interval+answerWithin {
+				a.troubled = sent
+				if a.why == "" || !a.permit.Free() {
+					peers = a.permit.Asks()
+				}
+			}
+		})
+		by := a.ask(ctx, kind, peers)
+		if len(by) > 0 {
+			a.locked(func() { a.permit.Excused(by, sent) })
+		}
+	}
+}
+
+// ask takes answerWithin, and gives who has answered.
+func (a *Agent) ask(ctx context.Context, kind byte, peers []protocol.Peer) []protocol.Peer {
+	var id nonce
+	_, _ = rand.Read(id[:]) // it never fails
+	r := &round{question: slices.Concat([]byte{kind}, id[:], make([]byte, ed25519.SignatureSize), []byte(a.Node)), asked: peers}
+	a.locked(func() { a.rounds[id] = r })
+	for _, p := range peers {
+		to, err := netip.ParseAddrPort(p.Address)
+		if err == nil {
+			_, _ = a.Socket.WriteToUDPAddrPort(r.question, to) // as good as lost
+		}
+	}
+	pause(ctx, answerWithin)
+	a.locked(func() { delete(a.rounds, id) })
+	return r.answered
+}
+
+// answer reads the socket until it is closed.
+func (a *Agent) answer() {
+	buffer := make([]byte, 512)
+	for ; ; time.Sleep(breather) {
+		n, from, err := a.Socket.ReadFromUDPAddrPort(buffer)
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if err != nil || n < nameAt || !nodeName.Match(buffer[nameAt:n]) {
+			continue
+		}
+		kind, id, node := buffer[0], buffer[1:signatureAt], string(buffer[nameAt:n])
+		if kind == granted {
+			a.heard(nonce(id), node, buffer[signatureAt:nameAt])
+		} else if a.grants(kind, node) {
+			_, _ = a.Socket.WriteToUDPAddrPort(slices.Concat([]byte{granted}, id, ed25519.Sign(a.key, buffer[:n]), []byte(a.Node)), from) // it asks again
+		}
+	}
+}
+
+// grants tells whether to answer a question. An excuse is in the ledger before it leaves.
+func (a *Agent) grants(kind byte, node string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if kind == plea || kind == longPlea && a.Machine.Uptime()-a.troubled < patience {
+		a.ledger.Excuse(node)
+		return true
+	}
+	return kind == greeting
+}
+
+// heard takes in an answer, if one who was asked has signed it.
+func (a *Agent) heard(id nonce, node string, signature []byte) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := a.rounds[id]
+	if r == nil {
+		return
+	}
+	for _, p := range r.asked {
+		if p.Node != node || slices.Contains(r.answered, p) {
+			continue
+		}
+		key, _ := base64.StdEncoding.DecodeString(p.Key)
+		if len(key) == ed25519.PublicKeySize && ed25519.Verify(key, r.question, signature) {
+			r.answered = append(r.answered, p)
+		}
+	}
+}

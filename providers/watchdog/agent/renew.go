@@ -1,0 +1,132 @@
+package agent
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"maps"
+	"net/http"
+	"strconv"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// armedLabel is for people, and for the admission policy that keeps an armed agent's rights from being deleted.
+const armedLabel = "nodefence.io/armed"
+
+// renew writes the Lease until ctx ends.
+func (a *Agent) renew(ctx context.Context) {
+	var stored *lease
+	failures := 0
+	for {
+		next := time.After(a.Interval)
+		var err error
+		stored, err = a.renewOnce(ctx, stored)
+		switch {
+		case err == nil && failures > 1:
+			a.Log.Info("the Lease is renewed again")
+		case err != nil && failures == 0:
+			next = time.After(0) // mostly a person's order has changed it, or one API server of several is gone
+		case err != nil && failures%12 == 1:
+			a.Log.Warn("the Lease is not renewed", "error", err)
+		}
+		failures++
+		if err == nil {
+			failures = 0
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-a.news:
+		case <-next:
+		}
+	}
+}
+
+func (a *Agent) renewNow() {
+	select {
+	case a.news <- struct{}{}:
+	default:
+	}
+}
+
+// renewOnce replaces the stored Lease, which is read first where it is nil, and gives the new one.
+func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
+	method, path := http.MethodPut, leases+"/"+a.Node
+	if stored == nil {
+		stored = &lease{}
+		switch err := a.API.call(ctx, http.MethodGet, path, nil, stored); {
+		case errors.Is(err, errNotFound):
+			method, path = http.MethodPost, leases
+		case err != nil:
+			return nil, err
+		case stored.Metadata.ResourceVersion == "":
+			return nil, errNoLease
+		}
+	}
+	sent := a.Machine.Uptime()
+	next, armed, err := a.successor(&stored.Metadata)
+	if err != nil {
+		return nil, err
+	}
+	var answer lease
+	if err := a.API.call(ctx, method, path, next, &answer); err != nil {
+		return nil, err
+	}
+	m := answer.Metadata
+	if m.ResourceVersion == "" || m.ResourceVersion == stored.Metadata.ResourceVersion || m.Annotations[protocol.StatementKey] != next.Metadata.Annotations[protocol.StatementKey] {
+		return nil, errNoLease
+	}
+	a.locked(func() {
+		a.permit.Answered(armed, sent)
+		a.renewed = sent
+	})
+	return &answer, nil
+}
+
+var errNoLease = errors.New("the answer is not the Lease as the agent wrote it: a proxy or a webhook is in the way")
+
+// successor makes the Lease that can replace exactly the stored one, and takes over the order that it drops.
+func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	var order protocol.Order
+	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &order) == nil {
+		a.order = order
+	}
+	before, _ := protocol.Parse(stored.Annotations[protocol.StatementKey]) // what is none begins the count
+	peers := a.permit.Peers(a.peers)
+	s := a.statement(peers)
+	s.Sequence = before.Sequence + 1
+	// A creation replaces nothing in particular, and could arrive after the watchdog was stopped.
+	s.Armed = a.why == "" && stored.ResourceVersion != ""
+	a.permit.Sending(s.Armed, peers)
+
+	text, err := json.Marshal(s)
+	next = &lease{Metadata: metadata{
+		Name: a.Node, UID: stored.UID, ResourceVersion: stored.ResourceVersion,
+		Labels: map[string]string{armedLabel: strconv.FormatBool(s.Armed)}, Annotations: map[string]string{protocol.StatementKey: string(text)},
+	}}
+	maps.Insert(next.Metadata.Labels, lots(a.Node))
+	if a.node.UID != "" {
+		next.Metadata.OwnerReferences = []map[string]any{{"apiVersion": "v1", "kind": "Node", "name": a.Node, "uid": a.node.UID}}
+	}
+	next.Spec.HolderIdentity = a.Node
+	next.Spec.RenewTime = time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
+	return next, s.Armed, err
+}
+
+// statement says how things stand. It needs the lock for as long as it is used.
+func (a *Agent) statement(peers []protocol.Peer) *protocol.Statement {
+	f := &a.facts
+	s := &protocol.Statement{
+		Version: protocol.Version, BootID: f.BootID, SystemUUID: f.SystemUUID, Self: a.self, Domain: a.node.Labels[a.DomainLabel], Ledger: a.ledger,
+		Why: a.why, Limit: protocol.Seconds(a.permit.Limit.Seconds()), Device: f.Device, Timeout: protocol.Seconds(f.Timeout.Seconds()),
+		Virtual: f.Virtual, Settings: f.Settings, Test: a.test,
+	}
+	for _, p := range peers {
+		s.Peers = append(s.Peers, protocol.Peer{Node: p.Node, Key: p.Key})
+	}
+	return s
+}

@@ -1,0 +1,109 @@
+package agent
+
+import (
+	"context"
+	"crypto/ed25519"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"net/netip"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/host"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// TestOnlyAnAnswerPermits: nothing that a server does permits a feed, but to store the statement.
+func TestOnlyAnAnswerPermits(t *testing.T) {
+	const token = "the-token"
+	stores := func(change func(*lease)) http.HandlerFunc {
+		return func(w http.ResponseWriter, r *http.Request) {
+			var l lease
+			_ = json.NewDecoder(r.Body).Decode(&l)
+			l.Metadata.ResourceVersion = "2"
+			change(&l)
+			_ = json.NewEncoder(w).Encode(l)
+		}
+	}
+	for name, serve := range map[string]http.HandlerFunc{
+		"stores":        stores(func(*lease) {}),
+		"echoes":        stores(func(l *lease) { l.Metadata.ResourceVersion = "1" }),
+		"stores others": stores(func(l *lease) { l.Metadata.Annotations = nil }),
+		"too much":      stores(func(l *lease) { l.Spec.HolderIdentity = strings.Repeat("x", mostBytes) }),
+		"says OK":       func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") },
+		"refuses":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) },
+		"redirects":     func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/", http.StatusTemporaryRedirect) },
+		"hangs":         func(_ http.ResponseWriter, r *http.Request) { _, _ = io.Copy(io.Discard, r.Body); <-r.Context().Done() },
+		"dies half-way": func(w http.ResponseWriter, r *http.Request) {
+			w.Header().Set("Content-Length", "99999")
+			stores(func(*lease) {})(w, r)
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			server := httptest.NewTLSServer(serve)
+			defer server.Close()
+			account := t.TempDir()
+			for file, text := range map[string][]byte{"token": []byte(token), "ca.crt": pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw})} {
+				if err := os.WriteFile(filepath.Join(account, file), text, 0o600); err != nil {
+					t.Fatal(err)
+				}
+			}
+			api, err := NewAPI(server.URL, account)
+			if err != nil {
+				t.Fatal(err)
+			}
+			a := &Agent{Settings: Settings{Node: "n", API: api, Machine: &host.Linux{}}, permit: protocol.Permit{Limit: time.Hour}}
+			_, err = a.renewOnce(t.Context(), &lease{Metadata: metadata{ResourceVersion: "1"}})
+			if may := a.permit.MayFeed(a.Machine.Uptime()); may != (name == "stores") || may != (err == nil) || err != nil && strings.Contains(err.Error(), token) {
+				t.Errorf("may feed: %t; %v", may, err)
+			}
+		})
+	}
+}
+
+// TestOnlyThePeerExcuses: an answer counts when the peer's key has signed this very question.
+func TestOnlyThePeerExcuses(t *testing.T) {
+	public, key, _ := ed25519.GenerateKey(nil)
+	_, other, _ := ed25519.GenerateKey(nil)
+	for name, sign := range map[string]func(question []byte) []byte{
+		"the peer":       func(q []byte) []byte { return ed25519.Sign(key, q) },
+		"another key":    func(q []byte) []byte { return ed25519.Sign(other, q) },
+		"a greeting":     func(q []byte) []byte { q[0] = greeting; return ed25519.Sign(key, q) },
+		"an earlier one": func(q []byte) []byte { q[1]++; return ed25519.Sign(key, q) },
+		"another's plea": func(q []byte) []byte { q[nameAt]++; return ed25519.Sign(key, q) },
+		"cut short":      func([]byte) []byte { return nil },
+	} {
+		play(t, "", func(w *world) {
+			wire := &echo{sign: sign, process: process{inbox: make(chan datagram, 2), closed: make(chan struct{})}}
+			defer wire.Close()
+			a := &Agent{Settings: Settings{Node: "n", Socket: wire}, rounds: map[nonce]*round{}}
+			go a.answer()
+			by := a.ask(context.Background(), plea, []protocol.Peer{{Node: "peer", Address: "[::1]:1", Key: base64.StdEncoding.EncodeToString(public)}})
+			if len(by) > 1 || (len(by) == 1) != (name == "the peer") {
+				w.t.Errorf("%s: excused by %v", name, by)
+			}
+		})
+	}
+}
+
+// echo answers each question twice.
+type echo struct {
+	process
+	sign func([]byte) []byte
+}
+
+func (e *echo) WriteToUDPAddrPort(q []byte, _ netip.AddrPort) (int, error) {
+	for range 2 {
+		e.inbox <- datagram{data: slices.Concat([]byte{granted}, q[1:signatureAt], e.sign(slices.Clone(q)), []byte("peer"))}
+	}
+	return len(q), nil
+}

@@ -1,0 +1,72 @@
+package host
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"golang.org/x/sys/unix"
+)
+
+// Watchdog is a timer that runs, and resets the machine unless it is fed.
+type Watchdog interface {
+	// Identity is what it calls itself.
+	Identity() string
+	Feed() error
+	// Disarm stops it and lets go of it.
+	Disarm() error
+	// Close lets go of it while it runs, which feeds it once more.
+	Close() error
+}
+
+// device is one by Linux's Documentation/watchdog/watchdog-api.rst.
+type device struct {
+	fd       int
+	identity string
+}
+
+// Open starts the watchdog and sets its timeout. After an error it is stopped, or another program's.
+func (l *Linux) Open() (Watchdog, error) {
+	fd, err := unix.Open(l.Device, unix.O_WRONLY|unix.O_CLOEXEC, 0)
+	if errors.Is(err, unix.EBUSY) {
+		return nil, fmt.Errorf("another program has %s, such as systemd, Talos (WatchdogTimerConfig), sbd or watchdogd: take it from that one, or choose another --device", l.Device)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", l.Device, err)
+	}
+	info, err := unix.IoctlGetWatchdogInfo(fd)
+	if err != nil {
+		_ = unix.Close(fd) // nothing is written to what may be a disk
+		return nil, fmt.Errorf("%s is no watchdog: %w", l.Device, err)
+	}
+	d := &device{fd: fd, identity: unix.ByteSliceToString(info.Identity[:])}
+	// A driver may round it, and a chip ignore it: what counts is measured.
+	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(l.Timeout/time.Second)); err != nil {
+		return nil, errors.Join(fmt.Errorf("%s (%s) refuses a timeout of %s: choose another --timeout: %w", l.Device, d.identity, l.Timeout, err), d.Disarm())
+	}
+	return d, nil
+}
+
+func (d *device) Identity() string { return d.identity }
+
+func (d *device) Feed() error { return d.write("feed", 0) }
+
+func (d *device) Disarm() error { return errors.Join(d.write("stop", 'V'), d.Close()) }
+
+func (d *device) Close() error { return unix.Close(d.fd) }
+
+func (d *device) write(what string, b byte) error {
+	if _, err := unix.Write(d.fd, []byte{b}); err != nil {
+		return fmt.Errorf("%s the watchdog %s: %w", what, d.identity, err)
+	}
+	return nil
+}
+
+// Uptime is the time since the boot, sleep included.
+func (*Linux) Uptime() time.Duration {
+	var t unix.Timespec
+	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
+		panic("CLOCK_BOOTTIME, which Linux has had since 2.6.39: " + err.Error()) // a clock that stood still would feed for ever
+	}
+	return time.Duration(t.Nano())
+}

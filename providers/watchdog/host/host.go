@@ -1,0 +1,145 @@
+// Package host is the Linux machine below an agent: its watchdog, and all that would keep that from proving anything.
+package host
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"io"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// Linux is a machine.
+type Linux struct {
+	// Root is where its files are seen, with /proc and /sys.
+	Root string
+	// Device is the path of its watchdog, and Timeout what that is set to, in whole seconds.
+	Device  string
+	Timeout time.Duration
+	// State is a directory that outlasts a reset.
+	State string
+	// Unshared are mount points on the network that no other machine takes over, as a person says.
+	Unshared []string
+}
+
+// Facts are what is known of a machine without opening its watchdog, which would start it.
+type Facts struct {
+	BootID, SystemUUID string
+	Device             string
+	Timeout            time.Duration
+	// Virtual and Settings are those of protocol.Statement.
+	Virtual, Settings string
+	// Obstacle says why the watchdog must not be armed, and what to do; empty when nothing is found. What cannot be looked
+	// at is one.
+	Obstacle string
+}
+
+// Inspect looks at the machine.
+func (l *Linux) Inspect() Facts {
+	f := Facts{
+		BootID: l.read("proc/sys/kernel/random/boot_id"), SystemUUID: l.read("sys/class/dmi/id/product_uuid"),
+		Device: l.Device, Timeout: l.Timeout, Virtual: l.virtual(), Settings: l.settings(),
+	}
+	if f.BootID == "" || f.SystemUUID == "" {
+		f.Obstacle = "the machine's boot ID or system UUID cannot be read below " + l.Root + ": the agent needs the host's files, as root"
+		return f
+	}
+	f.Obstacle = cmp.Or(l.deviceObstacle(), l.systemdObstacle(), l.storageObstacle())
+	return f
+}
+
+// read gives the text of a file of the machine, or nothing.
+func (l *Linux) read(name string) string {
+	text, _ := os.ReadFile(filepath.Join(l.Root, name))
+	return strings.TrimSpace(string(text))
+}
+
+// glob gives the names of files of the machine, sorted.
+func (l *Linux) glob(pattern string) []string {
+	names, _ := fs.Glob(os.DirFS(l.Root), pattern)
+	return names
+}
+
+var (
+	hypervisorFlag = regexp.MustCompile(`(?m)^flags\s*:.*\bhypervisor\b`)
+	// Only x86 has that flag, and a hypervisor can hide it.
+	hypervisors = regexp.MustCompile(`(?i)\b(qemu|kvm|bochs|vmware|virtualbox|innotek|xen|parallels|bhyve|openstack|kubevirt|ovirt|ahv|virtual|virtualization|hypervisor|amazon ec2|google compute engine|alibaba cloud)\b`)
+)
+
+func (l *Linux) virtual() string {
+	if hypervisorFlag.MatchString(l.firstProcessor()) {
+		return "its processor says so"
+	}
+	for _, name := range []string{"sys/class/dmi/id/sys_vendor", "sys/class/dmi/id/product_name", "sys/hypervisor/type", "proc/device-tree/hypervisor/compatible"} {
+		if found := hypervisors.FindString(l.read(name)); found != "" {
+			return found
+		}
+	}
+	// SMBIOS 3.7, section 7.1.2.2: bit 4 of the second extension byte of the firmware's characteristics.
+	const at, bit = 0x13, 1 << 4
+	firmware := l.read("sys/firmware/dmi/entries/0-0/raw")
+	if len(firmware) > at && firmware[1] > at && firmware[at]&bit != 0 {
+		return "its firmware says so"
+	}
+	return ""
+}
+
+// firstProcessor gives the beginning of cpuinfo. All of it is a megabyte on a large machine.
+func (l *Linux) firstProcessor() string {
+	f, err := os.Open(filepath.Join(l.Root, "proc/cpuinfo"))
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, 8<<10))
+	return string(text)
+}
+
+// class is where sysfs tells of the device. Drivers of the old kind, as that of IPMI, have no such place.
+func (l *Linux) class() string {
+	name := filepath.Base(l.Device)
+	if name == "watchdog" {
+		name = "watchdog0"
+	}
+	return "sys/class/watchdog/" + name + "/"
+}
+
+const ipmiParameters = "sys/module/ipmi_watchdog/parameters/"
+
+func (l *Linux) settings() string {
+	sum := sha256.New()
+	fmt.Fprintln(sum, l.Device, l.Timeout)
+	for _, pattern := range []string{
+		"proc/sys/kernel/osrelease", "proc/sys/kernel/version", "proc/cmdline",
+		"sys/class/dmi/id/product_uuid", "sys/class/dmi/id/board_serial", "sys/class/dmi/id/bios_*", "sys/class/dmi/id/ec_firmware_release",
+		"sys/class/firmware-attributes/*/attributes/*[Ww]atch[Dd]og*/current_value",
+		l.class() + "identity", l.class() + "device/driver/module/parameters/*", ipmiParameters + "action",
+	} {
+		for _, name := range l.glob(pattern) {
+			if base := filepath.Base(name); base != "timeout" && base != "heartbeat" { // some drivers show there what the agent has set
+				fmt.Fprintf(sum, "%s %q\n", name, l.read(name))
+			}
+		}
+	}
+	return fmt.Sprintf("%.12x", sum.Sum(nil))
+}
+
+func (l *Linux) deviceObstacle() string {
+	_, err := os.Stat(l.Device)
+	switch {
+	case err != nil:
+		return "there is no " + l.Device + ": load the driver of the machine's watchdog, and start the agent anew"
+	case protocol.Software(l.read(l.class() + "identity")):
+		return protocol.IsSoftware
+	case l.read(l.class()+"nowayout") == "1", l.read(ipmiParameters+"nowayout") == "Y":
+		return "the watchdog cannot be stopped, so each upgrade of the agent would reset the machine: load its driver with nowayout=0"
+	}
+	return ""
+}

@@ -1,0 +1,143 @@
+package host
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+)
+
+// files are those of a machine. A text that begins with → is a link, and - stands for none.
+type files map[string]string
+
+const (
+	mounts  = "proc/1/mountinfo"
+	dropIn  = "etc/systemd/system.conf.d/nodefence.conf"
+	iscsi   = "devices/platform/host3/session1/target3:0:0/3:0:0:1/block/sdb"
+	podUID  = "0b7f6a52-52d4-4c8e-9a3e-3f1d5c2b7a10"
+	podHash = "5c1e0a7d9b3f4e2a8c6d1f0b7a9e3c45"
+)
+
+func machine(t *testing.T, changes files) *Linux {
+	all := files{
+		"dev/watchdog": "", "proc/sys/kernel/random/boot_id": "boot\n", "sys/class/dmi/id/product_uuid": "uuid\n", "sys/class/dmi/id/sys_vendor": "Dell Inc.\n",
+		"proc/cpuinfo": "flags\t\t: fpu vmx\n", "proc/1/comm": "systemd\n", "sys/power/state": "freeze mem disk\n", "etc/systemd/system/sleep.target": "→/dev/null",
+		"etc/systemd/system.conf": "[Manager]\n#RuntimeWatchdogSec=30\n", dropIn: "[Manager]\nRebootWatchdogSec = off\n",
+		mounts: "25 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n", "sys/class/watchdog/watchdog0/identity": "iTCO_wdt\n",
+		"sys/" + iscsi + "/dev": "8:16", "sys/dev/block/8:16": "→../../" + iscsi, "sys/class/block/sdb": "→../../" + iscsi,
+	}
+	maps.Copy(all, changes)
+	root := t.TempDir()
+	for name, text := range all {
+		path := filepath.Join(root, name)
+		err := os.MkdirAll(filepath.Dir(path), 0o700)
+		if target, link := strings.CutPrefix(text, "→"); link {
+			err = os.Symlink(target, path)
+		} else if text != "-" {
+			err = os.WriteFile(path, []byte(text), 0o600)
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	t.Chdir(root)
+	return &Linux{Root: root, Device: "dev/watchdog", Timeout: 10 * time.Second, State: root, Unshared: []string{"/own"}}
+}
+
+func TestObstacles(t *testing.T) {
+	mount := func(number, point, options, kind string) string {
+		return "30 25 " + number + " / " + point + " " + options + " shared:2 - " + kind + " rw\n"
+	}
+	for _, c := range []struct {
+		says string
+		has  files
+	}{
+		{"", nil},
+		{"cannot be read", files{"sys/class/dmi/id/product_uuid": "-"}},
+		{"there is no", files{"dev/watchdog": "-"}},
+		{"softdog", files{"sys/class/watchdog/watchdog0/identity": "Software Watchdog\n"}},
+		{"nowayout", files{"sys/class/watchdog/watchdog0/nowayout": "1\n"}},
+		{"nowayout", files{ipmiParameters + "nowayout": "Y\n"}},
+
+		{"RebootWatchdogSec", files{dropIn: "-"}},
+		{"RebootWatchdogSec", files{dropIn: "RebootWatchdogSec=off\n"}},
+		{"RebootWatchdogSec", files{"usr/lib/systemd/system.conf.d/z.conf": "[Manager]\nShutdownWatchdogSec=5min\n"}},
+		{"", files{"usr/lib/systemd/system.conf.d/nodefence.conf": "[Manager]\nRuntimeWatchdogSec=30\n"}},
+		{"systemd has the device", files{"etc/systemd/system.conf": "[Manager]\r\nRuntimeWatchdogSec=30\r\n"}},
+		{"systemd has the device", files{"proc/cmdline": "ro systemd.watchdog-sec=20"}},
+		{"may sleep", files{"etc/systemd/system/sleep.target": "-"}},
+		{"", files{"proc/1/comm": "init\n", dropIn: "-"}},
+
+		{"cannot be seen", files{mounts: "-"}},
+		{"cannot be seen", files{mounts: "what\n"}},
+		{"the host at /srv", files{mounts: mount("0:50", "/srv", "rw", "nfs4 nas:/srv")}},
+		{"", files{mounts: mount("0:50", "/srv", "ro,relatime", "nfs4 nas:/srv")}},
+		{"", files{mounts: mount("0:50", "/own", "rw", "nfs4 nas:/srv")}},
+		{"", files{mounts: mount("8:16", "/var/lib/kubelet/pods/"+podUID+"/volumes/kubernetes.io~csi/db/mount", "rw", "xfs /dev/sdb")}},
+		{"", files{mounts: mount("8:16", "/var/lib/kubelet/plugins/kubernetes.io/csi/x/globalmount", "rw", "xfs /dev/sdb")}},
+		{"the static pod kube-system/backup-n1", files{
+			mounts: mount("0:50", "/var/lib/kubelet/pods/"+podHash+"/volumes/kubernetes.io~nfs/to", "rw", "nfs nas:/b"), "var/log/pods/kube-system_backup-n1_" + podHash + "/0.log": "",
+		}},
+		{"the host at /db", files{mounts: mount("8:16", "/db", "rw", "xfs /dev/sdb")}},
+		{"the host at /db", files{mounts: mount("0:33", "/db", "rw", "btrfs /dev/sdb")}},
+		{"the host at /db", files{mounts: mount("253:0", "/db", "rw", "xfs /dev/mapper/db"),
+			"sys/dev/block/253:0": "→../../devices/virtual/block/dm-0", "sys/devices/virtual/block/dm-0/slaves/sdb": "→../../../../../" + iscsi}},
+		{"the host at /db", files{mounts: mount("259:1", "/db", "rw", "xfs /dev/nvme1n1p1"),
+			"sys/dev/block/259:1": "→../../devices/virtual/nvme-subsystem/nvme-subsys1/nvme1n1/nvme1n1p1", "sys/devices/virtual/nvme-subsystem/nvme-subsys1/nvme1n1/nvme1n1p1/partition": "1",
+			"sys/devices/virtual/nvme-subsystem/nvme-subsys1/nvme1": "→../../nvme-fabrics/ctl/nvme1", "sys/devices/virtual/nvme-fabrics/ctl/nvme1/transport": "tcp"}},
+		{"the host at /later", files{"etc/fstab": "# nas:/a /a nfs rw\n\nUUID=1 /later xfs noauto,_netdev 0 0\n"}},
+	} {
+		got := machine(t, c.has).Inspect().Obstacle
+		if !strings.Contains(got, c.says) || c.says == "" && got != "" {
+			t.Errorf("%q: want %q, got %q", c.has, c.says, got)
+		}
+	}
+}
+
+func TestVirtual(t *testing.T) {
+	for _, has := range []files{
+		nil, {"proc/cpuinfo": "flags\t\t: fpu hypervisor\n"}, {"sys/class/dmi/id/sys_vendor": "QEMU\n"}, {"sys/class/dmi/id/product_name": "Virtual Machine\n"},
+		{"sys/hypervisor/type": "xen\n"}, {"sys/firmware/dmi/entries/0-0/raw": "\x00\x18" + strings.Repeat("\x00", 17) + "\x1c\x00"},
+	} {
+		if got := machine(t, has).Inspect().Virtual; (got == "") != (has == nil) {
+			t.Errorf("%q: %q", has, got)
+		}
+	}
+}
+
+func TestSettings(t *testing.T) {
+	first := machine(t, nil).Inspect().Settings
+	for file, counts := range map[string]bool{
+		"proc/sys/kernel/osrelease": true, "proc/cmdline": true, "sys/class/dmi/id/bios_version": true, "sys/class/dmi/id/product_uuid": true, ipmiParameters + "action": true,
+		"sys/class/watchdog/watchdog0/device/driver/module/parameters/turn_SMI_watchdog_clear_off": true,
+		"sys/class/firmware-attributes/dell-wmi-sysman/attributes/OsWatchdogTimer/current_value":   true,
+		"proc/sys/kernel/random/boot_id": false,
+	} {
+		if changed := machine(t, files{file: "new"}).Inspect().Settings != first; changed != counts {
+			t.Errorf("%s asks for a new test: %t", file, changed)
+		}
+	}
+}
+
+func TestNothingIsWrittenToWhatIsNoWatchdog(t *testing.T) {
+	l := machine(t, nil)
+	if _, err := l.Open(); err == nil || l.read(l.Device) != "" {
+		t.Errorf("%v, and it holds %q", err, l.read(l.Device))
+	}
+}
+
+func TestState(t *testing.T) {
+	l := machine(t, nil)
+	var got string
+	if l.Load(&got) != nil || l.Save("kept") != nil || l.Load(&got) != nil || got != "kept" {
+		t.Errorf("%q was kept", got)
+	}
+	if l.Lock() != nil || l.Lock() == nil {
+		t.Error("not exactly one agent may run")
+	}
+	if machine(t, files{"state.json": `{"se`}).Load(&got) == nil {
+		t.Error("half a file is taken")
+	}
+}

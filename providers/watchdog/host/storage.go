@@ -1,0 +1,122 @@
+package host
+
+import (
+	"bufio"
+	"cmp"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+)
+
+// A machine that was reset starts again, and so does all that needs no API server: its own services, and static pods.
+
+var (
+	sharedFilesystem = regexp.MustCompile(`^(nfs4?|cifs|smb3|ceph|glusterfs|gfs2|ocfs2|lustre|gpfs|beegfs|wekafs|fuse\.(glusterfs|ceph|ceph-fuse|sshfs|s3fs|juicefs|rclone|mfs))$`)
+	// remoteDisk is the place in sysfs of a disk that comes by iSCSI, Fibre Channel, NVMe over fabrics, Ceph, DRBD or NBD.
+	remoteDisk = regexp.MustCompile(`/(session\d+|rport-[^/]+|nvme-fabrics|(rbd|drbd|nbd)\d+)(/|$)`)
+	// A static pod's UID is a hash, without the hyphens of all others.
+	ofStaticPod = regexp.MustCompile(`/pods/([0-9a-f]{32})/volume`)
+	ofKubelet   = regexp.MustCompile(`/pods/[-0-9a-f]{36}/volume|/plugins/kubernetes\.io/|/kubelet/plugins/`)
+)
+
+// storageObstacle names who would write to shared storage again after a reset.
+func (l *Linux) storageObstacle() string {
+	writers, err := l.mountedShared()
+	if err != nil {
+		return fmt.Sprintf("it cannot be seen what the machine has mounted: %v", err)
+	}
+	for line := range strings.Lines(l.read("etc/fstab")) {
+		f := append(strings.Fields(line), "defaults")
+		if len(f) >= 4 && !strings.HasPrefix(f[0], "#") && !hasOption(f[3], "ro") && (sharedFilesystem.MatchString(f[2]) || hasOption(f[3], "_netdev")) {
+			writers = append(writers, l.writer(f[1])...)
+		}
+	}
+	if len(writers) == 0 {
+		return ""
+	}
+	slices.Sort(writers)
+	return fmt.Sprintf("shared storage would be written to again after a reset, by %.300s; if no other machine takes it over, name its mount point with --unshared", strings.Join(slices.Compact(writers), ", "))
+}
+
+func hasOption(options, option string) bool {
+	return slices.Contains(strings.Split(options, ","), option)
+}
+
+// mountedShared goes through the mounts of the host (proc_pid_mountinfo(5)).
+func (l *Linux) mountedShared() (writers []string, err error) {
+	file, err := os.Open(filepath.Join(l.Root, "proc/1/mountinfo"))
+	if err != nil {
+		return nil, err
+	}
+	defer file.Close()
+	lines := bufio.NewScanner(file)
+	for lines.Scan() {
+		mount, filesystem, _ := strings.Cut(lines.Text(), " - ")
+		m, f := strings.Fields(mount), strings.Fields(filesystem)
+		if len(m) < 6 || len(f) < 2 {
+			return nil, fmt.Errorf("%s has a line that is no mount", file.Name())
+		}
+		device, point, options := m[2], m[4], m[5]
+		if !hasOption(options, "ro") && !ofKubelet.MatchString(point) && (sharedFilesystem.MatchString(f[0]) || l.onRemoteDisk(device, f[1])) {
+			writers = append(writers, l.writer(point)...)
+		}
+	}
+	return writers, lines.Err()
+}
+
+// writer names whose a mount point is, unless a person answers for it.
+func (l *Linux) writer(point string) []string {
+	if slices.Contains(l.Unshared, point) {
+		return nil
+	}
+	uid := ofStaticPod.FindStringSubmatch(point)
+	if uid == nil {
+		return []string{"the host at " + point}
+	}
+	name := uid[1]
+	if logs := l.glob("var/log/pods/*_" + uid[1]); len(logs) > 0 {
+		name = strings.Replace(strings.TrimSuffix(filepath.Base(logs[0]), "_"+uid[1]), "_", "/", 1)
+	}
+	return []string{"the static pod " + name}
+}
+
+// onRemoteDisk looks a disk up by its number, or by its name where the filesystem makes numbers up, as btrfs does.
+func (l *Linux) onRemoteDisk(number, source string) bool {
+	if !strings.HasPrefix(number, "0:") {
+		return remote(filepath.Join(l.Root, "sys/dev/block", number), deepest)
+	}
+	if !strings.HasPrefix(source, "/dev/") {
+		return false
+	}
+	target, _ := os.Readlink(filepath.Join(l.Root, source))
+	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(target, source))), deepest)
+}
+
+// deepest bounds how many devices may lie on each other: encryption on LVM on RAID on multipath.
+const deepest = 8
+
+// remote tells whether a block device in sysfs, or one that it is made of, lies outside the machine.
+func remote(device string, depth int) bool {
+	place, err := filepath.EvalSymlinks(device)
+	if err != nil || depth == 0 {
+		return false
+	}
+	if remoteDisk.MatchString(place) {
+		return true
+	}
+	if _, err := os.Stat(filepath.Join(place, "partition")); err == nil {
+		place = filepath.Dir(place)
+	}
+	parts, _ := filepath.Glob(filepath.Join(place, "slaves/*"))
+	if strings.HasPrefix(filepath.Base(filepath.Dir(place)), "nvme-subsys") {
+		// A namespace with several paths lies beside the links to its controllers.
+		beside, _ := filepath.Glob(filepath.Join(filepath.Dir(place), "nvme*/transport"))
+		for _, transport := range beside {
+			parts = append(parts, filepath.Dir(transport))
+		}
+	}
+	return slices.ContainsFunc(parts, func(part string) bool { return remote(part, depth-1) })
+}

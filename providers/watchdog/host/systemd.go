@@ -1,0 +1,65 @@
+package host
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// systemdObstacle finds what systemd would do to the watchdog behind the agent's back.
+func (l *Linux) systemdObstacle() string {
+	if l.read("proc/1/comm") != "systemd" {
+		return ""
+	}
+	set := l.managerSettings()
+	on := func(key string) bool { return !slices.Contains([]string{"", "0", "0s", "off"}, set[key]) }
+	var found []string
+	if on("RuntimeWatchdogSec") {
+		found = append(found, "systemd has the device: set RuntimeWatchdogSec=off in system.conf")
+	}
+	for _, key := range []string{"RebootWatchdogSec", "KExecWatchdogSec"} {
+		if on(key) {
+			found = append(found, "systemd would feed the watchdog through a reboot that hangs: set "+key+"=off in system.conf")
+		}
+	}
+	mask, _ := os.Readlink(filepath.Join(l.Root, "etc/systemd/system/sleep.target"))
+	if l.read("sys/power/state") != "" && mask != os.DevNull {
+		found = append(found, "the machine may sleep, which stops the watchdog: systemctl mask sleep.target")
+	}
+	return strings.Join(found, "; ")
+}
+
+// managerSettings reads as systemd-system.conf(5) says: the first main file that is there, then the drop-ins by their
+// names, of which an earlier directory hides a later one's; the kernel's command line wins.
+func (l *Linux) managerSettings() map[string]string {
+	files := map[string]string{}
+	for _, dir := range slices.Backward([]string{"etc", "run", "usr/local/lib", "usr/lib"}) {
+		for _, name := range l.glob(dir + "/systemd/system.conf") {
+			files[""] = name
+		}
+		for _, name := range l.glob(dir + "/systemd/system.conf.d/*.conf") {
+			files[filepath.Base(name)] = name
+		}
+	}
+	set := map[string]string{"RebootWatchdogSec": "10min"}
+	for _, base := range slices.Sorted(maps.Keys(files)) {
+		section := ""
+		for line := range strings.Lines(l.read(files[base])) {
+			key, value, _ := strings.Cut(line, "=")
+			key, value = strings.TrimSpace(key), strings.TrimSpace(value)
+			if strings.HasPrefix(key, "[") {
+				section = key
+			} else if section == "[Manager]" && value != "" {
+				set[strings.Replace(key, "ShutdownWatchdog", "RebootWatchdog", 1)] = value // its name before systemd 243
+			}
+		}
+	}
+	for _, word := range strings.Fields(l.read("proc/cmdline")) {
+		if value, is := strings.CutPrefix(strings.ReplaceAll(word, "-", "_"), "systemd.watchdog_sec="); is {
+			set = map[string]string{"RuntimeWatchdogSec": value, "RebootWatchdogSec": value, "KExecWatchdogSec": value}
+		}
+	}
+	return set
+}

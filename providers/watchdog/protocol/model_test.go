@@ -1,0 +1,250 @@
+package protocol
+
+import (
+	"flag"
+	"math/bits"
+	"slices"
+	"strings"
+	"testing"
+)
+
+// A model of one agent, its peers, the store and the prover, of which every state is visited. Whatever is sent may arrive at
+// any later time or never, to each receiver by itself: so every way to divide the network is among them, and every outage of
+// the API server. Peers excuse whenever they like. Time is in ticks of the prover's clock; a permit and the watchdog last
+// one each, and the machine's clocks may miss a tick, or make any number more.
+//
+// The numbers are this package's own. That the code does what the model does is tried in package agent.
+
+type rules struct {
+	// circles are the sets of peers that the agent may name, as bits.
+	circles []uint8
+	// Each of the others breaks one rule.
+	fewerTimeouts, noMargin, fewerWitnesses, fewerRenewals, fromTheAnswer, forgetsRun, disarmsAtOnce, opensAtOnce, oldPeersSuffice bool
+}
+
+type statement struct {
+	armed bool
+	peers uint8
+}
+
+// The stages of a renewal.
+const (
+	idle = iota
+	onItsWay
+	isStored
+)
+
+// The stages of a testimony: the peer was not read after the bound yet, then one for each statement since; or its ledger has
+// changed.
+const (
+	unread  = 0
+	spoiled = 9
+)
+
+const none = -1
+
+type state struct {
+	dead, killed, stopped, lagged bool
+	// dog, permit, renewal and plea are the ticks that each has left, or none.
+	dog, permit, renewal, plea int8
+	// feeding: the agent has looked at its clock, and not yet written.
+	feeding                bool
+	stage                  uint8
+	stored, sent, answered statement
+	// granted are the peers that have granted the plea.
+	granted uint8
+
+	// waited is the prover's ticks since it read the Leases, or none. excused are the peers that have excused since, and
+	// written those with a statement on its way that does not show it.
+	waited           int8
+	excused, written uint8
+	testimony        [4]uint8
+}
+
+func (r rules) bound() int8 {
+	// A span of one tick may touch two.
+	return 1 + Timeouts + 1 + 1 - one(r.fewerTimeouts) - one(r.noMargin)
+}
+
+func one(b bool) int8 {
+	if b {
+		return 1
+	}
+	return 0
+}
+
+func (r rules) proved(s state) bool {
+	n := int(one(r.fewerWitnesses))
+	for _, t := range s.testimony {
+		n += int(one(t != spoiled && t > Renewals-uint8(one(r.fewerRenewals))))
+	}
+	return s.waited == r.bound() && n >= ToProve(bits.OnesCount8(s.stored.peers))
+}
+
+func (s *state) tick() {
+	s.permit, s.renewal, s.plea = max(s.permit-1, none), max(s.renewal-1, none), max(s.plea-1, none)
+	if !s.stopped {
+		s.dog--
+	}
+	if s.dog < 0 {
+		*s = state{dead: true, stored: s.stored, waited: s.waited, excused: s.excused, written: s.written, testimony: s.testimony}
+	}
+}
+
+func (s *state) forgetProof() {
+	s.waited, s.excused, s.written, s.testimony, s.lagged = none, 0, 0, [4]uint8{}, false
+}
+
+// step offers one that is possible.
+type step func(name string, possible bool, do func(*state))
+
+func (r rules) agent(s state, may step) {
+	runs := !s.dead && !s.killed
+	free := !s.answered.armed && !s.sent.armed
+	for _, peers := range r.circles {
+		for _, armed := range []bool{false, true} {
+			may("renewal is sent", runs && s.stage == idle && !(armed && s.stopped), func(s *state) { s.stage, s.sent, s.renewal = onItsWay, statement{armed, peers}, 1 })
+		}
+	}
+	may("renewal is stored", s.stage == onItsWay, func(s *state) { s.stage, s.stored = isStored, s.sent; s.forgetProof() })
+	may("renewal is answered", runs && s.stage == isStored, func(s *state) {
+		s.stage, s.answered, s.permit, s.renewal = idle, s.sent, max(s.permit, s.renewal, 2*one(r.fromTheAnswer)-1), none
+	})
+	may("agent pleads", runs, func(s *state) { s.plea, s.granted = 1, 0 })
+	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
+	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.plea) })
+	may("agent looks at the clock", runs && !s.stopped && s.permit >= 0, func(s *state) { s.feeding = true })
+	may("agent feeds", s.feeding, func(s *state) { s.feeding, s.dog = false, 1 })
+	may("agent disarms", runs && (free || r.disarmsAtOnce && !s.sent.armed), func(s *state) { s.stopped, s.dog, s.feeding = true, 1, false })
+	may("agent arms", runs && free, func(s *state) { s.stopped = false })
+	may("agent is killed", runs, func(s *state) {
+		s.killed, s.dog, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
+	})
+	may("next agent says disarmed, and opens the device", s.killed, func(s *state) {
+		s.stored.armed = false
+		s.killed, s.dog, s.stage, s.sent, s.answered = false, 1, idle, s.stored, s.stored
+		s.forgetProof()
+	})
+	may("next agent opens the device", s.killed && r.opensAtOnce, func(s *state) { s.dog = 1 })
+	may("machine's clocks run ahead", !s.dead, (*state).tick)
+}
+
+func (r rules) peers(s state, may step) {
+	for i, t := range s.testimony {
+		peer := uint8(1) << i
+		watched := s.waited != none && s.stored.peers&peer != 0 && t != spoiled && t <= Renewals
+		may("peer excuses", !s.dead && s.plea >= 0 && (s.sent.peers|s.answered.peers)&peer != 0, func(s *state) {
+			s.granted |= peer
+			if watched {
+				s.excused |= peer
+			}
+		})
+		may("peer restarts", watched, func(s *state) {
+			s.excused |= peer // another Run
+			if r.forgetsRun {
+				s.excused &^= peer
+			}
+		})
+		// It writes the next one at once, which is the worst: that shows the least.
+		may("peer's statement is stored", watched, func(s *state) {
+			if s.written&peer == 0 {
+				s.testimony[i] = spoiled
+			} else if t != unread {
+				s.testimony[i]++
+			}
+			s.written = s.written&^peer | peer&^s.excused
+		})
+		may("prover reads a peer", watched && t == unread && s.waited == r.bound(), func(s *state) { s.testimony[i]++ })
+	}
+}
+
+func (r rules) prover(s state, may step) {
+	waits := s.waited != none && s.waited < r.bound()
+	may("a prover begins", s.stored.armed, func(s *state) { s.forgetProof(); s.waited, s.written = 0, s.stored.peers })
+	may("tick", waits, func(s *state) { s.waited++; s.tick() })
+	may("tick that the machine misses", waits && !s.lagged && !s.dead, func(s *state) { s.waited++; s.lagged = true })
+}
+
+// search gives the shortest story in which a machine that runs is called ended, if there is one.
+func (r rules) search() (story []string, states, proofs int) {
+	type visit struct {
+		state
+		from int
+		by   string
+	}
+	first := statement{true, r.circles[0]}
+	all := []visit{{state: state{dog: 1, permit: 1, renewal: none, plea: none, waited: none, stored: first, sent: first, answered: first}}}
+	seen := map[state]bool{all[0].state: true}
+	var next state
+	for i := 0; i < len(all); i++ {
+		s := all[i].state
+		if r.proved(s) && !s.dead {
+			for ; i > 0; i = all[i].from {
+				story = append(story, all[i].by)
+			}
+			slices.Reverse(story)
+			return story, len(all), proofs
+		}
+		proofs += int(one(r.proved(s)))
+		may := func(name string, possible bool, do func(*state)) {
+			if !possible {
+				return
+			}
+			next = s
+			do(&next)
+			if next.plea == none {
+				next.granted = 0
+			}
+			if !seen[next] {
+				seen[next] = true
+				all = append(all, visit{next, i, name})
+			}
+		}
+		r.agent(s, may)
+		r.peers(s, may)
+		r.prover(s, may)
+	}
+	return nil, len(all), proofs
+}
+
+var (
+	deep = flag.Bool("deep", false, "search the models with millions of states, too")
+
+	twoPeers = []uint8{0b11}
+	changing = []uint8{0b011, 0b110}
+)
+
+func TestModel(t *testing.T) {
+	settings := map[string][]uint8{"two peers": twoPeers}
+	if *deep {
+		settings["three peers"], settings["peers that change"] = []uint8{0b111}, changing
+	}
+	for name, circles := range settings {
+		story, states, proofs := rules{circles: circles}.search()
+		t.Logf("%s: %d states, %d with a proof", name, states, proofs)
+		if story != nil || proofs == 0 {
+			t.Errorf("%s: %d proofs, and a machine that runs is called ended by: %s", name, proofs, strings.Join(story, "; "))
+		}
+	}
+}
+
+// TestModelNeedsEachRule shows that the model can fail, and that no rule is there for nothing.
+func TestModelNeedsEachRule(t *testing.T) {
+	for name, r := range map[string]rules{
+		"two timeouts":                    {circles: twoPeers, fewerTimeouts: true},
+		"no room for a slow clock":        {circles: twoPeers, noMargin: true},
+		"one witness less":                {circles: twoPeers, fewerWitnesses: true},
+		"a peer's next statement counts":  {circles: twoPeers, fewerRenewals: true},
+		"a permit counts from the answer": {circles: twoPeers, fromTheAnswer: true},
+		"a peer's restart is not seen":    {circles: twoPeers, forgetsRun: true},
+		"disarmed before the answer":      {circles: twoPeers, disarmsAtOnce: true},
+		"opened before a renewal":         {circles: twoPeers, opensAtOnce: true},
+		"the old peers excuse alone":      {circles: changing, oldPeersSuffice: true},
+	} {
+		story, _, _ := r.search()
+		t.Logf("%s: %s", name, strings.Join(story, "; "))
+		if story == nil {
+			t.Errorf("%s: no harm is found", name)
+		}
+	}
+}

@@ -1,0 +1,181 @@
+package protocol
+
+import (
+	"fmt"
+	"math"
+	"strings"
+	"testing"
+	"time"
+)
+
+func peers(names ...string) (all []Peer) {
+	for _, n := range names {
+		all = append(all, Peer{Node: n, Key: "key of " + n})
+	}
+	return all
+}
+
+func armed() Statement {
+	return Statement{
+		Version: Version, BootID: "boot", Self: peers("x")[0], Armed: true, Limit: 10, Timeout: 10, Settings: "as they are", Peers: peers("a", "b"),
+		Test: Test{ID: "1", Settings: "as they are", Identity: "iTCO_wdt", ResetWithin: 11},
+	}
+}
+
+func TestUncovered(t *testing.T) {
+	for _, c := range []struct {
+		says   string
+		change func(*Statement)
+	}{
+		{"", func(*Statement) {}},
+		{"disarmed", func(s *Statement) { s.Armed = false }},
+		{"virtual", func(s *Statement) { s.Virtual = "QEMU" }},
+		{"softdog", func(s *Statement) { s.Test.Identity = "Software Watchdog" }},
+		{"never tested", func(s *Statement) { s.Test = Test{} }},
+		{"have changed", func(s *Statement) { s.Settings = "another kernel" }},
+		{"is ignored", func(s *Statement) { s.Test.Failure = "it is ignored" }},
+		{"being tested", func(s *Statement) { s.Test.ResetWithin = 0 }},
+		{"cannot be", func(s *Statement) { s.Limit = -100 }},
+		{"cannot be", func(s *Statement) { s.Timeout = 0 }},
+		{"cannot be", func(s *Statement) { s.Test.ResetWithin = math.MaxFloat64 }},
+		{"no boot", func(s *Statement) { s.BootID = "" }},
+		{"fewer than 2", func(s *Statement) { s.Peers = peers("a") }},
+		{"twice", func(s *Statement) { s.Peers = peers("a", "a") }},
+		{"twice", func(s *Statement) { s.Peers = peers("a", "x") }},
+		{"too many", func(s *Statement) { s.Peers = peers(strings.Split("abcdefghi", "")...) }},
+	} {
+		s := armed()
+		c.change(&s)
+		if got := s.Uncovered(false); !strings.Contains(got, c.says) || c.says == "" && got != "" {
+			t.Errorf("want %q, got %q", c.says, got)
+		}
+	}
+	for _, text := range []string{"", "null", "[]", `{"version":2}`, `{"version":1,"armed":"yes"}`} {
+		if _, err := Parse(text); err == nil {
+			t.Errorf("%q is taken for a statement", text)
+		}
+	}
+}
+
+func TestBound(t *testing.T) {
+	for measured, want := range map[Seconds]time.Duration{11: 46 * time.Second, 20.2: 74 * time.Second, 8: 43 * time.Second} {
+		s := armed()
+		s.Test.ResetWithin = measured
+		if s.Bound() != want {
+			t.Errorf("a timer of 10 s that takes %v: %s, want %s", measured, s.Bound(), want)
+		}
+	}
+}
+
+func TestPermit(t *testing.T) {
+	p := Permit{Limit: 10}
+	want := func(what string, ok bool) {
+		t.Helper()
+		if !ok {
+			t.Error("not so:", what)
+		}
+	}
+	want("a new agent may do nothing", !p.Excused(peers("a"), 1) && !p.MayFeed(1) && !p.Free())
+	p.Sending(false, peers("a", "b"))
+	want("a statement counts when it is answered", !p.Free())
+	p.Answered(false, 100)
+	want("it counts from when it was sent", p.Free() && p.MayFeed(109) && !p.MayFeed(110))
+	p.Sending(true, peers("b", "c"))
+	p.Sending(false, p.Peers(peers("d", "e")))
+	want("armed may be stored yet", !p.Free())
+	want("one change of peers at a time", len(p.Asks()) == 3)
+	want("old and new peers must excuse", !p.Excused(peers("a", "z"), 200) && !p.Excused(peers("c"), 200) && !p.MayFeed(200))
+	want("an excuse counts from the plea", p.Excused(peers("a", "c"), 200) && p.MayFeed(209) && !p.MayFeed(210))
+}
+
+// TestProof reads every second, and has the peers renew every five.
+func TestProof(t *testing.T) {
+	const never = 0
+	from := func(second int, node string, change func(*Sight)) func(int, *Sight) {
+		return func(now int, s *Sight) {
+			if now >= second && s.Statement.Self.Node == node {
+				change(s)
+			}
+		}
+	}
+	excuses := func(s *Sight) { s.Statement.Excuse("x") }
+	for name, c := range map[string]struct {
+		world func(now int, s *Sight)
+		at    int
+	}{
+		"the bound, and two renewals":  {func(int, *Sight) {}, 55},
+		"a renewal":                    {from(50, "x", func(s *Sight) { s.ResourceVersion = "2" }), 105},
+		"another Lease of that name":   {from(50, "x", func(s *Sight) { s.UID = "2" }), 105},
+		"an excuse":                    {from(55, "a", excuses), 110},
+		"an excuse for somebody else":  {from(20, "a", func(s *Sight) { s.Statement.Excuse("y") }), 55},
+		"a peer restarts":              {from(50, "a", func(s *Sight) { s.Statement.Run = "2" }), 105},
+		"its ledger was full":          {from(50, "a", func(s *Sight) { s.Statement.Page = 1 }), 105},
+		"it renews once more, no more": {from(50, "a", func(s *Sight) { s.Statement.Sequence = 10 }), never},
+		"another machine has its name": {from(0, "a", func(s *Sight) { s.Statement.Self.Key = "new" }), never},
+		"slow answers":                 {func(_ int, s *Sight) { s.AnsweredAt = s.AskedAt.Add(5 * time.Second) }, 60},
+		"each speaks for another span": {func(now int, s *Sight) {
+			from(60, "a", func(s *Sight) { s.Statement.Sequence = 12 })(now, s)
+			from(50, "b", excuses)(now, s)
+		}, never},
+	} {
+		var p Proof
+		at := never
+		for now := 0; now < 300 && at == never; now++ {
+			sight := func(self Peer) *Sight {
+				s := &Sight{AskedAt: time.Unix(int64(now), 0), AnsweredAt: time.Unix(int64(now), 0), UID: "1", ResourceVersion: "1", Statement: armed()}
+				s.Statement.Self, s.Statement.Sequence = self, uint64(now/5)
+				c.world(now, s)
+				return s
+			}
+			p.See(sight(peers("x")[0]))
+			for _, peer := range p.Wanted() {
+				p.Hear(peer, sight(peer))
+			}
+			if !p.EndedBy().IsZero() {
+				at = now
+			}
+		}
+		if at != c.at {
+			t.Errorf("%s: proved after %d s, want %d: %s", name, at, c.at, &p)
+		}
+	}
+}
+
+func TestLedgerNeverLooksTheSameAgain(t *testing.T) {
+	var l Ledger
+	seen := map[[2]uint64]bool{}
+	for i := range 1000 {
+		seen[[2]uint64{l.Page, l.Excused["x"]}] = true
+		l.Excuse("x")
+		l.Excuse(fmt.Sprint(i))
+		if seen[[2]uint64{l.Page, l.Excused["x"]}] || len(l.Excused) > pageSize {
+			t.Fatalf("after %d excuses: %+v", i, l)
+		}
+	}
+}
+
+// TestChoose: with three racks or more, whichever is lost, its machines can be proved, cannot excuse each other, and all
+// others can.
+func TestChoose(t *testing.T) {
+	for _, racks := range [][]int{{1, 1, 1}, {2, 2, 2}, {3, 3, 3}, {40, 3, 3}, {20, 20, 20, 20}, {2, 2, 1}} {
+		var all []Statement
+		for rack, n := range racks {
+			for i := range n {
+				all = append(all, Statement{Self: Peer{Node: fmt.Sprint(rack, "-", i)}, Domain: fmt.Sprint(rack)})
+			}
+		}
+		for i, self := range all {
+			chosen := Choose(self.Self.Node, self.Domain, append(all[:i:i], all[i+1:]...))
+			in := map[string]int{}
+			for _, p := range chosen {
+				in[p.Node[:1]]++
+			}
+			n := len(chosen)
+			for rack, lost := range in {
+				if own := rack == self.Domain; n != min(len(all)-1, MostPeers) || n-lost < ToExcuse(n) || own && (lost >= ToExcuse(n) || n-lost < ToProve(n)) {
+					t.Errorf("racks %v: %s has the peers %v", racks, self.Self.Node, chosen)
+				}
+			}
+		}
+	}
+}
