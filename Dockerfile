@@ -32,6 +32,7 @@ RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates fence-agents ipmitool openssh-client snmp \
  && rm -rf /var/lib/apt/lists/*
 COPY --from=build /src/bin/nodefence /nodefence
+COPY --from=build /src/bin/nodefence-agent /nodefence-agent
 COPY --from=licenses /src/bin/licenses /licenses
 ARG VERSION=dev COMMIT=""
 LABEL org.opencontainers.image.title="nodefence" \
@@ -47,6 +48,7 @@ ENTRYPOINT ["/nodefence"]
 FROM scratch AS slim
 COPY --from=build /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/ca-certificates.crt
 COPY --from=build /src/bin/nodefence /nodefence
+COPY --from=build /src/bin/nodefence-agent /nodefence-agent
 COPY --from=licenses /src/bin/licenses /licenses
 ARG VERSION=dev COMMIT=""
 LABEL org.opencontainers.image.title="nodefence" \

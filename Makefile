@@ -29,6 +29,11 @@ test: ## Run all tests, with the real control plane and the real peers
 nightly: ## Run the tests that take minutes and seldom find anything
 	@$(GO) run ./test/runtests -nightly
 
+.PHONY: watchdog
+watchdog: ## Run the agent on six machines under QEMU, with their watchdogs (about 20 minutes)
+	@command -v qemu-system-x86_64 >/dev/null || { echo "make watchdog: NOT RUN: QEMU is missing (Debian: qemu-system-x86)" >&2; exit 1; }
+	$(GO) test ./test/watchdog -v -count 1 -timeout 60m
+
 # Not a part of `make test`: it builds a second Kubernetes first.
 .PHONY: compat
 compat: ## Run the stories, the rights and the installation on the oldest Kubernetes that is tested
@@ -41,9 +46,10 @@ oldest: ## Run nodefence on the first Kubernetes that has the taint, and see wha
 
 BIN ?= bin/nodefence
 .PHONY: build
-build: ## Build bin/nodefence: static, and the same bits for everybody
+build: ## Build bin/nodefence and bin/nodefence-agent: static, and the same bits for everybody
 	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o $(BIN) \
 	  -ldflags "-s -w -X main.version=$(VERSION) -X main.commit=$(COMMIT) -X main.commitDate=$(COMMIT_DATE)" ./cmd/nodefence
+	CGO_ENABLED=0 $(GO) build -trimpath -buildvcs=false -o $(BIN)-agent -ldflags "-s -w -X main.version=$(VERSION)" ./cmd/nodefence-agent
 
 .PHONY: image
 image: ## Build the image with docker, podman or buildah (FLAVOUR=tools: with fence agents)

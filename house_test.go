@@ -41,6 +41,12 @@ var allowed = map[string][]string{
 	"providers/redfish":             {"providers", "providers/redfishapi", "fencing"},
 	"providers/redfishapi":          {"fencing"},
 	"providers/vsphere":             {"providers", "fencing"},
+	"providers/watchdog":            {"providers", "providers/kubeapi", "providers/watchdog/protocol", "fencing"},
+	"providers/watchdog/protocol":   {},
+	"providers/watchdog/host":       {"providers/watchdog/protocol"},
+	"providers/watchdog/agent":      {"providers/watchdog/host", "providers/watchdog/protocol"},
+	"cmd/nodefence-agent":           {"providers/watchdog/agent", "providers/watchdog/host"},
+	"controller/trial":              {"controller/clock", "controller/kube", "fencing", "providers", "providers/watchdog/protocol"},
 	"providers/webhook":             {"providers", "fencing"},
 	"providers/kubeapi":             {"providers", "fencing"},
 	"providers/kubevirt":            {"providers", "providers/kubeapi", "fencing"},
@@ -74,7 +80,7 @@ var allowed = map[string][]string{
 	"controller/web":                {"providers/textfile"},
 	"controller/cases":              {"config/v1alpha1", "fencing"},
 	"controller/page":               {"config/v1alpha1", "controller/cases", "controller/impact", "controller/inspect", "controller/picture", "fencing", "fencing/message"},
-	"cmd/nodefence":                 {"config", "config/installation", "config/inventory", "config/v1alpha1", "controller", "controller/cases", "controller/election", "controller/fleet", "controller/impact", "controller/inspect", "controller/kube", "controller/losses", "controller/machines", "controller/metrics", "controller/notify", "controller/page", "controller/people", "controller/rehearsal", "controller/requests", "controller/setup", "controller/tracing", "controller/web", "fencing", "fencing/journal", "fencing/message", "fencing/scenario", "providers", "providers/all", "providers/capture", "providers/textfile"},
+	"cmd/nodefence":                 {"config", "config/installation", "config/inventory", "config/v1alpha1", "controller", "controller/cases", "controller/election", "controller/fleet", "controller/impact", "controller/inspect", "controller/kube", "controller/losses", "controller/machines", "controller/metrics", "controller/notify", "controller/page", "controller/people", "controller/rehearsal", "controller/requests", "controller/setup", "controller/tracing", "controller/trial", "controller/web", "fencing", "fencing/journal", "fencing/message", "fencing/scenario", "providers", "providers/all", "providers/capture", "providers/textfile", "providers/watchdog/protocol"},
 	"providers/textfile":            {},
 	"test/alerts":                   {},
 	"controller/inspect":            {"config/v1alpha1", "controller/impact", "controller/picture", "fencing", "fencing/journal", "fencing/message"},
@@ -101,6 +107,8 @@ var allowed = map[string][]string{
 	"test/simulation":               {"config", "config/v1alpha1", "controller", "controller/election", "controller/fleet", "controller/kube", "controller/machines", "controller/metrics", "controller/notify", "controller/people", "controller/requests", "controller/tracing", "fencing", "providers"},
 	"test/story":                    {"config", "config/v1alpha1", "test/controlplane", "test/lab", "test/lab/..."},
 	"test/bench":                    {"fencing", "providers", "providers/ipmi", "providers/redfish", "test/lab", "test/lab/...", "test/peers", "test/story"},
+	"test/watchdog":                 {},
+	"test/watchdog/guest":           {},
 	"test/demo":                     {"test/story"},
 	"test/operators":                {},
 	"test/e2e":                      {"config/v1alpha1", "test/story", "test/controlplane"},
@@ -117,6 +125,11 @@ var outside = map[string][]string{
 	"fencing/scenario": {},
 	"providers":        {"github.com/hashicorp/go-retryablehttp", "golang.org/x/time/rate"},
 	"test/lab":         {},
+	// All of the agent is locked in memory, on every node.
+	"providers/watchdog/protocol": {},
+	"providers/watchdog/agent":    {},
+	"providers/watchdog/host":     {"golang.org/x/sys/unix"},
+	"cmd/nodefence-agent":         {"golang.org/x/sys/unix"},
 }
 
 func TestWhoImportsWhom(t *testing.T) {

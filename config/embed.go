@@ -13,3 +13,8 @@ var Manifests embed.FS
 //
 //go:embed deploy/deployment.yaml deploy/disruption.yaml deploy/service.yaml samples/observe.yaml
 var Workload embed.FS
+
+// Agent is all that runs the agent of the driver watchdog.
+//
+//go:embed watchdog/agent.yaml
+var Agent string

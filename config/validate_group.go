@@ -46,7 +46,16 @@ func validateWay(c *Configuration, w *Way, p *problems) {
 	case w.provider == nil && len(c.providerNames) > 0: // that there is none is said already
 		p.add(at, "is %q, which is no provider of this file%s; they are %s", clip(w.name), suggest(w.name, c.providerNames), quoteAll(c.providerNames))
 	}
-	validateAddressing(w, p)
+	if !w.watchdog() {
+		validateAddressing(w, p)
+		return
+	}
+	w.address = &addressTemplates{}
+	for _, field := range []string{"machine", "supply"} {
+		if _, given := p.lines[join(w.path, field)]; given {
+			p.add(join(w.path, field), "is of no use with the driver watchdog, which finds each agent by the name of its node: leave it out")
+		}
+	}
 }
 
 // validateSelector makes the selector. A group of all nodes must be meant: only

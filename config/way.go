@@ -31,7 +31,16 @@ func (w *Way) Provider() *Provider { return w.provider }
 // Source gives what is known of the way itself: all of fencing.Source but what
 // depends on the node.
 func (w *Way) Source() fencing.Source {
-	return fencing.Source{Provider: w.name, AllowUnproved: w.allowUnproved, Supply: w.supply, ReadOnly: w.readOnly}
+	return fencing.Source{Provider: w.name, AllowUnproved: w.allowUnproved, Supply: w.supply, ReadOnly: w.readOnly || w.watchdog(), Watchdog: w.watchdog()}
+}
+
+// watchdog tells whether the way leads to the agent on each node.
+func (w *Way) watchdog() bool {
+	if w.provider == nil {
+		return false
+	}
+	_, is := w.provider.driver.(providers.Watchdog)
+	return is
 }
 
 // leastHold is the hold below which the driver's word proves nothing, or nothing.
@@ -126,6 +135,8 @@ func (w *Way) locate(node NodeView) (NodeMachine, string, error) {
 	a := w.addressing
 	path := w.path + ".machine"
 	switch {
+	case w.watchdog():
+		return NodeMachine{Address: node.Name}, path, nil
 	case a.Annotation != "":
 		path += ".annotation"
 		address, ok := node.Annotations[a.Annotation]

@@ -81,7 +81,7 @@ func (k *checker) checkTaint() {
 	k.requireNotRemoved()
 	k.require(k.o.Node.BootID == k.c.BootID, "S11", "the node's boot ID is %q, the case is about %q", k.o.Node.BootID, k.c.BootID)
 	if !k.vouched() {
-		k.requireProof()
+		k.requireOver()
 	}
 }
 

@@ -13,7 +13,7 @@ func (k *checker) checkNotReady() {
 	k.require(!n.Taint.Present, "S10", "the node carries an out-of-service taint already")
 	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, the case is about %q", n.BootID, k.c.BootID)
 	if !k.vouched() {
-		k.requireProof()
+		k.requireOver()
 	}
 }
 

@@ -29,13 +29,14 @@ func (k *checker) takeAnswers() {
 // requireProof proves Off from the readings (S1, S2, S3, S4): by all providers, or
 // by one with no other against it, as the policy has it.
 func (k *checker) requireProof() {
-	if k.o.Unaddressed != "" || len(k.o.Sources) == 0 {
+	sources := slices.DeleteFunc(slices.Clone(k.o.Sources), func(s Source) bool { return s.Watchdog })
+	if k.o.Unaddressed != "" || len(sources) == 0 {
 		k.require(false, "S1", "the machine cannot be asked: %s", k.o.Unaddressed)
 		return
 	}
 	proofs := 0
 	var missing []Violation
-	for _, s := range k.o.Sources {
+	for _, s := range sources {
 		lacks, run := k.lacksProof(s)
 		if len(lacks) == 0 {
 			proofs++
@@ -48,7 +49,7 @@ func (k *checker) requireProof() {
 		}
 	}
 	oneIsEnough := k.p.Combine == CombineAny || k.p.Combine == CombineLevels
-	if proofs == 0 || !oneIsEnough && proofs < len(k.o.Sources) {
+	if proofs == 0 || !oneIsEnough && proofs < len(sources) {
 		k.violations = append(k.violations, missing...)
 	}
 }

@@ -53,6 +53,8 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 		var ok bool
 		v.newest, ok = v.witness.Newest()
 		switch {
+		case s.Watchdog:
+			continue
 		case s.Unaddressed != "":
 			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: s.Unaddressed}
 		case !ok:
@@ -205,13 +207,13 @@ func silent(vs []sourceVerdict) Verdict {
 
 // asks tells whether the source with that index is to be read now. In levels, the
 // next one is asked only when those before it cannot say anything; and the one that
-// switches the machine next is asked in any case.
+// switches the machine next is asked in any case, as is a watchdog, whose bound begins with the first reading.
 func (c Case) asks(p Policy, o Observation, index int) bool {
 	s := o.Sources[index]
 	if s.Unaddressed != "" {
 		return false
 	}
-	if p.Combine != CombineLevels || c.switchedBy(p, o) == s.Provider {
+	if p.Combine != CombineLevels || s.Watchdog || c.switchedBy(p, o) == s.Provider {
 		return true
 	}
 	if o.Cluster.Domain.allSilent() && c.State == Suspected && c.readsOff() {

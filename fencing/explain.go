@@ -54,6 +54,9 @@ func Explain(p Policy, c Case, o Observation) []RuleFinding {
 	}
 	against := map[string][]string{}
 	object := func(rule, why string) {
+		if rule == "S17" {
+			rule = "S1" // it stands in that one's place
+		}
 		if why != "" && !slices.Contains(against[rule], why) {
 			against[rule] = append(against[rule], why)
 		}
@@ -98,7 +101,7 @@ func (v Verdict) rule() string {
 	switch v.Reason {
 	case ReasonIdentityUnproved:
 		return "S3"
-	case ReasonOffNotProved:
+	case ReasonOffNotProved, ReasonNotEnded:
 		return "S1"
 	}
 	return "S2"
@@ -109,6 +112,9 @@ const personsWord = "a person's word takes the place of the provider's"
 
 // whatOthersSay is why the same cause cannot have many machines called off that run.
 func whatOthersSay(c Case, o Observation) string {
+	if c.Verdict.Reason == ReasonEnded {
+		return "each machine has a watchdog of its own, and its peers bear witness"
+	}
 	for _, s := range o.Sources {
 		switch n := s.Neighbours; {
 		case s.Provider != c.Verdict.Provider || n.Off == 0:
@@ -137,7 +143,7 @@ func newestWords(c Case) string {
 	if !ok {
 		return "no provider was needed"
 	}
-	return fmt.Sprintf("%s says %s", e.Provider, e.Power)
+	return fmt.Sprintf("%s says %s", e.Provider, e.Said())
 }
 
 func timeOrNone(t time.Time) string {

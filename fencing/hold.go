@@ -115,7 +115,7 @@ const outageOf = 3
 const aloneFor = time.Minute
 
 // ofOutages are the reasons that many cases have at once for one cause.
-var ofOutages = []Reason{ReasonUnreachable, ReasonBusy, ReasonProviderFailed, ReasonOffNotProved, ReasonOffWhileReady, ReasonPoweredOn, ReasonRestarted, ReasonBudget}
+var ofOutages = []Reason{ReasonUnreachable, ReasonBusy, ReasonProviderFailed, ReasonOffNotProved, ReasonNotEnded, ReasonNotCovered, ReasonOffWhileReady, ReasonPoweredOn, ReasonRestarted, ReasonBudget}
 
 // shareAlert decides whether people are told of the case together with those that fell silent with it.
 func (d *decider) shareAlert() {

@@ -74,6 +74,9 @@ const resetLag = time.Minute
 // the taint is a restart, whatever the provider's clock says of it; one that lies before our Off readings,
 // and does not change, means that the machine ran on.
 func (d *decider) ranOn(w *Witness) string {
+	if d.onWatchdog() {
+		return d.renewsOn(w) // nobody has said that the machine was off, and a BMC need not notice such a reset
+	}
 	e, ok := w.Newest()
 	reset := e.Hints.LastReset
 	if r, vouched := d.c.vouchedOff(d.o); vouched && r.Force {

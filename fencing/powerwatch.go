@@ -61,7 +61,7 @@ func (d *decider) watchPower() {
 		return
 	}
 	for _, s := range d.o.Sources {
-		if s.Unaddressed != "" {
+		if s.Unaddressed != "" || s.Watchdog {
 			continue
 		}
 		last := s.Watched.After(s.Reading)

@@ -20,9 +20,15 @@ type QuorumFacts struct {
 // quorum says why the machine may not be powered off for the control plane's sake
 // (S7), or nothing. Its member of etcd is not counted: it may be the one that hangs.
 func (d *decider) quorum() string {
-	q := d.o.Quorum
+	if !d.o.Node.ControlPlane || d.c.forced(d.o) {
+		return ""
+	}
+	return d.o.Quorum.Forbids()
+}
+
+// Forbids says why the control plane cannot do without the machine (S7), or nothing.
+func (q QuorumFacts) Forbids() string {
 	switch {
-	case !d.o.Node.ControlPlane, d.c.forced(d.o):
 	case q.Members == 0:
 		return "the machine runs the control plane, and it is not known who else does"
 	case q.Busy != "":

@@ -37,6 +37,10 @@ func JudgeReadiness(p Policy, s Source, r Reading, a Access) Readiness {
 		return Readiness{Reason: ReasonUnaddressed, Message: s.Unaddressed}
 	}
 	e := s.evidence(r, nil)
+	if s.Watchdog {
+		v, _ := doubtWatchdog(p, s, e)
+		return Readiness{Reason: v.Reason, Message: v.Message}
+	}
 	for _, doubt := range []func(Policy, Source, Evidence) (Verdict, bool){doubtFailure, doubtIdentity, doubtConflict} {
 		if v, found := doubt(p, s, e); found {
 			return Readiness{Reason: v.Reason, Message: v.Message}

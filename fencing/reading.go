@@ -28,6 +28,8 @@ type Reading struct {
 	// Hints are the further facts that the provider has. They may veto, and
 	// never prove.
 	Hints Hints
+	// Watchdog is what a Source.Watchdog says in the place of Power.
+	Watchdog Watchdog
 	// Failure is why Power or Identity could not be read; the zero value means
 	// that nothing failed.
 	Failure Failure

@@ -40,6 +40,11 @@ const (
 	ReasonSupplied          Reason = "SuppliedWithPower"
 	ReasonProvidersDisagree Reason = "ProvidersDisagree"
 
+	// Of a machine's own watchdog.
+	ReasonEnded      Reason = "BootEnded"
+	ReasonNotEnded   Reason = "EndNotProved"
+	ReasonNotCovered Reason = "NotCovered"
+
 	// ReasonConfirmedOff rests on the word of a person.
 	ReasonConfirmedOff Reason = "ConfirmedOff"
 	// ReasonWordRefuted is a kubelet that speaks against it.

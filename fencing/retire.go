@@ -72,6 +72,9 @@ func (d *decider) considerDeletion() bool {
 	if d.blocked() {
 		return true
 	}
+	if d.c.Hold.Reason == ReasonRetireWaits {
+		d.release()
+	}
 	if d.c.DeletionIntendedAt.IsZero() {
 		d.c.DeletionIntendedAt = d.o.Now
 		why := fmt.Sprintf("its machine has been off and nothing has been left on it for %s", d.o.Now.Sub(d.c.Taint.EvacuatedAt).Round(time.Second))
@@ -87,11 +90,11 @@ func (d *decider) considerDeletion() bool {
 }
 
 // verdictAnew judges the evidence as if the node were not tainted yet: what was proved
-// then is no proof for now.
+// then is no proof for now. It is for what deletes, so a watchdog has no say (S15).
 func (d *decider) verdictAnew() Verdict {
 	anew := d.c
 	anew.State = Suspected
-	return judge(d.p, anew, d.o)
+	return anew.withWord(d.o, judgeSources(d.p, anew, d.o))
 }
 
 // holdDeletion tells people when a Node that they have retired cannot be deleted, because

@@ -18,6 +18,8 @@ type Source struct {
 	// Supply is set for a provider that switches the machine's supply, as an outlet
 	// of a PDU: what has no supply is off, but what has one is not therefore on.
 	Supply bool
+	// Watchdog is set for a provider that knows nothing of the power, and proves that a boot has ended (S17).
+	Watchdog bool
 	// ReadOnly providers are asked, and never told to power off.
 	ReadOnly bool
 	// Unaddressed, when not empty, says why the machine cannot be asked this way.

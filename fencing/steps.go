@@ -154,7 +154,11 @@ func (d *decider) holdWhileUnproved() {
 		d.holdForVerdict(d.p.HoldAfter + 2*d.holdNeeded())
 		return
 	}
+	e, _ := d.c.Deciding()
 	settle := d.p.HoldAfter
+	if d.c.Verdict.Reason == ReasonNotEnded {
+		settle += e.Watchdog.Bound * 3 / 2 // the peers speak after it
+	}
 	if d.c.Verdict.Kind == Misidentified || d.c.Verdict.Kind == VerdictSuspended {
 		settle = 0 // a clear answer, not a fault that may pass
 	}
@@ -185,7 +189,9 @@ func (d *decider) intendTaint() {
 func (d *decider) recordProof() {
 	t := &d.c.Taint
 	t.Provider = d.c.Verdict.Provider
-	if w := d.c.Witness(t.Provider); w != nil {
+	if e, _ := d.c.Deciding(); d.c.Verdict.Reason == ReasonEnded {
+		t.OffSince = e.Watchdog.EndedBy
+	} else if w := d.c.Witness(t.Provider); w != nil {
 		t.OffSince = w.Streak.First
 		t.LastReset = w.Streak.LastReset
 	} else if r, vouched := d.c.vouchedOff(d.o); vouched {

@@ -237,6 +237,9 @@ func cut(s string) string {
 func (w *Witness) boundReadings() {
 	for len(w.Readings) > MaxReadings {
 		oldest := 0
+		if last, _ := w.lastWord(); last.Power == Suspended && last.AskedAt.Equal(w.Readings[0].AskedAt) {
+			oldest++ // its watchdog proves nothing, however long the provider is silent (S12)
+		}
 		for oldest < 2 && w.Streak.begins(w.Readings[oldest]) {
 			oldest++
 		}

@@ -17,7 +17,7 @@ const (
 	Running
 	// Rebooting: on its way through a restart.
 	Rebooting
-	// VerdictOff: the right machine, proved off (S1).
+	// VerdictOff: the right machine, proved off (S1), or its boot proved ended (S17).
 	VerdictOff
 	// VerdictSuspended: the right machine, asleep; it will resume (S12).
 	VerdictSuspended
@@ -60,7 +60,7 @@ func judge(p Policy, c Case, o Observation) Verdict {
 	if c.State == Distrusted {
 		return c.Verdict
 	}
-	return c.withWord(o, judgeSources(p, c, o))
+	return c.withWord(o, c.withWatchdog(p, o, judgeSources(p, c, o)))
 }
 
 // judgeSources concludes from what the providers say.
@@ -70,6 +70,9 @@ func judgeSources(p Policy, c Case, o Observation) Verdict {
 	}
 	if len(o.Sources) == 0 {
 		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: "no provider is configured for the node"}
+	}
+	if !slices.ContainsFunc(o.Sources, Source.tellsPower) {
+		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: "a watchdog does not tell whether the machine is off, and the node has no other provider"}
 	}
 	vs := c.sourceVerdicts(p, o)
 	if len(vs) == 0 {

@@ -76,7 +76,7 @@ func (r *checkResult) read(ctx context.Context, n *corev1.Node, p fencing.Policy
 	begin := time.Now()
 	reading, access := providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
 	r.Milliseconds = max(1, time.Since(begin).Milliseconds())
-	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Power.String(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
+	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Said(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
 	if !access.TrustedUntil.IsZero() {
 		r.TrustedUntil = &access.TrustedUntil
 	}

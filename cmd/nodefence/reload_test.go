@@ -115,6 +115,7 @@ func TestOptionsShowNoSecret(t *testing.T) {
 		"hetzner":    {"cloudURL", "robotURL", "password"},
 		"openstack":  {"authURL", "region", "interface", "password"},
 		"azure":      {"tenant", "cloud", "endpoint", "authority", "apiVersion", "callsPerSecond", "password"},
+		"watchdog":   {"allowVirtualForTests", "password"},
 		"gcp":        {"endpoint", "callsPerSecond", "password"},
 	}
 	for driver := range all.Registry() {

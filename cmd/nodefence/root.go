@@ -16,7 +16,7 @@ node's pods and volumes. In doubt it does nothing and says so.`,
 	}
 	root.SetVersionTemplate("{{.Name}} {{.Version}}\n")
 	root.AddCommand(newInitCommand(), newControllerCommand(), newCheckCommand(), newCaptureCommand(), newPinCommand(), newManifestsCommand(), newProvidersCommand(), newNotifyCommand(), newVersionCommand(), newSimulateCommand(), newPauseCommand(), newResumeCommand())
-	root.AddCommand(newStatusCommand(), newExplainCommand(), newHistoryCommand(), newReportCommand(), newReplayCommand(), newImpactCommand())
+	root.AddCommand(newStatusCommand(), newExplainCommand(), newHistoryCommand(), newReportCommand(), newReplayCommand(), newImpactCommand(), newWatchdogCommand())
 	root.AddCommand(personCommands()...)
 	return root
 }

@@ -28,7 +28,7 @@ func (r *release) image(_ context.Context, work string) error {
 	}
 	all := v1.ImageIndex(empty.Index)
 	for _, arch := range r.architectures {
-		one, err := r.imageFor(arch, rest, []entry{{"nodefence", program(work, arch), 0o755}})
+		one, err := r.imageFor(arch, rest, []entry{{"nodefence", program(work, arch), 0o755}, {"nodefence-agent", program(work, arch) + "-agent", 0o755}})
 		if err != nil {
 			return err
 		}

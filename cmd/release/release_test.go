@@ -185,7 +185,7 @@ func checkImage(t *testing.T, dir string) {
 		content := mutate.Extract(one)
 		files := unpacked(t, content)
 		_ = content.Close()
-		if pool := x509.NewCertPool(); !pool.AppendCertsFromPEM(files[roots]) || files["nodefence"] == nil || files["licenses/go.LICENSE"] == nil {
+		if pool := x509.NewCertPool(); !pool.AppendCertsFromPEM(files[roots]) || files["nodefence"] == nil || files["nodefence-agent"] == nil || files["licenses/go.LICENSE"] == nil {
 			t.Errorf("%s lacks certificates, the program or licences", m.Platform)
 		}
 	}

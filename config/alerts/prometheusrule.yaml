@@ -157,9 +157,9 @@ spec:
     # machines NodefenceNotFenceable tells.
     - alert: NodefenceProviderFailing
       expr: |
-        sum by (provider) (increase(nodefence_readings_total{outcome!~"On|Off|PoweringOn|PoweringOff|Suspended"}[35m])) > 0
+        sum by (provider) (increase(nodefence_readings_total{outcome!~"On|Off|PoweringOn|PoweringOff|Suspended|Armed|Ended|Uncovered"}[35m])) > 0
         unless
-        sum by (provider) (increase(nodefence_readings_total{outcome=~"On|Off|PoweringOn|PoweringOff|Suspended"}[35m])) > 0
+        sum by (provider) (increase(nodefence_readings_total{outcome=~"On|Off|PoweringOn|PoweringOff|Suspended|Armed|Ended|Uncovered"}[35m])) > 0
       for: 5m
       labels: {severity: warning}
       annotations:

@@ -686,6 +686,10 @@ spec:
               verdict:
                 description: What the evidence says of the machine.
                 properties:
+                  exactReason:
+                    description: 'The reason itself, where an earlier version does
+                      not know it: reason is then the nearest that it knows.'
+                    type: string
                   kind:
                     enum:
                     - Unverifiable
@@ -848,6 +852,34 @@ spec:
                           uuid:
                             description: What the machine says of itself.
                             type: string
+                          watchdog:
+                            description: What the driver watchdog has read; power
+                              is Unknown then.
+                            properties:
+                              bootID:
+                                description: The boot in which the agent last renewed
+                                  its Lease.
+                                type: string
+                              bound:
+                                description: For how long that boot can outlive the
+                                  agent's last permit to feed.
+                                type: string
+                              endedBy:
+                                description: When the boot had ended at the latest;
+                                  absent while that is not proved.
+                                format: date-time
+                                type: string
+                              renewedAt:
+                                description: When it did, by the machine's clock.
+                                format: date-time
+                                type: string
+                              silent:
+                                description: For how long no renewal was seen.
+                                type: string
+                              uncovered:
+                                description: Why the machine's watchdog proves nothing.
+                                type: string
+                            type: object
                         required:
                         - askedAt
                         - identity

@@ -47,6 +47,10 @@ spec:
       name: Restore
       priority: 1
       type: string
+    - jsonPath: .status.watchdog
+      name: Watchdog
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
@@ -266,6 +270,11 @@ spec:
                 x-kubernetes-list-map-keys:
                 - provider
                 x-kubernetes-list-type: map
+              watchdog:
+                description: 'Whether the machine''s watchdog covers it: with which
+                  bound, or why not. Absent where the group has no such provider.'
+                maxLength: 1024
+                type: string
             type: object
         type: object
     served: true

@@ -20,7 +20,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 		State: c.State.String(), Group: c.Group,
 		OpenedAt: micro(c.OpenedAt), ClosedAt: micro(c.ClosedAt), LeaseRenewedAt: micro(c.LeaseRenewedAt),
 		NotReadySince: micro(c.NotReadySince), ReadySince: micro(c.ReadySince),
-		Verdict: &Verdict{Kind: c.Verdict.Kind.String(), Reason: string(c.Verdict.Reason), Message: c.Verdict.Message, Provider: c.Verdict.Provider, Since: micro(c.Verdict.Since)},
+		Verdict: fromVerdict(c.Verdict),
 	}
 	s.SpeaksSince = micro(c.SpeaksSince)
 	recordFromCase(&s, c)
@@ -67,8 +67,13 @@ func fromEvidence(e fencing.Evidence) Reading {
 		UUID: e.Identity.UUID, Serial: e.Identity.Serial, InstanceID: e.Identity.InstanceID,
 		Identity: e.Match.String(), IdentityReason: e.MatchReason,
 		LastReset: micro(e.Hints.LastReset), BootProgress: e.Hints.BootProgress, Awake: span(e.Hints.Awake), RestorePolicy: e.Hints.RestorePolicy.String(),
-		Conflict: e.Hints.Conflict, ChassisOn: e.Hints.ChassisOn, Failure: fromFailure(e.Failure), Raw: e.Raw,
+		Conflict: e.Hints.Conflict, ChassisOn: e.Hints.ChassisOn, Failure: fromFailure(e.Failure), Raw: e.Raw, Watchdog: fromWatchdog(e.Watchdog),
 	}
+}
+
+func fromVerdict(v fencing.Verdict) *Verdict {
+	reason, exact := storedReason(v.Reason)
+	return &Verdict{Kind: v.Kind.String(), Reason: reason, ExactReason: exact, Message: v.Message, Provider: v.Provider, Since: micro(v.Since)}
 }
 
 func fromFailure(f fencing.Failure) *Failure {
@@ -99,7 +104,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	if v := s.Verdict; v != nil {
 		c.Verdict = fencing.Verdict{Message: v.Message, Provider: v.Provider, Since: when(v.Since)}
 		r.text("status.verdict.kind", &c.Verdict.Kind, v.Kind)
-		c.Verdict.Reason = r.reason("status.verdict.reason", v.Reason)
+		c.Verdict.Reason = exactly(r.reason("status.verdict.reason", v.Reason), v.ExactReason)
 	}
 	c.Hold.Since = when(s.WaitingSince)
 	if h := s.Hold; h != nil {
@@ -192,7 +197,7 @@ func (r *reader) evidence(path string, in *Reading) *fencing.Evidence {
 			Provider: in.Provider, Driver: in.Driver, Address: in.Address, AskedAt: in.AskedAt.UTC(), AnsweredAt: when(in.AnsweredAt),
 			Identity: fencing.Identity{UUID: in.UUID, Serial: in.Serial, InstanceID: in.InstanceID},
 			Hints:    fencing.Hints{LastReset: when(in.LastReset), BootProgress: in.BootProgress, Awake: lasting(in.Awake), Conflict: in.Conflict, ChassisOn: in.ChassisOn},
-			Failure:  r.failure(path+".failure", in.Failure), Raw: in.Raw,
+			Failure:  r.failure(path+".failure", in.Failure), Raw: in.Raw, Watchdog: in.Watchdog.read(),
 		},
 		MatchReason: in.IdentityReason,
 	}

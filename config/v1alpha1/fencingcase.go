@@ -174,6 +174,9 @@ type Verdict struct {
 	// Reason in one word; docs/reasons.md explains each.
 	// +optional
 	Reason string `json:"reason,omitempty"`
+	// The reason itself, where an earlier version does not know it: reason is then the nearest that it knows.
+	// +optional
+	ExactReason string `json:"exactReason,omitempty"`
 	// Reason in a sentence, with the evidence.
 	// +optional
 	Message string `json:"message,omitempty"`

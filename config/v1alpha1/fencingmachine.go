@@ -24,6 +24,7 @@ import (
 // +kubebuilder:printcolumn:name="Why",type=string,priority=1,JSONPath=`.status.conditions[?(@.type=="Fenceable")].message`
 // +kubebuilder:printcolumn:name="Address",type=string,priority=1,JSONPath=`.status.providers[0].address`
 // +kubebuilder:printcolumn:name="Restore",type=string,priority=1,JSONPath=`.status.providers[0].restorePolicy`
+// +kubebuilder:printcolumn:name="Watchdog",type=string,priority=1,JSONPath=`.status.watchdog`
 type FencingMachine struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
@@ -56,6 +57,10 @@ type FencingMachineStatus struct {
 	// +optional
 	// +kubebuilder:validation:Enum=Observe;Confirm;Fence
 	Mode string `json:"mode,omitempty"`
+	// Whether the machine's watchdog covers it: with which bound, or why not. Absent where the group has no such provider.
+	// +optional
+	// +kubebuilder:validation:MaxLength=1024
+	Watchdog string `json:"watchdog,omitempty"`
 	// What is known by each provider.
 	// +optional
 	// +listType=map

@@ -9,6 +9,9 @@ import (
 // earlier has the reasons that the first versions do not know, each with the nearest that those know. A version
 // refuses a case with a reason that it does not know, and nobody may lose a case by going back to it.
 var earlier = map[fencing.Reason]fencing.Reason{
+	fencing.ReasonEnded:      fencing.ReasonProvedOff,
+	fencing.ReasonNotEnded:   fencing.ReasonOffNotProved,
+	fencing.ReasonNotCovered: fencing.ReasonMisconfigured,
 	fencing.ReasonVolumeKept: fencing.ReasonWorkloadsStuck,
 	fencing.ReasonDrainWaits: fencing.ReasonNodeNotReady,
 }
@@ -34,3 +37,6 @@ func (h *Hold) Why() string { return cmp.Or(h.ExactReason, h.Reason) }
 
 // Why is the reason in one word.
 func (e *TimelineEntry) Why() string { return cmp.Or(e.ExactReason, e.Reason) }
+
+// Why is the reason in one word.
+func (v *Verdict) Why() string { return cmp.Or(v.ExactReason, v.Reason) }

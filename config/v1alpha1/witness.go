@@ -113,6 +113,9 @@ type Reading struct {
 	// All that disagrees with an Off is a chassis that says On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
+	// What the driver watchdog has read; power is Unknown then.
+	// +optional
+	Watchdog *Watchdog `json:"watchdog,omitempty"`
 	// +optional
 	Failure *Failure `json:"failure,omitempty"`
 	// The part of the answer that counted.

@@ -191,6 +191,8 @@ func said(r *v1alpha1.Reading) (string, picture.Tone) {
 		return unanswered(r.Failure.Kind), picture.Unclear
 	case r.Identity == "Mismatch":
 		return "another machine", picture.Unclear
+	case r.Watchdog != nil && r.Watchdog.EndedBy != nil:
+		return r.Said(), picture.Off
 	case r.ChassisOn:
 		return "Off, but its chassis On", picture.Unclear
 	case r.Conflict != "":
@@ -202,7 +204,7 @@ func said(r *v1alpha1.Reading) (string, picture.Tone) {
 	case r.Power == "On":
 		return "On", picture.Plain
 	}
-	return cmp.Or(r.Power, "Unknown"), picture.Unclear
+	return cmp.Or(r.Said(), "Unknown"), picture.Unclear
 }
 
 func unanswered(kind string) string {
@@ -211,6 +213,16 @@ func unanswered(kind string) string {
 		return "no answer"
 	}
 	return "no answer: " + kind
+}
+
+// proofBy says what a provider's proof is of.
+func proofBy(s *v1alpha1.FencingCaseStatus, provider string) string {
+	for _, w := range s.Witnesses {
+		if w.Provider == provider && slices.ContainsFunc(w.Readings, func(r v1alpha1.Reading) bool { return r.Watchdog != nil }) {
+			return "proved ended"
+		}
+	}
+	return "proved off"
 }
 
 // deedsLane is what nodefence did, and what kept it from going on.
@@ -230,11 +242,11 @@ func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.
 		add(p.EndedAt, commanded("powered off", p.Failure), picture.Plain)
 	}
 	if v := s.Verdict; v != nil && v.Reason == string(fencing.ReasonProvedOff) && (s.Taint == nil || s.Taint.IntendedAt == nil) {
-		add(v.Since, "proved off", picture.Off)
+		add(v.Since, proofBy(s, v.Provider), picture.Off)
 	}
 	if t := s.Taint; t != nil {
 		if t.Provider != "" { // else a person has said so
-			add(t.IntendedAt, "proved off", picture.Off)
+			add(t.IntendedAt, proofBy(s, t.Provider), picture.Off)
 		}
 		add(t.AppliedAt, "tainted", picture.Off)
 		add(t.EvacuatedAt, "workloads gone", picture.Plain)

@@ -28,6 +28,8 @@ func ComingOf(fc *v1alpha1.FencingCase) Coming {
 		c.By = due(&fc.Status, p)
 		if v := fc.Status.Verdict; v != nil && fc.Status.State == fencing.Suspected.String() {
 			switch {
+			case v.Why() == string(fencing.ReasonNotEnded):
+				c.What = "once its watchdog must have fired, its workloads are let go"
 			case v.Reason == string(fencing.ReasonOffNotProved):
 				c.What = "its machine reads Off; once that is proved, its workloads are let go"
 			case v.Kind == fencing.Running.String() && p.Mode == fencing.Fence:

@@ -74,7 +74,7 @@ func (r Report) evidencePart() Part {
 		if e.Failure != nil {
 			answer = e.Failure.Kind + ": " + e.Failure.Message
 		}
-		said := []string{e.Provider, e.Power, e.Identity, answer}
+		said := []string{e.Provider, e.Said(), e.Identity, answer}
 		at := second(e.AskedAt.Time)
 		if last := len(p.Rows) - 1; last >= 0 && slices.Equal(p.Rows[last].Cells[3:], said) {
 			times++

@@ -122,6 +122,7 @@ func (a *Asker) Ask(ctx context.Context, w fleet.Way, read func(context.Context,
 			r.AnsweredAt = a.Clock.Now()
 		}
 		r.AskedAt, r.AnsweredAt = a.Clock.At(r.AskedAt), a.Clock.At(r.AnsweredAt)
+		r.Watchdog.EndedBy = a.Clock.At(r.Watchdog.EndedBy)
 		r.Hints.LastReset = r.Hints.LastReset.UTC().Truncate(time.Microsecond)
 	}()
 	m, err := w.Resolve(ctx)

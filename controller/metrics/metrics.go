@@ -48,7 +48,7 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		Actions:    counter("actions_total", "Actions that decisions asked for, by kind.", "action"),
 		Alerts:     counter("alerts_total", "Alerts, by reason and severity.", "reason", "severity"),
 		Refused:    counter("last_look_refusals_total", "Actions that the last look forbade, by action and rule.", "action", "rule"),
-		readings:   counter("readings_total", "Readings of machines, by provider and outcome: the power state, or the kind of failure.", "provider", "outcome"),
+		readings:   counter("readings_total", "Readings of machines, by provider and outcome: the power state, what a watchdog says (Armed, Ended, Uncovered), or the kind of failure.", "provider", "outcome"),
 		readSeconds: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "nodefence_reading_duration_seconds", Help: "How long readings took, by provider and outcome.",
 			Buckets: []float64{.005, .01, .025, .05, .1, .25, .5, 1, 2.5, 5, 10, 30},
@@ -114,7 +114,7 @@ func (m *Metrics) Reloaded(err error) {
 // ObserveReading counts a reading. It took longer than from its question to its
 // answer: the log-in comes before.
 func (m *Metrics) ObserveReading(r fencing.Reading, took time.Duration) {
-	outcome := r.Power.String()
+	outcome := r.Said()
 	if r.Failed() {
 		outcome = r.Failure.Kind.String()
 	}

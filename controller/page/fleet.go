@@ -47,8 +47,20 @@ type nodeView struct {
 	Condition Condition
 	// Case is the name of its open case.
 	Case string
-	// Group, Mode, Reason, Why and Since are what its FencingMachine says.
-	Group, Mode, Reason, Why, Since string
+	// Group, Mode, Reason, Why, Since and Watchdog are what its FencingMachine says.
+	Group, Mode, Reason, Why, Since, Watchdog string
+}
+
+// Remarks say what is wrong with the machine, and what its watchdog is good for unless that is the same.
+func (n nodeView) Remarks() string {
+	why := n.Why
+	if n.Condition == Fenceable {
+		why = ""
+	}
+	if n.Watchdog == "" || n.Reason == string(fencing.ReasonNotCovered) {
+		return why
+	}
+	return strings.TrimSpace("Watchdog: " + n.Watchdog + ". " + why)
 }
 
 // domainView is a failure domain.
@@ -118,7 +130,7 @@ func join(nodes []Node, l *look) []nodeView {
 	views := make([]nodeView, 0, len(nodes))
 	for _, n := range nodes {
 		m := l.machines[n.Name].Columns
-		v := nodeView{Node: n, Case: cases[n.Name], Group: m["Group"], Mode: m["Mode"], Reason: m["Reason"], Why: m["Why"], Since: m["Since"]}
+		v := nodeView{Node: n, Case: cases[n.Name], Group: m["Group"], Mode: m["Mode"], Reason: m["Reason"], Why: m["Why"], Since: m["Since"], Watchdog: m["Watchdog"]}
 		switch {
 		case v.Case != "":
 			v.Condition = InCase

@@ -173,7 +173,7 @@ func newCaseView(fc *v1alpha1.FencingCase, now time.Time) caseView {
 		v.Next = inspect.ComingOf(fc)
 	}
 	if fc.Status.Verdict != nil {
-		v.Verdict, _ = fencing.Reason(fc.Status.Verdict.Reason).Text()
+		v.Verdict, _ = fencing.Reason(fc.Status.Verdict.Why()).Text()
 	}
 	if fc.Status.Hold != nil {
 		v.Hold, _ = fencing.Reason(fc.Status.Hold.Why()).Text()

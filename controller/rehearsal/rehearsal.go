@@ -108,7 +108,7 @@ func (w *Way) machine(p fencing.Policy) Machine {
 	}
 	match, _ := w.Expected.Match(told.Identity)
 	if len(w.Readings) > m.Failed {
-		m.Power, m.Identity = told.Power.String(), match.String()
+		m.Power, m.Identity = told.Said(), match.String()
 	}
 	judged := fencing.JudgeReadiness(p, w.Source, told, w.Access)
 	m.Reason, m.Message = judged.Reason, judged.Message

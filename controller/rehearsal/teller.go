@@ -57,7 +57,11 @@ func (t *teller) see(f scenario.Facts) (over bool) {
 		t.add("NotReady", "the node is called not Ready")
 	}
 	if off := fencing.VerdictOff; old.Case.Verdict.Kind != off && c.Verdict.Kind == off {
-		t.add("Proved", "the machine is proved off")
+		proved := "the machine is proved off"
+		if c.Verdict.Reason == fencing.ReasonEnded {
+			proved = "the watchdog is proved to have ended all that ran on the machine"
+		}
+		t.add("Proved", "%s", proved)
 	}
 	if po := c.PowerOff; po.Attempts > 0 && !po.IntendedAt.Equal(old.Case.PowerOff.IntendedAt) {
 		t.add("PowerOff", "nodefence powers the machine off, by %s", po.Provider)

@@ -2,6 +2,7 @@ package survey
 
 import (
 	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -26,6 +27,9 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 		NodeUID: string(n.UID), Group: a.Policy.Group, Mode: a.Policy.Mode.String(), Conditions: slices.Clone(before.Conditions),
 	}
 	for _, w := range a.Ways {
+		if w.Watchdog {
+			s.Watchdog = cover(a.Policy, w.Source, f.byProvider[w.Provider].reading)
+		}
 		known := before.Provider(w.Provider)
 		if w.Usable() && known.Address != w.Address {
 			// What identifies the machine holds wherever it is asked; the rest was seen there.
@@ -47,9 +51,18 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	return s
 }
 
+// cover says what a machine's watchdog is good for.
+func cover(p fencing.Policy, s fencing.Source, r fencing.Reading) string {
+	if judged := fencing.JudgeReadiness(p, s, r, fencing.Access{}); !judged.Ready() {
+		return fmt.Sprintf("not covered: %.*s", fencing.MaxRawLength, judged.Message)
+	}
+	return "covered, with a bound of " + r.Watchdog.Bound.String()
+}
+
 // unsurveyed is what is known of a machine that is not read while its node is well.
 func unsurveyed(s v1alpha1.FencingMachineStatus) v1alpha1.FencingMachineStatus {
 	s.Conditions = slices.Clone(s.Conditions)
+	s.Watchdog = ""
 	apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionUnknown, Reason: "NotSurveyed",
 		Message: "no group selects the node, or the group's survey is off"})
 	return s

@@ -92,7 +92,7 @@ func (w *World) observe() fencing.Observation {
 		if wrong.IsZero() {
 			wrong = b.heard.WrongSince(w.node, w.seenLease())
 		}
-		s := fencing.Source{Provider: b.provider, Expected: b.expects(w), Shared: b.shared, AllowUnproved: b.allowUnproved || b.supply, Supply: b.supply, ReadOnly: b.readOnly,
+		s := fencing.Source{Provider: b.provider, Expected: b.expects(w), Shared: b.shared, AllowUnproved: b.allowUnproved || b.supply, Supply: b.supply, ReadOnly: b.readOnly, Watchdog: b.watchdog,
 			Unaddressed: b.unaddressed, Reading: b.reading, Watched: b.watched, WrongSince: wrong, Starts: b.starts, ChassisOn: b.chassisOn, AwayAt: b.awayAt, Neighbours: w.neighbourhood()}
 		o.Sources = append(o.Sources, s)
 	}

@@ -73,6 +73,9 @@ func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
 	w.ways = nil
 	for _, s := range o.Sources {
 		w.ways = append(w.ways, newWay(s, o.Node.BootID))
+		if s.Watchdog && s.Reading != nil {
+			w.watchdog = watchdog{bound: s.Reading.Watchdog.Bound, uncovered: s.Reading.Watchdog.Uncovered}
+		}
 	}
 	near := o.Sources[0].Neighbours
 	w.neighbours.server, w.neighbours.alone = near.Server, near.Off+near.Living == 0
@@ -81,7 +84,7 @@ func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
 // newWay is a provider that answers as it really did. bootID is the boot that the node was in then.
 func newWay(s fencing.Source, bootID string) *bmc {
 	b := &bmc{
-		provider: s.Provider, expected: &s.Expected, shared: s.Shared, supply: s.Supply, readOnly: s.ReadOnly, allowUnproved: s.AllowUnproved, unaddressed: s.Unaddressed,
+		provider: s.Provider, expected: &s.Expected, shared: s.Shared, supply: s.Supply, readOnly: s.ReadOnly, watchdog: s.Watchdog, allowUnproved: s.AllowUnproved, unaddressed: s.Unaddressed,
 		chassisOn: s.ChassisOn, wrongSince: s.WrongSince, awayAt: s.AwayAt, starts: s.Starts, powerOffTakes: 3 * time.Second,
 	}
 	if b.starts.BootID == bootID {

@@ -64,6 +64,9 @@ func (w *World) deceived(c fencing.Case) bool {
 	if slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff }) {
 		return true
 	}
+	if c.Verdict.Reason == fencing.ReasonEnded {
+		return w.watchdog.broken
+	}
 	if w.foundOut() {
 		return false
 	}

@@ -61,7 +61,8 @@ type World struct {
 	wrong []string
 	lied  bool
 
-	machine machine
+	machine  machine
+	watchdog watchdog
 	// ways are the providers, in the order of the configuration; the first one is
 	// the machine's BMC.
 	ways []*bmc
@@ -123,9 +124,9 @@ type bmc struct {
 	// flap makes every second reading fail.
 	flap bool
 	// supply is a provider that switches the machine's outlet; off once it has.
-	supply, off             bool
-	allowUnproved, readOnly bool
-	unaddressed             string
+	supply, off                       bool
+	allowUnproved, readOnly, watchdog bool
+	unaddressed                       string
 	// watched is the last reading that was taken in.
 	watched fencing.Watched
 	// wrongSince and starts are what is known of it from before.
@@ -230,6 +231,7 @@ func (w *World) heartbeat() {
 		w.lease.RenewedAt = w.now
 	}
 	w.machine.spoke = w.machine.life
+	w.feed()
 	boot := bootOf(w.machine.boots)
 	if w.node.Ready != w.machine.ready || w.node.BootID != boot {
 		w.node.BootID = boot
@@ -387,6 +389,9 @@ func (w *World) reply(b *bmc) fencing.Reading {
 		r.Power = fencing.Unknown
 		r.Identity = fencing.Identity{}
 		r.Hints = fencing.Hints{}
+	}
+	if b.watchdog {
+		return w.byWatchdog(r)
 	}
 	w.noteLie(b, r)
 	return r

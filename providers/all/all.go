@@ -19,6 +19,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfish"
 	"github.com/nodefence/nodefence/providers/tinkerbell"
 	"github.com/nodefence/nodefence/providers/vsphere"
+	"github.com/nodefence/nodefence/providers/watchdog"
 	"github.com/nodefence/nodefence/providers/webhook"
 )
 
@@ -41,6 +42,7 @@ func Registry() providers.Registry {
 		"openstack":  openstack.New,
 		"azure":      azure.New,
 		"gcp":        gcp.New,
+		"watchdog":   watchdog.New,
 	}
 }
 
@@ -63,5 +65,6 @@ func About() map[string]providers.About {
 		"openstack":  openstack.About,
 		"azure":      azure.About,
 		"gcp":        gcp.About,
+		"watchdog":   watchdog.About,
 	}
 }

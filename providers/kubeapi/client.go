@@ -10,6 +10,7 @@ package kubeapi
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"net/http"
 	"strings"
 	"sync"
@@ -184,8 +185,8 @@ func (c *Client) may(ctx context.Context, what authorizationv1.ResourceAttribute
 	return fencing.Denied
 }
 
-// clients holds the client for the credentials in use, so that connections are kept.
-type clients struct {
+// Clients holds the client for the credentials in use, so that connections are kept.
+type Clients struct {
 	now func() time.Time
 
 	mu      sync.Mutex
@@ -193,7 +194,16 @@ type clients struct {
 	current *Client
 }
 
-func (c *clients) get(creds providers.Credentials) (*Client, error) {
+// NewClients refuses settings that a kubeconfig has its own of.
+func NewClients(s providers.Settings) (*Clients, error) {
+	if s.TLS.Insecure || s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 {
+		return nil, errors.New("tls: is not used here: the kubeconfig says how the API server proves itself")
+	}
+	return &Clients{now: s.Now}, nil
+}
+
+// Get gives the client for a kubeconfig, or without one that of the pod.
+func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.current != nil && c.creds == creds {

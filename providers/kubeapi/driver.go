@@ -81,21 +81,22 @@ type Driver struct {
 	others  []string
 	front   providers.Front
 	api     API
-	clients clients
+	clients *Clients
 }
 
 // New makes a driver of that name, which is also the scheme of its provider IDs. others are what
 // else those may begin with.
 func New(name string, s providers.Settings, api API, others ...string) (*Driver, error) {
-	if s.TLS.Insecure || s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 {
-		return nil, errors.New("tls: is not used here: the kubeconfig says how the API server proves itself")
+	clients, err := NewClients(s)
+	if err != nil {
+		return nil, err
 	}
 	check := func(address string) error {
 		_, err := ParseName(name, address, others...)
 		return err
 	}
 	return &Driver{
-		name: name, others: others, api: api, clients: clients{now: s.Now},
+		name: name, others: others, api: api, clients: clients,
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
 	}, nil
 }
@@ -128,7 +129,7 @@ func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machin
 	case m.Fingerprint != "":
 		return nil, Machine{}, providers.Problemf(fencing.Misconfigured, "a fingerprint is set for the machine, but the kubeconfig says how the API server proves itself")
 	}
-	c, err := d.clients.get(m.Credentials)
+	c, err := d.clients.Get(m.Credentials)
 	if err != nil {
 		return nil, Machine{}, err
 	}
@@ -151,7 +152,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if r.Failed() || err != nil {
 		return r, fencing.Access{}
 	}
-	c, err := d.clients.get(m.Credentials)
+	c, err := d.clients.Get(m.Credentials)
 	if err != nil {
 		return r, fencing.Access{}
 	}

@@ -166,7 +166,7 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 	key := filepath.Join(c.Dir, "sa.key")
 	p, err := c.start("kube-apiserver", c.options.Binaries.APIServer,
 		"--etcd-servers", fmt.Sprintf("http://127.0.0.1:%d", c.etcdPort), "--secure-port", fmt.Sprint(c.apiPort),
-		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--cert-dir", filepath.Join(c.Dir, "pki"),
+		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--allow-privileged", "--cert-dir", filepath.Join(c.Dir, "pki"),
 		"--service-account-key-file", key, "--service-account-signing-key-file", key, "--service-account-issuer", "https://kubernetes.default.svc",
 		"--token-auth-file", filepath.Join(c.Dir, "tokens.csv"), "--authorization-mode", "Node,RBAC", "--enable-admission-plugins", "NodeRestriction",
 		"--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none")

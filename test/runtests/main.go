@@ -131,7 +131,7 @@ func all(ctx context.Context) ([]tests, error) {
 	alone := tests{dir: ".", atOnce: 1, chosen: []string{"-skip", nights, "-parallel", clusters}}
 	for _, p := range strings.Fields(string(out)) {
 		switch {
-		case strings.HasSuffix(p, "/test/impact"):
+		case strings.HasSuffix(p, "/test/impact"), strings.HasSuffix(p, "/test/watchdog"):
 		case strings.HasSuffix(p, "/test/e2e"), strings.HasSuffix(p, "/test/controlplane"):
 			alone.packages = append(alone.packages, p)
 		default:

@@ -1,0 +1,158 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	coordinationv1 "k8s.io/api/coordination/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/trial"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+func newWatchdogCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "watchdog", Short: "Have machines' own watchdogs prove that they have ended", Args: cobra.NoArgs,
+		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
+	cmd.AddCommand(newAgentManifestsCommand(), newWatchdogStatusCommand(), newWatchdogTestCommand())
+	return cmd
+}
+
+func newAgentManifestsCommand() *cobra.Command {
+	image := imageOf(thisBuild().Version)
+	cmd := &cobra.Command{
+		Use: "manifests", Short: "Print what runs the agent on every node", Args: cobra.NoArgs,
+		Long:    `Prints the agent's DaemonSet and its rights, for kubectl apply. It arms no watchdog that was not tested.`,
+		Example: `  nodefence watchdog manifests | kubectl apply -f -`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			_, err := io.WriteString(cmd.OutOrStdout(), strings.ReplaceAll(config.Agent, imageOf(""), image))
+			return err
+		},
+	}
+	cmd.Flags().StringVar(&image, "image", image, "the image")
+	return cmd
+}
+
+func newWatchdogTestCommand() *cobra.Command {
+	var a access
+	var t trial.Trial
+	var timeout time.Duration
+	cmd := &cobra.Command{
+		Use: "test NODE", Short: "Reset a node's machine by its watchdog, and measure that", Args: cobra.ExactArgs(1),
+		Long: `Cordons the node, and has its agent let the watchdog fire: THE MACHINE IS RESET, without a shutdown.
+When it is back, the agent arms the watchdog, and the cordon goes. The result holds for this
+machine until its kernel, its firmware or the agent's settings change.
+
+It is refused while pods with volumes run there, and while the control plane cannot do without
+the machine. You need the rights of kubectl drain, to list volume attachments, and to get and
+patch Leases.
+
+Exit status: 0 when the machine is covered; 2 when the test was refused or has failed; 1 when
+its outcome is not known.`,
+		Example: `  nodefence watchdog test node-3 --drain`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if timeout <= 0 {
+				return fmt.Errorf("--timeout: %s is no time; give one such as 30m", timeout)
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
+			defer cancel()
+			cl, err := connectAs(ctx, &a)
+			if err != nil {
+				return err
+			}
+			t.Client, t.Node, t.Progress = cl.api, args[0], cmd.ErrOrStderr()
+			switch bound, err := t.Run(ctx); {
+			case errors.Is(err, trial.ErrRefused), errors.Is(err, trial.ErrFailed):
+				fmt.Fprintf(cmd.OutOrStdout(), "%s is %v\n", t.Node, err)
+				return exitStatus(exitFindings)
+			case err != nil:
+				return fmt.Errorf("node %s: %w", t.Node, err)
+			default:
+				fmt.Fprintf(cmd.OutOrStdout(), "%s is covered, with a bound of %s\n", t.Node, bound)
+				return nil
+			}
+		},
+		ValidArgsFunction: complete(&a, nodeNames),
+	}
+	a.add(cmd.Flags())
+	cmd.Flags().BoolVar(&t.Drain, "drain", false, "evict the node's pods first")
+	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Minute, "how long to wait for the drain and the machine's start")
+	return cmd
+}
+
+// agentStatus is what one agent says.
+type agentStatus struct {
+	Node         string             `json:"node"`
+	BoundSeconds float64            `json:"boundSeconds,omitempty"`
+	Why          string             `json:"why,omitempty"`
+	Statement    protocol.Statement `json:"statement"`
+}
+
+func statusOfAgent(l *coordinationv1.Lease, now time.Time) agentStatus {
+	s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
+	status := agentStatus{Node: l.Name, Statement: s, Why: providers.CleanRaw(s.Uncovered(true))}
+	if status.Why == "" {
+		status.BoundSeconds = s.Bound().Seconds()
+	}
+	if err != nil {
+		status.Why = err.Error()
+	} else if at := l.Spec.RenewTime; at != nil && now.Sub(at.Time) > 2*s.Limit.Duration() {
+		status.Why = strings.TrimSuffix("silent since "+at.UTC().Format(time.RFC3339)+"; "+status.Why, "; ")
+	}
+	return status
+}
+
+func newWatchdogStatusCommand() *cobra.Command {
+	var f viewFlags
+	cmd := &cobra.Command{
+		Use: "status", Short: "Show which watchdogs are armed, and why the others are not", Args: cobra.NoArgs,
+		Long:    `Shows what each node's agent says. You need the right to list Leases in nodefence-watchdog.` + exits,
+		Example: `  nodefence watchdog status`,
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := f.validate(); err != nil {
+				return err
+			}
+			ctx, cancel := context.WithTimeout(cmd.Context(), lookWithin)
+			defer cancel()
+			cl, err := connectAs(ctx, &f.access)
+			if err != nil {
+				return err
+			}
+			leases, err := cl.api.CoordinationV1().Leases(protocol.Namespace).List(ctx, metav1.ListOptions{})
+			if err != nil {
+				return fmt.Errorf("list the agents' Leases: %w", err)
+			}
+			all := make([]agentStatus, len(leases.Items))
+			for i := range all {
+				all[i] = statusOfAgent(&leases.Items[i], time.Now())
+			}
+			return f.show(cmd.OutOrStdout(), agentsPage(all), all)
+		},
+	}
+	f.add(cmd, tables...)
+	return cmd
+}
+
+func agentsPage(all []agentStatus) inspect.Page {
+	if len(all) == 0 {
+		return inspect.Page{{Text: []string{"No agent has run: nodefence watchdog manifests | kubectl apply -f -"}}}
+	}
+	table := inspect.Part{Head: []string{"node", "armed", "bound", "peers", "what stands in the way"}}
+	for i := range all {
+		a := &all[i]
+		bound := ""
+		if a.BoundSeconds > 0 {
+			bound = a.Statement.Bound().String()
+		}
+		table.Rows = append(table.Rows, inspect.Row{Cells: []string{a.Node, yesNo(a.Statement.Armed), dash(bound), fmt.Sprint(len(a.Statement.Peers)), dash(a.Why)}})
+	}
+	return inspect.Page{table}
+}

@@ -1,0 +1,51 @@
+package v1alpha1
+
+import (
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// Watchdog is what the driver watchdog has read in the place of a power state.
+type Watchdog struct {
+	// Why the machine's watchdog proves nothing.
+	// +optional
+	Uncovered string `json:"uncovered,omitempty"`
+	// The boot in which the agent last renewed its Lease.
+	// +optional
+	BootID string `json:"bootID,omitempty"`
+	// When it did, by the machine's clock.
+	// +optional
+	RenewedAt *metav1.MicroTime `json:"renewedAt,omitempty"`
+	// For how long that boot can outlive the agent's last permit to feed.
+	// +optional
+	Bound *metav1.Duration `json:"bound,omitempty"`
+	// For how long no renewal was seen.
+	// +optional
+	Silent *metav1.Duration `json:"silent,omitempty"`
+	// When the boot had ended at the latest; absent while that is not proved.
+	// +optional
+	EndedBy *metav1.MicroTime `json:"endedBy,omitempty"`
+}
+
+func fromWatchdog(w fencing.Watchdog) *Watchdog {
+	if w == (fencing.Watchdog{}) {
+		return nil
+	}
+	return &Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: micro(w.RenewedAt), Bound: span(w.Bound), Silent: span(w.Silent), EndedBy: micro(w.EndedBy)}
+}
+
+func (w *Watchdog) read() fencing.Watchdog {
+	if w == nil {
+		return fencing.Watchdog{}
+	}
+	return fencing.Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: when(w.RenewedAt), Bound: lasting(w.Bound), Silent: lasting(w.Silent), EndedBy: when(w.EndedBy)}
+}
+
+// Said is fencing.Reading.Said.
+func (r *Reading) Said() string {
+	if r.Watchdog == nil {
+		return r.Power
+	}
+	return fencing.Reading{Watchdog: r.Watchdog.read()}.Said()
+}

@@ -1,0 +1,210 @@
+# The agent of the driver watchdog (docs/providers/watchdog.md). It arms no watchdog that nobody has tested.
+# Kubernetes 1.30 or later.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: nodefence-watchdog
+  labels:
+    app.kubernetes.io/name: nodefence-agent
+    pod-security.kubernetes.io/enforce: privileged
+---
+apiVersion: v1
+kind: ServiceAccount
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+  labels:
+    app.kubernetes.io/name: nodefence-agent
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+  labels:
+    app.kubernetes.io/name: nodefence-agent
+rules:
+# To renew its own Lease, and to find peers.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get, list, create, update]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+  labels:
+    app.kubernetes.io/name: nodefence-agent
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}
+subjects:
+- {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: nodefence-agent
+rules:
+# To learn its failure domain, and to have its Lease go with its Node.
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: nodefence-agent
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: nodefence-agent}
+subjects:
+- {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
+---
+apiVersion: apps/v1
+kind: DaemonSet
+metadata:
+  name: nodefence-agent
+  namespace: nodefence-watchdog
+spec:
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: nodefence-agent
+  updateStrategy:
+    rollingUpdate: {maxSurge: 0, maxUnavailable: 10%}
+  # Until the new ones have found their peers.
+  minReadySeconds: 20
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: nodefence-agent
+    spec:
+      serviceAccountName: nodefence-agent
+      priorityClassName: system-node-critical
+      enableServiceLinks: false
+      # Peers must reach each other while the pods' network has no API server.
+      hostNetwork: true
+      # It ends within two seconds. Without the API server it may not disarm, and to kill it then resets the machine.
+      terminationGracePeriodSeconds: 86400
+      nodeSelector:
+        kubernetes.io/os: linux
+      tolerations:
+      - operator: Exists
+      containers:
+      - name: agent
+        image: ghcr.io/nodefence/nodefence:dev
+        command: [/nodefence-agent]
+        args:
+        - --node=$(NODE_NAME)
+        - --address=$(NODE_IP)
+        env:
+        - name: NODE_NAME
+          valueFrom:
+            fieldRef: {fieldPath: spec.nodeName}
+        - name: NODE_IP
+          valueFrom:
+            fieldRef: {fieldPath: status.hostIP}
+        ports:
+        - {name: peers, containerPort: 9470, protocol: UDP}
+        # No limits and no probes: what stops or kills the agent resets the machine.
+        resources:
+          requests: {cpu: 10m, memory: 20Mi}
+        securityContext:
+          # No lesser setting lets a container open a device of the host.
+          privileged: true
+          runAsUser: 0
+          readOnlyRootFilesystem: true
+        volumeMounts:
+        # Without the propagation it would keep volumes mounted that the kubelet has let go.
+        - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
+        - {name: state, mountPath: /var/lib/nodefence-agent}
+      volumes:
+      - name: host
+        hostPath: {path: /}
+      - name: state
+        hostPath: {path: /var/lib/nodefence-agent, type: DirectoryOrCreate}
+---
+# A busy API server serves the agents' renewals as it does the kubelets'.
+apiVersion: flowcontrol.apiserver.k8s.io/v1
+kind: FlowSchema
+metadata:
+  name: nodefence-agent
+spec:
+  priorityLevelConfiguration:
+    name: node-high
+  matchingPrecedence: 410
+  distinguisherMethod:
+    type: ByUser
+  rules:
+  - subjects:
+    - kind: ServiceAccount
+      serviceAccount: {name: nodefence-agent, namespace: nodefence-watchdog}
+    resourceRules:
+    - apiGroups: [coordination.k8s.io]
+      resources: [leases]
+      verbs: [get, create, update]
+      namespaces: [nodefence-watchdog]
+---
+# Whoever takes over one node speaks for no other.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: nodefence-agent-own-lease
+spec:
+  matchConstraints:
+    namespaceSelector:
+      matchLabels:
+        kubernetes.io/metadata.name: nodefence-watchdog
+    resourceRules:
+    - apiGroups: [coordination.k8s.io]
+      apiVersions: ["*"]
+      resources: [leases]
+      operations: [CREATE, UPDATE]
+  matchConditions:
+  - name: agent
+    expression: request.userInfo.username == 'system:serviceaccount:nodefence-watchdog:nodefence-agent'
+  validations:
+  - expression: object.metadata.name in request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])
+    message: an agent writes the Lease of its own node alone
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: nodefence-agent-own-lease
+spec:
+  policyName: nodefence-agent-own-lease
+  validationActions: [Deny]
+---
+# An agent that has lost its rights cannot say that it disarms: to delete all of this at once would reset machines.
+# This stands last, so that kubectl deletes it last.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: nodefence-agent-disarm-first
+spec:
+  paramKind: {apiVersion: coordination.k8s.io/v1, kind: Lease}
+  matchConstraints:
+    objectSelector:
+      matchLabels:
+        app.kubernetes.io/name: nodefence-agent
+    resourceRules:
+    - apiGroups: ["", rbac.authorization.k8s.io]
+      apiVersions: ["*"]
+      resources: [namespaces, serviceaccounts, roles, rolebindings]
+      operations: [DELETE]
+  validations:
+  - expression: "false"
+    messageExpression: >-
+      'the watchdog of ' + params.metadata.name + ' is armed: delete the DaemonSet nodefence-agent first, and wait
+      until its pods are gone; of a node that is dead, delete the Lease'
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: nodefence-agent-disarm-first
+spec:
+  policyName: nodefence-agent-disarm-first
+  validationActions: [Deny]
+  paramRef:
+    namespace: nodefence-watchdog
+    selector:
+      matchLabels:
+        nodefence.io/armed: "true"
+    parameterNotFoundAction: Allow

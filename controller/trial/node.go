@@ -1,0 +1,124 @@
+package trial
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+func (t Trial) cluster() *kube.Cluster {
+	return kube.NewCluster(t.Client, nil, clock.New(time.Now), zap.NewNop(), zap.NewNop())
+}
+
+// harmless refuses a reset that the control plane or a volume would suffer from. Where a drain is to come, the pods that it
+// moves do not count.
+func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	k := t.cluster()
+	if err := k.Glance(ctx, t.Node); err != nil {
+		return nil, err
+	}
+	n, there := k.Node(t.Node)
+	if !there || !kube.IsReady(n) || n.Status.NodeInfo.BootID != boot {
+		return nil, fmt.Errorf("%w: the node is not Ready, or no agent has run since its machine started", ErrRefused)
+	}
+	if plane := k.ControlPlane(); plane.Nodes[t.Node] {
+		why := plane.Quorum(t.Node, func(other string) bool { return t.well(ctx, k, other) }).Forbids()
+		if why != "" {
+			return nil, fmt.Errorf("%w: %s (S7)", ErrRefused, why)
+		}
+	}
+	pods, err := t.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + t.Node})
+	if err != nil {
+		return nil, fmt.Errorf("list its pods: %w", err)
+	}
+	writers := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !writes(&p) || drains && moves(&p) })
+	if len(writers) > 0 {
+		return nil, fmt.Errorf("%w: pods with volumes run there: %s; --drain moves those that can run elsewhere", ErrRefused, names(writers))
+	}
+	return n, nil
+}
+
+// well tells whether another node of the control plane can be counted on. One that is cordoned may be tested just now.
+func (t Trial) well(ctx context.Context, k *kube.Cluster, name string) bool {
+	n, there := k.Node(name)
+	if !there || !kube.IsReady(n) || n.Spec.Unschedulable || kube.NodeFacts(n).Taint.Present {
+		return false
+	}
+	l, err := t.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, name, metav1.GetOptions{})
+	return err == nil && time.Since(kube.LeaseFacts(l).RenewedAt) < fencing.LateAfter
+}
+
+// writes tells whether a pod runs and has a volume that is neither the host's nor made by the kubelet.
+func writes(p *corev1.Pod) bool {
+	runs := p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
+	return runs && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
+		return v.HostPath == nil && v.EmptyDir == nil && v.ConfigMap == nil && v.Secret == nil && v.Projected == nil && v.DownwardAPI == nil && v.Image == nil
+	})
+}
+
+// moves tells whether somebody makes a pod anew elsewhere.
+func moves(p *corev1.Pod) bool {
+	owner := metav1.GetControllerOfNoCopy(p)
+	return owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Node"
+}
+
+func names(pods []corev1.Pod) string {
+	all := make([]string, len(pods))
+	for i := range pods {
+		all[i] = pods[i].Namespace + "/" + pods[i].Name
+	}
+	return strings.Join(all, ", ")
+}
+
+// cordon gives what undoes it, also after ctx has ended. A cordon that was there stays.
+func (t Trial) cordon(ctx context.Context, n *corev1.Node) (undo func() error, _ error) {
+	set := func(on bool) error {
+		if n.Spec.Unschedulable {
+			return nil
+		}
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callWithin)
+		defer cancel()
+		patch := fmt.Appendf(nil, `{"spec":{"unschedulable":%t}}`, on)
+		if _, err := t.Client.CoreV1().Nodes().Patch(ctx, t.Node, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
+			return fmt.Errorf("set spec.unschedulable to %t: %w", on, err)
+		}
+		return nil
+	}
+	return func() error { return set(false) }, set(true)
+}
+
+// drain evicts until nothing is left that moves, as disruption budgets allow.
+func (t Trial) drain(ctx context.Context) error {
+	k := t.cluster()
+	left := ""
+	err := wait.PollUntilContextCancel(ctx, 2*time.Second, true, func(ctx context.Context) (bool, error) {
+		pods, err := k.Residents(ctx, t.Node)
+		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !moves(&p) })
+		if len(pods) > 0 && names(pods) != left {
+			left = names(pods)
+			fmt.Fprintln(t.Progress, "Evicting", left, "...")
+		}
+		for i := 0; err == nil && i < len(pods); i++ {
+			err = k.Evict(ctx, &pods[i])
+		}
+		return len(pods) == 0, err
+	})
+	if err != nil {
+		return fmt.Errorf("%w: the drain has not ended (%s): %w", ErrRefused, left, err)
+	}
+	return nil
+}

@@ -1,0 +1,139 @@
+// Package trial has the agent of a node let its watchdog fire, for a person who waits for the result.
+package trial
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/wait"
+
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// Trial is the test of one node's watchdog.
+type Trial struct {
+	Client kube.API
+	Node   string
+	// Drain has its pods evicted first.
+	Drain bool
+	// Progress is told of each step.
+	Progress io.Writer
+}
+
+// ErrRefused is the cause when the test would do harm, and ErrFailed when the watchdog does not cover the machine after it.
+var (
+	ErrRefused = errors.New("not tested")
+	ErrFailed  = errors.New("not covered")
+)
+
+const (
+	// orderLasts is above two renewals of the slowest agent. Later, what was looked at may be so no more.
+	orderLasts = 90 * time.Second
+	// armsWithin is above what an agent needs to find its peers.
+	armsWithin = 90 * time.Second
+	callWithin = 30 * time.Second
+)
+
+// Run resets the machine, and gives the bound with which it is covered from then on. The node is cordoned meanwhile, and
+// stays so where it is not known what has become of the test.
+func (t Trial) Run(ctx context.Context) (time.Duration, error) {
+	before, err := t.statement(ctx)
+	if err != nil {
+		return 0, err
+	}
+	n, err := t.harmless(ctx, before.BootID, t.Drain)
+	if err != nil {
+		return 0, err
+	}
+	uncordon, err := t.cordon(ctx, n)
+	if err != nil {
+		return 0, err
+	}
+	if t.Drain {
+		err = t.drain(ctx)
+	}
+	if err == nil {
+		_, err = t.harmless(ctx, before.BootID, false) // a pod may have come before the cordon, and a drain takes its time
+	}
+	if err != nil {
+		return 0, errors.Join(err, uncordon())
+	}
+	test, err := t.fire(ctx, before.BootID)
+	if err != nil {
+		return 0, fmt.Errorf("%w; the machine may be reset yet, so the node stays cordoned: see nodefence watchdog status, then kubectl uncordon %s", err, t.Node)
+	}
+	if err := uncordon(); err != nil {
+		return 0, err
+	}
+	if test.Failure != "" {
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.CleanRaw(test.Failure))
+	}
+	fmt.Fprintf(t.Progress, "%s reset the machine within %s of its last feed.\n", providers.CleanRaw(test.Identity), test.ResetWithin.Duration())
+	ctx, cancel := context.WithTimeout(ctx, armsWithin)
+	defer cancel()
+	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Armed })
+	if err != nil {
+		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.CleanRaw(s.Uncovered(true)))
+	}
+	return s.Bound(), nil
+}
+
+// fire gives the order, and waits for the agent's word on it.
+func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
+	order := protocol.Order{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderLasts)}
+	text, err := json.Marshal(order)
+	if err != nil {
+		return protocol.Test{}, err
+	}
+	patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%q}}}`, protocol.OrderKey, text)
+	ordering, cancel := context.WithDeadline(ctx, order.Until)
+	defer cancel()
+	_, err = t.Client.CoordinationV1().Leases(protocol.Namespace).Patch(ordering, t.Node, types.MergePatchType, patch, metav1.PatchOptions{})
+	if err == nil {
+		_, err = t.await(ordering, func(s *protocol.Statement) bool { return s.Test.ID == order.ID })
+	}
+	if err != nil {
+		return protocol.Test{}, fmt.Errorf("the agent has not taken the order (does it run, and is the machine's clock right?): %w", err)
+	}
+	fmt.Fprintln(t.Progress, "The watchdog is not fed. Waiting until the machine has started again ...")
+	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Test.ID == order.ID && s.Test.Over() })
+	if err != nil {
+		return protocol.Test{}, fmt.Errorf("the agent has not come back: %w", err)
+	}
+	return s.Test, nil
+}
+
+// await gives the last statement that was read. Failures pass: the machine may run one of the API servers.
+func (t Trial) await(ctx context.Context, done func(*protocol.Statement) bool) (last protocol.Statement, err error) {
+	err = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
+		s, err := t.statement(ctx)
+		if err == nil {
+			last = s
+		}
+		return done(&last), nil
+	})
+	return last, err
+}
+
+func (t Trial) statement(ctx context.Context) (protocol.Statement, error) {
+	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	defer cancel()
+	l, err := t.Client.CoordinationV1().Leases(protocol.Namespace).Get(ctx, t.Node, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		return protocol.Statement{}, fmt.Errorf("%w: %s", ErrRefused, protocol.NoAgent)
+	}
+	if err != nil {
+		return protocol.Statement{}, fmt.Errorf("read the agent's Lease: %w", err)
+	}
+	return protocol.Parse(l.Annotations[protocol.StatementKey])
+}

@@ -1,0 +1,45 @@
+package fencing
+
+import "slices"
+
+// requireOver: nothing runs on of what the node ran. Its machine is proved off, or a watchdog has ended its boot (S17). What
+// deletes needs requireProof itself (S15).
+func (k *checker) requireOver() {
+	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == k.c.Verdict.Provider })
+	if i < 0 {
+		k.requireProof()
+		return
+	}
+	s := k.o.Sources[i]
+	e, _ := k.newest(s)
+	w := e.Watchdog
+	k.require(k.o.Unaddressed+s.Unaddressed == "", "S1", "the machine cannot be asked: %s", k.o.Unaddressed+s.Unaddressed)
+	ended := e.Failure.Kind == NoFailure && w.Uncovered == "" && !w.EndedBy.IsZero() && w.Bound > 0 && w.Silent >= w.Bound
+	k.require(ended, "S17", "%s: the newest reading does not say that the boot has ended", s.Provider)
+	k.require(w.BootID != "" && w.BootID == k.o.Node.BootID, "S17", "%s speaks of the boot %q, the node's is %q", s.Provider, w.BootID, k.o.Node.BootID)
+	age := k.o.Now.Sub(e.AskedAt)
+	k.require(age >= 0 && age <= k.p.Freshness, "S17", "%s: the newest reading is %s old, at most %s are allowed", s.Provider, age, k.p.Freshness)
+	match, why := s.Expected.Match(e.Identity)
+	k.require(k.right(s, match), "S3", "%s: %s", s.Provider, why)
+	k.require(k.o.Lease.Age(k.o.Now) >= w.Bound, "S4", "the kubelet renewed its Lease %s ago, within the bound of %s", k.o.Lease.Age(k.o.Now), w.Bound)
+	k.require(!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound)), "S11", "the kubelet has outlived the agent by more than the bound of %s", w.Bound)
+	for _, other := range k.o.Sources {
+		if !other.Watchdog && !other.Supply && other.Unaddressed == "" {
+			k.requireDumb(other)
+		}
+	}
+}
+
+// requireDumb: a provider was asked and does not answer, and has not left the machine asleep (S12).
+func (k *checker) requireDumb(s Source) {
+	e, asked := k.newest(s)
+	k.require(e.Failure.Kind != NoFailure, "S17", "%s may answer, and then its word counts", s.Provider)
+	if !asked {
+		return
+	}
+	asleep := false
+	for _, e := range k.c.Witness(s.Provider).Readings {
+		asleep = e.Power == Suspended || asleep && e.Power == Unknown
+	}
+	k.require(!asleep, "S12", "%s last said that the machine is suspended", s.Provider)
+}

@@ -1,0 +1,176 @@
+// Package watchdog proves by the Lease of a node's agent that its machine's watchdog has ended a boot. The rule is in
+// package protocol, the agent in package agent.
+package watchdog
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"sync"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/kubeapi"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// About describes the driver.
+var About = providers.About{
+	Machines: "physical machines that run nodefence-agent", Identity: "system UUID, boot ID",
+	ToRead: "get on Leases",
+}
+
+type options struct {
+	AllowVirtualForTests bool `json:"allowVirtualForTests"`
+}
+
+// Driver reads the Leases of agents. A new one begins every proof anew.
+type Driver struct {
+	options
+	front   providers.Front
+	clients *kubeapi.Clients
+
+	mu sync.Mutex
+	// proofs are those that no reading has at present. old ones were not read since turned, and are dropped at the next turn.
+	proofs, old map[string]*protocol.Proof
+	turned      time.Time
+}
+
+// keptFor is above the time between two readings of a case, and below that between two of a healthy node.
+const keptFor = 2 * time.Minute
+
+// New makes a driver.
+func New(s providers.Settings) (providers.Driver, error) {
+	clients, err := kubeapi.NewClients(s)
+	if err != nil {
+		return nil, err
+	}
+	d := &Driver{clients: clients, front: providers.Front{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
+	if err := providers.DecodeOptions(s.Options, &d.options); err != nil {
+		return nil, err
+	}
+	return d, nil
+}
+
+func checkName(name string) error {
+	if len(validation.IsDNS1123Subdomain(name)) > 0 {
+		return providers.Problemf(fencing.Misconfigured, "the address is not the name of a node: leave machine out")
+	}
+	return nil
+}
+
+// ProvesEnded makes it a providers.Watchdog.
+func (*Driver) ProvesEnded() {}
+
+// AmbientCredentials: the Leases are in the cluster itself.
+func (*Driver) AmbientCredentials() string { return "the pod's own ServiceAccount" }
+
+// CredentialsKey is where a Secret holds the kubeconfig of a controller that runs outside of it.
+func (*Driver) CredentialsKey() string { return "kubeconfig" }
+
+var errNoPower = errors.New("a watchdog switches no power: give the group a provider that does")
+
+// PowerOff refuses.
+func (d *Driver) PowerOff(_ context.Context, m providers.Machine) error {
+	return d.front.Fail(m, "power off", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
+}
+
+// PowerOn refuses.
+func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
+	return d.front.Fail(m, "power on", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
+}
+
+// Read carries the proof about a machine on by one look. One that fails loses nothing: a Lease that is the same afterwards
+// was so all the time.
+func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
+	ctx, cancel := providers.Bounded(ctx)
+	defer cancel()
+	r := fencing.Reading{Provider: d.front.Provider, Driver: d.front.Driver, Address: d.front.Shown(m), AskedAt: d.front.Now()}
+	switch err := d.read(ctx, m, &r); {
+	case kubeapi.IsNotFound(err):
+		r.Watchdog.Uncovered = protocol.NoAgent
+	case err != nil:
+		r.Failure = d.front.Fail(m, "read the agent's Lease", err).Failure()
+	}
+	r.AnsweredAt = d.front.Now()
+	return r
+}
+
+func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Reading) error {
+	c, err := d.clients.Get(m.Credentials)
+	if err != nil {
+		return err
+	}
+	proof := d.take(m.Address)
+	defer d.putBack(m.Address, proof)
+	own, renewed, err := look(ctx, c, m.Address)
+	if err != nil {
+		return err
+	}
+	s := &own.Statement
+	r.Identity.UUID = providers.CleanRaw(s.SystemUUID)
+	r.Watchdog = fencing.Watchdog{BootID: providers.CleanRaw(s.BootID), RenewedAt: renewed}
+	if why := s.Uncovered(d.AllowVirtualForTests); why != "" {
+		r.Watchdog.Uncovered = providers.CleanRaw(why)
+		return nil
+	}
+	proof.See(own)
+	peers := proof.Wanted()
+	sights := make([]*protocol.Sight, len(peers))
+	var reading sync.WaitGroup
+	for i, p := range peers {
+		reading.Go(func() { sights[i], _, _ = look(ctx, c, p.Node) }) // one that cannot be read bears no witness
+	}
+	reading.Wait()
+	for i, sight := range sights {
+		if sight != nil {
+			proof.Hear(peers[i], sight)
+		}
+	}
+	r.Watchdog.Bound, r.Watchdog.Silent, r.Watchdog.EndedBy = s.Bound(), proof.Silent(), proof.EndedBy()
+	r.Raw = proof.String()
+	return nil
+}
+
+// look reads an agent's Lease from the API server's store: a call without a resource version passes every cache by.
+func look(ctx context.Context, c *kubeapi.Client, node string) (_ *protocol.Sight, renewed time.Time, _ error) {
+	if err := checkName(node); err != nil {
+		return nil, renewed, err
+	}
+	asked := c.Now()
+	var l coordinationv1.Lease
+	if err := c.Get(ctx, coordinationv1.SchemeGroupVersion.WithResource("leases"), protocol.Namespace, node, &l); err != nil {
+		return nil, renewed, err
+	}
+	s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
+	if err == nil && (l.UID == "" || l.ResourceVersion == "" || l.Spec.RenewTime == nil || s.Self.Node != node) {
+		err = errors.New("it is not as this node's agent writes it")
+	}
+	if err != nil {
+		return nil, renewed, providers.Problemf(fencing.Malformed, "Lease %s/%s: %v", protocol.Namespace, node, err)
+	}
+	return &protocol.Sight{AskedAt: asked, AnsweredAt: c.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
+}
+
+// take gives a node's proof to one reading. Another at the same time begins its own, which costs time at worst.
+func (d *Driver) take(node string) *protocol.Proof {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	proof := cmp.Or(d.proofs[node], d.old[node], &protocol.Proof{})
+	delete(d.proofs, node)
+	delete(d.old, node)
+	return proof
+}
+
+func (d *Driver) putBack(node string, proof *protocol.Proof) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if now := d.front.Now(); d.proofs == nil || now.Sub(d.turned) > keptFor {
+		d.proofs, d.old, d.turned = map[string]*protocol.Proof{}, d.proofs, now
+	}
+	d.proofs[node] = proof
+}

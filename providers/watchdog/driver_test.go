@@ -1,0 +1,122 @@
+package watchdog_test
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"path"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/watchdog"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// answer is what the server is about to say of a Lease in some second. x is silent, and its peers a and b renew.
+type answer struct {
+	protocol.Statement
+	second  int64
+	version string
+	instead http.HandlerFunc
+}
+
+// readAll reads x every five seconds of a played clock, until it has ended or two minutes are over.
+func readAll(t *testing.T, options string, change func(*answer)) (r fencing.Reading, second int64) {
+	var now atomic.Int64
+	server := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, req *http.Request) {
+		if req.Method != http.MethodGet || req.URL.Query().Has("resourceVersion") {
+			t.Errorf("%s %s is no reading from the store", req.Method, req.URL)
+		}
+		node := path.Base(req.URL.Path)
+		a := answer{second: now.Load(), version: "1", Statement: protocol.Statement{
+			Version: protocol.Version, Sequence: uint64(now.Load() / 5), BootID: "boot", SystemUUID: "uuid", Self: protocol.Peer{Node: node}, Armed: true, Limit: 10, Timeout: 10,
+			Peers: []protocol.Peer{{Node: "a"}, {Node: "b"}}, Settings: "s", Test: protocol.Test{ID: "1", Settings: "s", ResetWithin: 11},
+		}}
+		change(&a)
+		w.Header().Set("Content-Type", "application/json")
+		if a.instead != nil {
+			a.instead(w, req)
+			return
+		}
+		text, _ := json.Marshal(a.Statement)
+		fmt.Fprintf(w, `{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"uid":"u","resourceVersion":%q,"annotations":{%q:%q}},"spec":{"renewTime":"2026-01-01T00:00:00.000000Z"}}`,
+			a.version, protocol.StatementKey, text)
+	}))
+	defer server.Close()
+	ca := base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
+	m := providers.Machine{Node: "x", Address: "x", Credentials: providers.Credentials{Password: fmt.Sprintf(`current-context: c
+contexts: [{name: c, context: {cluster: c, user: u}}]
+clusters: [{name: c, cluster: {server: %q, certificate-authority-data: %s}}]
+users: [{name: u, user: {token: secret-token}}]`, server.URL, ca)}}
+	d, err := watchdog.New(providers.Settings{Options: []byte(options), Now: func() time.Time { return time.Unix(now.Load(), 0) }})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if d.PowerOff(t.Context(), m) == nil || d.PowerOn(t.Context(), m) == nil {
+		t.Error("it claims to switch the power")
+	}
+	for ; ; now.Add(5) {
+		ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
+		r = d.Read(ctx, m)
+		cancel()
+		if r.Power != fencing.Unknown || strings.Contains(fmt.Sprint(r), "secret-token") {
+			t.Fatalf("it says more than it may: %+v", r)
+		}
+		if !r.Watchdog.EndedBy.IsZero() || now.Load() == 120 {
+			return r, now.Load()
+		}
+	}
+}
+
+func TestRead(t *testing.T) {
+	of := func(node string, from, until int64, change func(*answer)) func(*answer) {
+		return func(a *answer) {
+			if a.Self.Node == node && a.second >= from && a.second <= until {
+				change(a)
+			}
+		}
+	}
+	virtual := func(a *answer) { a.Virtual = "QEMU" }
+	missing := func(a *answer) { a.instead = http.NotFound }
+	hangs := func(a *answer) { a.instead = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() } }
+	dies := func(a *answer) {
+		a.instead = func(w http.ResponseWriter, _ *http.Request) {
+			fmt.Fprint(w, `{"apiVersion":"coordination.k8s.io/v1","kind":"Le`)
+		}
+	}
+	for name, c := range map[string]struct {
+		options string
+		change  func(*answer)
+		want    string
+	}{
+		"silent":                    {"", func(*answer) {}, "60 Ended"},
+		"it renews":                 {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
+		"disarmed at last":          {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
+		"virtual":                   {"", virtual, "120 Uncovered"},
+		"virtual, for tests":        {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
+		"no Lease":                  {"", of("x", 60, 120, missing), "120 Uncovered"},
+		"none of a peer":            {"", of("a", 0, 120, missing), "120 Armed"},
+		"a peer's name is a path":   {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
+		"another node's":            {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
+		"no resource version":       {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
+		"later rules":               {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
+		"the server dies half-way":  {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
+		"it hangs at the last look": {"", of("x", 60, 60, hangs), "65 Ended"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			r, second := readAll(t, c.options, c.change)
+			if got := strings.TrimSpace(fmt.Sprintln(second, r.Said(), r.Failure.Kind)); got != c.want {
+				t.Errorf("%s, want %s: %+v", got, c.want, r)
+			}
+		})
+	}
+}

@@ -1,0 +1,175 @@
+package watchdog
+
+import (
+	"fmt"
+	"slices"
+	"sync"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/test/controlplane"
+)
+
+func TestMachines(t *testing.T) {
+	r := withMachines(t, [6]timer{exact, exact, ofBMC, slow, exact, ignored})
+	controller := r.startController()
+	r.tested()
+	r.rackWithoutPower(r.machines[:2])
+	r.rackCutOff(r.machines[2:4])
+	r.unharmed("An agent is upgraded, and another is killed and started again", func() {
+		upgraded, killed := r.machines[2], r.machines[4]
+		upgraded.tell("terminate")
+		killed.tell("kill")
+		killed.tell("start")
+		time.Sleep(25 * time.Second)
+		upgraded.tell("start")
+	})
+	r.unharmed("The API server is away for two minutes", func() {
+		r.Cluster.StopAPIServer()
+		time.Sleep(2 * time.Minute)
+		must(t, r.Cluster.StartAPIServer(t.Context()))
+		controller.Kill() // it has lost the lead, and a kubelet would start it again
+		r.startController()
+		time.Sleep(30 * time.Second)
+	})
+	r.machines[0].small()
+}
+
+func (m *machine) node() *corev1.Node {
+	n, err := m.Cluster.Admin.CoreV1().Nodes().Get(m.t.Context(), m.name, metav1.GetOptions{})
+	must(m.t, err)
+	return n
+}
+
+func (m *machine) tainted() bool {
+	return slices.ContainsFunc(m.node().Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService })
+}
+
+// well waits until all nodes take pods, and all agents have each other for peers and are armed if they can be.
+func (r *room) well() {
+	r.t.Helper()
+	for _, m := range r.machines {
+		r.await(m.name+" is well", func() bool {
+			s, n := m.says(), m.node()
+			boot, _ := m.state()
+			return s.BootID == boot && len(s.Peers) == len(r.machines)-1 && s.Armed == (s.Test.ResetWithin > 0) && controlplane.Ready(n) == corev1.ConditionTrue && len(n.Spec.Taints) == 0
+		})
+	}
+}
+
+func (m *machine) place(app string) {
+	must(m.t, m.Cluster.CreateStatefulSet(m.t.Context(), "default", app, m.name))
+	on, err := m.Cluster.WaitRunning(m.t.Context(), "default", app+"-0", "")
+	if err != nil || on != m.name {
+		m.t.Fatalf("%s runs on %q, not on %s: %v", app, on, m.name, err)
+	}
+}
+
+func (r *room) tested() {
+	r.Timeline.Title("Each watchdog is tested", "One takes twice the time that it says, and one is ignored.")
+	r.well()
+	r.want(2, "never tested", "nodefence check --config lab.yaml")
+	for _, m := range r.machines[1:5] {
+		r.want(0, "is covered", "nodefence watchdog test "+m.name)
+	}
+	r.want(2, "the timer is ignored", "nodefence watchdog test c-2")
+	r.machines[0].place("first")
+	r.want(2, "default/first-0", "nodefence watchdog test a-1")
+	r.want(0, "is covered", "nodefence watchdog test a-1 --drain")
+	if s := r.machines[3].says(); s.Test.ResetWithin < 19 {
+		r.t.Errorf("the slow timer was measured at %v s", s.Test.ResetWithin)
+	}
+	r.want(0, "c-2 no", "nodefence watchdog status")
+	r.want(2, "the machine is virtual", "nodefence check --config sample.yaml")
+	r.want(0, "covered, with a bound of", "kubectl get fencingmachines -o wide")
+	r.want(0, "proved to have ended", "nodefence rehearse a-1 --config lab.yaml")
+	if r.t.Failed() {
+		r.t.FailNow()
+	}
+}
+
+// released has a rack fail on which StatefulSets run, sees them run elsewhere, and gives how long the last taint took.
+func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
+	r.well()
+	for _, m := range rack {
+		m.place("db-" + m.name)
+	}
+	r.Timeline.Zero()
+	since := time.Now()
+	took := make([]time.Duration, len(rack))
+	var all sync.WaitGroup
+	for i, m := range rack {
+		all.Go(func() {
+			boot, _ := m.state()
+			fail(m)
+			r.await(m.name+" is tainted", m.tainted)
+			took[i] = time.Since(since)
+			_, err := r.Cluster.WaitRunning(r.t.Context(), "default", "db-"+m.name+"-0", m.name)
+			must(r.t, err)
+			m.mu.Lock()
+			defer m.mu.Unlock()
+			ran := m.ran[boot].Sub(since)
+			r.Timeline.Add("story", "%s: its boot ran for %.1f s more, it was tainted after %.1f s, its workload ran elsewhere after %.1f s", m.name, ran.Seconds(), took[i].Seconds(), time.Since(since).Seconds())
+			if ran >= took[i]-time.Second {
+				r.t.Errorf("a process on %s has outlived the taint", m.name)
+			}
+		})
+	}
+	all.Wait()
+	return slices.Max(took)
+}
+
+func (r *room) rackWithoutPower(rack []*machine) {
+	r.Timeline.Title("A rack loses its power", "It has no BMCs, and nobody is asked.")
+	if took := r.released(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
+		r.t.Errorf("released after %s; the goal is 90 s", took)
+	}
+	r.want(0, "its watchdog had reset the machine", "nodefence explain "+rack[0].name)
+	for _, m := range rack {
+		m.powerOn()
+	}
+}
+
+func (r *room) rackCutOff(rack []*machine) {
+	r.Timeline.Title("A rack is cut off", "Its machines see each other. They are reset first, and released then.")
+	r.released(rack, func(m *machine) { m.cut(true) })
+	for _, m := range rack {
+		m.cut(false)
+	}
+}
+
+func (r *room) unharmed(title string, do func()) {
+	r.well()
+	r.Timeline.Title(title, "Nobody is reset.")
+	resets := func() (all []int) {
+		for _, m := range r.machines {
+			_, n := m.state()
+			all = append(all, n)
+		}
+		return all
+	}
+	before := resets()
+	do()
+	r.well()
+	if after := resets(); !slices.Equal(before, after) {
+		r.t.Errorf("resets before: %v, after: %v", before, after)
+	}
+}
+
+func (m *machine) small() {
+	m.tell("measure")
+	var most, unlocked, ordinary int
+	m.await("the agent is measured", func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		_, err := fmt.Sscan(m.measured, &most, &unlocked, &ordinary)
+		return err == nil
+	})
+	m.t.Logf("the agent had %d kB at most; %d kB are not locked, %d threads lack real-time priority", most, unlocked, ordinary)
+	if most<<10 > 20e6 || unlocked > 64 || ordinary > 0 {
+		m.t.Error("want under 20 MB, all locked but the kernel's own pages, all threads real-time")
+	}
+}
