@@ -105,6 +105,7 @@ func TestOptionsShowNoSecret(t *testing.T) {
 		"aws":        {"region", "account", "endpoint", "callsPerSecond", "password"},
 		"libvirt":    {"hosts", "fixedHost", "socket", "user", "keyFile", "certificateFile", "knownHostsFile", "password"},
 		"proxmox":    {"password"},
+		"nutanix":    {"password"},
 		"bmc":        {"drivers", "port", "inventory", "basicAuth", "disableEtagMatch", "password"},
 		"vsphere":    {"keepSession", "password"},
 		"fenceagent": {"agent", "directory", "parameters", "passwordAs", "acceptLooseOff", "password"},

@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/providers/kubevirt"
 	"github.com/nodefence/nodefence/providers/libvirt"
 	"github.com/nodefence/nodefence/providers/metal3"
+	"github.com/nodefence/nodefence/providers/nutanix"
 	"github.com/nodefence/nodefence/providers/openstack"
 	"github.com/nodefence/nodefence/providers/proxmox"
 	"github.com/nodefence/nodefence/providers/redfish"
@@ -30,6 +31,7 @@ func Registry() providers.Registry {
 		"ipmi":       ipmi.New,
 		"libvirt":    libvirt.New,
 		"proxmox":    proxmox.New,
+		"nutanix":    nutanix.New,
 		"redfish":    redfish.New,
 		"vsphere":    vsphere.New,
 		"fenceagent": fenceagent.New,
@@ -52,6 +54,7 @@ func About() map[string]providers.About {
 		"ipmi":       ipmi.About,
 		"libvirt":    libvirt.About,
 		"proxmox":    proxmox.About,
+		"nutanix":    nutanix.About,
 		"redfish":    redfish.About,
 		"vsphere":    vsphere.About,
 		"fenceagent": fenceagent.About,

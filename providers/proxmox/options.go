@@ -4,8 +4,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
-	"net/url"
 	"regexp"
 	"strconv"
 	"strings"
@@ -24,26 +22,9 @@ func parseOptions(raw json.RawMessage) (o options, err error) {
 // apiPort is that of Proxmox VE's API (https://pve.proxmox.com/wiki/Proxmox_VE_API).
 const apiPort = "8006"
 
-var errAddress = errors.New("give a host, host:port or https URL without path, such as pve-1.example.com")
-
-// parseAddress gives the host and port of Machine.Address. Its errors do not repeat it: it
-// may hold a password.
+// parseAddress gives the host and port of Machine.Address.
 func parseAddress(address string) (string, error) {
-	if !strings.Contains(address, "://") {
-		address = "https://" + address
-	}
-	u, err := url.Parse(address)
-	switch {
-	case err != nil:
-		return "", fmt.Errorf("the address is no URL: %w", errAddress)
-	case u.User != nil:
-		return "", errors.New("the address holds credentials; put them into the Secret")
-	case u.Scheme != "https", u.Hostname() == "", strings.HasSuffix(u.Host, ":"), strings.Trim(u.Path, "/") != "", u.RawQuery != "", u.Fragment != "":
-		return "", fmt.Errorf("the address is not one of Proxmox VE: %w", errAddress)
-	case u.Port() != "":
-		return u.Host, nil
-	}
-	return net.JoinHostPort(u.Hostname(), apiPort), nil
+	return providers.ServerAddress(address, apiPort, "Proxmox VE", "pve-1.example.com")
 }
 
 // wanted names a virtual machine by one of its three names.

@@ -1,0 +1,31 @@
+package providers
+
+import (
+	"errors"
+	"fmt"
+	"net"
+	"net/url"
+	"strings"
+)
+
+// ServerAddress gives host and port of a Machine.Address that names an API over HTTPS: a host, host:port, or a URL
+// without a path. port counts where it has none. The errors name the product and an example, and do not repeat the
+// address: it may hold a password.
+func ServerAddress(address, port, product, example string) (string, error) {
+	if !strings.Contains(address, "://") {
+		address = "https://" + address
+	}
+	advice := "give a host, host:port or https URL without path, such as " + example
+	u, err := url.Parse(address)
+	switch {
+	case err != nil:
+		return "", fmt.Errorf("the address is no URL: %s", advice)
+	case u.User != nil:
+		return "", errors.New("the address holds credentials; put them into the Secret")
+	case u.Scheme != "https", u.Hostname() == "", strings.HasSuffix(u.Host, ":"), strings.Trim(u.Path, "/") != "", u.RawQuery != "", u.Fragment != "":
+		return "", fmt.Errorf("the address is not one of %s: %s", product, advice)
+	case u.Port() != "":
+		return u.Host, nil
+	}
+	return net.JoinHostPort(u.Hostname(), port), nil
+}

@@ -1,0 +1,98 @@
+package nutanix
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/google/uuid"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// scheme begins the spec.providerID that Nutanix' cloud controller, Cluster API and OpenShift set.
+const scheme = "nutanix://"
+
+// mostName is the longest name that the API takes for a virtual machine, in characters.
+const mostName = 80
+
+var uuidForm = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
+
+func parseAddress(address string) (string, error) {
+	return providers.ServerAddress(address, "9440", "Prism Central", "prism.example.com")
+}
+
+func checkAddress(address string) error {
+	_, err := parseAddress(address)
+	return err
+}
+
+// wanted names a virtual machine by its UUID, or else by its name.
+type wanted struct {
+	id   uuid.UUID
+	name string
+}
+
+// parseSystem reads Machine.System: a provider ID, a UUID or a name.
+func parseSystem(system string) (wanted, error) {
+	id := strings.TrimPrefix(system, scheme)
+	switch {
+	case uuidForm.MatchString(id):
+		parsed, err := uuid.Parse(id)
+		return wanted{id: parsed}, err
+	case system == "":
+		return wanted{}, errors.New("nothing says which virtual machine it is: the Node has neither a provider ID nor a system UUID, and the machine no `system`")
+	case strings.Contains(system, "://"), len([]rune(system)) > mostName:
+		return wanted{}, errors.New("`system` is neither nutanix://UUID, nor the UUID or the name of a virtual machine")
+	}
+	return wanted{name: system}, nil
+}
+
+// filter selects the machine in OData. Some guests see their UUID with its first three fields swapped.
+func (w wanted) filter() string {
+	if w.name != "" {
+		return "name eq '" + strings.ReplaceAll(w.name, "'", "''") + "'"
+	}
+	swapped := w.id
+	slices.Reverse(swapped[0:4])
+	slices.Reverse(swapped[4:6])
+	slices.Reverse(swapped[6:8])
+	return fmt.Sprintf("extId eq '%s' or extId eq '%s'", w.id, swapped)
+}
+
+// among gives the machines that are meant: no filter is relied on.
+func (w wanted) among(all []vm) []vm {
+	return slices.DeleteFunc(slices.Clone(all), func(v vm) bool {
+		if w.name != "" {
+			return v.Name != w.name
+		}
+		return !fencing.SameUUID(v.ID, w.id.String())
+	})
+}
+
+func (w wanted) String() string {
+	if w.name != "" {
+		return fmt.Sprintf("the name %q", w.name)
+	}
+	return "the UUID " + w.id.String()
+}
+
+// locate finds what cannot work before anything is sent.
+func locate(m providers.Machine) (access, wanted, error) {
+	host, err := parseAddress(m.Address)
+	var w wanted
+	if err == nil {
+		w, err = parseSystem(cmp.Or(m.System, m.Expected.InstanceID, m.Expected.UUID))
+	}
+	switch {
+	case err != nil:
+		return access{}, w, providers.Problemf(fencing.Misconfigured, "%v", err)
+	case m.Credentials.Username == "", m.Credentials.Password == "":
+		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials lack the user name or the password; for an API key the user name is %s", keyHeader)
+	}
+	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
+}

@@ -1,0 +1,179 @@
+package nutanix
+
+import (
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"maps"
+	"net/http"
+	"net/url"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+const (
+	vmsPath      = "/api/vmm/v4.0/ahv/config/vms"
+	clustersPath = "/api/clustermgmt/v4.0/config/clusters"
+	tasksPath    = "/api/prism/v4.0/config/tasks"
+
+	// keyHeader carries the API key of a service account. As a user name it says that the password is one.
+	keyHeader = "X-ntnx-api-key"
+
+	// pageSize is the most that the API gives at once, and mostPages bounds a list.
+	pageSize  = 100
+	mostPages = 10
+	// maxBody bounds one answer, in bytes: a page of machines with all their disks.
+	maxBody = 8 << 20
+)
+
+// access is a Prism Central, and who asks it.
+type access struct {
+	host, fingerprint string
+	creds             providers.Credentials
+}
+
+// header gives the one by which each request logs in.
+func (a access) header() (name, prefix, secret string) {
+	if strings.EqualFold(a.creds.Username, keyHeader) {
+		return keyHeader, "", a.creds.Password
+	}
+	return "Authorization", "Basic ", base64.StdEncoding.EncodeToString([]byte(a.creds.Username + ":" + a.creds.Password))
+}
+
+// rests keeps accounts from asking that were just refused or throttled. All machines have the same
+// account, and their readings together would lock it within seconds.
+type rests struct {
+	mu sync.Mutex
+	of map[access]rest
+}
+
+type rest struct {
+	until time.Time
+	why   providers.Problem
+}
+
+func (r *rests) begin(who access, why providers.Problem, now time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.of == nil {
+		r.of = map[access]rest{}
+	}
+	maps.DeleteFunc(r.of, func(_ access, old rest) bool { return now.After(old.until) })
+	r.of[who] = rest{now.Add(why.RetryAfter), why}
+}
+
+func (r *rests) forbid(who access, now time.Time) error {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	last := r.of[who]
+	if !now.Before(last.until) {
+		return nil
+	}
+	p := providers.Refusedf(last.why.Kind, "nothing was sent, as this was said a moment ago: %s", last.why.Text)
+	p.RetryAfter = last.until.Sub(now)
+	return p
+}
+
+// talk is the exchange of one reading or command.
+type talk struct {
+	http  *providers.HTTP
+	who   access
+	rests *rests
+	now   func() time.Time
+	// trustedUntil is that of the last answer.
+	trustedUntil time.Time
+}
+
+func (d *driver) talk(who access) (*talk, error) {
+	if err := d.rests.forbid(who, d.front.Now()); err != nil {
+		return nil, err
+	}
+	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
+	if err != nil {
+		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
+	}
+	return &talk{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, rests: &d.rests, now: d.front.Now}, nil
+}
+
+// answer is the envelope of all that the API says. An empty list has no data.
+type answer[T any] struct {
+	Data     T `json:"data"`
+	Metadata struct {
+		Total *int `json:"totalAvailableResults"`
+	} `json:"metadata"`
+	etag string
+}
+
+// call makes one request. what names it for people.
+func call[T any](ctx context.Context, t *talk, what, method, path string, more map[string]string) (answer[T], error) {
+	name, prefix, secret := t.who.header()
+	header := http.Header{"Accept": {"application/json"}, "Content-Type": {"application/json"}}
+	header.Set(name, prefix+secret)
+	for k, v := range more {
+		header.Set(k, v)
+	}
+	var said answer[T]
+	a, err := t.http.Do(ctx, providers.Request{Method: method, URL: "https://" + t.who.host + path, Header: header})
+	switch {
+	case err != nil && ctx.Err() != nil:
+		return said, ctx.Err()
+	case err != nil:
+		kind, words := providers.ExplainHTTP(err)
+		return said, providers.Problemf(kind, "%s: %s", what, t.clean(strings.ReplaceAll(words, path, "")))
+	case a.Status != http.StatusOK && a.Status != http.StatusAccepted:
+		p := refused(what, a, t.now())
+		p.Text = t.clean(p.Text)
+		if p.RetryAfter > 0 {
+			t.rests.begin(t.who, *p, t.now())
+		}
+		return said, p
+	}
+	if err := json.Unmarshal(a.Body, &said); err != nil {
+		return said, malformed(what)
+	}
+	said.etag = a.Header.Get("ETag")
+	t.trustedUntil = a.TrustedUntil
+	return said, nil
+}
+
+// clean takes the secrets out of what an endpoint has said.
+func (t *talk) clean(text string) string {
+	_, _, secret := t.who.header()
+	return providers.WithoutSecrets(text, secret, t.who.creds.Password)
+}
+
+// list gives all that one of the filters selects, or everything without any. What a list lacks counts
+// as not being there, so one that is not known to be whole is an error.
+func list[T any](ctx context.Context, t *talk, what, path string, filters ...string) ([]T, error) {
+	path += fmt.Sprintf("?$limit=%d", pageSize)
+	if len(filters) > 0 {
+		path += "&$filter=" + strings.ReplaceAll(url.QueryEscape(strings.Join(filters, " or ")), "+", "%20")
+	}
+	var all []T
+	total := 0
+	for page := range mostPages {
+		a, err := call[[]T](ctx, t, what, http.MethodGet, fmt.Sprintf("%s&$page=%d", path, page), nil)
+		switch {
+		case err != nil:
+			return nil, err
+		case a.Metadata.Total == nil:
+			return nil, malformed(what)
+		case page > 0 && *a.Metadata.Total != total:
+			return nil, providers.Problemf(fencing.Busy, "%s: the list has changed between two of its pages", what)
+		}
+		total = *a.Metadata.Total
+		all = append(all, a.Data...)
+		if len(all) >= total {
+			return all, nil
+		}
+		if len(a.Data) < pageSize {
+			break
+		}
+	}
+	return nil, providers.Problemf(fencing.Malformed, "%s: only %d of %d could be read", what, len(all), total)
+}

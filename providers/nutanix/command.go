@@ -1,0 +1,100 @@
+package nutanix
+
+import (
+	"cmp"
+	"context"
+	"net/http"
+	"net/url"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// taskTime is how long a command's task is watched for a refusal.
+const taskTime = 3 * time.Second
+
+// PowerOff forces the machine off: the guest is not asked.
+func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
+	return d.command(ctx, m, "power off", "power-off", fencing.Off)
+}
+
+// PowerOn starts it.
+func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
+	return d.command(ctx, m, "power on", "power-on", fencing.On)
+}
+
+func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to fencing.PowerState) error {
+	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+		who, w, err := locate(m)
+		if err != nil {
+			return err
+		}
+		t, err := d.talk(who)
+		if err != nil {
+			return err
+		}
+		defer t.http.Close()
+		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+			found, err := t.look(ctx, []wanted{w}, false)
+			s := found[w]
+			power, against := s.power()
+			if power == fencing.Suspended && to == fencing.On {
+				against = providers.Problemf(fencing.Failed, "%s is paused, and would go on with its old memory: power it off first", s.Name)
+			}
+			return providers.Target{
+				Name: s.Name, Identity: s.identity(m.Expected), Proof: providers.ByProviderID, Against: against, Done: power == to,
+				Repeat: to == fencing.Off, // the record may lag behind, and a shorter hold follows
+				Send:   func(ctx context.Context) error { return t.send(ctx, s.vm, action) },
+			}, cmp.Or(err, s.err)
+		})
+	})
+}
+
+// send gives a command. The API wants the ETag of the machine, which no list has, and an ID by which
+// it knows a request that comes twice.
+func (t *talk) send(ctx context.Context, v vm, action string) error {
+	path := vmsPath + "/" + url.PathEscape(v.ID)
+	now, err := call[vm](ctx, t, "read the virtual machine", http.MethodGet, path, nil)
+	switch {
+	case err != nil:
+		p := providers.ProblemOf(err)
+		p.Refused = true
+		return p
+	case now.Data.ID != v.ID, now.etag == "":
+		return providers.Refusedf(fencing.Malformed, "nothing was sent: Prism Central gives no ETag of %s; does a proxy stand before it?", v.Name)
+	}
+	begun, err := call[reference](ctx, t, action, http.MethodPost, path+"/$actions/"+action, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
+	switch {
+	case err != nil:
+		return err
+	case begun.Data.ID == "":
+		return malformed(action)
+	}
+	return t.watch(ctx, begun.Data)
+}
+
+// watch gives a task a moment to fail: what the cluster has against a command, only the task tells.
+func (t *talk) watch(ctx context.Context, begun reference) error {
+	ctx, cancel := context.WithTimeout(ctx, taskTime)
+	defer cancel()
+	for wait := 100 * time.Millisecond; ; wait *= 2 {
+		select {
+		case <-ctx.Done():
+			return nil // it was accepted; only readings can tell the rest
+		case <-time.After(wait):
+		}
+		a, err := call[task](ctx, t, "read the task", http.MethodGet, tasksPath+"/"+url.PathEscape(begun.ID), nil)
+		if err != nil {
+			return nil //nolint:nilerr // the command was accepted, and that is all that was asked
+		}
+		switch a.Data.Status {
+		case "SUCCEEDED":
+			return nil
+		case "FAILED", "CANCELED":
+			return providers.Problemf(fencing.Failed, "the task is %s: %s", a.Data.Status, providers.CleanRaw(t.clean(cmp.Or(a.Data.Errors.String(), a.Data.Legacy))))
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package nutanix_test
+
+import (
+	"io"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"go.uber.org/goleak"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/nutanix"
+	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/test/lab/prismapi"
+)
+
+func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// serve starts a Prism Central whose one machine runs in the first of two clusters, and makes a driver for it.
+func serve(t *testing.T, id, name string, now func() time.Time, accounts ...prismapi.Account) (*prismapi.Server, providers.Driver) {
+	t.Helper()
+	s := prismapi.Start(prismapi.Records{
+		VMs:      []prismapi.VM{{ID: id, BIOS: id, Name: name, State: "ON", Cluster: "east", Host: "east-1"}},
+		Clusters: []prismapi.Cluster{prismapi.Healthy("east"), prismapi.Healthy("west")},
+	}, accounts...)
+	t.Cleanup(s.Close)
+	d, err := nutanix.New(providers.Settings{Name: "prism", TLS: providers.TLS{CA: s.CAPEM()}, Now: now})
+	if err != nil {
+		t.Fatal(err)
+	}
+	nutanix.Gather(d, time.Millisecond)
+	return s, d
+}
+
+type fault = func(http.ResponseWriter, *http.Request) bool
+
+func hang(_ http.ResponseWriter, r *http.Request) bool {
+	<-r.Context().Done()
+	panic(http.ErrAbortHandler) // an empty answer might still be read
+}
+
+// at plays a fault for the paths that end so.
+func at(end string, f fault) fault {
+	return func(w http.ResponseWriter, r *http.Request) bool {
+		return strings.HasSuffix(r.URL.Path, end) && f(w, r)
+	}
+}
+
+func answers(status int, body string) fault {
+	return func(w http.ResponseWriter, _ *http.Request) bool {
+		w.WriteHeader(status)
+		_, _ = io.WriteString(w, body)
+		return true
+	}
+}
+
+func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
+	s, d := serve(t, spec.UUID, spec.Serial, time.Now,
+		prismapi.Account{Name: spec.Operator.Username, Password: spec.Operator.Password},
+		prismapi.Account{Name: spec.Reader.Username, Password: spec.Reader.Password, ReadOnly: true})
+	words := map[fencing.PowerState]string{fencing.On: "ON", fencing.Off: "OFF", fencing.Suspended: "PAUSED"}
+	begun := `{"metadata":{"totalAvailableResults":1},"data":[{"extId":"` + spec.UUID + `","cluster":{"extId":"east"}`
+	played := map[providertest.Capability]fault{
+		providertest.Hangs:      hang,
+		providertest.HangsLater: at("/hosts", hang),
+		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
+		providertest.Truncated:  at("/vms", answers(http.StatusOK, begun+`,"powerState":"OFF"`)),
+		providertest.NoState:    at("/vms", answers(http.StatusOK, begun+`}]}`)),
+		providertest.Busy:       answers(http.StatusServiceUnavailable, ""),
+	}
+	return &providertest.Endpoint{
+		Driver: d, Machine: providers.Machine{Address: s.Addr(), System: "nutanix://" + spec.UUID},
+		Identity: fencing.Identity{UUID: spec.UUID, InstanceID: spec.UUID},
+		LogIns:   s.Calls, Commands: s.Commands,
+		Set: func(p fencing.PowerState) { s.With(func(r *prismapi.Records) { r.VMs[0].State = words[p] }) },
+		Get: func() (is fencing.PowerState) {
+			s.With(func(r *prismapi.Records) {
+				for p, word := range words {
+					if r.VMs[0].State == word {
+						is = p
+					}
+				}
+			})
+			return is
+		},
+		Play: func(c providertest.Capability) {
+			s.Intercept(played[c])
+			if c == providertest.Closed {
+				s.Close()
+			}
+		},
+		Delay: func(d time.Duration) {
+			s.Intercept(func(_ http.ResponseWriter, r *http.Request) bool {
+				select {
+				case <-time.After(d):
+					return false
+				case <-r.Context().Done():
+					return true
+				}
+			})
+		},
+	}
+}
+
+func TestConformance(t *testing.T) {
+	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
+		providertest.CountsSessions:  "each request logs in by itself",
+		providertest.PoweringOff:     "a guest that shuts down is ON",
+		providertest.NoIdentity:      "every virtual machine has a UUID",
+		providertest.TellsPermission: "Prism Central does not tell an account what it may do",
+	}})
+}

@@ -1,0 +1,10 @@
+package nutanix
+
+import (
+	"time"
+
+	"github.com/nodefence/nodefence/providers"
+)
+
+// Gather sets how long a reading waits for others: tests make hundreds, one after the other.
+func Gather(d providers.Driver, wait time.Duration) { d.(*driver).batch.Gather = wait }

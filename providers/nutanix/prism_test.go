@@ -1,0 +1,314 @@
+package nutanix_test
+
+import (
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/nutanix"
+	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/test/lab/prismapi"
+)
+
+const (
+	id      = "5b0b39c7-aca1-4644-a10c-3e161030fe11"
+	swapped = "c7390b5b-a1ac-4446-a10c-3e161030fe11"
+	otherID = "841aca0e-428e-4289-acf4-bd0f6a16d5d1"
+	vmName  = "Tim's node & co+1"
+	key     = "f3a1c09b7d2e4865"
+)
+
+type records = prismapi.Records
+
+// prism has one machine that is off, and is asked with an API key.
+type prism struct {
+	*prismapi.Server
+	driver  providers.Driver
+	machine providers.Machine
+	// later is by how much the driver's clock is ahead.
+	later atomic.Int64
+}
+
+func newPrism(t *testing.T) *prism {
+	t.Helper()
+	p := &prism{}
+	p.Server, p.driver = serve(t, id, vmName, func() time.Time { return time.Now().Add(time.Duration(p.later.Load())) }, prismapi.Account{Password: key})
+	p.With(state("OFF"))
+	p.machine = providers.Machine{Node: "node-1", Address: p.Addr(), Credentials: providers.Credentials{Username: "x-ntnx-api-key", Password: key}}
+	p.machine.Expected.UUID = id
+	return p
+}
+
+// reads wants a power state, or the kind of a failure.
+func (p *prism) reads(t *testing.T, want fmt.Stringer) fencing.Reading {
+	t.Helper()
+	r := p.driver.Read(t.Context(), p.machine)
+	if r.Power != want && r.Failure.Kind != want {
+		t.Errorf("%v, failure %v: %s; want %v", r.Power, r.Failure.Kind, r.Failure.Message, want)
+	}
+	return r
+}
+
+func state(word string) func(*records) { return func(r *records) { r.VMs[0].State = word } }
+
+func task(status, vm string) func(*records) {
+	return func(r *records) {
+		r.Tasks = append(r.Tasks, prismapi.Task{Operation: "kVmSetPowerState", Status: status, VM: vm})
+	}
+}
+
+func lose(cluster int) func(*records) { return func(r *records) { r.Clusters[cluster].Lost = true } }
+
+func disconnect(cluster, host int) func(*records) {
+	return func(r *records) { r.Clusters[cluster].Hosts[host].Connection = "DISCONNECTED" }
+}
+
+func namesake(word string) func(*records) {
+	return func(r *records) {
+		r.VMs = append(r.VMs, prismapi.VM{ID: otherID, BIOS: id, Name: vmName, State: word, Cluster: "west", Host: "west-1"})
+	}
+}
+
+// TestStates: what is off and what is in doubt; and in doubt nothing is started.
+func TestStates(t *testing.T) {
+	type changes = []func(*records)
+	for name, c := range map[string]struct {
+		changes changes
+		want    fmt.Stringer
+	}{
+		"off":                          {nil, fencing.Off},
+		"paused":                       {changes{state("PAUSED")}, fencing.Suspended},
+		"undetermined":                 {changes{state("UNDETERMINED")}, fencing.Busy},
+		"redacted":                     {changes{state("$REDACTED")}, fencing.Malformed},
+		"another spelling":             {changes{state("off")}, fencing.Malformed},
+		"deleted":                      {changes{func(r *records) { r.VMs = nil }}, fencing.NotFound},
+		"a task is queued":             {changes{task("QUEUED", id)}, fencing.Busy},
+		"a task is cancelled":          {changes{task("CANCELING", id)}, fencing.Busy},
+		"a task on the third page":     {append(slices.Repeat(changes{task("RUNNING", otherID)}, 200), task("RUNNING", id)), fencing.Busy},
+		"tasks without end":            {slices.Repeat(changes{task("RUNNING", otherID)}, 1001), fencing.Malformed},
+		"old tasks, and others'":       {changes{task("SUCCEEDED", id), task("FAILED", id), task("RUNNING", otherID)}, fencing.Off},
+		"its cluster is lost":          {changes{lose(0)}, fencing.Unreachable},
+		"on in a cluster that is lost": {changes{state("ON"), lose(0)}, fencing.Unreachable},
+		"another cluster is lost":      {changes{lose(1), disconnect(1, 0)}, fencing.Off},
+		"no cluster":                   {changes{func(r *records) { r.VMs[0].Cluster = "" }}, fencing.Malformed},
+		"the hosts are hidden":         {changes{func(r *records) { r.Clusters[0].Hosts = nil }}, fencing.Forbidden},
+		"on, and its host is lost":     {changes{state("ON"), disconnect(0, 0)}, fencing.Unreachable},
+		"on, and another host is lost": {changes{state("ON"), disconnect(0, 1)}, fencing.On},
+		"its copy runs":                {changes{namesake("ON")}, fencing.Ambiguous},
+		"its copy is off":              {changes{namesake("OFF")}, fencing.Off},
+		"its copy's cluster is lost":   {changes{namesake("OFF"), lose(1)}, fencing.Ambiguous},
+		"its copy's host is lost":      {changes{namesake("OFF"), disconnect(1, 0)}, fencing.Unreachable},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPrism(t)
+			for _, change := range c.changes {
+				p.With(change)
+			}
+			p.reads(t, c.want)
+			err := p.driver.PowerOn(t.Context(), p.machine)
+			if (p.Commands() == 1) != (c.want == fencing.Off) {
+				t.Errorf("%d commands to start it: %v", p.Commands(), err)
+			}
+		})
+	}
+	providertest.Page(t, "nutanix", struct{}{})
+	providertest.States(t, "nutanix", "ON", "OFF", "PAUSED", "UNDETERMINED")
+}
+
+// TestHosts: each state of a hypervisor, with the connections under which OFF counts.
+func TestHosts(t *testing.T) {
+	heard := []string{"CONNECTED"}
+	whichever := []string{"CONNECTED", "DISCONNECTED", ""}
+	states := map[string][]string{
+		"ACROPOLIS_NORMAL": heard, "ENTERING_MAINTENANCE_MODE": heard, "RESERVING_FOR_HA_FAILOVER": heard, "RESERVED_FOR_HA_FAILOVER": heard,
+		"HA_HEALING_SOURCE": heard, "HA_HEALING_TARGET": heard, "ENTERED_MAINTENANCE_MODE": whichever,
+		"HA_FAILOVER_SOURCE": nil, "HA_FAILOVER_TARGET": nil, "ENTERING_MAINTENANCE_MODE_FROM_HA_FAILOVER": nil,
+	}
+	providertest.States(t, "nutanix", slices.Collect(maps.Keys(states))...)
+	states["$UNKNOWN"] = nil
+	p := newPrism(t)
+	for word, counts := range states {
+		for _, connection := range whichever {
+			p.With(func(r *records) {
+				r.Clusters[0].Hosts[1] = prismapi.Host{ID: "east-2", State: word, Connection: connection}
+			})
+			r := p.driver.Read(t.Context(), p.machine)
+			if r.SaysOff() != slices.Contains(counts, connection) {
+				t.Errorf("%s and %q: %v: %s", word, connection, r.Power, r.Failure.Message)
+			}
+		}
+	}
+}
+
+// TestEachAnswerIsNeeded: whichever call of a reading fails or says nothing, the machine is not off.
+func TestEachAnswerIsNeeded(t *testing.T) {
+	p := newPrism(t)
+	p.reads(t, fencing.Off)
+	calls := p.Calls()
+	for name, f := range map[string]fault{
+		"empty":           answers(http.StatusOK, `{}`),
+		"a part":          answers(http.StatusOK, `{"metadata":{"totalAvailableResults":3}}`),
+		"of another":      answers(http.StatusOK, `{"data":{"extId":"west","config":{"isAvailable":true}}}`),
+		"unnamed targets": answers(http.StatusOK, `{"metadata":{"totalAvailableResults":1},"data":[{"numberOfEntitiesAffected":400}]}`),
+		"a redirect":      answers(http.StatusFound, ""),
+		"the key":         answers(http.StatusForbidden, `{"data":{"error":[{"message":"`+key+`"}]}}`),
+		"dies": func(w http.ResponseWriter, r *http.Request) bool {
+			w.Header().Set("Content-Length", "999")
+			return answers(http.StatusInternalServerError, `{"data":`)(w, r)
+		},
+	} {
+		for n := range calls {
+			fails := p.Calls() + n + 1
+			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool { return p.Calls() == fails && f(w, r) })
+			r := p.driver.Read(t.Context(), p.machine)
+			if !r.Failed() || strings.Contains(r.Failure.Message, key) {
+				t.Errorf("answer %d is %s: %v: %s", n+1, name, r.Power, r.Failure.Message)
+			}
+		}
+	}
+}
+
+// TestStartedMeanwhile: the task that starts the machine ends just before the tasks are listed.
+func TestStartedMeanwhile(t *testing.T) {
+	p := newPrism(t)
+	p.Intercept(at("/tasks", func(http.ResponseWriter, *http.Request) bool {
+		p.With(state("ON"))
+		return false
+	}))
+	p.reads(t, fencing.On)
+}
+
+func TestNames(t *testing.T) {
+	p := newPrism(t)
+	for system, want := range map[string]fmt.Stringer{
+		"nutanix://" + strings.ToUpper(id): fencing.Off, swapped: fencing.Off, vmName: fencing.Off,
+		otherID: fencing.NotFound, "x' or extId eq '" + id: fencing.NotFound,
+		"nutanix://node-1": fencing.Misconfigured, "vsphere://" + id: fencing.Misconfigured, strings.Repeat("x", 81): fencing.Misconfigured,
+	} {
+		p.machine.System = system
+		p.reads(t, want)
+	}
+	p.With(namesake("OFF"))
+	p.machine.System = vmName
+	p.reads(t, fencing.Ambiguous)
+}
+
+// TestProviderID: it counts against what a kubelet says, and outlasts a failover where the BIOS UUID does.
+func TestProviderID(t *testing.T) {
+	for _, c := range []struct {
+		providerID, vm, bios string
+		want                 fencing.IdentityMatch
+	}{
+		{id, id, "", fencing.IdentityProved}, {id, otherID, id, fencing.IdentityProved}, {otherID, otherID, id, fencing.IdentityProved},
+		{otherID, id, id, fencing.IdentityMismatch}, {id, otherID, otherID, fencing.IdentityMismatch},
+	} {
+		p := newPrism(t)
+		p.With(func(r *records) {
+			r.VMs[0].ID = c.vm
+			r.VMs[0].BIOS = c.bios
+		})
+		p.machine.System = vmName
+		p.machine.Expected.InstanceID = p.driver.(providers.Namer).InstanceID("nutanix://" + strings.ToUpper(c.providerID))
+		match, why := p.machine.Expected.Match(p.reads(t, fencing.Off).Identity)
+		if match != c.want {
+			t.Errorf("%+v: %v: %s", c, match, why)
+		}
+	}
+}
+
+// TestSurveyLooksAhead: what would stand in the way of a proof is told while the machine runs.
+func TestSurveyLooksAhead(t *testing.T) {
+	for want, change := range map[string]func(*records){"": task("RUNNING", id), "east-2": disconnect(0, 1), otherID: namesake("ON")} {
+		p := newPrism(t)
+		p.With(state("ON"))
+		p.With(change)
+		r, a := providers.Survey(t.Context(), p.driver, p.machine, false)
+		if r.Power != fencing.On || !strings.Contains(a.Foreseen, want) || (want == "") != (a.Foreseen == "") {
+			t.Errorf("%v, foreseen %q, want %q", r.Power, a.Foreseen, want)
+		}
+		p.Intercept(at("/tasks", answers(http.StatusForbidden, "")))
+		r, _ = providers.Survey(t.Context(), p.driver, p.machine, false)
+		if r.Failure.Kind != fencing.Forbidden {
+			t.Errorf("an account that sees no tasks: %+v", r.Failure)
+		}
+	}
+}
+
+// TestManyAtOnce: twenty machines cost what one does, and each gets its own answer.
+func TestManyAtOnce(t *testing.T) {
+	p := newPrism(t)
+	nutanix.Gather(p.driver, time.Minute)
+	var wg sync.WaitGroup
+	for i := range 20 {
+		m := p.machine
+		m.System = fmt.Sprintf("%s%02d", otherID[:34], i)
+		p.With(func(r *records) {
+			r.VMs = append(r.VMs, prismapi.VM{ID: m.System, Name: fmt.Sprint("node-", i), State: []string{"OFF", "ON"}[i%2], Cluster: "east"})
+		})
+		wg.Go(func() {
+			r := p.driver.Read(t.Context(), m)
+			if r.Failed() || r.SaysOff() != (i%2 == 0) || r.Identity.UUID != m.System {
+				t.Errorf("machine %d: %+v", i, r)
+			}
+		})
+	}
+	wg.Wait()
+	if p.Calls() != 5 {
+		t.Errorf("%d calls", p.Calls())
+	}
+}
+
+// TestRests: an account that was refused or throttled waits, and then asks again.
+func TestRests(t *testing.T) {
+	for status, want := range map[int]fencing.FailureKind{http.StatusUnauthorized: fencing.Unauthorized, http.StatusTooManyRequests: fencing.Busy} {
+		p := newPrism(t)
+		p.Intercept(answers(status, ""))
+		wait := p.reads(t, want).Failure.RetryAfter
+		p.Intercept(nil)
+		p.later.Store(int64(-time.Hour)) // however slow this computer is
+		p.reads(t, want)
+		p.later.Store(int64(wait))
+		p.reads(t, fencing.Off)
+	}
+}
+
+func TestCommandsThatFail(t *testing.T) {
+	for want, f := range map[string]fault{
+		"gives no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
+		"412 Precondition Failed":   at("/power-off", answers(http.StatusPreconditionFailed, "")),
+		"may have been carried out": at("/power-off", answers(http.StatusAccepted, `{}`)),
+		"FAILED: the host is busy": func(w http.ResponseWriter, r *http.Request) bool {
+			return at("/power-off", answers(http.StatusAccepted, `{"data":{"extId":"t"}}`))(w, r) ||
+				at("/t", answers(http.StatusOK, `{"data":{"status":"FAILED","errorMessages":[{"message":"the host is busy"}]}}`))(w, r)
+		},
+	} {
+		p := newPrism(t)
+		p.With(state("ON"))
+		p.Intercept(f)
+		err := p.driver.PowerOff(t.Context(), p.machine)
+		if err == nil || !strings.Contains(err.Error(), want) || p.Commands() > 1 {
+			t.Errorf("%v after %d commands, want %q", err, p.Commands(), want)
+		}
+	}
+}
+
+// TestPowerOffIsSent: also to a machine that is paused, and to one whose record may lag behind.
+func TestPowerOffIsSent(t *testing.T) {
+	for _, word := range []string{"PAUSED", "OFF"} {
+		p := newPrism(t)
+		p.With(state(word))
+		err := p.driver.PowerOff(t.Context(), p.machine)
+		if err != nil || p.Commands() != 1 {
+			t.Errorf("%s: %v after %d commands", word, err, p.Commands())
+		}
+		p.reads(t, fencing.Off)
+	}
+}

@@ -1,0 +1,70 @@
+package nutanix
+
+import (
+	"encoding/json"
+	"net/http"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// So long an account rests at least when it was refused, and when it was throttled.
+const (
+	refusedFor   = time.Minute
+	throttledFor = time.Second
+)
+
+// messages are how the API says what went wrong.
+type messages []struct {
+	Code    string `json:"code"`
+	Message string `json:"message"`
+}
+
+func (all messages) String() string {
+	var words []string
+	for _, m := range all {
+		words = append(words, strings.TrimSpace(m.Code+" "+m.Message))
+	}
+	return strings.Join(words, "; ")
+}
+
+func malformed(what string) error {
+	return providers.Problemf(fencing.Malformed, "%s: the answer is not what Prism Central gives", what)
+}
+
+// refused puts an answer that is no success into words, which may quote it.
+func refused(what string, a providers.Answer, now time.Time) *providers.Problem {
+	p := providers.Problemf(fencing.Failed, "%s: %d %s", what, a.Status, http.StatusText(a.Status))
+	p.Refused = a.Status < http.StatusInternalServerError
+	p.RetryAfter = providers.RetryAfter(a.Header, now)
+	var body answer[struct {
+		Error messages `json:"error"`
+	}]
+	_ = json.Unmarshal(a.Body, &body) // what stands before the API refuses in other forms
+	words := body.Data.Error.String()
+	switch {
+	case a.Status == http.StatusUnauthorized:
+		p.Kind = fencing.Unauthorized
+		p.Text += ": correct the account; for an API key the user name is " + keyHeader
+		p.RetryAfter = max(p.RetryAfter, refusedFor)
+	case a.Status == http.StatusForbidden:
+		p.Kind = fencing.Forbidden
+		p.Text += ": docs/providers/nutanix.md has the roles that are needed"
+	case a.Status == http.StatusTooManyRequests:
+		p.Kind = fencing.Busy
+		p.RetryAfter = max(p.RetryAfter, throttledFor)
+	case a.Status == http.StatusServiceUnavailable, a.Status == http.StatusConflict, a.Status == http.StatusPreconditionFailed:
+		p.Kind = fencing.Busy
+	case a.Status == http.StatusNotFound && words != "":
+		p.Kind = fencing.NotFound
+	case a.Status == http.StatusNotFound, a.Status < http.StatusBadRequest:
+		p.Kind = fencing.Malformed
+		p.Text += ": it takes Prism Central 2024.3 or later, and not Prism Element"
+	}
+	if words != "" {
+		p.Text += " (" + words + ")"
+	}
+	return p
+}
