@@ -17,6 +17,16 @@ type Certified interface {
 	TLSEndpoint(address string) (string, error)
 }
 
+// HostKeyed is a driver whose endpoints may prove themselves with the key of an SSH host. Fingerprints are as
+// ssh-keygen prints them, SHA256:….
+type HostKeyed interface {
+	// ShownHostKey connects, and tells of the key that the host shows. It is not trusted: nobody logs in.
+	ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error)
+	// PinnedHostKeys gives the configured fingerprints by address, to be read only; none where it takes more than
+	// these and a password to reach the machines.
+	PinnedHostKeys() map[string]string
+}
+
 // ShownCertificates connects and gives the certificates that the endpoint shows, its own
 // first. They are looked at and not trusted: after the handshake nothing is sent.
 func ShownCertificates(ctx context.Context, endpoint string) ([]*x509.Certificate, error) {

@@ -103,7 +103,7 @@ func TestOptionsShowNoSecret(t *testing.T) {
 		"redfish":    {"system", "basicAuth", "ignoreChassis", "maxBodyBytes", "keepSession", "password"},
 		"ipmi":       {"port", "cipherSuites", "privilege", "powerOffPrivilege", "ignoreACPIPowerState", "password"},
 		"aws":        {"region", "account", "endpoint", "callsPerSecond", "password"},
-		"libvirt":    {"hosts", "fixedHost", "socket", "user", "keyFile", "certificateFile", "knownHostsFile", "password"},
+		"libvirt":    {"hosts", "fixedHost", "socket", "user", "keyFile", "certificateFile", "knownHostsFile", "hostKeys", "plainQEMU", "password"},
 		"proxmox":    {"password"},
 		"nutanix":    {"password"},
 		"bmc":        {"drivers", "port", "inventory", "basicAuth", "disableEtagMatch", "password"},

@@ -108,6 +108,9 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	switch {
 	case who.fingerprint != "":
 		return nil, providers.Problemf(fencing.Misconfigured, "a fingerprint is that of a certificate; hosts prove themselves to SSH by options.knownHostsFile")
+	case len(d.opts.HostKeys) > 0:
+		cfg.HostKeyCallback = d.opts.pinned
+		cfg.HostKeyAlgorithms = keyOrder
 	case d.opts.KnownHostsFile != "":
 		if err := textfile.Plain(d.opts.KnownHostsFile); err != nil {
 			return nil, providers.Problemf(fencing.Misconfigured, "options.knownHostsFile cannot be used: %v", err)

@@ -70,8 +70,14 @@ func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weak
 }
 
 // LeastHold: some hypervisors stop a domain to reboot it, and what looks after domains from above starts
-// those that have failed.
-func (*driver) LeastHold() time.Duration { return 30 * time.Second }
+// those that have failed. QEMU keeps its process through a reboot and a reset, and its daemon has no record
+// that could lag. What remains there is a stop that a start follows at once, as in a revert to a snapshot.
+func (d *driver) LeastHold() time.Duration {
+	if d.opts.PlainQEMU {
+		return 10 * time.Second
+	}
+	return 30 * time.Second
+}
 
 // Read asks for the domain on every host where it may be.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
@@ -188,7 +194,7 @@ func at(hosts []access, one domain) access {
 
 // locate finds what cannot work before anything is sent.
 func (d *driver) locate(m providers.Machine) ([]access, wanted, error) {
-	first, err := parseAddress(m.Address, d.opts.Socket)
+	first, err := d.opts.endpoint(m.Address)
 	w := wanted{system: m.System, uuid: m.Expected.UUID}
 	switch {
 	case err != nil:

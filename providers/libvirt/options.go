@@ -32,19 +32,27 @@ type options struct {
 	CertificateFile string `json:"certificateFile"`
 	// The hosts' SSH keys, as OpenSSH keeps them in `known_hosts`.
 	KnownHostsFile string `json:"knownHostsFile"`
+	// In its place: each address with its key's fingerprint, `SHA256:…`.
+	HostKeys map[string]string `json:"hostKeys"`
+	// All hosts run QEMU or KVM, and nothing above libvirt restarts machines.
+	PlainQEMU bool `json:"plainQEMU"`
 }
 
-const maxHosts = 64
+const (
+	maxHosts    = 64
+	usualSocket = "/run/libvirt/libvirt-sock"
+)
 
 // The forms are narrow so that a password in the wrong place is refused (S13).
 var (
 	fileForm = regexp.MustCompile(`^(/[A-Za-z0-9_.+@-]+)+$`)
 	userForm = regexp.MustCompile(`^[a-z_][a-z0-9_.-]*$`)
+	keyForm  = regexp.MustCompile(`^SHA256:[A-Za-z0-9+/]{43}$`)
 	hostForm = regexp.MustCompile(`^[a-z0-9_.:/+\[\]-]+$`)
 )
 
 func parseOptions(raw json.RawMessage) (options, error) {
-	o := options{Socket: "/run/libvirt/libvirt-sock"}
+	o := options{Socket: usualSocket}
 	if err := providers.DecodeOptions(raw, &o); err != nil {
 		return o, err
 	}
@@ -60,6 +68,8 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, fmt.Errorf("options.user: %q is no user name", o.User)
 	case o.CertificateFile != "" && o.KeyFile == "":
 		return o, errors.New("options.keyFile: is missing, and the certificate is of no use without its key")
+	case len(o.HostKeys) > 0 && o.KnownHostsFile != "":
+		return o, errors.New("options.hostKeys: takes the place of options.knownHostsFile: remove one")
 	case len(o.Hosts) > maxHosts:
 		return o, fmt.Errorf("options.hosts: has %d hosts, more than %d", len(o.Hosts), maxHosts)
 	case len(o.Hosts) > 0 && o.FixedHost:
@@ -69,11 +79,26 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		if !hostForm.MatchString(h) {
 			return o, fmt.Errorf("options.hosts[%d]: %q is no host and no URI in lower case", i, h)
 		}
-		if _, err := parseAddress(h, o.Socket); err != nil {
+		if _, err := o.endpoint(h); err != nil {
 			return o, fmt.Errorf("options.hosts[%d]: %w", i, err)
 		}
 	}
+	for address, key := range o.HostKeys {
+		e, err := parseAddress(address, o.Socket)
+		if err != nil || e.by != overSSH || !keyForm.MatchString(key) {
+			return o, errors.New("options.hostKeys: each entry is an address such as qemu+ssh://kvm-1.example.com/system with what ssh-keygen -l prints, SHA256:…")
+		}
+	}
 	return o, nil
+}
+
+// endpoint reads an address that the options allow.
+func (o options) endpoint(address string) (endpoint, error) {
+	e, err := parseAddress(address, o.Socket)
+	if err == nil && o.PlainQEMU && !strings.HasPrefix(e.uri, "qemu://") {
+		err = errors.New("the address is of another hypervisor than QEMU, whose machines may read Off while they restart: remove options.plainQEMU")
+	}
+	return e, err
 }
 
 // transport is the way to a daemon.

@@ -23,6 +23,17 @@ func TestQEMU(t *testing.T) {
 	m.Address = "qemu+ssh://" + s.Addr() + "/session"
 
 	want(t, "running", driver.Read(t.Context(), m), fencing.On, 0, "running")
+	// What options.plainQEMU rests on: the process outlives a reset.
+	before, err := d.PID("node-1")
+	check(t, err)
+	check(t, d.Do("node-1", libvirthost.Reset))
+	for range 5 {
+		want(t, "reset", driver.Read(t.Context(), m), fencing.On, 0, "running")
+	}
+	after, err := d.PID("node-1")
+	if err != nil || after != before {
+		t.Errorf("the process %d became %d: %v", before, after, err)
+	}
 	check(t, d.Do("node-1", libvirthost.Suspend))
 	want(t, "paused", driver.Read(t.Context(), m), fencing.Suspended, 0, "paused")
 	check(t, d.Do("node-1", libvirthost.Resume))

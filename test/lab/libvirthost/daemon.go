@@ -214,6 +214,7 @@ var (
 	Suspend     Operation = (*client.Libvirt).DomainSuspend
 	Resume      Operation = (*client.Libvirt).DomainResume
 	Undefine    Operation = (*client.Libvirt).DomainUndefine
+	Reset       Operation = func(l *client.Libvirt, dom client.Domain) error { return l.DomainReset(dom, 0) }
 	ManagedSave Operation = func(l *client.Libvirt, dom client.Domain) error { return l.DomainManagedSave(dom, 0) }
 )
 

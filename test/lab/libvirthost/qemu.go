@@ -68,13 +68,18 @@ func (d *Daemon) DefineQEMU(name, uuid, exe string) error {
 // ShutOff is the state of a domain without a process.
 const ShutOff = 5
 
-// Kill ends the process of a QEMU machine, as a crash does, and returns when libvirt has seen it.
-func (d *Daemon) Kill(name string) error {
+// PID gives the process of a QEMU machine.
+func (d *Daemon) PID(name string) (int, error) {
 	text, err := os.ReadFile(filepath.Join(d.Dir, "libvirt", "qemu", "run", name+".pid"))
 	if err != nil {
-		return err
+		return 0, err
 	}
-	pid, err := strconv.Atoi(strings.TrimSpace(string(text)))
+	return strconv.Atoi(strings.TrimSpace(string(text)))
+}
+
+// Kill ends the process of a QEMU machine, as a crash does, and returns when libvirt has seen it.
+func (d *Daemon) Kill(name string) error {
+	pid, err := d.PID(name)
 	if err != nil {
 		return err
 	}

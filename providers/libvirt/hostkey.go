@@ -1,0 +1,65 @@
+package libvirt
+
+import (
+	"context"
+	"errors"
+	"net"
+
+	"golang.org/x/crypto/ssh"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// keyOrder says which of its keys a host shows. It must stay as it is: that key is the one that people have pinned.
+var keyOrder = []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
+
+// ShownHostKey ends the handshake at the key, before anybody logs in.
+func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error) {
+	e, err := parseAddress(address, d.opts.Socket)
+	switch {
+	case err != nil:
+		return "", "", err
+	case e.by != overSSH:
+		return "", "", errors.New("the address is not asked by SSH, so there is no host key")
+	}
+	ctx, cancel := providers.Bounded(ctx)
+	defer cancel()
+	raw, err := (&net.Dialer{}).DialContext(ctx, "tcp", e.host)
+	if err != nil {
+		return "", "", explain(ctx, e, err, "")
+	}
+	context.AfterFunc(ctx, func() { _ = raw.Close() })
+	shown := make(chan ssh.PublicKey, 1)
+	_, _, _, err = ssh.NewClientConn(raw, e.host, &ssh.ClientConfig{HostKeyAlgorithms: keyOrder, HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
+		shown <- key
+		return errors.New("the key is only looked at")
+	}})
+	select {
+	case key := <-shown:
+		return key.Type(), ssh.FingerprintSHA256(key), nil
+	default:
+		return "", "", explain(ctx, e, err, "")
+	}
+}
+
+// PinnedHostKeys gives options.hostKeys. With a key file the password is that of the key, and no host may get it.
+func (d *driver) PinnedHostKeys() map[string]string {
+	if d.opts.KeyFile != "" || d.opts.Socket != usualSocket {
+		return nil
+	}
+	return d.opts.HostKeys
+}
+
+// pinned lets a host in whose key options.hostKeys has for it.
+func (o options) pinned(host string, _ net.Addr, key ssh.PublicKey) error {
+	shown := ssh.FingerprintSHA256(key)
+	for address, fingerprint := range o.HostKeys {
+		e, _ := parseAddress(address, o.Socket) // parseOptions has read it
+		if e.host == host && fingerprint == shown {
+			return nil
+		}
+	}
+	return providers.Problemf(fencing.Untrusted, "%s shows the %s key %s, which options.hostKeys does not have for it: "+
+		"compare it on the host (ssh-keygen -l) before you write it there", host, key.Type(), shown)
+}
