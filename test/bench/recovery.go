@@ -41,6 +41,10 @@ func settings() []setting {
 			t.Fast = true
 			t.Watch = 5 * time.Second
 		}},
+		{name: "as nodefence init writes it for QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: func(t *story.Timing) {
+			fast(t)
+			t.Watch = 5 * time.Second
+		}},
 		{name: "control plane at 20 s, hold 10 s", kind: story.IPMI, timing: func(t *story.Timing) {
 			t.GracePeriod = 20 * time.Second
 			t.Hold = 10 * time.Second
@@ -51,7 +55,7 @@ func settings() []setting {
 			watched(t)
 			t.StatusEvery = 2 * time.Second
 		}},
-		{name: "the same, steady off (vSphere), hold 3 s, Leases every 3 s", kind: story.VSphere, target: 8 * time.Second, timing: func(t *story.Timing) {
+		{name: "the same, vSphere, hold 3 s (not advised), Leases every 3 s", kind: story.VSphere, target: 8 * time.Second, timing: func(t *story.Timing) {
 			watched(t)
 			t.StatusEvery = 2 * time.Second
 			t.Hold = 3 * time.Second
@@ -116,15 +120,34 @@ func each(all []story.Moments, f func(story.Moments) time.Duration) (out []time.
 	return out
 }
 
-// measure takes the power from some machines, a few seconds apart.
-func (s setting) measure(ctx context.Context, losses int) ([]story.Moments, error) {
+// measure takes the power from some machines. A world has one QEMU machine, so each of these gets its own.
+func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, err error) {
+	if s.kind != story.Libvirt {
+		return s.inOneWorld(ctx, losses, 0)
+	}
+	for i := range losses {
+		one, err := s.inOneWorld(ctx, 1, i)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, one...)
+	}
+	return all, nil
+}
+
+// inOneWorld takes the power from some machines, a few seconds apart. earlier is how many were measured before.
+func (s setting) inOneWorld(ctx context.Context, losses, earlier int) ([]story.Moments, error) {
 	t := story.Defaults()
 	if s.timing != nil {
 		s.timing(&t)
 	}
 	nodes := map[string]story.Kind{}
 	for i := range 2*losses + 1 { // more than half stay well
-		nodes[fmt.Sprintf("node-%d", i)] = s.kind
+		kind := s.kind
+		if kind == story.Libvirt && i > 0 {
+			kind = story.IPMI
+		}
+		nodes[fmt.Sprintf("node-%d", i)] = kind
 	}
 	w, err := story.New(ctx, story.Options{Timing: t, Out: io.Discard, Progress: io.Discard, Nodes: nodes, AtOnce: losses})
 	if err != nil {
@@ -153,7 +176,7 @@ func (s setting) measure(ctx context.Context, losses int) ([]story.Moments, erro
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range all {
 		g.Go(func() (err error) {
-			if err := wait(ctx, time.Duration(i)*3700*time.Millisecond); err != nil { // at another moment of each period
+			if err := wait(ctx, time.Duration(earlier+i)*3700*time.Millisecond); err != nil { // at another moment of each period
 				return err
 			}
 			all[i], err = w.Measure(ctx, w.Nodes[fmt.Sprintf("node-%d", i)], fmt.Sprintf("app%d", i))

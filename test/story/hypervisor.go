@@ -108,7 +108,7 @@ func (g *guest) Address() string { return "qemu+ssh://" + g.ssh.Addr() + "/sessi
 
 // Options are those of the provider.
 func (g *guest) Options() string {
-	return fmt.Sprintf("{knownHostsFile: %q}", g.host.KnownHosts())
+	return fmt.Sprintf("{knownHostsFile: %q, plainQEMU: true}", g.host.KnownHosts())
 }
 func (g *guest) Unreachable(on bool) { g.ssh.Silence(on) }
 func (g *guest) AnswersForAnother(bool) error {
