@@ -60,7 +60,7 @@ func TestInitClouds(t *testing.T) {
 	for i, id := range []string{
 		"aws:///eu-west-1a/i-0123456789abcdef0", "azure:///subscriptions/0/resourceGroups/g/providers/Microsoft.Compute/virtualMachines/vm", "gce://project/zone/name", "hcloud://42",
 		"openstack:///4c4c4544-0039-5910-804a-b9c04f4c3632", "vsphere://4c4c4544-0039-5910-804a-b9c04f4c3632", "proxmox://region/100", "kubevirt://vm",
-		"metal3://namespace/host/machine", "tinkerbell://namespace/hardware",
+		"metal3://namespace/host/machine", "tinkerbell://namespace/hardware", "nutanix://4c4c4544-0039-5910-804a-b9c04f4c3632",
 	} {
 		n := r.cloudNode(fmt.Sprintf("node-%d", i), id)
 		n.Annotations = map[string]string{"cluster.x-k8s.io/cluster-namespace": "tenant"}
@@ -70,7 +70,7 @@ func TestInitClouds(t *testing.T) {
 		t.Fatalf("%v\n%s", err, errs)
 	}
 	got := r.where(r.parsed(out))
-	for i, driver := range []string{"aws at aws:///eu-west-1a/i-0", "azure at azure:///", "gcp at gce://", "hetzner at hcloud://42", "openstack at openstack:///", "vsphere at vcenter.example.com", "proxmox at pve-1.example.com", "kubevirt at tenant/node-7", "metal3 at metal3://", "tinkerbell at tinkerbell://"} {
+	for i, driver := range []string{"aws at aws:///eu-west-1a/i-0", "azure at azure:///", "gcp at gce://", "hetzner at hcloud://42", "openstack at openstack:///", "vsphere at vcenter.example.com", "proxmox at pve-1.example.com", "kubevirt at tenant/node-7", "metal3 at metal3://", "tinkerbell at tinkerbell://", "nutanix at prism.example.com"} {
 		if want := fmt.Sprintf("node-%d: %s", i, driver); !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s\n%s", want, got, out)
 		}

@@ -6,6 +6,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -21,8 +22,11 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// compared are the drivers whose machines are read again. What a provider ID names cannot move.
-var compared = []string{"redfish", "ipmi", "vsphere", "proxmox"}
+// compared tells whether a provider's machines are read again. What a provider ID names cannot move, and the files by which
+// libvirt may be trusted lie in the controller's pod.
+func compared(p *config.Provider) bool {
+	return slices.Contains(setup.Drivers, p.DriverName) && (p.DriverName != "libvirt" || len(hostKeysOf(p)) > 0)
+}
 
 // compare says what has changed since a configuration was written. Its accounts and its pinned certificates count as
 // given.
@@ -35,9 +39,9 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 	i.configuredAccounts(ctx, cfg)
 	known, pinned := i.configured(cfg)
 	i.verified(ctx, cfg, known, pinned)
-	var places []inventory.Machine
+	places := i.pinnedHosts(cfg, pinned)
 	for _, k := range known {
-		if k.Missing == "" && slices.Contains(compared, k.Driver) {
+		if k.Missing == "" && compared(cfg.Provider(k.Provider)) {
 			places = append(places, inventory.Machine{
 				Place: i.config, Node: k.Node, Address: k.Entry.Address, System: k.Entry.System, Driver: k.Driver,
 				IPMI: k.Driver == "ipmi", Account: k.Account, Serial: k.Entry.Serial,
@@ -49,7 +53,7 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 		return err
 	}
 	for at := range known {
-		known[at].Endpoint = i.endpointOf(known[at])
+		known[at].Endpoint = i.endpointOf(cfg, known[at])
 		if known[at].Endpoint != nil {
 			known[at].Shown = i.shown[known[at].Endpoint]
 		}
@@ -58,7 +62,8 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 	if ctx.Err() != nil {
 		return errors.New("stopped: nothing was compared")
 	}
-	return i.tellChanges(setup.Compare(known, goneFrom(cfg, i.around.nodes), i.around.nodes, i.endpoints, machines))
+	changes := setup.Compare(known, goneFrom(cfg, i.around.nodes), i.around.nodes, i.endpoints, machines)
+	return i.tellChanges(append(i.changedHosts(pinned), changes...))
 }
 
 // accountOf is the name by which --account gives what a provider logs in with.
@@ -74,7 +79,11 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
 		name := accountOf(p)
-		if _, given := i.credentials[name]; given || !slices.Contains(compared, p.DriverName) {
+		if !compared(p) {
+			i.say("the machines of the provider %s are not read here: nodefence check does that", p.Name)
+			continue
+		}
+		if _, given := i.credentials[name]; given {
 			continue
 		}
 		c, err := p.Credentials(ctx, kube.SecretReader{Client: i.cl.api})
@@ -107,9 +116,10 @@ func (i *initialisation) configured(cfg *config.Configuration) ([]setup.Configur
 				k.Missing = fmt.Sprintf("the group %s has no machine for it", group.Name)
 			}
 			k.Entry = config.NodeMachine{Address: m.Address, System: m.System, Serial: m.Expected.Serial, Fingerprint: cmp.Or(m.Fingerprint, way.Provider().TLS.Fingerprint)}
-			if slices.Contains([]string{"vsphere", "proxmox"}, k.Driver) {
+			if slices.Contains(setup.Hypervisors, k.Driver) {
 				k.Entry.System = "" // it names the machine, and not the place
 			}
+			k.Hosts = slices.Collect(maps.Keys(hostKeysOf(way.Provider())))
 			if sha := normalised(k.Entry.Fingerprint); sha != "" {
 				pinned[sha] = append(pinned[sha], config.SameAddress(m.Address))
 			}
@@ -125,7 +135,7 @@ func (i *initialisation) verified(ctx context.Context, cfg *config.Configuration
 	var asking errgroup.Group
 	asking.SetLimit(certificatesAtOnce)
 	for _, k := range known {
-		if k.Missing != "" || k.Entry.Fingerprint != "" || k.Driver == "ipmi" || !slices.Contains(compared, k.Driver) {
+		if k.Missing != "" || k.Entry.Fingerprint != "" || k.Driver == "ipmi" || !compared(cfg.Provider(k.Provider)) {
 			continue
 		}
 		asking.Go(func() error {
@@ -173,8 +183,8 @@ func trustedCertificate(ctx context.Context, p *config.Provider, address string,
 	return providers.FingerprintOf(shown[0]), nil
 }
 
-func (i *initialisation) endpointOf(k setup.Configured) *setup.Endpoint {
-	if k.Missing != "" || !slices.Contains(compared, k.Driver) {
+func (i *initialisation) endpointOf(cfg *config.Configuration, k setup.Configured) *setup.Endpoint {
+	if k.Missing != "" || !compared(cfg.Provider(k.Provider)) {
 		return nil
 	}
 	for _, e := range i.endpoints {
@@ -221,7 +231,7 @@ func (i *initialisation) printChanges(changes []setup.Change) {
 	p := inspect.Part{Title: fmt.Sprintf("Changed since %s was written, which stays as it is", i.config), Head: []string{"kind", "node", "group", "what"}}
 	entries := ""
 	for _, c := range changes {
-		p.Rows = append(p.Rows, inspect.Row{Cells: []string{c.Kind, c.Node, dash(c.Group), c.What}})
+		p.Rows = append(p.Rows, inspect.Row{Cells: []string{c.Kind, dash(c.Node), dash(c.Group), c.What}})
 		if c.Entry != "" {
 			entries += "      " + c.Entry + "\n"
 		}

@@ -3,6 +3,7 @@ package main
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -26,7 +27,7 @@ type shownCertificate struct {
 // certificatesOf looks at the certificates of all endpoints that may have one. Nothing secret is sent.
 func certificatesOf(ctx context.Context, registry providers.Registry, endpoints []*setup.Endpoint, timeout time.Duration) []shownCertificate {
 	drivers := map[string]providers.Driver{}
-	for _, name := range []string{"redfish", "vsphere", "proxmox"} {
+	for _, name := range setup.Drivers {
 		if d, err := registry[name](providers.Settings{Name: name, Now: time.Now}); err == nil {
 			drivers[name] = d
 		}
@@ -34,28 +35,34 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 	var asked []*setup.Endpoint
 	var pins []pin
 	for _, e := range endpoints {
-		d := drivers[e.Driver]
-		switch {
-		case e.Unasked != "" || e.Driver == "ipmi":
-			continue
-		case e.Driver == "":
-			d = drivers["redfish"]
-		case d == nil:
-			e.Unasked = fmt.Sprintf("the driver %s needs more than an address: begin with config/samples/%s.yaml", e.Driver, e.Driver)
+		if e.Unasked != "" || e.Driver == "ipmi" {
 			continue
 		}
 		asked = append(asked, e)
-		pins = append(pins, newPin(d, strings.Join(e.Names(), ", "), config.NodeMachine{Address: e.Address}))
+		names := strings.Join(e.Names(), ", ")
+		switch d := drivers[cmp.Or(e.Driver, "redfish")].(type) {
+		case providers.HostKeyed:
+			pins = append(pins, pin{Node: names, Endpoint: e.Address, ssh: d})
+		default:
+			pins = append(pins, newPin(d, names, config.NodeMachine{Address: e.Address}))
+		}
 	}
 	lookAt(ctx, timeout, pins)
 	shown := make([]shownCertificate, len(pins))
 	for i := range pins {
 		shown[i] = shownCertificate{pins[i], asked[i]}
 		if pins[i].Problem != "" && !asked[i].IPMI {
-			asked[i].Unasked = "it shows no certificate: " + pins[i].Problem
+			asked[i].Unasked = "it shows no " + shown[i].what() + ": " + pins[i].Problem
 		}
 	}
 	return shown
+}
+
+func (s shownCertificate) what() string {
+	if s.ssh != nil {
+		return "SSH key"
+	}
+	return "certificate"
 }
 
 // lines are what a person compares, in the form that --accept takes.
@@ -70,6 +77,9 @@ func (s shownCertificate) lines() string {
 		who += ", listed as " + s.Node
 	}
 	about := printable(fmt.Sprintf("# %s: %s, %s, until %s%s", who, dash(c.Subject), issuer, c.NotAfter.Format(time.DateOnly), c.validity(time.Now())))
+	if s.ssh != nil {
+		about = printable(fmt.Sprintf("# The %s key (ssh-keygen -l) of %s", c.Key, who))
+	}
 	if r := []rune(about); len(r) > columns {
 		about = string(r[:columns-1]) + "…"
 	}
@@ -84,7 +94,7 @@ func showCertificates(out io.Writer, shown []shownCertificate) {
 		fmt.Fprint(out, s.lines())
 		key := s.Certificates[0].Fingerprint
 		if other := first[key]; other != "" {
-			fmt.Fprintf(out, "# This is the certificate of %s, too: give each machine one of its own.\n", other)
+			fmt.Fprintf(out, "# This is the %s of %s, too: give each machine one of its own.\n", s.what(), other)
 			continue
 		}
 		first[key] = s.endpoint.Address
@@ -96,6 +106,9 @@ func showCertificates(out io.Writer, shown []shownCertificate) {
 type accepted map[string][]string
 
 var fingerprintIn = regexp.MustCompile(`(?i)(?:[0-9a-f]{2}:){31}[0-9a-f]{2}|\b[0-9a-f]{64}\b`)
+
+// caption is what consoles, openssl and ssh-keygen write before a fingerprint, and no address.
+var caption = regexp.MustCompile(`(?i)(^|[\s(])(fingerprint|sha-?(256)?)([\s:=()]|$)|^\d+\s+$`)
 
 // readAccepted reads a file with a fingerprint on each line, in any form that consoles and openssl have; an address
 // before it limits it to that.
@@ -118,13 +131,13 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		if line == "" || line[0] == '#' {
 			continue
 		}
-		found := fingerprintIn.FindString(line)
+		found := cmp.Or(fingerprintIn.FindString(line), hostKeyIn.FindString(line))
 		if found == "" {
 			return nil, fmt.Errorf("%s, line %d: has no SHA-256 fingerprint, which has 64 hexadecimal digits", path, n)
 		}
 		before, _, _ := strings.Cut(line, found)
 		address := ""
-		if words := strings.Fields(before); len(words) > 0 && !strings.Contains(strings.ToLower(before), "fingerprint") && !strings.Contains(strings.ToLower(before), "sha") {
+		if words := strings.Fields(before); len(words) > 0 && !caption.MatchString(before) {
 			address = config.SameAddress(words[0])
 		}
 		key := normalised(found)
@@ -141,6 +154,9 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 
 // normalised gives a fingerprint as certificates here have it.
 func normalised(fingerprint string) string {
+	if hostKeyIn.MatchString(fingerprint) {
+		return fingerprint
+	}
 	return strings.ToLower(strings.ReplaceAll(fingerprint, ":", ""))
 }
 

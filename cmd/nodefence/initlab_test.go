@@ -7,6 +7,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -142,6 +143,9 @@ func (r *room) parsed(text string) *config.Configuration {
 		r.t.Errorf("check: %v\n%s", err, errs)
 	}
 	for i := range c.Groups {
+		if g := &c.Groups[i]; g.Proof.Hold.Duration != g.Policy().Hold || g.Policy().Hold < 30*time.Second && g.Name != "libvirt" {
+			r.t.Errorf("group %s says a hold of %s, and %s count", g.Name, g.Proof.Hold.Duration, g.Policy().Hold)
+		}
 		if mode := c.Groups[i].Mode.String(); mode != "Observe" {
 			r.t.Errorf("group %s has mode %s", c.Groups[i].Name, mode)
 		}

@@ -151,7 +151,7 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 	if len(r.Next) > 0 && i.output != "json" {
 		i.say("Look at the configuration, and then:")
 		if strings.Contains(r.Configuration, setup.ChangeThis) {
-			i.say("(first replace the examples below %q: nobody has said where these machines are managed)", setup.ChangeThis)
+			i.say("(first see to what is marked %q in it)", setup.ChangeThis)
 		}
 		for _, command := range r.Next {
 			fmt.Fprintln(i.errs, "\n"+setup.Wrapped(command))

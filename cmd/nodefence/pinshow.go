@@ -33,6 +33,9 @@ type pin struct {
 	Known string `json:"known,omitempty"`
 	// Entry is what belongs under machine.nodes.
 	Entry *config.NodeMachine `json:"entry,omitempty"`
+
+	// ssh is set where the endpoint shows a host key.
+	ssh providers.HostKeyed
 }
 
 // certificate is what a person compares.
@@ -40,8 +43,8 @@ type certificate struct {
 	Subject     string    `json:"subject"`
 	Issuer      string    `json:"issuer"`
 	Names       []string  `json:"names,omitempty"`
-	NotBefore   time.Time `json:"notBefore"`
-	NotAfter    time.Time `json:"notAfter"`
+	NotBefore   time.Time `json:"notBefore,omitzero"`
+	NotAfter    time.Time `json:"notAfter,omitzero"`
 	Key         string    `json:"key"`
 	Fingerprint string    `json:"fingerprint"`
 }
@@ -65,6 +68,10 @@ func newPin(driver providers.Driver, node string, entry config.NodeMachine) pin 
 
 // look asks the endpoint.
 func (p *pin) look(ctx context.Context) {
+	if p.ssh != nil {
+		p.lookAtHostKey(ctx)
+		return
+	}
 	shown, err := providers.ShownCertificates(ctx, p.Endpoint)
 	if err != nil {
 		p.Problem = providers.CleanRaw(err.Error())

@@ -1,6 +1,7 @@
 package inventory
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -16,8 +17,15 @@ import (
 // rounded is a large number as spreadsheets show it, without its last digits.
 var rounded = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
 
+// sshUser is a URI of libvirt with a user name, and without a password.
+var sshUser = regexp.MustCompile(`^(qemu\+\w+://)([\w.-]+)@(.*)$`)
+
 // locate takes an address as people write it: with a mask, as the link to a web page, or as other tools have it.
 func (m *Machine) locate(written string) error {
+	if named := sshUser.FindStringSubmatch(written); named != nil {
+		m.User = named[2]
+		written = named[1] + named[3]
+	}
 	if strings.Contains(written, "@") {
 		return errors.New("the address must not hold a user name or a password")
 	}
@@ -42,10 +50,10 @@ func (m *Machine) locateURL(scheme, address string) error {
 	switch {
 	case err != nil || u.Host == "":
 		return errors.New("the address is no URL with a host")
-	case strings.HasPrefix(scheme, "qemu"):
-		m.Driver = "libvirt"
-		m.Address = address
-		return check(address)
+	case scheme == "qemu+ssh", scheme == "qemu+libssh", scheme == "qemu+libssh2":
+		return m.atLibvirt(u.Host, u.Path)
+	case strings.HasPrefix(scheme, "qemu"), strings.HasPrefix(scheme, "xen"), m.Driver == "libvirt":
+		return errLibvirt
 	case strings.HasPrefix(scheme, "ipmi"):
 		m.Driver = "ipmi"
 		m.IPMI = true
@@ -70,12 +78,34 @@ func (m *Machine) at(address string) error {
 	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil {
 		address = ip.String()
 	}
+	if m.Driver == "libvirt" {
+		return m.atLibvirt(address, "")
+	}
 	if _, port, err := net.SplitHostPort(address); err == nil && port == ipmiPort && m.Driver == "" {
 		m.Driver = "ipmi"
 		m.IPMI = true
 	}
 	m.Address = address
 	return check(address)
+}
+
+var (
+	errLibvirt = errors.New("a host with libvirt is read as qemu+ssh://HOST/system; for other ways begin with config/samples/libvirt.yaml")
+	libvirtURI = regexp.MustCompile(`^qemu\+ssh://([a-z0-9_.-]+|\[[0-9a-f:.]+\])(:\d+)?/(system|session)$`)
+)
+
+// atLibvirt keeps a host that runs QEMU and is reached by SSH, in one spelling.
+func (m *Machine) atLibvirt(host, path string) error {
+	ip, _ := netip.ParseAddr(host) // most are names
+	if ip.Is6() {
+		host = "[" + host + "]"
+	}
+	m.Driver = "libvirt"
+	m.Address = strings.ToLower("qemu+ssh://" + strings.TrimSuffix(host, ":22") + "/" + cmp.Or(strings.Trim(path, "/"), "system"))
+	if !libvirtURI.MatchString(m.Address) {
+		return errLibvirt
+	}
+	return check(m.Address)
 }
 
 // ipmiPort is where nothing else than IPMI is served.

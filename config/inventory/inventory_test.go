@@ -268,3 +268,20 @@ func TestRange(t *testing.T) {
 		}
 	}
 }
+
+// TestLibvirtHosts: each has one spelling, and what is not QEMU by SSH is passed over aloud.
+func TestLibvirtHosts(t *testing.T) {
+	for written, want := range map[string]string{
+		"KVM-1": "qemu+ssh://kvm-1/system", "qemu+libssh2://root@kvm-1:22/system?no_verify=1": "qemu+ssh://kvm-1/system",
+		"2001:db8::22": "qemu+ssh://[2001:db8::22]/system", "qemu+ssh://kvm-1:2222/session": "qemu+ssh://kvm-1:2222/session",
+		"qemu+tls://kvm-1/system": "", "qemu:///system": "", "xen+ssh://kvm-1/system": "", "https://kvm-1:9090": "", "qemu+ssh://root:s3cret@kvm-1/system": "",
+	} {
+		l, err := inventory.Read("list", []byte("name,hypervisor,type\na,"+written+",KVM\nb,kvm-2,KVM\n"))
+		switch {
+		case err != nil:
+			t.Errorf("%s: %v", written, err)
+		case want != "" && l.Machines[0].Address != want, want == "" && (len(l.Machines) != 1 || len(l.Notes) != 1 || strings.Contains(l.Notes[0], "s3cret")):
+			t.Errorf("%s: %+v", written, l)
+		}
+	}
+}

@@ -26,7 +26,7 @@ const (
 )
 
 // controllers are the names that BMCs go by, in titles.
-var controllers = []string{"outofbandmanagement", "remotemanagement", "outofband", "management", "redfish", "idrac", "drac", "ilom", "ilo", "ipmi", "irmc", "cimc", "bmc", "oob", "imm", "xcc", "lom", "mgmt", "mgt", "vcenter", "hypervisor"}
+var controllers = []string{"outofbandmanagement", "remotemanagement", "outofband", "management", "redfish", "idrac", "drac", "ilom", "ilo", "ipmi", "irmc", "cimc", "bmc", "oob", "imm", "xcc", "lom", "mgmt", "mgt", "vcenter", "prismcentral", "prism", "libvirt", "hypervisor"}
 
 // places are what may follow them in the title of an address, the best first.
 var places = []string{"ip", "ipaddress", "ipaddr", "ipv4", "ipv4address", "address", "addr", "url", "uri", "endpoint", "fqdn", "hostname", "host", "dnsname", "dns", "name", "", "ipv6", "ipv6address"}
@@ -123,7 +123,8 @@ func pick(fields []field, want role) (value, title string) {
 var drivers = map[string]string{
 	"redfish": "redfish", "ipmi": "ipmi", "ipmi2": "ipmi", "ipmi20": "ipmi", "lanplus": "ipmi", "ipmitool": "ipmi", "ipmilan": "ipmi",
 	"vsphere": "vsphere", "vcenter": "vsphere", "vmware": "vsphere", "esxi": "vsphere", "proxmox": "proxmox", "pve": "proxmox", "proxmoxve": "proxmox",
-	"libvirt": "libvirt", "kvm": "libvirt", "qemu": "libvirt",
+	"libvirt": "libvirt", "kvm": "libvirt", "qemu": "libvirt", "qemu/kvm": "libvirt",
+	"nutanix": "nutanix", "nutanixahv": "nutanix", "ahv": "nutanix", "prism": "nutanix", "prismcentral": "nutanix",
 }
 
 func driverOf(value string) string {
@@ -160,8 +161,10 @@ func (l *List) machine(place string, fields []field, hostAddress bool) (Machine,
 	}
 	driver, _ := pick(fields, isDriver)
 	m.Driver = driverOf(driver)
-	if m.Driver == "" && strings.HasPrefix(strings.ToLower(title), "vcenter") {
-		m.Driver = "vsphere"
+	for _, product := range []string{"vcenter", "prism", "libvirt"} {
+		if m.Driver == "" && strings.HasPrefix(strings.ToLower(title), product) {
+			m.Driver = drivers[product]
+		}
 	}
 	m.IPMI = m.Driver == "ipmi" || strings.Contains(strings.ToLower(title), "ipmi") || slices.ContainsFunc(fields, func(f field) bool {
 		return strings.Contains(strings.ToLower(f.title), "ipmi") && said[strings.ToLower(strings.TrimSpace(f.value))]

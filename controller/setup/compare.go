@@ -39,6 +39,8 @@ type Configured struct {
 	Endpoint *Endpoint
 	// Shown is the fingerprint that the endpoint has now, as far as it shows one.
 	Shown string
+	// Hosts are further addresses at which its provider asks for the machine.
+	Hosts []string
 }
 
 // Compare says what has changed since a configuration was written. The entries of Nodes that are gone come by the name
@@ -77,6 +79,8 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 	case k.Missing != "":
 		return Change{Kind: New, What: k.Missing + "; " + missing[k.Node].Why}, true
 	case k.Endpoint == nil:
+		return Change{}, false
+	case found && slices.Contains(k.Hosts, p.Machine.Address):
 		return Change{}, false
 	case found && p.Machine.Endpoint != k.Endpoint:
 		return Change{Kind: Moved, What: fmt.Sprintf("its machine answers at %s now, and no more at %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.Entry()}, true

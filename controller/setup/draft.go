@@ -214,7 +214,10 @@ func (d *draft) provider(g Group, names Names) {
 	default:
 		d.say(2, "No credentials: the pod's own identity is used. docs/providers/%s.md has the rights that it needs.", g.Driver)
 	}
-	if g.oneEndpoint() {
+	switch {
+	case g.Driver == "libvirt":
+		d.libvirt(g)
+	case g.oneEndpoint():
 		d.say(2, "The certificate that you have accepted.")
 		d.line(2, "tls: {fingerprint: %s}", quoted(g.Pairs[0].Machine.Fingerprint))
 	}
@@ -248,9 +251,9 @@ func (d *draft) group(g Group) {
 	switch {
 	case len(g.Pairs) == 0:
 		d.byID(g)
-	case g.oneEndpoint():
+	case g.oneEndpoint(), g.pooled():
 		d.line(4, "template: %s", quoted(g.Pairs[0].Machine.Address))
-		d.say(4, "Each node's machine was found there by its system UUID.")
+		d.say(4, "Each node's machine was found by its system UUID.")
 		d.line(4, `system: "{{ .SystemUUID }}"`)
 	default:
 		d.machines(g)
@@ -270,11 +273,9 @@ func (d *draft) byID(g Group) {
 }
 
 func (d *draft) machines(g Group) {
-	if g.Driver == "ipmi" {
-		d.say(4, "Each was read once, and told the identity of its node. IPMI has no certificates.")
-	} else {
-		d.say(4, "Each was read once, and told the identity of its node. The fingerprint is that of the certificate that you have accepted: "+
-			"nobody else can answer in its place.")
+	d.say(4, "Each was read once, and told the identity of its node.")
+	if g.Pairs[0].fingerprint() != "" {
+		d.say(4, "The fingerprint is that of the certificate that you have accepted: nobody else can answer in its place.")
 	}
 	if g.Pairs[0].Machine.shared() {
 		d.line(4, `system: "{{ .SystemUUID }}"`)
@@ -316,7 +317,7 @@ func (p Pair) fingerprint() string {
 	if p.Machine.By == "ipmi" {
 		return ""
 	}
-	return p.Machine.Fingerprint
+	return p.Machine.certificate()
 }
 
 func (d *draft) selector(g Group) {

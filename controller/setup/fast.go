@@ -8,12 +8,32 @@ var watched = map[string]struct{ every, cost string }{
 	"ipmi":      {"10s", "a log-in to each BMC, which some write into their log"},
 	"vsphere":   {"5s", "a question to vCenter, for up to 200 machines together"},
 	"proxmox":   {"10s", "questions to Proxmox VE"},
+	"nutanix":   {"10s", "three calls to Prism Central, for up to 20 machines together"},
+	"libvirt":   {"5s", "a log-in by SSH to each host, which it writes into its log"},
 	"aws":       {"10s", "calls to EC2, each for many machines together"},
 	"gcp":       {"10s", "calls to Compute Engine, each for many machines together"},
 	"azure":     {"30s", "calls to Azure, of which a subscription has a limited number"},
 	"openstack": {"10s", "calls to Nova, each for many machines together"},
 	"hetzner":   {"30s", "a call to Hetzner, of which a project has a limited number"},
 	"kubevirt":  {"10s", "calls to the other cluster's API server for each machine"},
+}
+
+// held says for how long a machine has to read off, and why no less. The drivers' pages have the sources.
+var held = map[string]struct{ least, why string }{
+	"libvirt":    {"30s", "what has set the provider IDs may restart machines"},
+	"redfish":    {"30s", "a power cycle reads off"},
+	"ipmi":       {"30s", "a power cycle reads off"},
+	"tinkerbell": {"30s", "a power cycle reads off"},
+	"vsphere":    {"30s", "a reboot may be a power cycle, and HA may be yet to start it"},
+	"proxmox":    {"30s", "a reboot through the API reads stopped"},
+	"nutanix":    {"1m", "Prism Central lags behind its clusters"},
+	"aws":        {"30s", "EC2 may call an instance stopped that was started"},
+	"gcp":        {"30s", "Google starts instances again by itself"},
+	"azure":      {"30s", "a move to another host may read off"},
+	"openstack":  {"30s", "what restarts failed servers stops them first"},
+	"hetzner":    {"30s", "a reset may read off"},
+	"kubevirt":   {"1m", "a host that was cut off reads Ready for so long"},
+	"metal3":     {"2m", "the operator's record may be so old"},
 }
 
 // explainFast says once what the settings are for that each group has.
@@ -49,8 +69,10 @@ func (d *draft) fast(g Group) {
 	} else {
 		d.line(4, "watch: 0s # what answers has a record of the machine, and more questions would not renew it sooner")
 	}
-	if readsOffInRestart(g) {
-		d.line(4, "hold: 30s")
+	if g.plainQEMU() {
+		d.line(4, "hold: 10s # QEMU does not read off in a restart; without plainQEMU, 30s count")
+	} else {
+		d.line(4, "hold: %s # %s", held[g.Driver].least, held[g.Driver].why)
 	}
 	d.line(2, "taint: {fast: true}")
 }

@@ -24,7 +24,22 @@ type Endpoint struct {
 	Fingerprint string
 	// Unasked is why it is not asked, or not any more.
 	Unasked string
+
+	// pool are the hosts with libvirt between which its machines may move, itself among them.
+	pool []*Endpoint
 }
+
+// Hypervisors are the drivers that have many machines behind one address, and Drivers all that a list may name.
+var (
+	Hypervisors = []string{"vsphere", "proxmox", "nutanix", "libvirt"}
+	Drivers     = append([]string{"redfish", "ipmi"}, Hypervisors...)
+)
+
+// nobodyThere is said of an endpoint that has answered every question.
+const nobodyThere = "none of the Nodes that are without a machine is there"
+
+// Failed tells whether something kept the endpoint from being read.
+func (e *Endpoint) Failed() bool { return e.Unasked != "" && e.Unasked != nobodyThere }
 
 // Names are those of the hosts behind it, as the lists have them.
 func (e *Endpoint) Names() []string {
@@ -44,7 +59,7 @@ func (e *Endpoint) Guessed() bool {
 
 // shared tells whether the driver needs to be told which machine is meant: a hypervisor has many.
 func (e *Endpoint) shared() bool {
-	return e.Driver == "vsphere" || e.Driver == "proxmox"
+	return slices.Contains(Hypervisors, e.Driver)
 }
 
 // names tells whether a list says that the Node is behind the endpoint.
@@ -82,7 +97,7 @@ func ofCluster(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, int
 	ours := make([]bool, len(rows))
 	named := map[string]bool{}
 	for i, r := range rows {
-		ours[i] = r.Node == ""
+		ours[i] = r.Node == "" || r.Driver == "libvirt" // a machine may move to a host that has none now
 		for _, n := range byName[short(r.Node)] {
 			if sameName(r.Node, n.Name) {
 				ours[i] = true

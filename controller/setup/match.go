@@ -95,7 +95,9 @@ func sightingsOf(machines []Machine) sightings {
 // address. Such a UUID identifies neither.
 func (s sightings) twin(m Machine) (Machine, bool) {
 	for _, other := range s[fencing.UUIDKey(m.Identity.UUID)] {
-		if m.Fingerprint != "" && other.Fingerprint != "" && m.Fingerprint != other.Fingerprint {
+		// Each host of a Proxmox cluster has its own certificate, and tells of all machines, with their IDs and hosts.
+		oneCluster := m.By == "proxmox" && other.By == m.By && other.Raw == m.Raw
+		if !oneCluster && m.Fingerprint != "" && other.Fingerprint != "" && m.Fingerprint != other.Fingerprint {
 			return other, true
 		}
 	}
@@ -140,6 +142,11 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 	paired := map[*Endpoint]string{}
 	for _, p := range pairs {
 		paired[p.Machine.Endpoint] = p.Node.Name
+		for _, host := range p.Machine.pool { // it may move there
+			if !host.Failed() {
+				paired[host] = p.Node.Name
+			}
+		}
 	}
 	seen := sightingsOf(machines)
 	missing := map[string]bool{}
@@ -189,6 +196,12 @@ func Missing(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pa
 		l := Left{Name: n.Name, Why: "no list gives its BMC's address, and no machine that was read has its system UUID " + n.SystemUUID}
 		if !fencing.UsableUUID(n.SystemUUID) {
 			l.Why = fmt.Sprintf("its system UUID %q identifies nothing, and no serial number is known for it: a list can give that beside its name", n.SystemUUID)
+		}
+		if read := seen[fencing.UUIDKey(n.SystemUUID)]; len(read) > 0 {
+			if other, copied := seen.twin(read[0]); copied {
+				l.Why = twinSays(other)
+				l.Nearest = read[0].Address
+			}
 		}
 		for _, e := range endpoints {
 			if !e.names(n) {

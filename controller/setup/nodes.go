@@ -42,6 +42,7 @@ var kinds = []managed{
 	{scheme: "openstack://", driver: "openstack", template: byProviderID, secret: "openstack", options: "{authURL: https://keystone.example.com:5000/v3}", unknown: true},
 	{scheme: "vsphere://", driver: "vsphere", template: "vcenter.example.com", secret: "vcenter", unknown: true},
 	{scheme: "proxmox://", driver: "proxmox", template: "pve-1.example.com", secret: "proxmox", unknown: true},
+	{scheme: "nutanix://", driver: "nutanix", template: "prism.example.com", secret: "prism", unknown: true},
 	{scheme: "kubevirt://", driver: "kubevirt", template: "NAMESPACE/{{ .Name }}", secret: kubeconfigSecret},
 	{scheme: "metal3://", driver: "metal3", template: byProviderID},
 	{scheme: "baremetalhost://", driver: "metal3", template: byProviderID, options: "{operatorLease: openshift-machine-api/baremetal-operator}"},

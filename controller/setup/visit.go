@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"iter"
 	"regexp"
 	"slices"
 	"sync"
@@ -33,12 +34,14 @@ type Machine struct {
 	Power    fencing.PowerState
 	// Path is that of its ComputerSystem, where there are several behind the endpoint.
 	Path string
+	// Raw is what the driver cites of it, where there are several.
+	Raw string
 }
 
 // Visit reads the machines at all endpoints. First those that are one machine each; then the Nodes that are still
 // without a machine are looked for where there are several. What was not read says so in Unasked.
 func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node) []Machine {
-	drivers, end := v.drivers()
+	drivers, end := v.drivers(endpoints)
 	defer end()
 	var permitted []*Endpoint
 	for _, e := range endpoints {
@@ -66,6 +69,7 @@ func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node)
 	leaveRefused(permitted, shared)
 	shared = slices.DeleteFunc(shared, func(e *Endpoint) bool { return e.Unasked != "" })
 	found = append(found, v.each(ctx, shared, func(e *Endpoint) []Machine { return v.search(ctx, drivers, e, missing) })...)
+	found = withoutDefinitions(found)
 	order := map[*Endpoint]int{}
 	for i, e := range endpoints {
 		order[e] = i
@@ -151,11 +155,15 @@ func refusal(e *Endpoint) string {
 	return fmt.Sprintf("the account %s is refused: correct its user name or password, and run this again", e.Account)
 }
 
-// drivers makes one of each kind that can be used with an address alone, and gives what ends them.
-func (v Visitor) drivers() (map[string]providers.Driver, func()) {
+// drivers makes one of each kind, and gives what ends them.
+func (v Visitor) drivers(endpoints []*Endpoint) (map[string]providers.Driver, func()) {
 	made := map[string]providers.Driver{}
-	for _, name := range []string{"redfish", "ipmi", "vsphere", "proxmox"} {
-		if d, err := v.Registry[name](providers.Settings{Name: name, Now: time.Now}); err == nil {
+	for _, name := range Drivers {
+		s := providers.Settings{Name: name, Now: time.Now}
+		if name == "libvirt" {
+			s = pool(endpoints)
+		}
+		if d, err := v.Registry[name](s); err == nil {
 			made[name] = d
 		}
 	}
@@ -225,33 +233,52 @@ func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver
 		nodes = nodes[:min(len(nodes), mostSearched)]
 	}
 	var found []Machine
-	last := "none of the Nodes that are without a machine is there"
-	for _, n := range nodes {
-		if !fencing.UsableUUID(n.SystemUUID) || ctx.Err() != nil {
-			continue
-		}
-		wanted := providers.Machine{Node: n.Name, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}}
-		if e.shared() {
-			wanted.System = n.SystemUUID
-		}
-		r := v.ask(ctx, drivers[by], e, wanted)
-		match, _ := wanted.Expected.Match(r.Identity)
+	for n, r := range v.askFor(ctx, drivers[by], e, nodes) {
+		elsewhere := r.Failure.Kind == fencing.NotFound || r.Failure.Kind == fencing.Ambiguous
 		switch {
 		case r.Failure.Kind == fencing.Unauthorized:
 			e.Unasked = refusal(e)
 			return found
-		case !r.Failed() && match == fencing.IdentityProved:
-			found = append(found, Machine{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power, Path: pathIn(r.Raw)})
-		case r.Failed() && r.Failure.Kind != fencing.NotFound && r.Failure.Kind != fencing.Ambiguous:
+		case !elsewhere && fencing.SameUUID(n.SystemUUID, r.Identity.UUID): // whose it is is known, even where its power is not
+			found = append(found, Machine{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power, Path: pathIn(r.Raw), Raw: r.Raw})
+		case r.Failed() && !elsewhere:
 			e.Unasked = by + ": " + r.Failure.Message
 			return found // the next one would fare no better
 		}
 	}
 	if len(found) == 0 {
-		e.Unasked = last
+		e.Unasked = nobodyThere
 	}
 	return found
 }
+
+// askFor gives what an endpoint says of the machine of each Node. The first is asked for alone: the account may be refused.
+func (v Visitor) askFor(ctx context.Context, d providers.Driver, e *Endpoint, nodes []Node) iter.Seq2[Node, fencing.Reading] {
+	return func(yield func(Node, fencing.Reading) bool) {
+		left := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !fencing.UsableUUID(n.SystemUUID) })
+		for most := 1; len(left) > 0 && ctx.Err() == nil; most = max(1, together[e.Driver]) {
+			readings := make([]fencing.Reading, min(most, len(left)))
+			var wg sync.WaitGroup
+			for i, n := range left[:len(readings)] {
+				wanted := providers.Machine{Node: n.Name, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}}
+				if e.shared() {
+					wanted.System = n.SystemUUID
+				}
+				wg.Go(func() { readings[i] = v.ask(ctx, d, e, wanted) })
+			}
+			wg.Wait()
+			for i, r := range readings {
+				if !yield(left[i], r) {
+					return
+				}
+			}
+			left = left[len(readings):]
+		}
+	}
+}
+
+// together is how many machines those drivers read at once that keep no session.
+var together = map[string]int{"libvirt": 50, "nutanix": 20}
 
 var systemPath = regexp.MustCompile(`^/redfish/v1/[\w./~-]+`)
 
@@ -262,7 +289,7 @@ func (v Visitor) ask(ctx context.Context, d providers.Driver, e *Endpoint, m pro
 	ctx, cancel := context.WithTimeout(ctx, v.Timeout)
 	defer cancel()
 	m.Address = e.Address
-	m.Fingerprint = e.Fingerprint
+	m.Fingerprint = e.certificate()
 	m.Credentials = v.Accounts[e.Account]
 	return d.Read(ctx, m)
 }

@@ -1,0 +1,96 @@
+package setup
+
+import (
+	"encoding/json"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// Hosts with libvirt have no server that speaks for all. Each proves itself by an SSH key, and a machine may move
+// between them.
+
+// mostHosts is how many the driver's option hosts takes.
+const mostHosts = 64
+
+// certificate is the fingerprint that a machine's entry takes. That of an SSH key stands in the provider's options.
+func (e *Endpoint) certificate() string {
+	if e.Driver == "libvirt" {
+		return ""
+	}
+	return e.Fingerprint
+}
+
+// pool lets each host know those with the same account, and gives the driver's settings that pin the accepted keys.
+func pool(endpoints []*Endpoint) providers.Settings {
+	keys := map[string]string{}
+	for _, e := range endpoints {
+		if e.Driver != "libvirt" {
+			continue
+		}
+		e.pool = slices.DeleteFunc(slices.Clone(endpoints), func(o *Endpoint) bool { return o.Driver != e.Driver || o.Account != e.Account })
+		if e.Fingerprint != "" {
+			keys[e.Address] = e.Fingerprint
+		}
+	}
+	options, _ := json.Marshal(map[string]any{"hostKeys": keys}) // texts alone
+	return providers.Settings{Name: "libvirt", Options: options, Now: time.Now}
+}
+
+// withoutDefinitions keeps a domain that several hosts define where it runs, or else once. Two that run stay two.
+func withoutDefinitions(found []Machine) []Machine {
+	idle := func(m Machine) bool { return m.By == "libvirt" && m.Power != fencing.On }
+	kept := slices.DeleteFunc(slices.Clone(found), idle)
+	for _, m := range found {
+		same := func(k Machine) bool { return slices.Contains(m.pool, k.Endpoint) && k.Identity == m.Identity }
+		if idle(m) && !slices.ContainsFunc(kept, same) {
+			kept = append(kept, m)
+		}
+	}
+	return kept
+}
+
+// pooled tells whether each host is asked for each machine of the group.
+func (g Group) pooled() bool {
+	return g.Driver == "libvirt" && len(g.Pairs[0].Machine.pool) <= mostHosts
+}
+
+// plainQEMU tells whether nothing is known to stand above libvirt. A provider ID tells of such a manager, unless it is
+// one that a distribution makes up.
+func (g Group) plainQEMU() bool {
+	return g.Driver == "libvirt" && !slices.ContainsFunc(g.Nodes, func(n Node) bool {
+		scheme, _, _ := strings.Cut(n.ProviderID, "://")
+		return !slices.Contains([]string{"", "k3s", "rke2"}, scheme)
+	})
+}
+
+// libvirt writes the provider's options. A host that was not read is among them: a machine may run there.
+func (d *draft) libvirt(g Group) {
+	hosts := g.Pairs[0].Machine.pool
+	d.line(2, "options:")
+	if g.plainQEMU() {
+		d.say(4, "QEMU keeps a machine running while it restarts, which allows a hold of 10s. Remove this line if something stops and starts "+
+			"your machines by itself, as oVirt and OpenStack do.")
+		d.line(4, "plainQEMU: true")
+	}
+	if g.pooled() && len(hosts) > 1 {
+		d.say(4, "A machine is off when all of these say so. Add every other host to which it may move.")
+		d.line(4, "hosts:")
+		for _, h := range hosts {
+			if h.Failed() {
+				d.say(4, ChangeThis+": no machine is proved off until this host is read, too: %s", h.Unasked)
+			}
+			d.line(4, "- %s", quoted(h.Address))
+		}
+	}
+	d.say(4, "The SSH keys that you have accepted.")
+	d.line(4, "hostKeys:")
+	for _, h := range hosts {
+		if h.Fingerprint != "" {
+			d.line(6, "%s: %s", quoted(h.Address), quoted(h.Fingerprint))
+		}
+	}
+}
