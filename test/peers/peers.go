@@ -20,6 +20,7 @@ var packages = map[string]string{
 	"chromium":                "chromium",
 	"dbus-daemon":             "dbus",
 	"fence_apc_snmp":          "fence-agents",
+	"fence_xenapi":            "fence-agents",
 	"fence_ipmilan":           "fence-agents",
 	"fence_kdump_send":        "fence-agents",
 	"fence_redfish":           "fence-agents",
