@@ -22,6 +22,8 @@ type SecretGetter interface {
 const (
 	usernameKey = "username"
 	passwordKey = "password"
+	// doubtKey has what may have been misread in a file. No Secret can have a key with a blank.
+	doubtKey = "in doubt"
 	// maxCredentials bounds a credentials file.
 	maxCredentials = 64 << 10
 )
@@ -61,6 +63,9 @@ func (s CredentialSource) credentials(ctx context.Context, secrets SecretGetter,
 		return providers.Credentials{Username: document, Password: string(values[document])}, nil
 	}
 	var c providers.Credentials
+	if doubt, ok := values[doubtKey]; ok {
+		c.Doubt = where + ", " + string(doubt)
+	}
 	for _, v := range []struct {
 		key string
 		to  *string

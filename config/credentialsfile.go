@@ -2,6 +2,7 @@ package config
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"regexp"
 	"strings"
@@ -39,6 +40,10 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 		// The text as written: a password of digits need not be quoted, and 0123
 		// stays 0123.
 		values[k.Value] = []byte(v.Value)
+		if k.Value == passwordKey && commentAfter(k, v) != "" {
+			values[doubtKey] = fmt.Appendf(nil, "line %d: the password ends before a # that follows a blank, where YAML begins a comment: "+
+				"put the whole password in single quotes", k.Line)
+		}
 	}
 	return values, nil
 }
@@ -46,16 +51,16 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 // cutByComment tells whether a value without quotes may have lost its end: people put a blank after the # of a
 // comment, and few passwords have one there.
 func cutByComment(k, v *yaml.Node) bool {
+	text := strings.TrimLeft(commentAfter(k, v), "#")
+	return text != "" && text[0] != ' ' && text[0] != '\t'
+}
+
+// commentAfter gives the comment that ends a value without quotes, which may have been meant as its rest.
+func commentAfter(k, v *yaml.Node) string {
 	if v.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
-		return false
+		return ""
 	}
-	for _, comment := range []string{v.LineComment, k.LineComment} {
-		text := strings.TrimLeft(comment, "#")
-		if text != "" && text[0] != ' ' && text[0] != '\t' {
-			return true
-		}
-	}
-	return false
+	return cmp.Or(v.LineComment, k.LineComment)
 }
 
 // credentialLine is a line with one of the keys; what follows the colon is the value as somebody typed it.

@@ -17,6 +17,8 @@ func TestPasswordsAsTyped(t *testing.T) {
 		"a#b #c":            "!where YAML begins a comment",
 		"s3cret #1":         "!where YAML begins a comment",
 		"s3cret #1 #2":      "!where YAML begins a comment",
+		"s3cret #":          "s3cret",
+		"s3cret ##":         "s3cret",
 		"s3cret # of May":   "s3cret",
 		"'s3cret #1'":       "s3cret #1",
 		"'s3cret' #old":     "s3cret",
@@ -70,7 +72,11 @@ func TestPasswordsAsTyped(t *testing.T) {
 				}
 				continue
 			}
-			if err != nil || got != (providers.Credentials{Username: "root", Password: want}) {
+			doubt := ""
+			if strings.HasPrefix(typed, want+" #") {
+				doubt = "the file " + name + ", line 2: the password ends before a # that follows a blank, where YAML begins a comment: put the whole password in single quotes"
+			}
+			if err != nil || got != (providers.Credentials{Username: "root", Password: want, Doubt: doubt}) {
 				t.Errorf("%q: got %q, %v; want %q", typed, got.Password, err, want)
 			}
 		}

@@ -7,6 +7,8 @@ import "log/slog"
 type Credentials struct {
 	Username string
 	Password string
+	// Doubt says why they may not be what was meant, or is empty. It holds nothing of them, and is told with a refusal.
+	Doubt string
 }
 
 const redacted = "[redacted]"

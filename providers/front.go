@@ -69,6 +69,9 @@ func (f Front) Command(ctx context.Context, m Machine, op string, run func(conte
 // Fail says where an error was.
 func (f Front) Fail(m Machine, op string, err error) *Error {
 	p := ProblemOf(err)
+	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
+		p.Text = "the log-in is refused; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, as long messages lose their end
+	}
 	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Err: p}
 }
 

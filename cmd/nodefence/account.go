@@ -2,7 +2,10 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"io/fs"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/types"
@@ -39,6 +42,28 @@ func (a account) read(ctx context.Context, cl *cluster, namespace string) (provi
 	return c, nil
 }
 
+// warnOf says why an account may not be what was meant.
+func warnOf(errs io.Writer, c providers.Credentials) {
+	if c.Doubt != "" {
+		remark(errs, "warning: %s", c.Doubt)
+	}
+}
+
+// warnOfFiles looks at the accounts that a configuration has in files. These may be in the controller's pod alone.
+func warnOfFiles(ctx context.Context, cfg *config.Configuration, errs io.Writer) {
+	for at := range cfg.Providers {
+		p := &cfg.Providers[at]
+		if p.From.Secret != nil {
+			continue
+		}
+		c, err := p.Credentials(ctx, nil)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			remark(errs, "warning: %v", err)
+		}
+		warnOf(errs, c)
+	}
+}
+
 // accounts take the place of Secrets that are yet to be made.
 type accounts struct {
 	byName map[types.NamespacedName]providers.Credentials
@@ -46,7 +71,7 @@ type accounts struct {
 }
 
 // givenAccounts reads the files of --account.
-func givenAccounts(ctx context.Context, flags []string, namespace string) (accounts, error) {
+func givenAccounts(ctx context.Context, flags []string, namespace string, errs io.Writer) (accounts, error) {
 	given := accounts{byName: map[types.NamespacedName]providers.Credentials{}}
 	for _, text := range flags {
 		a, err := parseAccount(text)
@@ -60,6 +85,7 @@ func givenAccounts(ctx context.Context, flags []string, namespace string) (accou
 		if err != nil {
 			return given, err
 		}
+		warnOf(errs, c)
 		given.byName[types.NamespacedName{Namespace: namespace, Name: a.name}] = c
 	}
 	return given, nil

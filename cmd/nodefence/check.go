@@ -88,7 +88,7 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	if err := validNamespace(f.namespace); err != nil {
 		return err
 	}
-	given, err := givenAccounts(ctx, f.accounts, f.namespace)
+	given, err := givenAccounts(ctx, f.accounts, f.namespace, errs)
 	if err != nil {
 		return err
 	}
@@ -98,6 +98,7 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	}
 	defer cfg.Close()
 	fmt.Fprintf(errs, "configuration %s is valid\n", f.config)
+	warnOfFiles(ctx, cfg, errs)
 	if f.fileOnly && f.output == "json" {
 		return printResults(out, f.output, nil)
 	}
@@ -116,7 +117,7 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 		return told{err}
 	}
 	if doubt := cl.doubtsTaint(ctx, cfg); doubt != "" {
-		fmt.Fprintf(errs, "warning: %s\n", doubt)
+		remark(errs, "warning: %s", doubt)
 	}
 	reachable := checkChannels(ctx, cfg, cl, errs)
 	results, err := checkMachines(ctx, f, cfg, cl, given, errs)
@@ -146,16 +147,16 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 		views = append(views, fleet.View(&nodes.Items[i]))
 	}
 	for _, group := range cfg.SelectsNothing(views) {
-		fmt.Fprintf(errs, "warning: group %s selects no node\n", group)
+		remark(errs, "warning: group %s selects no node", group)
 	}
 	fleet := fleet.Configured{Store: config.NewStore(cfg), Secrets: given.before(kube.SecretReader{Client: cl.api})}
 	learned, err := machines.ReadLearned(ctx, cl.dynamic)
 	if err != nil {
-		fmt.Fprintf(errs, "warning: the machines are not compared with what the controller has learned of them: %v\n", err)
+		remark(errs, "warning: the machines are not compared with what the controller has learned of them: %v", err)
 	}
 	results, unmanaged := checkNodes(ctx, f, fleet, learned, nodes.Items, errs)
 	if n := len(unmanaged); n > 0 {
-		fmt.Fprintf(errs, "%d of %d nodes belong to no group and are left alone: %s\n", n, len(nodes.Items), someOf(unmanaged))
+		remark(errs, "%d of %d nodes belong to no group and are left alone: %s", n, len(nodes.Items), someOf(unmanaged))
 	}
 	return results, nil
 }

@@ -164,7 +164,7 @@ func (i *initialisation) run(ctx context.Context) error {
 }
 
 func (i *initialisation) say(format string, args ...any) {
-	fmt.Fprintln(i.errs, printable(fmt.Sprintf(format, args...)))
+	remark(i.errs, format, args...)
 }
 
 // readLists reads the inventories and the ranges.
@@ -227,6 +227,7 @@ func (i *initialisation) readAccounts(ctx context.Context) error {
 		if _, twice := i.credentials[a.name]; twice {
 			return fmt.Errorf("--account: %s is given twice", a.name)
 		}
+		warnOf(i.errs, c)
 		i.credentials[a.name] = c
 		i.names.Accounts[a.name] = a.file
 		i.accountList = append(i.accountList, setup.Account{Name: a.name, Username: c.Username})

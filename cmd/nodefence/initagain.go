@@ -91,6 +91,7 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 			i.say("%v: give the account with --account %s=FILE", err, name)
 			continue
 		}
+		warnOf(i.errs, c)
 		i.credentials[name] = c
 		i.accountList = append(i.accountList, setup.Account{Name: name, Username: c.Username})
 	}

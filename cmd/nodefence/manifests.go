@@ -48,7 +48,7 @@ the shortest sample. With --account also the Secrets with your accounts: pipe th
 			case f.all && len(names) > 0:
 				return fmt.Errorf("--all prints all that is needed: leave %s out", names[0])
 			case f.all:
-				return f.printAll(cmd.Context(), out, cmd.InOrStdin())
+				return f.printAll(cmd.Context(), out, cmd.ErrOrStderr(), cmd.InOrStdin())
 			case len(f.accounts) > 0:
 				return errors.New("--account needs --all")
 			case len(names) == 0:
@@ -95,14 +95,14 @@ func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
 }
 
 // printAll prints what config/deploy has, the namespace first: the others lie in it.
-func (f manifestFlags) printAll(ctx context.Context, out io.Writer, in io.Reader) error {
+func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.Reader) error {
 	const namespace = "rbac/namespace.yaml"
 	text, cfg, err := f.configuration(in)
 	if err != nil {
 		return err
 	}
 	wanted := configured(cfg)
-	secrets, err := f.secrets(ctx, out, wanted.Secrets)
+	secrets, err := f.secrets(ctx, out, errs, wanted.Secrets)
 	if err != nil {
 		return err
 	}

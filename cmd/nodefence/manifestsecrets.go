@@ -65,11 +65,11 @@ func (f manifestFlags) readable(secrets []types.NamespacedName) string {
 }
 
 // secrets makes Secrets of the accounts in files. They are for a program that reads them, and for no screen.
-func (f manifestFlags) secrets(ctx context.Context, out io.Writer, wanted []types.NamespacedName) ([]any, error) {
+func (f manifestFlags) secrets(ctx context.Context, out, errs io.Writer, wanted []types.NamespacedName) ([]any, error) {
 	if _, is := terminal(out); is && len(f.accounts) > 0 {
 		return nil, errors.New("--account: this would show the passwords here: add | kubectl apply -f -")
 	}
-	given, err := givenAccounts(ctx, f.accounts, f.namespace)
+	given, err := givenAccounts(ctx, f.accounts, f.namespace, errs)
 	if err != nil {
 		return nil, err
 	}

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 	"golang.org/x/term"
@@ -100,6 +101,23 @@ func styleOf(out io.Writer) inspect.Style {
 		s.Width = min(max(width, fewestColumns), mostColumns)
 	}
 	return s
+}
+
+// remark writes a message that is no wider than the tables; its further lines are indented. Words stay whole, so that
+// paths and fingerprints can be copied.
+func remark(out io.Writer, format string, args ...any) {
+	text := printable(fmt.Sprintf(format, args...))
+	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
+	width := styleOf(out).Width
+	line := ""
+	for word := range strings.SplitAfterSeq(text, " ") {
+		if utf8.RuneCountInString(line+strings.TrimSpace(word)) > width && strings.TrimSpace(line) != "" {
+			fmt.Fprintln(out, strings.TrimRight(line, " "))
+			line = indent
+		}
+		line += word
+	}
+	fmt.Fprintln(out, line)
 }
 
 // waiting tells a person at a terminal what is waited for, once that takes a second. What

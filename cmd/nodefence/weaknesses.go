@@ -48,7 +48,7 @@ func printWeaknesses(out io.Writer, results []checkResult) {
 			nodes[w] = append(nodes[w], r.Node)
 		}
 		if r.Unaudited != "" && r.Reachable {
-			fmt.Fprintf(out, "warning: %s: not all weaknesses could be looked for: %s\n", r.Node, r.Unaudited)
+			remark(out, "warning: %s: not all weaknesses could be looked for: %s", r.Node, r.Unaudited)
 		}
 	}
 	for _, w := range order {
@@ -56,6 +56,8 @@ func printWeaknesses(out io.Writer, results []checkResult) {
 		if w.Inherent {
 			kind = "note"
 		}
-		fmt.Fprintf(out, "%s: %s: %s\n  nodes:  %s\n  remedy: %s\n", kind, w.Name, w.Message, someOf(nodes[w]), w.Remedy)
+		remark(out, "%s: %s: %s", kind, w.Name, w.Message)
+		remark(out, "  nodes:  %s", someOf(nodes[w]))
+		remark(out, "  remedy: %s", w.Remedy)
 	}
 }

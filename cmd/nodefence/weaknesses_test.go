@@ -57,6 +57,12 @@ groups:
 		}
 	}
 	_, errs, err = run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig)
+	_, below, _ := strings.Cut(errs, "is valid\n")
+	for line := range strings.SplitSeq(below, "\n") {
+		if len([]rune(line)) > 100 {
+			t.Errorf("wider than the table: %s", line)
+		}
+	}
 	for _, want := range []string{"warning: Unverified: the certificate", "warning: MoreThanNeeded", "warning: CipherSuiteZero", "note: PasswordHash", "  nodes:  node-1\n", "  remedy: disable cipher suite 0"} {
 		if err != nil || !strings.Contains(errs, want) {
 			t.Errorf("%v: no %q in\n%s", err, want, errs)

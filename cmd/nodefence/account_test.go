@@ -1,0 +1,36 @@
+package main
+
+import (
+	"strings"
+	"testing"
+)
+
+// TestPasswordBeforeAComment: a comment does no harm, and where it was the password's rest, everybody names that cause.
+func TestPasswordBeforeAComment(t *testing.T) {
+	const cause = "line 2: the password ends before a #"
+	r := newRoom(t)
+	list := file(t, "list", "node-1 "+r.redfish(r.node("node-1")).Addr()+"\n")
+	written, _, err := r.init("--inventory", list, "--account", "bmc="+file(t, "bmc.yaml", "username: admin\npassword: adminpass # of May\n"))
+	r.must(err)
+	cut := file(t, "bmc.yaml", "username: admin\npassword: Xq7begin # Xq7end\n")
+	names := func(who, text string) {
+		t.Helper()
+		if !strings.Contains(strings.Join(strings.Fields(text), " "), cause) || strings.Contains(text, "Xq7") {
+			t.Errorf("%s:\n%s", who, text)
+		}
+	}
+	_, errs, _ := r.init("--inventory", list, "--account", "bmc="+cut)
+	names("init", errs)
+	bySecret := file(t, "nodefence.yaml", written)
+	byFile := file(t, "nodefence.yaml", strings.Replace(written, "secret: {namespace: nodefence, name: bmc}", "file: "+cut, 1))
+	for _, args := range [][]string{
+		{"check", "--file-only", "--config", byFile},
+		{"check", "--kubeconfig", r.kubeconfig, "--config", bySecret, "--account", "bmc=" + cut},
+		{"manifests", "--all", "--config", bySecret, "--account", "bmc=" + cut},
+	} {
+		_, errs, _ = run(t, args...)
+		names(strings.Join(args, " "), errs)
+	}
+	reading, _, _ := run(t, "check", "--kubeconfig", r.kubeconfig, "--config", byFile, "-o", "json")
+	names("the refused log-in", reading)
+}
