@@ -22,7 +22,8 @@ type account struct{ name, file string }
 func parseAccount(text string) (account, error) {
 	name, file, named := strings.Cut(text, "=")
 	if problems := validation.IsDNS1123Label(name); len(problems) > 0 || named && file == "" {
-		return account{}, fmt.Errorf("--account: %q is no name of a Secret: it is NAME=FILE, with small letters, digits and dashes in the name", name)
+		// Not repeated: other tools take USER:PASSWORD there.
+		return account{}, errors.New("--account: it is NAME=FILE, such as bmc=bmc.yaml: a name of small letters, digits and dashes, and a file with username and password")
 	}
 	return account{name, file}, nil
 }

@@ -34,3 +34,19 @@ func TestPasswordBeforeAComment(t *testing.T) {
 	reading, _, _ := run(t, "check", "--kubeconfig", r.kubeconfig, "--config", byFile, "-o", "json")
 	names("the refused log-in", reading)
 }
+
+// TestInitAsOtherToolsAreUsed: habits from elsewhere get the right form, or just work.
+func TestInitAsOtherToolsAreUsed(t *testing.T) {
+	t.Chdir(t.TempDir())
+	r := newRoom(t)
+	r.cloudNode("node-1", "hcloud://42")
+	for args, want := range map[string]string{"--account root:Xq7": "NAME=FILE", "--out cluster/nodefence.yaml": "folder first", "racks.csv": "--inventory"} {
+		_, _, err := r.init(strings.Fields(args)...)
+		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "Xq7") {
+			t.Errorf("%s: %v", args, err)
+		}
+	}
+	out, _, err := r.init("--out", "-")
+	r.must(err)
+	r.parsed(out)
+}

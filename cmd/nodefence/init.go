@@ -62,7 +62,12 @@ changed; 1 when the command itself failed.`,
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml < /dev/null > accepted.txt
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml --accept accepted.txt
   nodefence init --config nodefence.yaml`,
-		Args: cobra.NoArgs,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if err := cobra.NoArgs(cmd, args); err != nil {
+				return fmt.Errorf("%w; a list is named with --inventory", err)
+			}
+			return nil
+		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			i := initialisation{initFlags: f, registry: all.Registry(), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), errs: cmd.ErrOrStderr()}
 			return i.run(cmd.Context())
@@ -115,11 +120,17 @@ func (i *initialisation) validate() error {
 		if _, err := os.Lstat(i.file); err == nil {
 			return fmt.Errorf("--out: %s is there already, and is not overwritten; --config %s says what has changed since", i.file, i.file)
 		}
+		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // now, and not when all machines were read
+			return fmt.Errorf("--out: make its folder first: %w", err)
+		}
 	}
 	return validNamespace(i.namespace)
 }
 
 func (i *initialisation) run(ctx context.Context) error {
+	if i.file == "-" {
+		i.file = ""
+	}
 	if err := i.validate(); err != nil {
 		return err
 	}
