@@ -86,7 +86,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 
 func (d decoder) mapping(n *yaml.Node, path string, out reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		d.add(path, "must be a mapping (each line is `name: value`, without `- ` before it), but is %s", describe(n))
+		d.add(path, "must be a mapping (each line is `name: value`, without `- ` before it), but is %s%s", describe(n), gluedColon(n))
 		return
 	}
 	out.Set(reflect.MakeMap(out.Type()))

@@ -36,7 +36,9 @@ func adviceFor(err error) string {
 
 var (
 	// noBlank finds a field whose colon is followed by its value at once; a URL has a slash there.
-	noBlank = regexp.MustCompile(`^\s*(- )?[A-Za-z]+:[^\s/]`)
+	noBlank = regexp.MustCompile(`^\s*(- )?[A-Za-z][\w.-]*:[^\s/]`)
+	// bareIPv6 finds an address in brackets with a port, which YAML takes for a list.
+	bareIPv6 = regexp.MustCompile(`:\s+\[[0-9A-Fa-f:]+\]:\d`)
 	// bareTemplate finds a template as a value that has no quotes.
 	bareTemplate = regexp.MustCompile(`^[^"'#]*:\s+[^"'#]*\{\{`)
 )
@@ -56,6 +58,8 @@ func strange(data []byte, line int) (cause string, at int) {
 			return "; there is a tab here: take blanks", at
 		case bareTemplate.MatchString(text):
 			return "; a template ({{ … }}) belongs in quotes", at
+		case bareIPv6.MatchString(text):
+			return "; an address with brackets belongs in quotes", at
 		case noBlank.MatchString(text):
 			return "; a blank belongs after the colon of each field", at
 		}
@@ -72,6 +76,14 @@ func missingBlank(n *yaml.Node, fields []string) string {
 		if strings.HasPrefix(n.Value, name+":") {
 			return fmt.Sprintf("; a blank belongs after %q", name+":")
 		}
+	}
+	return ""
+}
+
+// gluedColon tells whether a text in the place of a mapping is one whose colons have no blank after them.
+func gluedColon(n *yaml.Node) string {
+	if n.Kind == yaml.ScalarNode && noBlank.MatchString(n.Value) {
+		return "; a blank belongs after the colon of each name"
 	}
 	return ""
 }

@@ -34,6 +34,7 @@ func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 	if err := p.err(); err != nil {
 		return nil, err
 	}
+	doubtAddresses(c, p)
 	c.digest = digest(data, c.caFiles)
 	return c, nil
 }

@@ -21,6 +21,7 @@ type Way struct {
 	addressing *Addressing
 	address    *addressTemplates
 	provider   *Provider
+	doubts     []Problem
 
 	allowUnproved, supply, readOnly bool
 }

@@ -8,6 +8,12 @@ import (
 	"strings"
 )
 
+// Addressed is a driver that can tell of an address by its form that it will not work.
+type Addressed interface {
+	// CheckAddress tells what is wrong with a Machine.Address, and asks nobody.
+	CheckAddress(address string) error
+}
+
 // ServerAddress gives host and port of a Machine.Address that names an API over HTTPS: a host, host:port, or a URL
 // without a path. port counts where it has none. The errors name the product and an example, and do not repeat the
 // address: it may hold a password.

@@ -98,6 +98,9 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	}
 	defer cfg.Close()
 	fmt.Fprintf(errs, "configuration %s is valid\n", f.config)
+	for _, doubt := range cfg.AddressDoubts() {
+		remark(errs, "warning: %s", doubt)
+	}
 	warnOfFiles(ctx, cfg, errs)
 	if f.fileOnly && f.output == "json" {
 		return printResults(out, f.output, nil)

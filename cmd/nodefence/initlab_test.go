@@ -139,7 +139,7 @@ func (r *room) parsed(text string) *config.Configuration {
 	if err != nil {
 		r.t.Fatalf("%v\n%s", err, text)
 	}
-	if _, errs, err := run(r.t, "check", "--file-only", "--config", file(r.t, "nodefence.yaml", text)); err != nil {
+	if _, errs, err := run(r.t, "check", "--file-only", "--config", file(r.t, "nodefence.yaml", text)); err != nil || strings.Contains(errs, "warning") {
 		r.t.Errorf("check: %v\n%s", err, errs)
 	}
 	for i := range c.Groups {

@@ -157,7 +157,7 @@ func loadForCheck(file string, errs io.Writer) (*config.Configuration, error) {
 		return nil, told{err}
 	}
 	if err == nil {
-		doubtTemplates(cfg, func(text string) { fmt.Fprintln(errs, "warning: "+text) })
+		doubtTemplates(cfg, func(text string) { remark(errs, "warning: %s", text) })
 	}
 	return cfg, err
 }

@@ -151,3 +151,6 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		})
 	})
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }

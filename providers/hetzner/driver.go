@@ -152,3 +152,6 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 		})
 	})
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }

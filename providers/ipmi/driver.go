@@ -295,3 +295,9 @@ func (s *session) control(ctx context.Context, c control) error {
 	}
 	return refused
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (d *driver) CheckAddress(address string) error {
+	_, err := d.opts.endpoint(address)
+	return err
+}

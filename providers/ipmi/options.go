@@ -70,7 +70,7 @@ func (o options) endpoint(address string) (string, error) {
 	switch {
 	case address == "":
 		return "", errors.New("the address is empty")
-	case net.ParseIP(address) != nil:
+	case net.ParseIP(address) != nil, strings.Contains(address, "://"): // a URL is refused below, as what it is
 	case strings.HasPrefix(address, "[") && strings.HasSuffix(address, "]"):
 		host = address[1 : len(address)-1]
 		if net.ParseIP(zoneless(host)) == nil {

@@ -45,7 +45,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}}
-	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.checkAddress}
+	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, wanted, domain]{Ask: d.ask, Divides: func(error) bool { return false }, Most: mostDomains}
 	return d, nil
 }
@@ -213,7 +213,8 @@ func (d *driver) locate(m providers.Machine) ([]access, wanted, error) {
 	return hosts, w, nil
 }
 
-func (d *driver) checkAddress(address string) error {
-	_, err := parseAddress(address, d.opts.Socket)
+// CheckAddress tells what is wrong with the form of an address.
+func (d *driver) CheckAddress(address string) error {
+	_, err := d.opts.endpoint(address)
 	return err
 }

@@ -126,3 +126,6 @@ func (d *driver) ask(ctx context.Context, q question, all []wanted) (map[wanted]
 	defer t.http.Close()
 	return t.look(ctx, all, q.ahead)
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }

@@ -194,3 +194,6 @@ func locate(m providers.Machine) (access, wanted, error) {
 	}
 	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }

@@ -188,3 +188,6 @@ func checkAddress(address string) error {
 	_, err := parseAddress(address, true)
 	return err
 }
+
+// CheckAddress tells what is wrong with the form of an address.
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }

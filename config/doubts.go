@@ -1,0 +1,72 @@
+package config
+
+import (
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/nodefence/nodefence/providers"
+)
+
+// AddressDoubts gives the addresses of which the file alone shows that they will not work. They do not make it invalid:
+// earlier versions took such files, and the other machines in them are served.
+func (c *Configuration) AddressDoubts() (all []Problem) {
+	for i := range c.Groups {
+		for _, w := range c.Groups[i].ways {
+			all = append(all, w.doubts...)
+		}
+	}
+	return all
+}
+
+// doubtAddresses finds them in a configuration that is valid, while its lines are known.
+func doubtAddresses(c *Configuration, p *problems) {
+	for i := range c.Groups {
+		for _, w := range c.Groups[i].ways {
+			w.doubtAddresses(func(path string, err error) {
+				if err != nil {
+					w.doubts = append(w.doubts, Problem{Path: path, Line: p.at(path), Message: err.Error()})
+				}
+			})
+		}
+	}
+}
+
+func (w *Way) doubtAddresses(doubt func(path string, err error)) {
+	a := w.addressing
+	fixed, _, varies := strings.Cut(a.Template, "{{")
+	scheme, _, isURL := strings.Cut(fixed, "://")
+	switch at := w.path + ".machine.template"; {
+	case varies && isURL:
+		doubt(at, mistyped(scheme+"://host"))
+	case !varies && fixed != "":
+		doubt(at, w.unusable(strings.TrimSpace(fixed)))
+	}
+	owners := map[[2]string]string{}
+	for _, name := range slices.Sorted(maps.Keys(a.Nodes)) {
+		m := a.Nodes[name]
+		at := key(w.path+".machine.nodes", name)
+		doubt(join(at, "address"), w.unusable(m.Address))
+		machine := [2]string{SameAddress(m.Address), m.System}
+		if owners[machine] != "" && (m.System != "" || a.System == "") {
+			doubt(at, fmt.Errorf("has the address of %s in another spelling: two nodes cannot have one machine", owners[machine]))
+		}
+		owners[machine] = name
+	}
+}
+
+// unusable tells why the way's driver would not get to an address.
+func (w *Way) unusable(address string) error {
+	if err := checkAddress(address, w.address.allowed); err != nil {
+		return err
+	}
+	if strings.ContainsAny(address, "“”„‘’") {
+		return errors.New(`the address has the quotes of a word processor: type " instead`)
+	}
+	if d, ok := w.provider.driver.(providers.Addressed); ok {
+		return d.CheckAddress(address)
+	}
+	return nil
+}
