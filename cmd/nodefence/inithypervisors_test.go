@@ -52,6 +52,10 @@ func TestInitNutanix(t *testing.T) {
 func TestInitLibvirt(t *testing.T) {
 	r := newRoom(t)
 	qemu := peers.Require(t, "qemu-system-x86_64")
+	define := func(d *libvirthost.Daemon, name, uuid string) {
+		r.must(d.DefineQEMU(name, uuid, qemu))
+		t.Cleanup(func() { r.must(d.Do(name, libvirthost.Destroy)) }) // it would outlive its daemon
+	}
 	var daemons []*libvirthost.Daemon
 	var doors []*libvirthost.SSH
 	list := "name,hypervisor\n"
@@ -60,7 +64,7 @@ func TestInitLibvirt(t *testing.T) {
 		d, err := libvirthost.StartQEMU(t.Context(), peers.Require(t, "libvirtd"))
 		r.must(err)
 		t.Cleanup(d.Close)
-		r.must(d.DefineQEMU("first", first.UUID().String(), qemu))
+		define(d, "first", first.UUID().String())
 		s, err := d.ServeSSH(libvirthost.Account{Name: "admin", Password: "adminpass"})
 		r.must(err)
 		t.Cleanup(s.Close)
@@ -68,7 +72,7 @@ func TestInitLibvirt(t *testing.T) {
 		doors = append(doors, s)
 		list += fmt.Sprintf("kvm-%d,qemu+ssh://admin@%s/session\n", i, s.Addr())
 	}
-	r.must(daemons[0].DefineQEMU("second", r.node("node-1").UUID().String(), qemu))
+	define(daemons[0], "second", r.node("node-1").UUID().String())
 	account := r.account("kvm")
 	args := []string{"--inventory", file(t, "list.csv", list), "--account", account}
 
