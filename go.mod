@@ -26,7 +26,7 @@ require (
 	github.com/go-logr/logr v1.4.3 // what client-go and bmclib log with
 	github.com/go-logr/zapr v1.3.0 // client-go's log goes into ours
 	github.com/google/go-cmp v0.7.0 // tests: differences
-	github.com/google/uuid v1.6.0 // driver kubevirt: a UUID that is made from a name
+	github.com/google/uuid v1.6.0 // drivers kubevirt and nutanix: UUIDs
 	github.com/gophercloud/gophercloud/v2 v2.16.0 // driver openstack
 	github.com/hashicorp/go-retryablehttp v0.7.8 // drivers: HTTP
 	github.com/hetznercloud/hcloud-go/v2 v2.52.0 // driver hetzner

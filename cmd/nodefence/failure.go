@@ -3,8 +3,10 @@ package main
 import (
 	"encoding/json"
 	"errors"
+	"io"
 
 	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
 
 	"github.com/nodefence/nodefence/config"
 )
@@ -26,6 +28,21 @@ type problem struct {
 	Line    int    `json:"line,omitempty"`
 	Path    string `json:"path,omitempty"`
 	Message string `json:"message"`
+}
+
+// give hands the command line over. Its flags are read up to the first wrong one, and --output counts behind that, too.
+func give(root *cobra.Command, args []string) {
+	root.SetArgs(args)
+	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
+		if output := cmd.Flags().Lookup("output"); output != nil {
+			alone := pflag.NewFlagSet("", pflag.ContinueOnError)
+			alone.ParseErrorsAllowlist.UnknownFlags = true
+			alone.SetOutput(io.Discard)
+			alone.AddFlag(output)
+			_ = alone.Parse(args) // the first error is told
+		}
+		return err
+	})
 }
 
 // tellPrograms gives an error as JSON where that was asked for and nothing was printed: a command that ends with an exit status

@@ -60,3 +60,16 @@ func TestJSONAlways(t *testing.T) {
 		})
 	}
 }
+
+func TestJSONBehindAWrongFlag(t *testing.T) {
+	for _, line := range []string{"status --wrong -o json", "history --since never --output=json", "check -z -ojson"} {
+		var out, errs strings.Builder
+		root := newRootCommand()
+		root.SetOut(&out)
+		root.SetErr(&errs)
+		give(root, strings.Fields(line))
+		if perform(t.Context(), root) != exitFailure || !json.Valid([]byte(out.String())) {
+			t.Errorf("%s: %q, %s", line, &out, &errs)
+		}
+	}
+}

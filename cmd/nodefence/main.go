@@ -20,6 +20,7 @@ func execute() int {
 	defer stop()
 	root := newRootCommand()
 	nameAfter(root, os.Args[0])
+	give(root, os.Args[1:])
 	return perform(ctx, root)
 }
 
