@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -85,6 +86,9 @@ func values(metric, label string) (all []string) {
 	case label == "outcome" && strings.HasPrefix(metric, "nodefence_reading"):
 		for s := fencing.Unknown; s <= fencing.Suspended; s++ {
 			all = append(all, s.String())
+		}
+		for _, w := range []fencing.Watchdog{{Uncovered: "why"}, {Bound: 1}, {EndedBy: time.Now()}} {
+			all = append(all, fencing.Reading{Watchdog: w}.Said())
 		}
 		for k := fencing.Unreachable; k <= fencing.Failed; k++ {
 			all = append(all, k.String())

@@ -45,7 +45,7 @@ func TestRunbook(t *testing.T) {
 }
 
 // noHold are reasons of verdicts with which a case goes on.
-var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConfirmedOff)}
+var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConfirmedOff), string(fencing.ReasonEnded)}
 
 // TestRunbookHasEachHold: whatever a case can be held for is in the table, once, with the
 // severity that people are told of it with.

@@ -91,7 +91,7 @@ var ofOne = []mutation{
 	{"S2", "all have to prove it where all are asked for", []edit{
 		{combineFile, "v := combineAll(heard)", "v := combineAny(heard)"},
 		{combineFile, "if v.Kind == VerdictOff && len(heard) < len(vs) {", "if false {"},
-		{proofFile, "!oneIsEnough && proofs < len(k.o.Sources)", "!oneIsEnough && false"},
+		{proofFile, "!oneIsEnough && proofs < len(sources)", "!oneIsEnough && false"},
 	}},
 	{"S2", "a supply that is on is no life", []edit{
 		{combineFile, "return v.verdict.Kind.alive() && !v.source.Supply }", "return v.verdict.Kind.alive() }"},
@@ -205,7 +205,7 @@ var ofOne = []mutation{
 	}},
 	{"S1", "nobody is called not Ready without proof", []edit{
 		{"fencing/fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
-		{"fencing/check_fast.go", "	if !k.vouched() {\n		k.requireProof()\n	}\n", ""},
+		{"fencing/check_fast.go", "	if !k.vouched() {\n		k.requireOver()\n	}\n", ""},
 	}},
 	{"S1", "pods are not deleted by force without proof", []edit{
 		{"fencing/fast.go", "d.verdictAnew().Kind != VerdictOff", "false"},
