@@ -47,6 +47,8 @@ type Settings struct {
 	// to go by the same connection, so that who does not see the nodes any more does not lead, either
 	// (S6). Nil for Client.
 	Renewals typedcoordinationv1.CoordinationV1Interface
+	// Management is where Cluster API's MachineHealthChecks ask; nil when they are not heard.
+	Management *detectors.Management
 	// Fleet says how each node is to be handled.
 	Fleet fleet.Fleet
 	// Events records Events.
@@ -158,7 +160,7 @@ func New(s Settings) (*Controller, error) {
 	if err != nil {
 		return nil, fmt.Errorf("watch the requests: %w", err)
 	}
-	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: again, Wake: wake})
+	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: again, Wake: wake, Management: s.Management, Node: cluster.Node})
 	if err != nil {
 		return nil, fmt.Errorf("hear detectors: %w", err)
 	}

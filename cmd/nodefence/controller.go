@@ -45,6 +45,7 @@ type controllerFlags struct {
 	qps                                                             float32
 	election                                                        election.Settings
 	serve                                                           serveFlags
+	clusterAPI                                                      clusterAPIFlags
 }
 
 func newControllerCommand() *cobra.Command {
@@ -64,6 +65,7 @@ Exit status: 0 after a stop by signal; 1 when it could not start or lost its lea
 	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
 	fl.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
 	f.serve.add(cmd)
+	f.clusterAPI.add(fl)
 	fl.StringVar(&f.kdump, "kdump-listen", "", "UDP address for the messages of machines that write a crash dump (fence_kdump), such as :7410; empty for none")
 	fl.StringVar(&f.traces, "traces", "", "OTLP endpoint over HTTP that takes a trace of each case, such as http://collector:4318/v1/traces; empty for none")
 	fl.StringVar(&f.logFormat, "log-format", "json", "json or console")
@@ -165,6 +167,10 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
+	management, err := f.clusterAPI.management(cl.config)
+	if err != nil {
+		return err
+	}
 	broadcaster := record.NewBroadcaster(record.WithContext(ctx))
 	broadcaster.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: sink})
 	defer broadcaster.Shutdown()
@@ -184,7 +190,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	}
 	defer closeTraces()
 	c, err := controller.NewRunner(controller.Settings{
-		Tracer: tracer,
+		Tracer: tracer, Management: management,
 		Client: cl.api, Renewals: renewals, Dynamic: cl.dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
 		TaintGateMayBeOff: kube.GateMayBeOff(cl.server),
 		Beside:            lookAhead(f, store, cl, m, log),

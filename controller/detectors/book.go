@@ -1,5 +1,5 @@
 // Package detectors is what detectors outside nodefence ask by a resource that nodefence brings for them
-// (FencingRemediation), as Medik8s' NodeHealthCheck does, and what they are told about it.
+// (FencingRemediation), as Medik8s' NodeHealthCheck and Cluster API's MachineHealthCheck do, and what they are told.
 //
 // What lives here: the resource, as detectors write and read it. What must not: judgement, which is package fencing's.
 package detectors
@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -43,12 +44,17 @@ type Book struct {
 	Again     *zap.Logger // for what is tried again
 	// Wake has a node decided about anew.
 	Wake func(node string)
+	// Management is nil where Cluster API is not heard. Node gives the Node that a Machine names, or nil.
+	Management *Management
+	Node       func(name string) (*corev1.Node, bool)
 
 	informer cache.SharedIndexInformer
 	stirred  chan struct{}
 	mu       sync.Mutex
 	// outcomes are the newest, by node.
 	outcomes map[string]Outcome
+	// asked is what was last read in the management cluster. It is replaced, and never changed.
+	asked []asked
 }
 
 // New completes one.
@@ -77,7 +83,7 @@ func byNode(o any) ([]string, error) {
 }
 
 func (b *Book) changed(o any) {
-	if u, ok := o.(*unstructured.Unstructured); ok {
+	if u, ok := o.(*unstructured.Unstructured); ok && (remediation{u}).node() != "" {
 		b.Wake(remediation{u}.node())
 	}
 }
@@ -99,6 +105,9 @@ func (b *Book) Begin(ctx context.Context) (ended func()) {
 	known := make(chan struct{})
 	var running sync.WaitGroup
 	running.Go(func() { b.run(ctx, sync.OnceFunc(func() { close(known) })) })
+	if b.Management != nil {
+		running.Go(func() { b.hearManagement(ctx) })
+	}
 	select {
 	case <-known:
 	case <-ctx.Done():
@@ -161,10 +170,11 @@ func (b *Book) Orders(node string) (orders []fencing.Order) {
 			orders = append(orders, r.order(b.Clock.Ours))
 		}
 	}
-	return orders
+	return append(orders, b.managementOrders(node)...)
 }
 
-// Live are those that the API server has, too. One that cannot be read asks for nothing (S4).
+// Live are those that the API server has, too. One that cannot be read asks for nothing (S4). Cluster API's are not
+// read again: see countsFor.
 func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 	for _, r := range b.about(node) {
 		if !r.asks() {
@@ -179,15 +189,15 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 			orders = append(orders, now.order(b.Clock.Ours))
 		}
 	}
-	return orders
+	return append(orders, b.managementOrders(node)...)
 }
 
 // Tell has detectors told what becomes of a node that they ask for. It does not wait for that.
 func (b *Book) Tell(node string, outcome func() Outcome) {
-	asked := len(b.about(node)) > 0
+	wanted := len(b.about(node))+len(b.managementOrders(node)) > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if !asked {
+	if !wanted {
 		delete(b.outcomes, node)
 		return
 	}
@@ -196,4 +206,11 @@ func (b *Book) Tell(node string, outcome func() Outcome) {
 	case b.stirred <- struct{}{}:
 	default: // it is told already
 	}
+}
+
+func (b *Book) outcome(node string) (to Outcome, known bool) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	to, known = b.outcomes[node]
+	return to, known
 }

@@ -27,8 +27,15 @@ var holders = []string{"NodeHealthCheck", "MachineHealthCheck"}
 // remediation is a FencingRemediation.
 type remediation struct{ *unstructured.Unstructured }
 
-// node is the name of the Node that it is about.
-func (r remediation) node() string { return cmp.Or(r.GetAnnotations()[nodeAnnotation], r.GetName()) }
+// node is the name of the Node that it is about. Cluster API's name none: they are called as a Machine, which may be any
+// cluster's.
+func (r remediation) node() string {
+	named := r.GetAnnotations()[nodeAnnotation]
+	if r.machineOwner() != nil || r.GetLabels()[clusterLabel] != "" {
+		return named
+	}
+	return cmp.Or(named, r.GetName())
+}
 
 // asks tells whether the detector still wants something to be done.
 func (r remediation) asks() bool { return r.GetDeletionTimestamp() == nil && !r.gaveUp() }

@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/client-go/dynamic"
 
 	"github.com/nodefence/nodefence/controller/kube"
 )
@@ -39,9 +40,7 @@ func (b *Book) tellAll(ctx context.Context) {
 
 // tell brings one resource up to date. words has it written, too, when only the words are others.
 func (b *Book) tell(ctx context.Context, r remediation, words bool) {
-	b.mu.Lock()
-	to, known := b.outcomes[r.node()]
-	b.mu.Unlock()
+	to, known := b.outcome(r.node())
 	if !known {
 		return // its node is decided about first
 	}
@@ -58,7 +57,7 @@ func (b *Book) tell(ctx context.Context, r remediation, words bool) {
 		if r.gaveUp() {
 			to = gaveUp
 		}
-		err = b.setConditions(ctx, r, to, words)
+		err = b.setConditions(ctx, b.remediations(), r, to, words)
 	}
 	// A conflict or a resource that is gone: the cache is behind, and its news come at once.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
@@ -68,16 +67,16 @@ func (b *Book) tell(ctx context.Context, r remediation, words bool) {
 
 // setFinalizers replaces them, unless somebody has changed the resource meanwhile.
 func (b *Book) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
-	return b.patch(ctx, r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
+	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
 
-func (b *Book) setConditions(ctx context.Context, r remediation, to Outcome, words bool) error {
+func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, words bool) error {
 	has := r.conditions()
 	next := to.conditions(has, metav1.NewTime(b.Clock.Now()))
 	if reflect.DeepEqual(has, next) || !words && sameButWords(has, next) {
 		return nil
 	}
-	return b.patch(ctx, r, map[string]any{"status": map[string]any{"conditions": next}}, "status")
+	return patch(ctx, in, r, map[string]any{"status": map[string]any{"conditions": next}}, "status")
 }
 
 // sameButWords tells whether only messages differ.
@@ -87,13 +86,13 @@ func sameButWords(has, next []metav1.Condition) bool {
 	})
 }
 
-func (b *Book) patch(ctx context.Context, r remediation, fields map[string]any, subresources ...string) error {
+func patch(ctx context.Context, in dynamic.ResourceInterface, r remediation, fields map[string]any, subresources ...string) error {
 	body, err := json.Marshal(fields)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
-	_, err = b.remediations().Patch(ctx, r.GetName(), types.MergePatchType, body, metav1.PatchOptions{}, subresources...)
+	_, err = in.Patch(ctx, r.GetName(), types.MergePatchType, body, metav1.PatchOptions{}, subresources...)
 	return err
 }

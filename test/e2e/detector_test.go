@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/story"
 )
 
@@ -17,4 +18,43 @@ func TestDetectors(t *testing.T) {
 	must(t, story.LeftByMedik8s(ctx, w, w.Nodes["node-2"], "mail"))
 	must(t, w.SetMode("Fence"))
 	must(t, story.Detector(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.MarkedByMedik8s(ctx, w, w.Nodes["node-3"], "queue"))
+}
+
+// Cluster API's own MachineHealthCheck controller drives nodefence, from the same cluster and from another. Without that
+// other one nodefence starts, and releases a machine that loses its power.
+func TestClusterAPI(t *testing.T) {
+	t.Parallel()
+	if testing.Short() {
+		t.Skip("needs the control plane; -short leaves it out")
+	}
+	capi, err := controlplane.EnsureClusterAPI(t.Context(), writer{t})
+	must(t, err)
+	for _, clusters := range []string{"one", "two"} {
+		t.Run(clusters, func(t *testing.T) {
+			timing := story.Shortened()
+			timing.PowerOffAfter = time.Hour
+			ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.IPMI}, timing)
+			management := w.Cluster
+			if clusters == "two" {
+				management, err = controlplane.Start(ctx, controlplane.Options{Binaries: w.Cluster.Binaries(), NoStorage: true})
+				must(t, err)
+				defer management.Stop()
+			}
+			must(t, w.SetMode("Fence"))
+			check, err := story.Manage(ctx, w, management, capi)
+			must(t, err)
+			err = story.MachineHealthCheck(ctx, w, management, w.Nodes["node-1"], "db")
+			check.Kill()
+			if err != nil {
+				t.Fatalf("%v\n%v", err, check.Failure())
+			}
+			if clusters == "two" {
+				management.StopAPIServer()
+				w.KillNodefence()
+				must(t, w.StartNodefence(ctx))
+				must(t, story.PowerLoss(ctx, w, w.Nodes["node-2"], "mail"))
+			}
+		})
+	}
 }

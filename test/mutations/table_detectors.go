@@ -10,6 +10,10 @@ var ofDetectors = []mutation{
 		{"fencing/order.go", "return r.At.After(d.c.OpenedAt)", "return !r.At.IsZero()"},
 		{"fencing/check_others.go", "r.At.After(k.c.OpenedAt)", "!r.At.IsZero()"},
 	}},
+	{"S3", "a Machine of another Cluster", []edit{{"controller/detectors/machine.go", "case m.cluster != cluster:", "case false:"}}},
+	{"S3", "a Machine with another provider ID", []edit{{"controller/detectors/machine.go", " || m.providerID != n.Spec.ProviderID", ""}}},
+	{"S3", "a Machine's name is no node's", []edit{{"controller/detectors/remediation.go", "return named\n", "return r.GetName()\n"}}},
+	{"S5", "what a management cluster asked that is away", []edit{{"controller/detectors/management.go", "countsFor = 3 * askEvery", "countsFor = time.Hour"}}},
 	{"S8", "the Lease of a detector that asks somebody else", []edit{
 		{"fencing/order.go", "return r.Holder == c.Holder", "return r.Holder != \"\""},
 		{"fencing/check_others.go", "r.Holder != \"\" && r.Holder == c.Holder", "r.Holder != \"\""},

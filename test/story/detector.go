@@ -3,6 +3,7 @@ package story
 import (
 	"context"
 	"fmt"
+	"strings"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
@@ -41,7 +42,12 @@ spec:
         properties:
           spec:
             type: object
+            x-kubernetes-validations: # its webhook does that, since v0.10.0
+            - rule: has(self.minHealthy) != has(self.maxUnhealthy)
             properties:
+              minHealthy: {x-kubernetes-int-or-string: true}
+              maxUnhealthy: {x-kubernetes-int-or-string: true}
+              unhealthyConditions: {type: array, items: {type: object, x-kubernetes-preserve-unknown-fields: true}}
               selector: {type: object, x-kubernetes-preserve-unknown-fields: true}
               remediationTemplate: {type: object, x-kubernetes-preserve-unknown-fields: true}
 ---
@@ -65,19 +71,6 @@ metadata: {name: node-healthcheck-operator-aggregation}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: node-healthcheck-operator-aggregation}
 subjects: [{kind: ServiceAccount, name: node-healthcheck, namespace: default}]`
 
-// healthCheckSetup is what a user writes (docs/detectors.md).
-const healthCheckSetup = `apiVersion: nodefence.io/v1alpha1
-kind: FencingRemediationTemplate
-metadata: {name: nodefence, namespace: nodefence}
-spec: {template: {spec: {}}}
----
-apiVersion: remediation.medik8s.io/v1alpha1
-kind: NodeHealthCheck
-metadata: {name: workers}
-spec:
-  selector: {matchLabels: {}}
-  remediationTemplate: {apiVersion: nodefence.io/v1alpha1, kind: FencingRemediationTemplate, name: nodefence, namespace: nodefence}`
-
 // healthCheck plays NodeHealthCheck for one node, with the rights that it would have.
 type healthCheck struct {
 	w      *World
@@ -96,6 +89,27 @@ func LeftByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	return PowerLoss(ctx, w, n, app)
+}
+
+// MarkedByMedik8s: a machine without power is left to each of Medik8s' remediators while its taint is on the Node, and
+// released after that.
+func MarkedByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
+	const far, snr = "remediation.medik8s.io/fence-agents-remediation", "remediation.medik8s.io/self-node-remediation"
+	s := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
+	s.kubectl(ctx, "taint", "node", n.Name, far+":NoSchedule", snr+":NoSchedule")
+	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	for _, key := range []string{far, snr} {
+		if s.err == nil {
+			_, s.err = w.WaitCase(ctx, n, since, "held for "+key, func(fc *v1alpha1.FencingCase) bool {
+				return fc.Status.Taint == nil && fc.Status.Hold != nil && strings.Contains(fc.Status.Hold.Message, key)
+			})
+		}
+		s.kubectl(ctx, "taint", "node", n.Name, key+"-")
+	}
+	if s.err != nil {
+		return s.err
+	}
+	return w.moves(ctx, n, app, since)
 }
 
 // takeLease takes a node's Lease as Medik8s does.
@@ -157,7 +171,11 @@ func (w *World) startHealthCheck(ctx context.Context, n *Node) (*healthCheck, er
 			return nil, err
 		}
 	}
-	if err := w.retry(ctx, "the resources to be served", func() error { return w.apply(ctx, []byte(healthCheckSetup)) }); err != nil {
+	example, err := documented("kind: NodeHealthCheck")
+	if err != nil {
+		return nil, err
+	}
+	if err := w.retry(ctx, "the resources to be served", func() error { return w.apply(ctx, []byte(example)) }); err != nil {
 		return nil, err
 	}
 	// Or it would find the component within five minutes.

@@ -1,5 +1,5 @@
-# Optional, for detectors that ask by a resource of the remediator's own, as Medik8s' NodeHealthCheck does
-# (docs/detectors.md): the resource, its template, and who may do what with them.
+# Optional, for detectors that ask by a resource of the remediator's own, as Medik8s' NodeHealthCheck and Cluster API's
+# MachineHealthCheck do (docs/detectors.md): the resource, its template, and who may do what with them.
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -31,7 +31,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: FencingRemediation is what a detector asks of nodefence, for as long as it exists. The node is named by
-          the annotation remediation.medik8s.io/node-name, or else by the resource itself.
+          the annotation remediation.medik8s.io/node-name, by the Machine of Cluster API that owns the resource, or else
+          by the resource itself.
         type: object
         properties:
           apiVersion: {type: string}
@@ -133,13 +134,14 @@ subjects:
   name: nodefence
   namespace: nodefence
 ---
-# Medik8s' NodeHealthCheck takes up the rules of every ClusterRole with this label.
+# Medik8s' NodeHealthCheck and Cluster API each take up the rules of every ClusterRole with their label.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: nodefence-ext-remediation
   labels:
     rbac.ext-remediation/aggregate-to-ext-remediation: "true"
+    cluster.x-k8s.io/aggregate-to-manager: "true"
   annotations: {nodefence.io/needed-for: detectors}
 rules:
 - apiGroups: [nodefence.io]
@@ -148,3 +150,23 @@ rules:
 - apiGroups: [nodefence.io]
   resources: [fencingremediations]
   verbs: [get, list, watch, create, update, patch, delete]
+---
+# For --cluster-api: bind it to nodefence's account in the namespace of the Cluster.
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: nodefence-cluster-api
+  annotations: {nodefence.io/needed-for: detectors}
+rules:
+# To hear Cluster API (only where you bind nodefence-cluster-api).
+- apiGroups: [nodefence.io]
+  resources: [fencingremediations]
+  verbs: [list]
+# To answer it (only there).
+- apiGroups: [nodefence.io]
+  resources: [fencingremediations/status]
+  verbs: [patch]
+# To see which node it means (only there).
+- apiGroups: [cluster.x-k8s.io]
+  resources: [machines]
+  verbs: [get]

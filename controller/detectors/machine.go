@@ -1,0 +1,57 @@
+package detectors
+
+import (
+	"fmt"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// What Cluster API puts on a resource that it makes from a template (sigs.k8s.io/cluster-api v1.14.2,
+// controllers/external).
+const (
+	clusterGroup = "cluster.x-k8s.io"
+	clusterLabel = clusterGroup + "/cluster-name"
+)
+
+// machineOwner is the Machine of Cluster API that the resource belongs to, or nil.
+func (r remediation) machineOwner() *metav1.OwnerReference {
+	for _, owner := range r.GetOwnerReferences() {
+		if owner.Kind == "Machine" && strings.HasPrefix(owner.APIVersion, clusterGroup+"/") {
+			return &owner
+		}
+	}
+	return nil
+}
+
+// machine is what a Machine of Cluster API says of its node. The fields are the same in v1beta1 and v1beta2.
+type machine struct{ cluster, node, providerID, systemUUID string }
+
+func readMachine(u *unstructured.Unstructured) machine {
+	text := func(path ...string) string {
+		s, _, _ := unstructured.NestedString(u.Object, path...) // what is no text matches no Node
+		return s
+	}
+	return machine{
+		cluster: text("spec", "clusterName"), providerID: text("spec", "providerID"),
+		node: text("status", "nodeRef", "name"), systemUUID: text("status", "nodeInfo", "systemUUID"),
+	}
+}
+
+// stranger says why the Machine is not that of the Node, which may be nil, or nothing. Names of nodes repeat from
+// cluster to cluster, and so do the provider IDs that are made from them (S3).
+func (m machine) stranger(cluster string, n *corev1.Node) string {
+	switch {
+	case m.cluster != cluster:
+		return "the Machine does not belong to the Cluster " + cluster
+	case n == nil:
+		return "the Machine's status.nodeRef names no Node of the cluster that nodefence looks after"
+	case m.providerID == "" || m.providerID != n.Spec.ProviderID:
+		return fmt.Sprintf("the Machine and the Node %s do not have one spec.providerID", n.Name)
+	case m.systemUUID != n.Status.NodeInfo.SystemUUID:
+		return fmt.Sprintf("the Machine and the Node %s do not have one status.nodeInfo.systemUUID", n.Name)
+	}
+	return ""
+}

@@ -1,0 +1,199 @@
+package detectors
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"net/http"
+	"time"
+
+	"go.uber.org/zap"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/dynamic"
+	"k8s.io/client-go/rest"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const (
+	// askEvery is how often the management cluster is asked, and how long it may take to answer. It is not watched: a
+	// watch that has died looks like one that has nothing to say.
+	askEvery = 5 * time.Second
+	// countsFor is how long what was read there counts. No last look reads it again, so that no action waits for
+	// another cluster.
+	countsFor = 3 * askEvery
+	// mostAsked is how many resources are read, and mostAnswer how long an answer may be, in bytes.
+	mostAsked, mostAnswer = 500, 8 << 20
+)
+
+// Management is where Cluster API keeps the Machines of the cluster that nodefence looks after: in that cluster
+// itself, or in another.
+type Management struct {
+	Dynamic dynamic.Interface
+	// Namespace and Cluster name the Cluster object.
+	Namespace, Cluster string
+}
+
+// NewManagement makes a client with limits of its own. It asks nothing: the cluster may be away.
+func NewManagement(cfg *rest.Config, namespace, cluster string) (*Management, error) {
+	cfg = rest.CopyConfig(cfg)
+	cfg.RateLimiter = nil
+	cfg.QPS = 20
+	cfg.Burst = 40
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return bounded{next} })
+	client, err := dynamic.NewForConfig(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("management cluster: %w", err)
+	}
+	return &Management{Dynamic: client, Namespace: namespace, Cluster: cluster}, nil
+}
+
+type bounded struct{ next http.RoundTripper }
+
+// RoundTrip ends an answer after mostAnswer.
+func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := b.next.RoundTrip(r)
+	if err == nil {
+		answer.Body = http.MaxBytesReader(nil, answer.Body, mostAnswer)
+	}
+	return answer, err
+}
+
+func (m *Management) remediations() dynamic.ResourceInterface {
+	return m.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(m.Namespace)
+}
+
+// machine reads the owner of a resource, in the version in which Cluster API has named it.
+func (m *Management) machine(ctx context.Context, owner *metav1.OwnerReference) (machine, error) {
+	machines := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupVersion().WithResource("machines")
+	u, err := m.Dynamic.Resource(machines).Namespace(m.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
+	if err != nil {
+		return machine{}, fmt.Errorf("read the Machine %s: %w", owner.Name, err)
+	}
+	if u.GetUID() != owner.UID {
+		return machine{}, fmt.Errorf("the Machine %s is not the one that was asked for, but a later one of its name", owner.Name)
+	}
+	return readMachine(u), nil
+}
+
+// asked is what a MachineHealthCheck asks about one Machine.
+type asked struct {
+	remediation
+	machine machine
+	// firstRead and lastRead are by our clock.
+	firstRead, lastRead time.Time
+}
+
+// hearManagement reads what is asked there and answers it, until ctx ends.
+func (b *Book) hearManagement(ctx context.Context) {
+	tick := time.NewTicker(askEvery)
+	defer tick.Stop()
+	for round := 0; ; round++ {
+		all, err := b.readManagement(ctx)
+		b.mu.Lock()
+		before := b.asked
+		b.asked = all
+		b.mu.Unlock()
+		for _, some := range [][]asked{before, all} {
+			for _, a := range some {
+				if b.stranger(a) == "" {
+					b.Wake(a.machine.node)
+				}
+			}
+		}
+		err = errors.Join(err, b.answerManagement(ctx, all, round%int(tellEvery/askEvery) == 0))
+		if err != nil && ctx.Err() == nil {
+			b.Again.Warn("Cluster API is not heard, or not answered; nodefence goes on without it. Look at --cluster-api, and at the account's rights in the management cluster", zap.Error(err))
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+	}
+}
+
+// readManagement gives what could be read, and the first error. Only hearManagement calls it, which alone writes b.asked.
+func (b *Book) readManagement(ctx context.Context) (all []asked, failed error) {
+	ctx, cancel := context.WithTimeout(ctx, askEvery)
+	defer cancel()
+	m := b.Management
+	list, err := m.remediations().List(ctx, metav1.ListOptions{LabelSelector: clusterLabel + "=" + m.Cluster, Limit: mostAsked})
+	if err != nil {
+		return b.asked, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // they grow old
+	}
+	now := b.Clock.Now()
+	known := map[string]asked{}
+	for _, a := range b.asked {
+		known[string(a.GetUID())] = a
+	}
+	for i := range list.Items[:min(len(list.Items), mostAsked)] {
+		r := remediation{&list.Items[i]}
+		owner := r.machineOwner()
+		if owner == nil || !r.asks() || r.GetLabels()[clusterLabel] != m.Cluster {
+			continue
+		}
+		was := known[string(r.GetUID())]
+		a := asked{remediation: r, machine: was.machine, firstRead: cmp.Or(was.firstRead, now), lastRead: now}
+		if b.stranger(a) != "" { // a Machine that has its Node keeps it
+			a.machine, err = m.machine(ctx, owner)
+			if err != nil {
+				failed = cmp.Or(failed, err)
+				continue
+			}
+		}
+		all = append(all, a)
+	}
+	return all, failed
+}
+
+func (b *Book) stranger(a asked) string {
+	n, _ := b.Node(a.machine.node)
+	return a.machine.stranger(b.Management.Cluster, n)
+}
+
+func (b *Book) fresh(a asked) bool { return b.Clock.Now().Sub(a.lastRead) < countsFor }
+
+// answerManagement writes the conditions. It sets no finalizer: that would outlive a cluster that is deleted with
+// nodefence in it.
+func (b *Book) answerManagement(ctx context.Context, all []asked, words bool) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, askEvery)
+	defer cancel()
+	for _, a := range all {
+		to, tell := b.outcome(a.machine.node)
+		if why := b.stranger(a); why != "" {
+			to = Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: why}
+			tell = len(a.conditions()) == 0 // the nodefence of the Machine's own cluster has the last word
+		}
+		if !tell || !b.fresh(a) {
+			continue
+		}
+		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, words)
+		if err != nil && !apierrors.IsNotFound(err) {
+			failed = cmp.Or(failed, fmt.Errorf("answer the FencingRemediation %s: %w", a.GetName(), err))
+		}
+	}
+	return failed
+}
+
+// managementOrders are what Cluster API asks about a node. It waits for nothing.
+func (b *Book) managementOrders(node string) (orders []fencing.Order) {
+	b.mu.Lock()
+	all := b.asked
+	b.mu.Unlock()
+	for _, a := range all {
+		if a.machine.node != node || !b.fresh(a) || b.stranger(a) != "" {
+			continue
+		}
+		at := a.order(b.Clock.Ours).At
+		if at.After(a.firstRead) { // a clock that is ahead must not carry an order into the next outage
+			at = a.firstRead
+		}
+		orders = append(orders, fencing.Order{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})
+	}
+	return orders
+}

@@ -1,0 +1,39 @@
+package controlplane
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+)
+
+var clusterAPI = recipe{module: "clusterapi", kubernetes: KubernetesVersion, packages: []program{{"machinehealthcheck", "./cmd/machinehealthcheck"}}}
+
+// ClusterAPI is what tests take from Cluster API's published Go module.
+type ClusterAPI struct {
+	// HealthCheck is the path of its MachineHealthCheck controller, Config the folder of its definitions and roles.
+	HealthCheck, Config string
+}
+
+// EnsureClusterAPI builds the controller, unless the cache has it.
+func EnsureClusterAPI(ctx context.Context, progress io.Writer) (ClusterAPI, error) {
+	dir, err := clusterAPI.ensure(ctx, progress)
+	if err != nil {
+		return ClusterAPI{}, err
+	}
+	root, err := Root()
+	if err != nil {
+		return ClusterAPI{}, err
+	}
+	cmd := exec.CommandContext(ctx, "go", "mod", "download", "-json", "sigs.k8s.io/cluster-api")
+	cmd.Dir = filepath.Join(root, "test", "controlplane", clusterAPI.module)
+	out, err := cmd.Output()
+	if err != nil {
+		return ClusterAPI{}, fmt.Errorf("find Cluster API's module: %w\n%s", err, out)
+	}
+	var module struct{ Dir string }
+	err = json.Unmarshal(out, &module)
+	return ClusterAPI{HealthCheck: filepath.Join(dir, "machinehealthcheck"), Config: filepath.Join(module.Dir, "core", "config")}, err
+}

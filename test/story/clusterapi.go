@@ -1,0 +1,111 @@
+package story
+
+import (
+	"context"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/test/controlplane"
+)
+
+// What Cluster API's other controllers and an infrastructure provider would have made.
+const (
+	clusterObject = `{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: shop}, spec: {paused: false}}`
+	clusterStatus = `status: {initialization: {infrastructureProvisioned: true, controlPlaneInitialized: true}, conditions: [
+  {type: InfrastructureReady, status: "True", reason: Ready, message: "", lastTransitionTime: "2026-01-01T00:00:00Z"},
+  {type: ControlPlaneInitialized, status: "True", reason: Initialized, message: "", lastTransitionTime: "2026-01-01T00:00:00Z"}]}`
+	machineObject = `apiVersion: cluster.x-k8s.io/v1beta2
+kind: Machine
+metadata: {name: %[1]s, labels: {cluster.x-k8s.io/cluster-name: shop, cluster.x-k8s.io/deployment-name: workers}}
+spec:
+  clusterName: shop
+  providerID: %[2]s
+  bootstrap: {dataSecretName: none}
+  infrastructureRef: {apiGroup: infrastructure.example.com, kind: LabMachine, name: %[1]s}`
+)
+
+// Manage has Cluster API's MachineHealthCheck watch the world from a management cluster, which may be the world's own,
+// with its published definitions and roles; and starts nodefence as docs/detectors.md says. The caller ends the process.
+func Manage(ctx context.Context, w *World, management *controlplane.Cluster, capi controlplane.ClusterAPI) (*controlplane.Process, error) {
+	example, err := documented("kind: MachineHealthCheck")
+	s := &script{cluster: management, err: err}
+	s.install(ctx, w, "rbac/namespace.yaml", "rbac/detectors/detectors.yaml")
+	for _, file := range []string{"crd/bases/cluster.x-k8s.io_clusters", "crd/bases/cluster.x-k8s.io_machines", "crd/bases/cluster.x-k8s.io_machinehealthchecks", "rbac/role", "rbac/aggregated_role"} {
+		s.kubectl(ctx, "create", "-f", filepath.Join(capi.Config, file+".yaml"))
+	}
+	s.kubectl(ctx, "label", "clusterrole", "manager-role", "cluster.x-k8s.io/aggregate-to-manager=true")
+	s.kubectl(ctx, "create", "clusterrolebinding", "capi", "--clusterrole", "aggregated-manager-role", "--serviceaccount", "fleet:capi")
+	s.kubectl(ctx, "wait", "crd", "--all", "--for", "condition=Established")
+	s.kubectl(ctx, "create", "namespace", "fleet")
+	s.namespace = "fleet"
+	s.kubectl(ctx, "create", "secret", "generic", "shop-kubeconfig", "--from-file", "value="+w.Cluster.Kubeconfig())
+	s.apply(ctx, "---\n"+clusterObject)
+	s.kubectl(ctx, "patch", "cluster", "shop", "--subresource", "status", "--type", "merge", "-p", clusterStatus)
+	s.apply(ctx, strings.Replace(example, "timeoutSeconds: 60", "timeoutSeconds: 5", 1))
+	account := "nodefence:nodefence"
+	w.flags = append(w.flags, "--cluster-api", "fleet/shop")
+	if management != w.Cluster {
+		account = "fleet:nodefence"
+		w.flags = append(w.flags, "--management-kubeconfig", s.account(ctx, "nodefence"))
+	}
+	s.kubectl(ctx, "create", "rolebinding", "nodefence", "--clusterrole", "nodefence-cluster-api", "--serviceaccount", account)
+	kubeconfig := s.account(ctx, "capi")
+	if s.err != nil {
+		return nil, s.err
+	}
+	if err := w.StartNodefence(ctx); err != nil {
+		return nil, err
+	}
+	return controlplane.StartProcess(management.Dir, "machinehealthcheck", []string{"KUBECONFIG=" + kubeconfig}, capi.HealthCheck)
+}
+
+// MachineHealthCheck: a machine hangs. Cluster API asks for a Machine that only has a node of the same name, and is
+// refused; then for the right one, which is powered off, proved off and released. It deletes its resource when the node
+// is well.
+func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.Cluster, n *Node, app string) error {
+	w.Timeline.Title("Cluster API asks for "+n.Name, "The machine hangs. The MachineHealthCheck asks, nodefence proves and releases.")
+	here := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
+	here.kubectl(ctx, "patch", "node", n.Name, "-p", `spec: {providerID: "lab://ours"}`)
+	info := here.kubectl(ctx, "get", "node", n.Name, "-o", "jsonpath={.status.nodeInfo}")
+	s := &script{cluster: management, namespace: "fleet", err: here.err}
+	addMachine := func(name, providerID string) {
+		s.apply(ctx, fmt.Sprintf(machineObject, name, providerID))
+		s.kubectl(ctx, "patch", "machine", name, "--subresource", "status", "--type", "merge", "-p", fmt.Sprintf(`{"status":{"nodeRef":{"name":%q},"nodeInfo":%s}}`, n.Name, info))
+	}
+	await := func(object string, states ...string) {
+		for _, state := range states {
+			s.kubectl(ctx, "wait", object, "--for", state, "--timeout", "3m")
+			if s.err == nil {
+				w.Timeline.Add("detector", "%s: %s", object, state)
+			}
+		}
+	}
+	addMachine(n.Name, "lab://elsewhere")
+	await("machinehealthcheck/workers", "jsonpath={.status.currentHealthy}=1")
+	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	await("fencingremediation/"+n.Name, "create", "condition=Succeeded=False")
+	if s.err != nil {
+		return s.err
+	}
+	if err := pause(ctx, time.Until(since.Add(w.Timing.StartWithin))+w.Timing.Hold); err != nil {
+		return err
+	}
+	if fc, err := w.newest(ctx, n.Name, since); err != nil || fc == nil || fc.Status.State != "Suspected" {
+		return wrong("the case of %s has gone on for another node's Machine (%v)", n.Name, err)
+	}
+	s.kubectl(ctx, "delete", "machine", n.Name)
+	addMachine("workers-x7k2p", "lab://ours")
+	await("fencingremediation/workers-x7k2p", "create", "condition=Succeeded")
+	if s.err != nil {
+		return s.err
+	}
+	if err := w.moves(ctx, n, app, since); err != nil {
+		return err
+	}
+	s.err = w.comesBack(ctx, n, since, n.Machine.PowerOn)
+	await("fencingremediation/workers-x7k2p", "delete")
+	await("machine/workers-x7k2p", "condition=HealthCheckSucceeded")
+	return s.err
+}
