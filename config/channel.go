@@ -60,8 +60,8 @@ type Channel struct {
 	// Notices are what people are told of: Held, a case that may not go on; Step, what was
 	// done about a node, and what somebody should look at; Detail, the rest of the timeline;
 	// Closed, the end of a case that they were told of; Storm, many silent nodes; Machine, a
-	// machine that could not be fenced; Channel, another channel that reaches nobody. Default:
-	// all but Detail.
+	// machine that could not be fenced; Channel, another channel that reaches nobody; Illness,
+	// a node that is ill. Default: all but Detail.
 	Notices []message.Kind `json:"notices,omitempty"`
 	// Reasons are the only reasons that people are told of, as docs/reasons.md has them.
 	// Default: all.
@@ -209,7 +209,7 @@ func (ch *Channel) Began(n message.Notice) bool {
 	switch n.Kind {
 	case message.Storm:
 		return ch.wantsKind(n.Kind) && ch.Severity <= fencing.Warning && ch.wantsReason(fencing.ReasonStorm)
-	case message.Machine, message.Channel:
+	case message.Machine, message.Channel, message.Illness:
 		return ch.wantsGroup(n.Group) && ch.wantsKind(n.Kind) && ch.Severity <= fencing.Warning
 	}
 	return ch.wantsGroup(n.Group) && slices.ContainsFunc(message.Told(n.Case), ch.wantsEntry)

@@ -28,6 +28,7 @@ func defaultGroup() Group {
 		Taint:      Taint{Effect: p.TaintEffect},
 		Untaint:    Untaint{StableFor: d(p.StableFor), MaxWait: d(p.MaxWait), DeleteNodeAfter: d(p.DeleteNodeAfter)},
 		LeaveAlone: LeaveAlone{Cordoned: p.HoldCordoned, IgnoreClaims: p.IgnoreClaims},
+		Illness:    defaultIllness(),
 	}
 }
 

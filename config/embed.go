@@ -6,7 +6,7 @@ import "embed"
 // custom resource, the namespace and the permissions; and the alerts. Tests and the
 // demonstration apply the same ones.
 //
-//go:embed crd/*.yaml rbac/*.yaml rbac/retire/*.yaml rbac/fast/*.yaml rbac/medik8s/*.yaml rbac/impact/*.yaml rbac/detectors/*.yaml alerts/*.yaml
+//go:embed crd/*.yaml rbac/*.yaml rbac/retire/*.yaml rbac/fast/*.yaml rbac/drain/*.yaml rbac/medik8s/*.yaml rbac/impact/*.yaml rbac/detectors/*.yaml alerts/*.yaml
 var Manifests embed.FS
 
 // Workload are the files that run nodefence itself, and the shortest configuration.

@@ -144,6 +144,8 @@ type Group struct {
 	Untaint Untaint `json:"untaint"`
 	// LeaveAlone says which nodes are left to others.
 	LeaveAlone LeaveAlone `json:"leaveAlone"`
+	// Illness says what is done about nodes that run and are not well.
+	Illness Illness `json:"illness"`
 
 	path     string
 	selector labels.Selector

@@ -17,6 +17,7 @@ import (
 
 func validateGroup(c *Configuration, g *Group, p *problems) {
 	validateSelector(g, p)
+	validateIllness(g.Illness, join(g.path, "illness"), p)
 	g.ways = makeWays(g)
 	if n := len(g.ways); n > maxWays {
 		p.add(join(g.path, "also"), "has %d ways, but at most %d are possible", n-1, maxWays-1)

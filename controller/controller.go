@@ -12,9 +12,7 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/dynamic/dynamicinformer"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
@@ -26,6 +24,7 @@ import (
 	"github.com/nodefence/nodefence/controller/detectors"
 	"github.com/nodefence/nodefence/controller/election"
 	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/illness"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -51,6 +50,8 @@ type Settings struct {
 	Management *detectors.Management
 	// Fleet says how each node is to be handled.
 	Fleet fleet.Fleet
+	// Illness says what makes each node ill; nil when nobody looks for that.
+	Illness func(*corev1.Node) fencing.Illness
 	// Events records Events.
 	Events record.EventRecorder
 	// OwnerEvents writes those for the owners of workloads, in their namespaces; nil for none.
@@ -118,6 +119,7 @@ type Controller struct {
 	caseWatch    cache.SharedIndexInformer
 	requests     *requests.Book
 	detectors    *detectors.Book
+	ward         *illness.Ward
 
 	// term ends with the leader's lease: nothing that was begun under it goes on
 	// (S8).
@@ -164,6 +166,8 @@ func New(s Settings) (*Controller, error) {
 	if err != nil {
 		return nil, fmt.Errorf("hear detectors: %w", err)
 	}
+	c.ward = &illness.Ward{Clock: now, Kube: cluster, Election: leader, Requests: c.requests, People: c.people, Rules: s.Illness, Budget: s.Fleet.Budget,
+		Storm: func() bool { return c.storms.get().On() }, Lease: known.Renewals.Get, Orders: c.detectors.Orders}
 	s.Metrics.Count(known.Cases.All)
 	c.renewals = &leaseFeed{c: c, from: s.Renewals}
 	if err := c.listen(); err != nil {
@@ -197,22 +201,6 @@ func (c *Controller) Run(ctx context.Context) error {
 	}
 	if ctx.Err() == nil {
 		return errors.New("the leader's lease was lost; nothing more is done by this process")
-	}
-	return nil
-}
-
-// checkAPI makes sure that the custom resources are there, and says how to mend it.
-func (c *Controller) checkAPI(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
-	defer cancel()
-	for _, resource := range []schema.GroupVersionResource{v1alpha1.FencingCases, v1alpha1.FencingRequests} {
-		_, err := c.kube.Dynamic.Resource(resource).List(ctx, metav1.ListOptions{Limit: 1})
-		if apierrors.IsNotFound(err) {
-			return fmt.Errorf("the API server has no %s.nodefence.io: apply config/crd first: %w", resource.Resource, err)
-		}
-		if err != nil {
-			return fmt.Errorf("read %s: %w", resource.Resource, err)
-		}
 	}
 	return nil
 }
@@ -257,6 +245,7 @@ func (c *Controller) lead(ctx context.Context) {
 	workers.Go(func() { c.watchStorms(ctx) })
 	workers.Go(func() { c.keepRecords(ctx) })
 	workers.Go(func() { c.asides.Follow(ctx) })
+	workers.Go(func() { c.ward.Run(ctx) })
 	if c.beside != nil {
 		workers.Go(func() { c.beside(ctx) })
 	}

@@ -122,6 +122,11 @@ const (
 	ReasonStormOver Reason = "StormOver"
 	// ReasonPauseVoid is a pause that had ended when it was set.
 	ReasonPauseVoid Reason = "PauseVoid"
+	// ReasonIll and those that follow are what Illness.Treat says.
+	ReasonIll           Reason = "NodeIll"
+	ReasonIllCordoned   Reason = "IllNodeCordoned"
+	ReasonIllDrainStuck Reason = "IllNodeNotEmpty"
+	ReasonWell          Reason = "IllnessOver"
 )
 
 // Reasons for which a healthy node's machine could not be fenced, beside those of

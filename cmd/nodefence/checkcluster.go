@@ -67,6 +67,7 @@ func configured(cfg *config.Configuration) installation.Configured {
 	deletes := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Untaint.DeleteNodeAfter.Duration > 0 })
 	fast := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Taint.Fast })
 	c := installation.Configured{Features: map[string]bool{"untaint.deleteNodeAfter": deletes, "taint.fast": fast, "impact.every": cfg.Impact.Every.Duration > 0}}
+	c.Features["illness.drain"] = slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Illness.Drain })
 	c.Features["namespace "+kube.ClaimNamespace] = false // it only tells sooner what is found in any case
 	for i := range cfg.Providers {
 		if s := cfg.Providers[i].From.Secret; s != nil {

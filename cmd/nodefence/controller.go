@@ -193,6 +193,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 		Tracer: tracer, Management: management,
 		Client: cl.api, Renewals: renewals, Dynamic: cl.dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
 		TaintGateMayBeOff: kube.GateMayBeOff(cl.server),
+		Illness:           fleet.Configured{Store: store}.Illness,
 		Beside:            lookAhead(f, store, cl, m, log),
 		Fleet:             fleet.Configured{Store: store, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: cl.api})},
 	})

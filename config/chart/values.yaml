@@ -30,6 +30,8 @@ owners: true
 retire: false
 # Permit what taint.fast does: call silent nodes not Ready, end pods that are being deleted.
 fast: false
+# Permit what illness.drain does: cordon ill nodes, evict their pods.
+drain: false
 # Scraping and alerts for the Prometheus Operator, whose resources have to be there.
 alerts: false
 # See at once what Medik8s deals with. Set it only where the namespace medik8s-leases exists.

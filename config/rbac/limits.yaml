@@ -3,7 +3,8 @@
 #
 # On a Node nodefence's own account may change nothing but its out-of-service taint and the
 # annotations that mark it, and its Ready condition to Unknown; it may set the taint only on a node
-# that is not Ready, and delete only Nodes that bear it.
+# that is not Ready, and delete only Nodes that bear it. With config/rbac/drain it may cordon a node, and
+# mark that; it takes off no cordon without that mark.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -38,6 +39,14 @@ spec:
     expression: "has(object.metadata.annotations) ? object.metadata.annotations : {}"
   - name: ours
     expression: "'nodefence.io/out-of-service-case' in variables.annotationsBefore"
+  - name: cordonedBefore
+    expression: has(oldObject.spec.unschedulable) && oldObject.spec.unschedulable
+  - name: cordonedNow
+    expression: has(object.spec.unschedulable) && object.spec.unschedulable
+  - name: cordonMarkedBefore
+    expression: "'nodefence.io/cordoned' in variables.annotationsBefore && variables.annotationsBefore['nodefence.io/cordoned'] != 'overruled'"
+  - name: cordonMarkedNow
+    expression: "'nodefence.io/cordoned' in variables.annotationsNow && variables.annotationsNow['nodefence.io/cordoned'] != 'overruled'"
   validations:
   - expression: variables.deletes || request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '' || variables.status)
     message: nodefence changes Nodes and deletes them, and nothing else
@@ -51,15 +60,19 @@ spec:
     message: nodefence changes no taint but node.kubernetes.io/out-of-service
   - expression: >-
       variables.deletes ||
-      variables.annotationsNow.all(k, k.startsWith('nodefence.io/out-of-service-') || k in variables.annotationsBefore && variables.annotationsBefore[k] == variables.annotationsNow[k]) &&
-      variables.annotationsBefore.all(k, k.startsWith('nodefence.io/out-of-service-') || k in variables.annotationsNow)
-    message: nodefence changes no annotations but those that mark its taint
+      variables.annotationsNow.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsBefore && variables.annotationsBefore[k] == variables.annotationsNow[k]) &&
+      variables.annotationsBefore.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsNow)
+    message: nodefence changes no annotations but those that mark its taint and its cordon
   # Or who has its token could make anybody's taint its own, and then remove it.
   - expression: >-
       variables.deletes || !('nodefence.io/out-of-service-case' in variables.annotationsNow) ||
       variables.ours && variables.annotationsBefore['nodefence.io/out-of-service-case'] == variables.annotationsNow['nodefence.io/out-of-service-case'] ||
       !variables.tainted && variables.taintsNow.exists(t, t.key == 'node.kubernetes.io/out-of-service')
     message: nodefence marks a taint as its own only when it sets it
+  - expression: >-
+      variables.deletes || !variables.cordonMarkedNow || variables.cordonMarkedBefore ||
+      !variables.cordonedBefore && variables.cordonedNow
+    message: nodefence marks a cordon as its own only when it sets it
   - expression: >-
       variables.deletes ||
       (has(object.metadata.labels) ? object.metadata.labels : {}) == (has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}) &&
@@ -68,14 +81,19 @@ spec:
     message: nodefence changes no labels, finalizers or owners of a Node
   - expression: >-
       variables.deletes ||
-      (has(object.spec.unschedulable) ? [object.spec.unschedulable] : []) == (has(oldObject.spec.unschedulable) ? [oldObject.spec.unschedulable] : []) &&
+      (variables.cordonedNow == variables.cordonedBefore || (variables.cordonedNow ? variables.cordonMarkedNow : variables.cordonMarkedBefore)) &&
       (has(object.spec.podCIDR) ? [object.spec.podCIDR] : []) == (has(oldObject.spec.podCIDR) ? [oldObject.spec.podCIDR] : []) &&
       (has(object.spec.podCIDRs) ? [object.spec.podCIDRs] : []) == (has(oldObject.spec.podCIDRs) ? [oldObject.spec.podCIDRs] : []) &&
       (has(object.spec.providerID) ? [object.spec.providerID] : []) == (has(oldObject.spec.providerID) ? [oldObject.spec.providerID] : []) &&
       (has(object.spec.externalID) ? [object.spec.externalID] : []) == (has(oldObject.spec.externalID) ? [oldObject.spec.externalID] : []) &&
       (has(object.spec.configSource) ? [object.spec.configSource] : []) == (has(oldObject.spec.configSource) ? [oldObject.spec.configSource] : []) &&
       (has(object.spec.podPreemptionPolicy) ? [object.spec.podPreemptionPolicy] : []) == (has(oldObject.spec.podPreemptionPolicy) ? [oldObject.spec.podPreemptionPolicy] : [])
-    message: nodefence changes nothing in a Node's spec but its taints
+    message: nodefence changes nothing in a Node's spec but its taints and its own cordon
+  - expression: >-
+      variables.deletes || variables.cordonedBefore || !variables.cordonedNow ||
+      authorizer.group('').resource('nodes').check('cordon').allowed()
+    message: nodefence cordons a node only with config/rbac/drain
+    reason: Forbidden
   # With config/rbac/fast it may say that a node is silent.
   - expression: >-
       !variables.status ||

@@ -44,6 +44,19 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	return a
 }
 
+// Illness gives what the node's group says of it. Nothing is changed on a node of two groups; one that is in none has no
+// signs, so that a cordon of ours ends.
+func (f Configured) Illness(n *corev1.Node) fencing.Illness {
+	group, err := f.Store.Load().Group(View(n))
+	switch {
+	case err != nil:
+		return fencing.Illness{Mode: fencing.Observe}
+	case group == nil:
+		return fencing.Illness{Mode: fencing.Confirm}
+	}
+	return group.IllnessRules()
+}
+
 // Budget gives the limits of the configuration in force.
 func (f Configured) Budget() fencing.Budget { return f.Store.Load().Budget.Limits() }
 

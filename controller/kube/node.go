@@ -18,7 +18,7 @@ func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 		ControlPlane: len(rolesOf(n)) > 0,
 		Taint:        taintFacts(n),
 		Claims:       nodeClaims(n),
-		Cordoned:     n.Spec.Unschedulable,
+		Cordoned:     cordonedByOthers(n),
 		ShuttingDown: shuttingDown(n),
 	}
 }

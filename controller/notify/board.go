@@ -18,6 +18,7 @@ const (
 	alertDanger  = "FencingDanger"
 	alertStorm   = "FencingStorm"
 	alertMachine = "MachineNotFenceable"
+	alertIll     = "NodeIll"
 	alertChannel = "NotificationsFail"
 	alertDown    = "WorkloadDown"
 	alertTest    = "NodefenceTest"
@@ -63,6 +64,9 @@ func (b *board) take(n message.Notice, now time.Time) {
 	case message.Machine:
 		key = "machine/" + n.Node
 		next = b.lasting(key, alertMachine, n)
+	case message.Illness:
+		key = "illness/" + n.Node
+		next = b.lasting(key, alertIll, n)
 	case message.Channel:
 		key = "channel/" + n.Channel
 		next = b.lasting(key, alertChannel, n)
@@ -94,6 +98,13 @@ func (b *board) heardOfStorms() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.stormTold
+}
+
+// heardOfIllness tells whether that of a node was told of, or lately its end.
+func (b *board) heardOfIllness(node string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return len(b.about["illness/"+node]) > 0
 }
 
 // lasting gives the conditions of what has no case: one begins, goes on or ends.

@@ -23,6 +23,8 @@ type sent struct {
 	Open map[string]string `json:"open,omitempty"`
 	// Machines are those that people were told could not be fenced, by node, with the reason.
 	Machines map[string]fencing.Reason `json:"machines,omitempty"`
+	// Ill are the nodes that people were told are ill, with the reason.
+	Ill map[string]fencing.Reason `json:"ill,omitempty"`
 	// Storm is when people were last told of a storm that goes on.
 	Storm time.Time `json:"storm,omitzero"`
 	// Fails and Misses are how the channel stands.
@@ -55,7 +57,7 @@ func (n *Notifier) Resume(record []byte) {
 		delete(all, name)
 	}
 	for name, gone := range all {
-		if alerts := len(gone.Open) + len(gone.Machines); alerts > 0 {
+		if alerts := len(gone.Open) + len(gone.Machines) + len(gone.Ill); alerts > 0 {
 			n.s.Log.Warn("the configuration has lost a channel while nobody led; what it keeps open has to be closed there", zap.String("channel", name), zap.Int("alerts", alerts))
 		}
 		if gone.Fails != nil && gone.Fails.Told {
@@ -70,6 +72,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	stormy := false
+	ill := false
 	for _, w := range n.workers {
 		for name, node := range w.before.Open {
 			if !isCase(name) {
@@ -82,7 +85,15 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			}
 		}
 		stormy = stormy || !w.before.Storm.IsZero()
+		ill = ill || len(w.before.Ill) > 0
 		w.wake()
+	}
+	if term := n.term; ill && term != nil {
+		n.running.Go(func() {
+			if sleep(term, activeFor) {
+				n.settleIllness()
+			}
+		})
 	}
 	if term, b := n.term, n.board; stormy && term != nil {
 		n.running.Go(func() {
@@ -90,6 +101,21 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nobody led"}))
 			}
 		})
+	}
+}
+
+// settleIllness ends what the last leader has said of nodes that this one has not found ill.
+func (n *Notifier) settleIllness() {
+	over := fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonWell, Message: "it ended while nobody led"}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, w := range n.workers {
+		for node := range w.before.Ill {
+			if !n.board.heardOfIllness(node) {
+				w.offer(message.OfIllness(node, "", over), over.At)
+			}
+		}
+		w.wake()
 	}
 }
 
@@ -140,7 +166,7 @@ func (q *queue) sent(now time.Time) sent {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
-	s := sent{Open: map[string]string{}, Machines: maps.Clone(q.machines), Storm: q.storm}
+	s := sent{Open: map[string]string{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
 	for _, d := range q.delivered {
 		s.Lately = append(s.Lately, d.id)
 	}
@@ -151,6 +177,7 @@ func (q *queue) resume(before sent) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	maps.Copy(q.machines, before.Machines)
+	maps.Copy(q.ill, before.Ill)
 	q.storm = before.Storm
 }
 
@@ -159,6 +186,11 @@ func (w *worker) sentBefore(n *message.Notice) bool {
 	if n.Kind == message.Machine && !n.Over && w.before.Machines[n.Node] == n.Entry.Reason && n.Entry.Reason != "" {
 		delete(w.before.Machines, n.Node) // it is told again when it is due again
 		return true
+	}
+	if n.Kind == message.Illness {
+		same := w.before.Ill[n.Node] == n.Entry.Reason
+		delete(w.before.Ill, n.Node)
+		return same
 	}
 	about := n.Case.Name
 	if n.Kind == message.Workload {

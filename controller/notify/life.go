@@ -29,6 +29,8 @@ func alertKey(v message.View) string {
 		key += "workload/" + v.Key
 	case v.Case != "":
 		key += "case/" + v.Case
+	case v.Kind == message.Illness:
+		key += "illness/" + v.Node
 	case v.Node != "":
 		key += "machine/" + v.Node
 	case v.Channel != "":

@@ -39,9 +39,13 @@ type queue struct {
 	// told of one that goes on.
 	machines map[string]fencing.Reason
 	storm    time.Time
+	// ill are the nodes that they know to be ill, with the reason.
+	ill map[string]fencing.Reason
 }
 
-func newQueue() *queue { return &queue{machines: map[string]fencing.Reason{}} }
+func newQueue() *queue {
+	return &queue{machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{}}
+}
 
 // push appends one, and tells how many that people were to hear of it took the place of. What
 // ends an alert gives its place last, and silent ones never take that of others: a new leader may
@@ -137,6 +141,10 @@ func (q *queue) arrived(i item) {
 		q.storm = time.Time{}
 	case v.Kind == message.Storm:
 		q.storm = v.At
+	case v.Kind == message.Illness && v.Over:
+		delete(q.ill, v.Node)
+	case v.Kind == message.Illness:
+		q.ill[v.Node] = fencing.Reason(v.Reason)
 	case v.Kind == message.Machine && v.Over:
 		delete(q.machines, v.Node)
 	case v.Kind == message.Machine:

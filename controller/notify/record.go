@@ -27,6 +27,7 @@ func pack(all map[string]sent) []byte {
 	for most := 1 << 20; ; most /= 2 {
 		for name, s := range all {
 			s.Open, s.Machines = some(s.Open, most), some(s.Machines, most)
+			s.Ill = some(s.Ill, most)
 			all[name] = s
 		}
 		var out bytes.Buffer

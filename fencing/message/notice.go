@@ -31,6 +31,8 @@ const (
 	Storm Kind = "Storm"
 	// Machine: the machine of a healthy node could not be fenced, or could be again.
 	Machine Kind = "Machine"
+	// Illness: a node shows a sign of illness, or no more.
+	Illness Kind = "Illness"
 	// Channel: a channel reaches nobody, or works again. The other channels tell of it.
 	Channel Kind = "Channel"
 	// Workload: what the loss of a node means for a workload. Only channels for its namespace tell of it.
@@ -40,7 +42,7 @@ const (
 )
 
 // Kinds lists those that a channel may choose from.
-func Kinds() []Kind { return []Kind{Held, Step, Detail, Closed, Storm, Machine, Channel} }
+func Kinds() []Kind { return []Kind{Held, Step, Detail, Closed, Storm, Machine, Channel, Illness} }
 
 // UnmarshalText takes exactly the names above.
 func (k *Kind) UnmarshalText(text []byte) error {
@@ -50,7 +52,7 @@ func (k *Kind) UnmarshalText(text []byte) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("is %q, but must be one of Held, Step, Detail, Closed, Storm, Machine, Channel", text)
+	return fmt.Errorf("is %q, but must be one of Held, Step, Detail, Closed, Storm, Machine, Channel, Illness", text)
 }
 
 // Notice is one thing that people may want to know.
@@ -234,4 +236,9 @@ func OfMachine(node, group string, r fencing.Readiness, now time.Time) Notice {
 		e.Message = "the machine can be fenced again"
 	}
 	return Notice{Kind: Machine, Entry: e, Node: node, Group: group, Over: r.Reason == ""}
+}
+
+// OfIllness gives what is said of a node that is ill, or was.
+func OfIllness(node, group string, e fencing.Entry) Notice {
+	return Notice{Kind: Illness, Entry: e, Node: node, Group: group, Over: e.Reason == fencing.ReasonWell}
 }

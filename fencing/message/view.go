@@ -17,7 +17,7 @@ const maxLine = 300
 type View struct {
 	// Cluster is the channel's name for the cluster, or empty.
 	Cluster string `json:"cluster,omitempty"`
-	// Kind is Held, Step, Detail, Closed, Storm, Machine, Channel, Workload or Test.
+	// Kind is Held, Step, Detail, Closed, Storm, Machine, Channel, Illness, Workload or Test.
 	Kind Kind `json:"kind"`
 	// Severity is Info, Warning or Critical.
 	Severity string `json:"severity"`
@@ -91,6 +91,8 @@ func (n Notice) View(cluster string) View {
 		v.Command = "kubectl describe " + strings.ToLower(kind) + " " + name + " --namespace " + n.Namespace
 		v.Message = ""
 		sentence = n.Entry.Message
+	case Illness:
+		v.Command = "kubectl describe node " + n.Node
 	case Storm:
 		v.Command = "kubectl get fencingcases"
 	case Machine:

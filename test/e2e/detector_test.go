@@ -58,3 +58,10 @@ func TestClusterAPI(t *testing.T) {
 		})
 	}
 }
+
+// An ill node is drained within the admission policies and its pods' budgets, by two leaders.
+func TestIllness(t *testing.T) {
+	t.Parallel()
+	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.IPMI, "node-3": story.IPMI}, story.Shortened())
+	must(t, story.Illness(ctx, w, w.Nodes["node-1"], "db"))
+}

@@ -19,7 +19,7 @@ import (
 // stored case (S9) and against the machine itself. by is the case that intended it when it
 // was sent: a person may delete that one while the change is on its way.
 func (w *world) checkCall(c call, by types.UID) {
-	if c.verb != "patch" || c.resource != "nodes" {
+	if c.verb != "patch" || c.resource != "nodes" || c.onlyCordons() {
 		return
 	}
 	if c.subresource == "status" {

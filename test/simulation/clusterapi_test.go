@@ -89,7 +89,7 @@ func TestClusterAPIAsks(t *testing.T) {
 func (w *world) hangManagement() {
 	w.travelTime = func(c call) time.Duration {
 		if c.namespace == "fleet" {
-			return time.Hour
+			return 50 * time.Second // far beyond its deadline
 		}
 		return 0
 	}

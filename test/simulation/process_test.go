@@ -127,7 +127,7 @@ func (w *world) start() *process {
 	election := w.election
 	election.Namespace, election.Identity = electionNamespace, p.name
 	p.ctl, err = controller.NewRunner(controller.Settings{
-		Notifier: p.notifier(client, zap.New(core)), Management: client.management(),
+		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), Illness: fleet.Configured{Store: p.config}.Illness,
 		Client: client, Dynamic: client, Events: &recorder{w: w}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
 		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w.oneByOne},
 		Workers: w.workers, MaxReadings: w.maxReadings, MaxPerNetwork: w.maxReadings, Election: election, Dumps: p.dumps, Now: p.now, Node: w.host, Tracer: w.tracer,

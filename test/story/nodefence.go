@@ -177,6 +177,9 @@ groups:
   identity: {allowUnproved: {{ eq $driver "fenceagent" }}}
 {{- end }}
   survey: {every: {{ $.SurveyEvery }}}
+{{- with $.Illness }}
+  illness: {{ . }}
+{{- end }}
 {{- end }}
 {{- with .Fleet }}
 - name: fleet
@@ -223,7 +226,7 @@ func (w *World) writeConfig() error {
 		alertmanager = w.alerts.url
 	}
 	var b bytes.Buffer
-	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.looksAhead, "Earlier": w.leads == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "AtOnce": max(1, w.atOnce)}); err != nil {
+	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.looksAhead, "Earlier": w.leads == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Illness": w.illness, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "AtOnce": max(1, w.atOnce)}); err != nil {
 		return err
 	}
 	if err := os.WriteFile(w.configFile()+".new", b.Bytes(), 0o600); err != nil {

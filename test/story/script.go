@@ -74,3 +74,10 @@ func (s *script) account(ctx context.Context, name string) string {
 	s.err = err
 	return file
 }
+
+// do takes a step of another kind.
+func (s *script) do(step func() error) {
+	if s.err == nil {
+		s.err = step()
+	}
+}

@@ -44,6 +44,8 @@ type World struct {
 	nodefence      *controlplane.Process
 	listen         string
 	mode           string
+	// illness is that of each group, in one line; empty for none.
+	illness string
 	// alerts is nil when no Alertmanager is told.
 	alerts *alerts
 	watch  *watcher

@@ -20,7 +20,7 @@ are links, and so is alerts. Here and not in crds/, because Helm never upgrades 
 {{ include "nodefence.here" (list $ ($.Files.Get $path)) }}
 {{- end }}
 {{- end }}
-{{- range $piece := list "retire" "fast" "medik8s" "impact" "detectors" }}
+{{- range $piece := list "retire" "fast" "drain" "medik8s" "impact" "detectors" }}
 {{- if index $.Values $piece }}
 ---
 {{ include "nodefence.here" (list $ ($.Files.Get (printf "rbac/%s/%s.yaml" $piece $piece))) }}

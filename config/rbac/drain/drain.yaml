@@ -1,0 +1,59 @@
+# Optional, for groups that drain ill nodes (illness.drain).
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  name: nodefence-drain
+  annotations: {nodefence.io/needed-for: illness.drain}
+rules:
+# To have the admission policy let it cordon an ill node (only with drain.yaml).
+- apiGroups: [""]
+  resources: [nodes]
+  verbs: [cordon]
+# To drain it (only with drain.yaml).
+- apiGroups: [""]
+  resources: [pods/eviction]
+  verbs: [create]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRoleBinding
+metadata:
+  name: nodefence-drain
+  annotations: {nodefence.io/needed-for: illness.drain}
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: ClusterRole
+  name: nodefence-drain
+subjects:
+- kind: ServiceAccount
+  name: nodefence
+  namespace: nodefence
+---
+# An eviction without a grace period is a deletion by force: the pod would start elsewhere while it still runs.
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicy
+metadata:
+  name: nodefence-evictions
+  annotations: {nodefence.io/needed-for: illness.drain}
+spec:
+  failurePolicy: Fail
+  matchConstraints:
+    resourceRules:
+    - apiGroups: [""]
+      apiVersions: [v1]
+      resources: [pods/eviction]
+      operations: [CREATE]
+  matchConditions:
+  - name: is-nodefence
+    expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
+  validations:
+  - expression: "!has(object.deleteOptions) || !has(object.deleteOptions.gracePeriodSeconds)"
+    message: nodefence evicts a pod only with the pod's own grace period
+---
+apiVersion: admissionregistration.k8s.io/v1
+kind: ValidatingAdmissionPolicyBinding
+metadata:
+  name: nodefence-evictions
+  annotations: {nodefence.io/needed-for: illness.drain}
+spec:
+  policyName: nodefence-evictions
+  validationActions: [Deny]

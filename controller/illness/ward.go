@@ -1,0 +1,186 @@
+// Package illness looks after nodes that run and show a sign of illness: it tells people, cordons and drains. It works
+// beside the loop of the cases, which never waits for it.
+//
+// What lives here: ward.go observes, treat.go acts and tells. What must not: judgement, which is fencing.Illness.Treat's.
+package illness
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/controller/clock"
+	"github.com/nodefence/nodefence/controller/election"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/controller/requests"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// roundEvery is how often all nodes are looked at, in the cache.
+const roundEvery = 10 * time.Second
+
+// Ward makes its rounds while the controller leads.
+type Ward struct {
+	Clock    clock.Clock
+	Kube     *kube.Cluster
+	Election *election.Election
+	Requests *requests.Book
+	People   *people.Teller
+	// Rules and Budget are those in force. Without Rules no round is made.
+	Rules  func(*corev1.Node) fencing.Illness
+	Budget func() fencing.Budget
+	// Storm, Lease and Orders are what the controller knows.
+	Storm  func() bool
+	Lease  func(node string) fencing.LeaseFacts
+	Orders func(node string) []fencing.Order
+
+	// charts are by node, from its first symptom until it is well.
+	charts map[string]*chart
+	// watching is set after the first round.
+	watching bool
+}
+
+// chart is what this leader has seen of a node, and said of it.
+type chart struct {
+	uid      types.UID
+	group    string
+	onsets   map[onset]time.Time
+	unwellAt time.Time
+	// sentFor is the resource version for which a cordon was sent. It can only arrive while the Node has that.
+	sentFor string
+	told    fencing.Entry
+	toldAt  map[fencing.Reason]time.Time
+}
+
+// onset is one change of a condition: with another time of its transition it was gone between two rounds.
+type onset struct {
+	condition, status string
+	transition        int64
+}
+
+// Run makes rounds until ctx ends; none before it can be known who is silent (S6).
+func (w *Ward) Run(ctx context.Context) {
+	if w.Rules == nil {
+		return
+	}
+	w.charts = map[string]*chart{}
+	begun := w.Clock.Now()
+	tick := time.NewTicker(roundEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+		}
+		known := w.Clock.Now().Add(-fencing.LateAfter)
+		if !begun.After(known) && !w.Clock.At(w.Election.Regained()).After(known) {
+			w.round(ctx)
+			w.watching = true
+		}
+	}
+}
+
+func (w *Ward) round(ctx context.Context) {
+	for name, c := range w.charts {
+		if n, there := w.Kube.Node(name); !there || n.UID != c.uid {
+			w.tell(name, fencing.Care{Reason: fencing.ReasonWell, Message: "the Node was deleted"})
+		}
+	}
+	var all, charted []*corev1.Node
+	for _, o := range w.Kube.Nodes.GetStore().List() {
+		if n, ok := o.(*corev1.Node); ok {
+			all = append(all, n)
+			if w.admit(n) {
+				charted = append(charted, n)
+			}
+		}
+	}
+	if len(charted) == 0 {
+		return
+	}
+	census := fencing.Census{Now: w.Clock.Now(), Budget: w.Budget(), Storm: w.Storm()}
+	for _, n := range all {
+		rules := w.Rules(n)
+		census.Count(rules.Group, w.examine(n, rules))
+	}
+	slices.SortFunc(charted, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, n := range charted {
+		care := w.visit(ctx, n, &census)
+		if ctx.Err() != nil {
+			return // the end of the term is no news of the node
+		}
+		w.tell(n.Name, care)
+	}
+}
+
+// admit tells whether the node has a chart, and begins one at a symptom or a mark of ours.
+func (w *Ward) admit(n *corev1.Node) bool {
+	if w.charts[n.Name] != nil {
+		return true
+	}
+	rules := w.Rules(n)
+	cordon, _ := kube.CordonOf(n)
+	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return showing(n, s) != nil }) {
+		return false
+	}
+	w.charts[n.Name] = &chart{uid: n.UID, group: rules.Group, unwellAt: w.Clock.Now(), toldAt: map[fencing.Reason]time.Time{}}
+	return true
+}
+
+// showing gives the condition by which the node shows the sign, or nil.
+func showing(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
+	for i := range n.Status.Conditions {
+		if c := &n.Status.Conditions[i]; string(c.Type) == s.Condition && string(c.Status) == s.Status {
+			return c
+		}
+	}
+	return nil
+}
+
+// examine gives what the Node says of its health, and brings its chart up to date.
+func (w *Ward) examine(n *corev1.Node, rules fencing.Illness) fencing.Patient {
+	p := fencing.Patient{Node: kube.NodeFacts(n), Lease: w.Lease(n.Name)}
+	p.Cordon, _ = kube.CordonOf(n)
+	c := w.charts[n.Name]
+	if c == nil {
+		return p
+	}
+	now := w.Clock.Now()
+	onsets := map[onset]time.Time{}
+	for _, s := range rules.Signs {
+		shown := showing(n, s)
+		if shown == nil {
+			continue
+		}
+		key := onset{s.Condition, s.Status, shown.LastTransitionTime.Unix()}
+		since, known := c.onsets[key]
+		if !known {
+			since = w.began(shown.LastTransitionTime.Time, now)
+		}
+		onsets[key] = since
+		p.Symptoms = append(p.Symptoms, fencing.Symptom{Sign: s, Since: since})
+	}
+	c.onsets = onsets
+	if len(onsets) > 0 || !p.Up(now) {
+		c.unwellAt = now
+	}
+	p.UnwellAt = c.unwellAt
+	p.CordonSent = c.sentFor == n.ResourceVersion
+	p.Orders = w.Orders(n.Name)
+	return p
+}
+
+// began is since when a symptom counts that is seen for the first time. The node's own clock is believed only of what
+// a new leader finds.
+func (w *Ward) began(said, now time.Time) time.Time {
+	if w.watching || said.IsZero() || w.Clock.Ours(said).After(now) {
+		return now
+	}
+	return w.Clock.Ours(said)
+}

@@ -1,0 +1,97 @@
+package kube
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const (
+	// CordonAnnotation marks a cordon as ours: it says when it was set (RFC 3339), or overruled once somebody has taken
+	// it off (S10).
+	CordonAnnotation = "nodefence.io/cordoned"
+	overruled        = "overruled"
+)
+
+// CordonOf tells whose cordon the Node has, and since when if it is ours. That somebody has taken ours off and set
+// their own is seen in the managed fields, which the cache does not keep.
+func CordonOf(n *corev1.Node) (fencing.Cordon, time.Time) {
+	mark, marked := n.Annotations[CordonAnnotation]
+	switch {
+	case !marked && n.Spec.Unschedulable:
+		return fencing.OthersCordon, time.Time{}
+	case !marked:
+		return fencing.NoCordon, time.Time{}
+	}
+	since, err := time.Parse(time.RFC3339, mark)
+	switch {
+	case err != nil:
+		return fencing.OverruledCordon, time.Time{}
+	case !n.Spec.Unschedulable || slices.ContainsFunc(n.ManagedFields, cordonsToo):
+		return fencing.LiftedCordon, time.Time{}
+	}
+	return fencing.OurCordon, since
+}
+
+func cordonsToo(e metav1.ManagedFieldsEntry) bool {
+	return e.Manager != "nodefence" && e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:unschedulable"`))
+}
+
+// cordonedByOthers leaves our own cordon out: that must not keep an ill node from being fenced when it falls silent.
+func cordonedByOthers(n *corev1.Node) bool {
+	cordon, _ := CordonOf(n)
+	return n.Spec.Unschedulable && cordon != fencing.OurCordon
+}
+
+// CordonPatch sets, yields or ends our cordon, provided that the Node is still the one that was looked at.
+func CordonPatch(n *corev1.Node, do fencing.Treatment, now time.Time) []PatchOp {
+	ops := preconditions(n)
+	mark := annotationPath(CordonAnnotation)
+	switch do {
+	case fencing.SetCordon:
+		if n.Annotations == nil {
+			ops = append(ops, PatchOp{"add", "/metadata/annotations", map[string]string{}})
+		}
+		ops = append(ops, PatchOp{"add", mark, now.UTC().Format(time.RFC3339)}, PatchOp{"add", "/spec/unschedulable", true})
+	case fencing.YieldCordon:
+		ops = append(ops, PatchOp{"replace", mark, overruled})
+	case fencing.EndCordon:
+		ops = append(ops, PatchOp{Op: "remove", Path: mark})
+		if cordon, _ := CordonOf(n); cordon == fencing.OurCordon {
+			ops = append(ops, PatchOp{Op: "remove", Path: "/spec/unschedulable"})
+		}
+	}
+	return ops
+}
+
+// Residents reads the pods of a node that could run elsewhere. The cache keeps no owners, so the API server is asked.
+func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, error) {
+	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
+	if err != nil {
+		return nil, fmt.Errorf("list the pods of node %s: %w", node, err)
+	}
+	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
+		return idle(&p) || metav1.HasAnnotation(p.ObjectMeta, corev1.MirrorPodAnnotationKey)
+	}), nil
+}
+
+// Evict asks this very pod to leave, with its own grace period. That its disruption budget says no is no error.
+func (k *Cluster) Evict(ctx context.Context, p *corev1.Pod) error {
+	err := k.Client.CoreV1().Pods(p.Namespace).EvictV1(ctx, &policyv1.Eviction{
+		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},
+		DeleteOptions: metav1.NewPreconditionDeleteOptions(string(p.UID)),
+	})
+	if err == nil || apierrors.IsTooManyRequests(err) || apierrors.IsNotFound(err) || apierrors.IsConflict(err) {
+		return nil
+	}
+	return fmt.Errorf("evict pod %s/%s: %w", p.Namespace, p.Name, err)
+}

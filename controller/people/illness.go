@@ -1,0 +1,23 @@
+package people
+
+import (
+	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// Illness tells people how a node stands that is ill, or was.
+func (p *Teller) Illness(node string, uid types.UID, group string, e fencing.Entry) {
+	p.Notifier.Tell(message.OfIllness(node, group, e))
+	kind := corev1.EventTypeNormal
+	if e.Severity != fencing.Info {
+		kind = corev1.EventTypeWarning
+		e.Message += ". " + e.Reason.Remedy(node)
+		p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
+	}
+	p.Log.Log(level(e.Severity), e.Message, zap.String("node", node), zap.String("group", group), zap.String("reason", string(e.Reason)))
+	p.Event(&corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: node, UID: uid}, kind, string(e.Reason), e.Message)
+}

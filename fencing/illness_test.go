@@ -1,0 +1,102 @@
+package fencing_test
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// ward is five nodes of one group. The first has been ill for just long enough.
+type ward struct {
+	fencing.Illness
+	*fencing.Patient
+	census      fencing.Census
+	nodes       [5]fencing.Patient
+	othersGroup string
+}
+
+func newWard() *ward {
+	sign := fencing.Sign{Condition: "KernelDeadlock", Status: "True", For: time.Minute}
+	w := &ward{
+		Illness: fencing.Illness{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
+		census:  fencing.Census{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
+	}
+	for i := range w.nodes {
+		w.nodes[i] = fencing.Patient{Node: fencing.NodeFacts{Name: fmt.Sprint(i), Ready: fencing.ReadyTrue}, Lease: fencing.LeaseFacts{Exists: true, SeenAt: at(60)}, UnwellAt: at(0)}
+	}
+	w.Patient = &w.nodes[0]
+	w.Symptoms = []fencing.Symptom{{Sign: sign, Since: at(0)}}
+	return w
+}
+
+func TestTreat(t *testing.T) {
+	const none, set, evict, yield, end = fencing.NoTreatment, fencing.SetCordon, fencing.EvictPods, fencing.YieldCordon, fencing.EndCordon
+	claim := []fencing.Claim{{By: "medik8s-lease", Holder: "a"}}
+	for _, c := range []struct {
+		name   string
+		change func(*ward)
+		// What is done without a cordon, with ours, and with one that was lifted; and what is said without one.
+		free, ours, lifted fencing.Treatment
+		says               string
+	}{
+		{"ill", func(*ward) {}, set, evict, yield, "KernelDeadlock has been True"},
+		{"a second too soon", func(w *ward) { w.Symptoms[0].Since = at(1) }, none, none, yield, ""},
+		{"well", func(w *ward) { w.Symptoms = nil }, none, end, end, "no sign"},
+		{"well in a second", func(w *ward) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
+		{"no sign, and not Ready", func(w *ward) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
+		{"well, and paused", func(w *ward) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "no sign"},
+		{"no signs are named", func(w *ward) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "no sign"},
+		{"no drain", func(w *ward) { w.Drain = false }, none, end, end, "illness.drain"},
+		{"Observe", func(w *ward) { w.Mode = fencing.Observe }, none, none, none, "Observe"},
+		{"paused", func(w *ward) { w.Node.Paused = "jane" }, none, none, none, "jane"},
+		{"claimed", func(w *ward) { w.Node.Claims = claim }, none, none, none, "claims"},
+		{"an ignored claim", func(w *ward) { w.Node.Claims, w.IgnoreClaims = claim, []string{"medik8s-lease"} }, set, evict, yield, "True"},
+		{"a detector's Lease", func(w *ward) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
+		{"silent", func(w *ward) { w.Lease.SeenAt = at(30) }, none, none, yield, "silent"},
+		{"tainted", func(w *ward) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
+		{"a storm", func(w *ward) { w.census.Storm = true }, none, none, yield, "storm"},
+		{"two of five", func(w *ward) { w.nodes[1].Symptoms = w.Symptoms }, set, evict, yield, "True"},
+		{"three of five", func(w *ward) { w.nodes[1].Symptoms, w.nodes[2].Node.Cordoned = w.Symptoms, true }, none, none, yield, "maxUnhealthy"},
+		{"the last of its group", func(w *ward) { w.othersGroup = "other" }, none, none, yield, "no other node"},
+		{"no place", func(w *ward) { w.nodes[1].Cordon = fencing.OurCordon }, none, none, yield, "maxNodes"},
+		{"a second place", func(w *ward) { w.nodes[1].Cordon, w.MaxNodes = fencing.OurCordon, 2 }, set, evict, yield, "True"},
+		{"another's cordon is on its way", func(w *ward) { w.nodes[1].CordonSent = true }, none, none, yield, "maxNodes"},
+		{"its own is", func(w *ward) { w.CordonSent = true }, set, evict, yield, "True"},
+	} {
+		overruled := c.lifted
+		if overruled == yield {
+			overruled = none
+		}
+		for cordon, want := range map[fencing.Cordon]fencing.Treatment{
+			fencing.NoCordon: c.free, fencing.OurCordon: c.ours, fencing.LiftedCordon: c.lifted, fencing.OverruledCordon: overruled, fencing.OthersCordon: none,
+		} {
+			w := newWard()
+			w.Cordon = cordon
+			c.change(w)
+			w.census.Count(w.Group, *w.Patient)
+			for _, p := range w.nodes[1:] {
+				w.census.Count(w.othersGroup, p)
+			}
+			got := w.Treat(*w.Patient, w.census)
+			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.says) || (got.Reason == "") != (c.says == "")) {
+				t.Errorf("%s, cordon %d: %+v, want treatment %d", c.name, cordon, got, want)
+			}
+		}
+	}
+}
+
+func TestWhoIsEvicted(t *testing.T) {
+	for r, want := range map[fencing.Resident]bool{
+		{Owned: true, CreatedAt: at(59)}: true,
+		{Owned: true, CreatedAt: at(60)}: false,
+		{Owned: true, Leaving: true}:     false,
+		{}:                               false,
+	} {
+		if r.Evicted(at(0)) != want {
+			t.Errorf("%+v: want %t", r, want)
+		}
+	}
+}

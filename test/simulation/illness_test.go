@@ -1,0 +1,164 @@
+package simulation
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+var illConfig = promptConfig + `  leaveAlone: {cordoned: true}
+  illness: {signs: [{condition: KernelDeadlock, status: "True", for: 2m}], drain: true}
+`
+
+// EvictV1 has a pod leave at once. Disruption budgets are the real API server's: see TestIllness of test/e2e.
+func (t podTable) EvictV1(ctx context.Context, e *policyv1.Eviction) error {
+	return t.remove(ctx, e.Name, *e.DeleteOptions)
+}
+
+// onlyCordons tells whether a patch of a Node is about our cordon, and about no taint.
+func (c call) onlyCordons() bool {
+	return bytes.Contains(c.patch, []byte("nodefence.io~1cordoned")) && !bytes.Contains(c.patch, []byte("taints"))
+}
+
+// deadlock is what node-problem-detector says, by a clock that is an hour behind.
+func (w *world) deadlock(status corev1.ConditionStatus, nodes ...string) {
+	for _, node := range nodes {
+		w.changeNode(node, func(n *corev1.Node) {
+			n.Status.Conditions = append(n.Status.Conditions[:1], corev1.NodeCondition{Type: "KernelDeadlock", Status: status, LastTransitionTime: metav1.NewTime(time.Now().Add(-time.Hour))})
+		})
+	}
+}
+
+// cordonedAfter lets time pass, after which just these nodes are to be cordoned.
+func (w *world) cordonedAfter(d time.Duration, want ...string) {
+	w.t.Helper()
+	w.run(d)
+	got := slices.DeleteFunc(slices.Clone(w.nodes), func(n string) bool { return !w.node(n).Spec.Unschedulable })
+	if !slices.Equal(got, want) {
+		w.t.Fatalf("cordoned are %v, want %v", got, want)
+	}
+}
+
+func inWard(t *testing.T, story func(*world, *process)) {
+	t.Helper()
+	inWorld(t, func(w *world) {
+		w.config, w.told = illConfig+channels, newReceiver()
+		w.everySecond = func() {
+			for w.api.deliver() { // what was delayed
+				synctest.Wait()
+			}
+		}
+		w.addNodes(5)
+		w.ownedPod("node-1", "web", "ReplicaSet", "web", nil)
+		w.ownedPod("node-1", "logs", "DaemonSet", "logs", nil)
+		p := w.start()
+		w.run(time.Minute)
+		story(w, p)
+	})
+}
+
+// One leader cordons, the next one drains, a third uncordons. In mode Fence, too, no case comes of it.
+func TestIllNodeIsDrained(t *testing.T) {
+	inWard(t, func(w *world, p *process) {
+		w.deadlock("True", "node-1")
+		w.cordonedAfter(95 * time.Second)
+		w.deadlock("False", "node-1") // between two rounds
+		w.deadlock("True", "node-1")
+		w.cordonedAfter(115 * time.Second)
+		w.await(time.Minute, "cordoned", func() bool { return w.node("node-1").Spec.Unschedulable })
+		p.kill()
+		p = w.start()
+		w.cordonedAfter(30*time.Minute, "node-1")
+		if w.hasPod("web") || !w.hasPod("logs") || !w.hasPod("db-node-1") {
+			t.Error("other pods than web have left")
+		}
+		if said := w.eventsOf("Node", "node-1", "IllNodeNotEmpty"); len(said) != 1 || !strings.Contains(said[0].message, "default/db-node-1") {
+			t.Errorf("of the pod without an owner is said: %v", said)
+		}
+		if active, _ := w.told.alerts("NodeIll"); active != 1 {
+			t.Errorf("%d alerts", active)
+		}
+		p.kill()
+		w.deadlock("False", "node-1")
+		w.start()
+		w.cordonedAfter(10*time.Minute, "node-1")
+		w.cordonedAfter(2 * time.Minute)
+		if len(w.cases()) > 0 || w.machine("node-1").state() != fencing.On || len(w.eventsOf("Node", "node-1", "IllnessOver")) != 1 {
+			t.Errorf("it has not ended as an illness: %s", w.describe())
+		}
+	})
+}
+
+// A sign on all nodes drains none. Of two, one waits for the other, also where the cordon is neither answered nor seen.
+func TestIllnessIsBounded(t *testing.T) {
+	inWard(t, func(w *world, _ *process) {
+		w.deadlock("True", w.nodes...)
+		w.cordonedAfter(10 * time.Minute)
+		w.loseAnswers(func(c call) error {
+			if c.onlyCordons() {
+				return errors.New("the answer is lost")
+			}
+			return nil
+		})
+		w.deadlock("False", w.nodes[2:]...)
+		w.run(time.Second)
+		w.api.delayWatches("controller-1", time.Now().Add(25*time.Second))
+		w.cordonedAfter(10*time.Minute, "node-1")
+		w.deadlock("False", "node-1")
+		w.cordonedAfter(11*time.Minute, "node-2")
+	})
+}
+
+// A pause holds that the cache has not seen yet.
+func TestIllNodeIsPaused(t *testing.T) {
+	inWard(t, func(w *world, p *process) {
+		w.deadlock("True", "node-1")
+		w.run(118 * time.Second)
+		w.api.delayWatches(p.name, time.Now().Add(15*time.Second))
+		w.ask(v1alpha1.FencingRequestSpec{Action: v1alpha1.Pause, Until: &metav1.Time{Time: time.Now().Add(5 * time.Minute)}})
+		w.cordonedAfter(4 * time.Minute)
+		w.cordonedAfter(2*time.Minute, "node-1")
+	})
+}
+
+// A person who uncordons is not fought, and the cordon that they set later stays theirs.
+func TestIllnessIsOverruled(t *testing.T) {
+	inWard(t, func(w *world, _ *process) {
+		w.deadlock("True", "node-1")
+		w.cordonedAfter(3*time.Minute, "node-1")
+		w.cordon("node-1", false)
+		w.cordonedAfter(5 * time.Minute)
+		w.cordon("node-1", true)
+		w.deadlock("False", "node-1")
+		w.cordonedAfter(15*time.Minute, "node-1")
+		if mark := w.node("node-1").Annotations[kube.CordonAnnotation]; mark != "" {
+			t.Errorf("the mark %q is left", mark)
+		}
+	})
+}
+
+// Our own cordon is none that leaveAlone.cordoned means. The alert ends with the Node.
+func TestIllNodeFallsSilent(t *testing.T) {
+	inWard(t, func(w *world, _ *process) {
+		w.deadlock("True", "node-1")
+		w.cordonedAfter(3*time.Minute, "node-1")
+		w.hang("node-1")
+		w.await(5*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.cordonedAfter(15*time.Minute, "node-1")
+		w.remove(nodesResource, "", "node-1")
+		w.await(time.Minute, "the alert's end", func() bool { active, ended := w.told.alerts("NodeIll"); return active == 0 && ended > 0 })
+	})
+}

@@ -1,0 +1,78 @@
+package story
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	policyv1 "k8s.io/api/policy/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/kubernetes"
+)
+
+// Illness: a node shows a sign. It is cordoned once nodefence has the right, and the next leader moves its workload
+// once the budget allows. Its cordon ends when it is well; one that a person has set in its place stays.
+func Illness(ctx context.Context, w *World, n *Node, app string) error {
+	w.Timeline.Title(n.Name+" is ill", "Its kubelet speaks: it is drained, and neither tainted nor powered off.")
+	since := time.Now()
+	w.mode = "Fence"
+	w.illness = `{signs: [{condition: KernelDeadlock, status: "True", for: 10s}], drain: true, wellFor: 10s}`
+	s := &script{cluster: w.Cluster, err: errors.Join(w.StartNodefence(ctx), w.place(ctx, app, n))}
+	deadlock := func(status string) {
+		s.kubectl(ctx, "patch", "node", n.Name, "--subresource", "status", "-p", `{"status":{"conditions":[{"type":"KernelDeadlock","status":"`+status+`"}]}}`)
+	}
+	shows := func(object, path, want string) {
+		s.do(func() error {
+			return w.retry(ctx, object, func() error {
+				if got := s.kubectl(ctx, "get", object, "-o", "jsonpath="+path); got != want || s.err != nil {
+					return wrong("%s is %q, not %q (%v)", path, got, want, s.err)
+				}
+				return nil
+			})
+		})
+	}
+	const cordon, mark = "{.spec.unschedulable}", `{.metadata.annotations.nodefence\.io/cordoned}`
+	node := "node/" + n.Name
+	s.kubectl(ctx, "create", "poddisruptionbudget", app, "--selector", "statefulset.kubernetes.io/pod-name="+app+"-0", "--min-available", "1")
+	deadlock("True")
+	s.do(func() error { return w.retry(ctx, "an alert", func() error { return w.alerted(ctx, n, "NodeIll") }) })
+	shows(node, cordon, "")
+	s.install(ctx, w, "rbac/drain/drain.yaml")
+	shows(node, cordon, "true")
+	s.do(func() error { return pause(ctx, 15*time.Second) }) // a round of evictions
+	shows("pod/"+app+"-0", "{.spec.nodeName}{.metadata.deletionTimestamp}", n.Name)
+	s.do(func() error { w.KillNodefence(); return w.StartNodefence(ctx) })
+	s.kubectl(ctx, "delete", "poddisruptionbudget", app)
+	s.do(func() error { _, err := w.Cluster.WaitRunning(ctx, "default", app+"-0", n.Name); return err })
+	deadlock("False")
+	shows(node, cordon+mark, "")
+
+	deadlock("True")
+	shows(node, cordon, "true")
+	s.kubectl(ctx, "uncordon", n.Name)
+	s.kubectl(ctx, "cordon", n.Name)
+	deadlock("False")
+	shows(node, cordon+mark, "true")
+	s.do(func() error { return w.drainsWithinLimits(ctx, n.Name, app+"-0") })
+	if s.err == nil && len(w.watch.tainted(n.Name, since)) > 0 {
+		return wrong("%s was tainted for an illness", n.Name)
+	}
+	return errors.Join(s.err, w.GroundTruth())
+}
+
+// drainsWithinLimits sees what the admission policies refuse to nodefence's account, of a node that a person has cordoned.
+func (w *World) drainsWithinLimits(ctx context.Context, node, pod string) error {
+	cfg, err := w.Cluster.ServiceAccountConfig(ctx, namespace, "nodefence")
+	if err != nil {
+		return err
+	}
+	client, err := kubernetes.NewForConfig(cfg)
+	if err != nil {
+		return err
+	}
+	err = client.CoreV1().Pods("default").EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod}, DeleteOptions: metav1.NewDeleteOptions(0)})
+	return errors.Join(refusedFor("own grace period", err), tries(ctx, cfg, node, []attempt{
+		{what: "lifts the cordon", patch: `{"spec":{"unschedulable":null}}`, refused: "its own cordon"},
+		{what: "marks the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it sets it"},
+	}))
+}
