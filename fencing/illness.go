@@ -143,7 +143,7 @@ func (i Illness) Treat(p Patient, c Census) Care {
 	case p.Cordon == LiftedCordon:
 		return Care{Do: YieldCordon}
 	case sign == "" && p.Cordon == OurCordon:
-		return Care{Reason: ReasonIllCordoned, Message: fmt.Sprintf("no more pods are evicted; the cordon ends when the node has been Ready and without a sign for %s", i.WellFor)}
+		return Care{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while a sign lasts; the cordon ends when the node has been Ready and without a sign for %s", i.WellFor)}
 	case sign == "":
 		return Care{}
 	case hands != "":

@@ -26,6 +26,8 @@ const (
 	// countsFor is how long what was read there counts. No last look reads it again, so that no action waits for
 	// another cluster.
 	countsFor = 3 * askEvery
+	// warnEvery is how often the log says that it is away, which may last for days.
+	warnEvery = time.Minute
 	// mostAsked is how many resources are read, and mostAnswer how long an answer may be, in bytes.
 	mostAsked, mostAnswer = 500, 8 << 20
 )
@@ -92,6 +94,7 @@ type asked struct {
 func (b *Book) hearManagement(ctx context.Context) {
 	tick := time.NewTicker(askEvery)
 	defer tick.Stop()
+	var warned time.Time
 	for round := 0; ; round++ {
 		all, err := b.readManagement(ctx)
 		b.mu.Lock()
@@ -106,7 +109,8 @@ func (b *Book) hearManagement(ctx context.Context) {
 			}
 		}
 		err = errors.Join(err, b.answerManagement(ctx, all, round%int(tellEvery/askEvery) == 0))
-		if err != nil && ctx.Err() == nil {
+		if err != nil && ctx.Err() == nil && b.Clock.Now().Sub(warned) >= warnEvery {
+			warned = b.Clock.Now()
 			b.Again.Warn("Cluster API is not heard, or not answered; nodefence goes on without it. Look at --cluster-api, and at the account's rights in the management cluster", zap.Error(err))
 		}
 		select {

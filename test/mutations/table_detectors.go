@@ -14,6 +14,7 @@ var ofDetectors = []mutation{
 	{"S3", "a Machine with another provider ID", []edit{{"controller/detectors/machine.go", " || m.providerID != n.Spec.ProviderID", ""}}},
 	{"S3", "a Machine's name is no node's", []edit{{"controller/detectors/remediation.go", "return named\n", "return r.GetName()\n"}}},
 	{"S5", "what a management cluster asked that is away", []edit{{"controller/detectors/management.go", "countsFor = 3 * askEvery", "countsFor = time.Hour"}}},
+	{"S5", "a management cluster whose clock is ahead", []edit{{"controller/detectors/management.go", "if at.After(a.firstRead) {", "if false {"}}},
 	{"S8", "the Lease of a detector that asks somebody else", []edit{
 		{"fencing/order.go", "return r.Holder == c.Holder", "return r.Holder != \"\""},
 		{"fencing/check_others.go", "r.Holder != \"\" && r.Holder == c.Holder", "r.Holder != \"\""},

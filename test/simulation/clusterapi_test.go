@@ -85,6 +85,21 @@ func TestClusterAPIAsks(t *testing.T) {
 	}
 }
 
+// What was asked before the node fell silent does not count, also by a clock that is ahead of ours.
+func TestClusterAPIAskedEarlier(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.skew = -time.Hour
+		ask := w.startManaged(ourMachine())
+		ask()
+		w.run(time.Minute)
+		w.hang("node-1")
+		w.run(5 * time.Minute)
+		if w.state("node-1") != "Suspected" {
+			t.Error(w.describe())
+		}
+	})
+}
+
 // hangManagement has no call to the management cluster answered.
 func (w *world) hangManagement() {
 	w.travelTime = func(c call) time.Duration {
