@@ -102,7 +102,7 @@ var texts = map[Reason]Text{
 	ReasonDeletionIntended:  {"The Node is to be deleted.", "Its machine is off and will not come back, and nothing is left that needs the Node.", nothingToDo},
 	ReasonClosedTrusted:     {"The provider is trusted again.", "The case of its contradiction is closed, or goes on with new evidence if the node is silent still.", nothingToDo},
 	ReasonShutdownAnnounced: {"The kubelet announced a graceful shutdown.", "The stop is planned. What it leaves behind is treated as after any other.", nothingToDo},
-	ReasonIll:               {"The node is ill, and is not being drained.", "The message says why.", "Repair it, or move its pods: kubectl drain NODE --ignore-daemonsets."},
+	ReasonIll:               {"The node is ill, and is not being drained.", "The message says why.", "Repair it. If other nodes have room for its pods, you can drain it yourself."},
 	ReasonIllCordoned:       {"The node is ill, and nodefence has cordoned it.", "Its pods are evicted while the sign lasts.", "Repair it; the cordon ends by itself. To overrule nodefence: kubectl uncordon NODE."},
 	ReasonIllDrainStuck:     {"Pods have not left the ill node.", "A disruption budget keeps them, they do not end, have no owner, or came after the cordon.", "Move them yourself, or power the machine off. Delete none by force: it may still write."},
 	ReasonWell:              {"The illness of the node is over.", "No cordon of nodefence's is left.", nothingToDo},
