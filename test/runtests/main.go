@@ -111,7 +111,7 @@ const (
 	clusters = "4"
 	// nights measure commands beside 5,000 cases, and play what seldom happens to a node, what was rehearsed, and what
 	// detectors ask.
-	nights = "^(TestLongRecord|TestCauses|TestFailedHost|TestRehearsed|TestDetectors)$"
+	nights = "^(TestLongRecord|TestCauses|TestFailedHost|TestRehearsed|TestDetectors|TestClusterAPI|TestIllness)$"
 )
 
 // nightly take minutes and seldom find anything: `make test` leaves them out, and says so.
