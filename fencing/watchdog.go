@@ -90,10 +90,12 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 		return Verdict{Kind: Unverifiable, Reason: r, Message: fmt.Sprintf(format, args...)}
 	}
 	e, asked := c.Witness(s.Provider).Newest()
-	if s.Unaddressed != "" {
+	switch {
+	case o.Node.Ready == ReadyTrue && o.Node.BootID != c.boot() && c.State != Suspected:
+		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the node has reported from another boot"}
+	case s.Unaddressed != "":
 		return doubt(ReasonUnaddressed, "%s", s.Unaddressed)
-	}
-	if !asked {
+	case !asked:
 		return doubt(ReasonNoReading, "the agent's Lease has not been read yet")
 	}
 	if v, found := doubtWatchdog(p, s, e); found {
@@ -105,7 +107,7 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 	case w.EndedBy.IsZero() || w.Silent < w.Bound:
 		return doubt(ReasonNotEnded, "the watchdog may not have fired: %s", e.Raw)
 	case o.Lease.RenewedAt.Sub(w.RenewedAt) > w.Bound: // both by the machine's own clock
-		return doubt(ReasonNotEnded, "the kubelet spoke %s after the agent's last renewal: the watchdog has not fired, or the machine has started again", o.Lease.RenewedAt.Sub(w.RenewedAt).Round(time.Second))
+		return doubt(ReasonNotEnded, "the kubelet spoke %s after the agent's last renewal: the machine has started again, or its watchdog has not fired", o.Lease.RenewedAt.Sub(w.RenewedAt).Round(time.Second))
 	case e.AskedAt.Sub(o.Lease.SeenAt) < w.Bound:
 		return doubt(ReasonNotEnded, "the kubelet has not been silent for %s yet", w.Bound)
 	case c.State != Tainted && o.Now.Sub(e.AskedAt) > p.Freshness:

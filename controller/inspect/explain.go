@@ -70,7 +70,7 @@ func answer(fc *v1alpha1.FencingCase) []string {
 	case closed(fc):
 		return []string{fmt.Sprintf("Its last case is closed since %s: %s.", stamp(when(s.ClosedAt)), outcome(fc))}
 	case fenced:
-		why := "its machine was proved off"
+		why := "its machine was " + proofBy(s, s.Taint.Provider)
 		if s.Taint.Provider == "" {
 			why = "a person had vouched that its machine is off"
 		}

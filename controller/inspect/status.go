@@ -152,7 +152,7 @@ func next(fc *v1alpha1.FencingCase) string {
 	case s.State == "Distrusted":
 		return fencing.ReasonContradiction.Remedy(fc.Spec.NodeName)
 	case s.State == "Suspected" && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
-		return "its machine is proved off; the taint follows once the node is not Ready"
+		return "its machine is " + proofBy(s, s.Verdict.Provider) + "; the taint follows once the node is not Ready"
 	case s.State == "Tainted" && s.Taint != nil && s.Taint.EvacuatedAt != nil:
 		return "its workloads have left; repair the machine, and the taint goes when the node is back"
 	case s.State == "Tainted":

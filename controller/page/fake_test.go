@@ -32,6 +32,7 @@ type apiServer struct {
 	cases     []*v1alpha1.FencingCase
 	broken    string            // the name of a case that nobody can read
 	machines  map[string]string // why each cannot be fenced; empty for one that can
+	watchdogs map[string]string
 	misbehave http.HandlerFunc
 	asked     atomic.Int32
 	outages   []message.Outage
@@ -58,14 +59,14 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		answer(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:
-		t := newTable("Fenceable", "Reason", "Why")
+		t := newTable("Fenceable", "Reason", "Why", "Watchdog")
 		for _, node := range slices.Sorted(maps.Keys(a.machines)) { // the same for each part of the list
 			why := a.machines[node]
 			status, reason := "True", "Ready"
 			if why != "" {
 				status, reason = "False", string(fencing.ReasonUnreachable)
 			}
-			t.add(metav1.ObjectMeta{Name: node}, status, reason, why)
+			t.add(metav1.ObjectMeta{Name: node}, status, reason, why, a.watchdogs[node])
 		}
 		answer(w, t.page(r))
 	case strings.HasPrefix(path, "fencingcases/"):

@@ -90,8 +90,10 @@ func TestNodesAreFound(t *testing.T) {
 		machines[name] = ""
 	}
 	machines["node-0007"] = "no route"
-	s := newSite(t, &apiServer{machines: machines}, nodes...)
+	s := newSite(t, &apiServer{machines: machines, watchdogs: map[string]string{"node-0007": "not covered: virtual", "node-0008": "covered, with a bound of 46s"}}, nodes...)
 	for query, want := range map[string]string{
+		"?text=0007":                      "Watchdog: not covered: virtual. no route",
+		"?text=0008":                      "Watchdog: covered, with a bound of 46s.",
 		"":                                "1200 nodes found; the first 500 are shown.",
 		"?text=zone-1":                    "400 nodes found.",
 		"?text=NODE-0007":                 "1 node found.",

@@ -43,6 +43,7 @@ func lots(node string) iter.Seq2[string, string] {
 func (a *Agent) look(ctx context.Context) {
 	var peers []protocol.Peer
 	var due, wait time.Duration
+	failed := false
 	for more := true; more; more = pause(ctx, lookEvery) {
 		facts := a.Machine.Inspect()
 		a.locked(func() { a.facts = facts })
@@ -54,9 +55,13 @@ func (a *Agent) look(ctx context.Context) {
 		}
 		chosen, err := a.choose(ctx)
 		if err != nil {
-			a.Log.Warn("peers are not chosen anew", "error", err)
+			if !failed {
+				a.Log.Warn("no peers are chosen; it is tried again", "error", err)
+			}
+			failed = true
 			continue
 		}
+		failed = false
 		peers = chosen
 		a.locked(func() { a.peers, a.chosen = chosen, true })
 		due = a.Machine.Uptime() + wait
