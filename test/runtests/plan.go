@@ -1,0 +1,101 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+)
+
+// tests are one run of go test in the module that lies in dir.
+type tests struct{ dir, args string }
+
+// plan is lanes that run side by side: most tests wait, and a few need the processors. In a lane one run follows the other.
+type plan [][]tests
+
+// daily are the tests on a real control plane that `make test` runs: the main job, upgrades, and rights. A new one is nightly.
+const daily = "^(TestStories|TestVersions|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestInstall)$"
+
+// apart are the packages that the plans name by themselves.
+var apart = []string{"/test/e2e", "/test/controlplane", "/test/impact", "/test/search", "/test/simulation", "/test/watchdog"}
+
+// everyDay has all that `make mutations` counts on.
+func everyDay(others []string) plan {
+	return plan{
+		{{".", "./test/e2e -parallel 3 -run " + daily}},
+		{{".", "-p 4 " + strings.Join(others, " ")}},
+		{
+			{".", "./test/simulation -skip ^TestSeeds$"},
+			{".", "./test/simulation -run ^TestSeeds$ -seeds 100"},
+			{".", "./test/search -states 1000"},
+			{"test/deploy", "./..."},
+			{"test/image", "./..."},
+		},
+	}
+}
+
+// everyNight is all the rest, in one lane: some of it measures time.
+var everyNight = plan{{
+	{".", "./test/e2e -parallel 4 -skip " + daily},
+	{"test/page", "./..."},
+	{".", "./test/simulation -run ^TestSeeds$"},
+	{".", "./providers/watchdog/protocol -deep"},
+	{".", "./providers/watchdog/agent -run ^TestSeeds$ -seeds 200"},
+	{".", "-p 1 ./test/search ./test/controlplane ./test/impact ./test/watchdog"},
+}}
+
+func choose(ctx context.Context, args []string) (plan, error) {
+	switch {
+	case slices.Equal(args, []string{"-nightly"}):
+		return everyNight, nil
+	case len(args) > 0:
+		return plan{{{".", "-p 1 " + strings.Join(args, " ")}}}, nil
+	}
+	out, err := command(ctx, "list", "./...").Output()
+	if err != nil {
+		return nil, fmt.Errorf("go list: %w", err)
+	}
+	others := slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
+		return slices.ContainsFunc(apart, func(end string) bool { return strings.HasSuffix(p, end) })
+	})
+	fmt.Println("Left to `make nightly`: the longer stories on a real control plane, the pages in a browser, watchdogs under QEMU, and deeper searches.")
+	return everyDay(others), nil
+}
+
+func (p plan) modules() (dirs []string) {
+	for _, t := range slices.Concat(p...) {
+		if !slices.Contains(dirs, t.dir) {
+			dirs = append(dirs, t.dir)
+		}
+	}
+	return dirs
+}
+
+// run counts the tests that fail; an error is what keeps tests from running.
+func (p plan) run(ctx context.Context, r *report, notRun string) error {
+	// First, and for all: it compiles what the lanes share, which they would do beside tests that measure time.
+	for _, dir := range p.modules() {
+		fmt.Printf("Running go vet in %s ...\n", dir)
+		vet := command(ctx, "-C", dir, "vet", "./...")
+		vet.Stdout, vet.Stderr = os.Stdout, os.Stdout
+		if err := vet.Run(); err != nil {
+			return fmt.Errorf("go vet in %s: %w", dir, err)
+		}
+	}
+	var lanes errgroup.Group
+	for _, lane := range p {
+		lanes.Go(func() error {
+			for _, t := range lane {
+				args := append([]string{"-C", t.dir, "test", "-json", "-vet=off", "-timeout", "60m"}, strings.Fields(t.args)...)
+				if err := goTest(ctx, r, notRun, args...); err != nil {
+					return err
+				}
+			}
+			return nil
+		})
+	}
+	return lanes.Wait()
+}
