@@ -117,7 +117,7 @@ type Group struct {
 	// nothing. Confirm: taint the Node of a machine that is proved off. Fence: also
 	// power the machine off. Default: Confirm.
 	Mode fencing.Mode `json:"mode"`
-	// Addressing says where the machine of a node is. Required.
+	// Addressing says where the machine of a node is. Required, except with the driver watchdog.
 	Addressing Addressing `json:"machine"`
 	// Also are further ways to the same machines, asked after the first: the
 	// hypervisor, the outlet of a PDU. At most 7. Default: none.
@@ -158,7 +158,7 @@ type Also struct {
 	// ProviderName is the name of the provider; each way of a group has its own.
 	// Required.
 	ProviderName string `json:"provider"`
-	// Addressing says where the machine of a node is for this provider. Required.
+	// Addressing says where the machine of a node is for this provider. Required, except with the driver watchdog.
 	Addressing Addressing `json:"machine"`
 	// AllowUnproved accepts a machine whose identity this provider cannot prove. One
 	// that mismatches is never accepted. Default: false.
@@ -285,7 +285,7 @@ type Survey struct {
 // PowerOff says when and how a machine is powered off.
 type PowerOff struct {
 	// After is how long the node must have been not Ready, at the least, before its machine
-	// is powered off: time for watchdogs. Default: 1m.
+	// is powered off: time to restart by itself. Default: 1m.
 	After metav1.Duration `json:"after"`
 	// StartWithin is how long a machine may need from a reset until its kubelet speaks. One that
 	// is on is not powered off sooner after its node fell silent, unless its BMC is known to tell

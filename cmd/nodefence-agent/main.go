@@ -53,6 +53,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 		o.machine.Unshared = append(o.machine.Unshared, point)
 		return nil
 	})
+	f.BoolVar(&o.machine.NeverSleeps, "never-sleeps", false, "nothing suspends the machine; for those without systemd")
 	f.StringVar(&o.machine.Root, "host", "/host", "where the host's files are seen")
 	f.StringVar(&o.machine.State, "state", "/var/lib/nodefence-agent", "directory on the host's disk for the result of the test")
 	f.StringVar(&o.server, "server", "", "URL of the API server (default: that of the pod)")

@@ -101,6 +101,7 @@ func statusOfAgent(l *coordinationv1.Lease, now time.Time) agentStatus {
 	status := agentStatus{Node: l.Name, Statement: s, Why: providers.CleanRaw(s.Uncovered(true))}
 	if status.Why == "" {
 		status.BoundSeconds = s.Bound().Seconds()
+		status.Why = providers.CleanRaw(s.Caution)
 	}
 	if err != nil {
 		status.Why = err.Error()

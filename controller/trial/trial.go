@@ -51,6 +51,9 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, err
 	}
+	if before.Unsuited {
+		return 0, fmt.Errorf("%w: %s", ErrRefused, providers.CleanRaw(before.Why))
+	}
 	n, err := t.harmless(ctx, before.BootID, t.Drain)
 	if err != nil {
 		return 0, err
@@ -85,6 +88,9 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	if err != nil {
 		return 0, fmt.Errorf("%w: %s", ErrFailed, providers.CleanRaw(s.Uncovered(true)))
 	}
+	if s.Caution != "" {
+		fmt.Fprintln(t.Progress, "warning:", providers.CleanRaw(s.Caution))
+	}
 	return s.Bound(), nil
 }
 
@@ -105,7 +111,7 @@ func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
 	if err != nil {
 		return protocol.Test{}, fmt.Errorf("the agent has not taken the order (does it run, and is the machine's clock right?): %w", err)
 	}
-	fmt.Fprintln(t.Progress, "The watchdog is not fed. Waiting until the machine has started again ...")
+	fmt.Fprintln(t.Progress, "The watchdog is stopped, and then left to fire. Waiting until the machine has started again ...")
 	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Test.ID == order.ID && s.Test.Over() })
 	if err != nil {
 		return protocol.Test{}, fmt.Errorf("the agent has not come back: %w", err)

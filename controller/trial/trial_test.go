@@ -64,6 +64,9 @@ func TestRefusals(t *testing.T) {
 		{"S7", func(w *world) { w.nodes[1].Labels = nil }},
 		{"S7", func(w *world) { w.nodes[1].Spec.Unschedulable = true }},
 		{"S7", func(w *world) { w.leases[1].Spec.RenewTime.Time = time.Now().Add(-time.Minute) }},
+		{"systemd has it", func(w *world) {
+			w.leases[0].Annotations[protocol.StatementKey] = `{"version":1,"bootID":"boot","unsuited":true,"why":"systemd has it"}`
+		}},
 		{"no agent has run on", func(w *world) { w.leases[0].Name = "other" }},
 		{"since its machine started", func(w *world) { w.nodes[0].Status.NodeInfo.BootID = "next" }},
 	} {

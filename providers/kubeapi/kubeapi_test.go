@@ -49,8 +49,8 @@ func TestKubeconfig(t *testing.T) {
 		"nobody":            {kubeconfig(token, ""), "neither a token"},
 		"a bad certificate": {kubeconfig(server, server+", certificate-authority-data: "+"Y0FuQXJZ"), "cannot be used"},
 	} {
-		cl := clients{now: time.Now}
-		_, err := cl.get(providers.Credentials{Username: credentialsKey, Password: c.text})
+		cl := Clients{now: time.Now}
+		_, err := cl.Get(providers.Credentials{Username: credentialsKey, Password: c.text})
 		if (c.want == "") != (err == nil) || err != nil && !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%s: %v, want %q", name, err, c.want)
 		}
@@ -64,8 +64,8 @@ func TestKubeconfig(t *testing.T) {
 func TestNowhere(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
-	cl := clients{now: time.Now}
-	if _, err := cl.get(providers.Credentials{}); err == nil || !strings.Contains(err.Error(), "give the provider credentials") {
+	cl := Clients{now: time.Now}
+	if _, err := cl.Get(providers.Credentials{}); err == nil || !strings.Contains(err.Error(), "give the provider credentials") {
 		t.Errorf("%v", err)
 	}
 }

@@ -23,7 +23,7 @@ const (
 
 var (
 	exact   = timer{"-machine pc -device i6300esb", "i6300esb"}
-	ofBMC   = timer{"-machine pc -device ipmi-bmc-sim,id=bmc -device isa-ipmi-kcs,bmc=bmc", "ipmi_msghandler,ipmi_si,ipmi_watchdog"}
+	oldKind = timer{"-machine pc -device ib700", "ib700wdt"}
 	slow    = timer{"-machine q35 -global ICH9-LPC.noreboot=off", forITCO}
 	ignored = timer{"-machine q35 -global ICH9-LPC.noreboot=on", forITCO}
 )
@@ -80,7 +80,7 @@ func buildImage(t *testing.T) image {
 	}
 	add("init", i.guest)
 	add("nodefence-agent", filepath.Join(dir, "nodefence-agent"))
-	modules := strings.Split(always+exact.modules+","+ofBMC.modules+","+forITCO, ",")
+	modules := strings.Split(always+exact.modules+","+oldKind.modules+","+forITCO, ",")
 	must(t, filepath.WalkDir(linux(t), func(path string, _ fs.DirEntry, err error) error {
 		name := filepath.Base(path)
 		if module, is := strings.CutSuffix(name, ".ko"); is && slices.Contains(modules, module) {

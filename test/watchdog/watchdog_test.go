@@ -14,7 +14,7 @@ import (
 )
 
 func TestMachines(t *testing.T) {
-	r := withMachines(t, [6]timer{exact, exact, ofBMC, slow, exact, ignored})
+	r := withMachines(t, [6]timer{exact, exact, oldKind, slow, exact, ignored})
 	controller := r.startController()
 	r.tested()
 	r.rackWithoutPower(r.machines[:2])
@@ -72,10 +72,13 @@ func (r *room) tested() {
 	r.Timeline.Title("Each watchdog is tested", "One takes twice the time that it says, and one is ignored.")
 	r.well()
 	r.want(2, "never tested", "nodefence check --config lab.yaml")
+	var tests sync.WaitGroup
+	tests.Go(func() { r.want(2, "the timer is ignored", "nodefence watchdog test c-2") })
 	for _, m := range r.machines[1:5] {
-		r.want(0, "is covered", "nodefence watchdog test "+m.name)
+		tests.Go(func() { r.want(0, "is covered", "nodefence watchdog test "+m.name) })
+		time.Sleep(20 * time.Second) // a machine that boots would slow the one that measures
 	}
-	r.want(2, "the timer is ignored", "nodefence watchdog test c-2")
+	tests.Wait()
 	r.machines[0].place("first")
 	r.want(2, "default/first-0", "nodefence watchdog test a-1")
 	r.want(0, "is covered", "nodefence watchdog test a-1 --drain")

@@ -75,14 +75,16 @@ type Agent struct {
 	node   metadata
 	peers  []protocol.Peer
 	// chosen is set once peers were looked for.
-	chosen bool
-	test   protocol.Test
-	order  protocol.Order
+	chosen  bool
+	caution string
+	test    protocol.Test
+	order   protocol.Order
 	// why the watchdog is not to be relied on; empty while it is armed.
 	why string
-	// renewed is when the newest renewal was sent that was answered, and troubled when one was last overdue.
-	renewed, troubled time.Duration
-	rounds            map[nonce]*round
+	// renewed is when the newest renewal was sent that was answered, troubled when one was last overdue, and refused when
+	// the API server last would not have one.
+	renewed, troubled, refused time.Duration
+	rounds                     map[nonce]*round
 }
 
 // memory is what the machine keeps for its agent.

@@ -27,7 +27,7 @@ func armed(t *testing.T, racks string, story func(*world)) {
 		for _, m := range w.machines {
 			m.order(m.facts.BootID, time.Minute)
 		}
-		w.pass(90 * time.Second)
+		w.pass(130 * time.Second)
 		for _, m := range w.machines {
 			m.want("", 1, 0)
 			m.resets = 0
@@ -178,6 +178,20 @@ func TestEnds(t *testing.T) {
 			w.pass(time.Minute)
 			m.want("", 1, 1)
 		},
+		"its token is refused": func(w *world, m *machine) {
+			m.noToken = true
+			w.pass(4 * time.Minute)
+			m.want("", 0, 0)
+		},
+		"an obstacle goes while it is cut off": func(w *world, m *machine) {
+			m.facts.Obstacle = "nfs"
+			w.pass(20 * time.Second)
+			m.side = 1
+			w.pass(20 * time.Second)
+			m.facts.Obstacle = ""
+			w.pass(time.Minute)
+			m.want("nfs", 0, 0)
+		},
 		"a new kernel": func(w *world, m *machine) {
 			m.facts.Settings = "second"
 			w.pass(time.Minute)
@@ -210,7 +224,7 @@ func TestEnds(t *testing.T) {
 
 func TestTrial(t *testing.T) {
 	meanwhile := func(do func(*machine)) func(*machine) {
-		return func(m *machine) { m.w.after(9*time.Second, func() { do(m) }) }
+		return func(m *machine) { m.w.after(49*time.Second, func() { do(m) }) }
 	}
 	for name, c := range map[string]struct {
 		setUp  func(*machine)
@@ -224,16 +238,18 @@ func TestTrial(t *testing.T) {
 		"is ignored":         {func(m *machine) { m.takes = 0 }, "is ignored", 0, 0},
 		"takes a minute":     {func(m *machine) { m.takes = time.Minute }, "is ignored", 0, 0},
 		"softdog":            {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
+		"the BMC's":          {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
+		"cannot be stopped":  {func(m *machine) { m.noWayOut = true }, "nowayout", 1, 0},
 		"is taken":           {func(m *machine) { m.identity = "" }, "another program", 0, 0},
 		"the disk stalls":    {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
-		"the disk is slow":   {meanwhile(func(m *machine) { m.stall = time.Second }), "", 1, 50 * time.Second},
+		"the disk is slow":   {meanwhile(func(m *machine) { m.stall = 1100 * time.Millisecond }), "", 1, 50 * time.Second},
 		"the agent restarts": {meanwhile(func(m *machine) { m.kill(); m.boot() }), "ended before", 0, 0},
 		"an old order":       {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
 		"of another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
 		"virtual":            {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
 		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
 			m.takes = 0
-			m.w.pass(16 * time.Second)
+			m.w.pass(56 * time.Second)
 			m.kill()
 			m.w.pass(bootsWithin + time.Minute)
 			m.powerOff()

@@ -24,12 +24,28 @@ type API struct {
 	// Server is its URL.
 	Server    string
 	Transport http.RoundTripper
-	// Token is asked for each call: the kubelet replaces it.
+	// Token is asked for each call.
 	Token func() ([]byte, error)
 }
 
-// NewAPI speaks as the ServiceAccount whose ca.crt and token lie in a directory.
+// NewAPI speaks as the ServiceAccount whose ca.crt and token lie in a directory. The kubelet replaces both.
 func NewAPI(server, account string) (*API, error) {
+	// HTTP/1.1: a call that hangs takes its connection with it, and the next one may reach another API server.
+	t := &http.Transport{DisableCompression: true, MaxIdleConnsPerHost: 1, MaxResponseHeaderBytes: 64 << 10}
+	t.DialTLSContext = func(ctx context.Context, network, address string) (net.Conn, error) {
+		cfg, err := trust(account)
+		if err != nil {
+			return nil, err
+		}
+		return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: callWithin}, Config: cfg}).DialContext(ctx, network, address)
+	}
+	if _, err := trust(account); err != nil {
+		return nil, err
+	}
+	return &API{Server: server, Transport: t, Token: func() ([]byte, error) { return os.ReadFile(filepath.Join(account, "token")) }}, nil
+}
+
+func trust(account string) (*tls.Config, error) {
 	pem, err := os.ReadFile(filepath.Join(account, "ca.crt"))
 	if err != nil {
 		return nil, fmt.Errorf("read the ServiceAccount: %w", err)
@@ -38,11 +54,7 @@ func NewAPI(server, account string) (*API, error) {
 	if !roots.AppendCertsFromPEM(pem) {
 		return nil, fmt.Errorf("%s/ca.crt holds no certificate", account)
 	}
-	// HTTP/1.1: a call that hangs takes its connection with it, and the next one may reach another API server.
-	t := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, DisableCompression: true, MaxIdleConnsPerHost: 1, MaxResponseHeaderBytes: 64 << 10}
-	t.TLSHandshakeTimeout = callWithin
-	t.DialContext = (&net.Dialer{Timeout: callWithin}).DialContext
-	return &API{Server: server, Transport: t, Token: func() ([]byte, error) { return os.ReadFile(filepath.Join(account, "token")) }}, nil
+	return &tls.Config{RootCAs: roots, MinVersion: tls.VersionTLS12}, nil
 }
 
 const (
@@ -70,7 +82,17 @@ type metadata struct {
 	OwnerReferences []map[string]any  `json:"ownerReferences,omitempty"`
 }
 
-var errNotFound = errors.New("not found")
+var (
+	errNotFound = errors.New("not found")
+	errRefused  = errors.New("refused")
+)
+
+// refuses tells whether the API server was reached, and credentials, rights or its load stand in the way. That is no fault of
+// the machine, and a reset would not mend it.
+func refuses(err error) bool {
+	var untrusted *tls.CertificateVerificationError
+	return errors.Is(err, errRefused) || errors.As(err, &untrusted)
+}
 
 // call sends one request, with a body unless that is nil.
 func (api *API) call(ctx context.Context, method, path string, body *lease, answer any) error {
@@ -117,5 +139,9 @@ func decode(resp *http.Response, answer any) error {
 	}
 	var status struct{ Message string }
 	_ = json.Unmarshal(text, &status) // a proxy's page has none
-	return fmt.Errorf("status %d: %.300s", resp.StatusCode, status.Message)
+	err = fmt.Errorf("status %d: %.300s", resp.StatusCode, status.Message)
+	if resp.StatusCode < http.StatusInternalServerError {
+		return fmt.Errorf("%w: %w", errRefused, err)
+	}
+	return err
 }

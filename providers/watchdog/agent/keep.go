@@ -40,8 +40,11 @@ func (k *keeper) keep(ctx context.Context) {
 		if why != "" {
 			k.say(why)
 		}
-		var free bool
-		k.locked(func() { free = k.why != "" && k.permit.Free() })
+		var free, heard bool
+		k.locked(func() {
+			free = k.why != "" && k.permit.Free()
+			heard = k.permit.MayFeed(k.Machine.Uptime())
+		})
 		runs := k.dog != nil || k.memory.RunsIn == k.boot
 		switch {
 		case runs && free:
@@ -52,7 +55,7 @@ func (k *keeper) keep(ctx context.Context) {
 			return
 		case free && ordered:
 			k.try(ctx)
-		case free && why == "":
+		case free && heard && why == "":
 			k.fail(k.arm())
 		}
 	}
@@ -76,11 +79,11 @@ func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
 }
 
 // unsuited says what stands in the way whatever a test finds, or nothing. It needs the lock.
-func (k *keeper) unsuited() string {
-	if k.facts.Virtual != "" && !k.AllowVirtual {
+func (a *Agent) unsuited() string {
+	if a.facts.Virtual != "" && !a.AllowVirtual {
 		return protocol.IsVirtual
 	}
-	return k.facts.Obstacle
+	return a.facts.Obstacle
 }
 
 // say has the Lease tell why the watchdog is not to be relied on; without a reason, that it is.

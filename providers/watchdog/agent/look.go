@@ -21,9 +21,10 @@ const (
 	// it is more often: other agents are only starting.
 	chooseSeldom = 15 * time.Minute
 	chooseAlone  = time.Minute
-	// Peers are chosen among so many.
+	// Peers are chosen among enough in three failure domains, or else among many. Each lot is four times the one before.
 	enoughCandidates = 2 * protocol.MostPeers
-	mostCandidates   = 128
+	manyCandidates   = 40
+	mostCandidates   = 256
 )
 
 // lots are labels that a 256th of all agents share, a 64th, and so on up to all. By them an agent lists a few others
@@ -53,7 +54,7 @@ func (a *Agent) look(ctx context.Context) {
 		if a.Machine.Uptime() < due {
 			continue
 		}
-		chosen, err := a.choose(ctx)
+		chosen, caution, err := a.choose(ctx)
 		if err != nil {
 			if !failed {
 				a.Log.Warn("no peers are chosen; it is tried again", "error", err)
@@ -63,7 +64,7 @@ func (a *Agent) look(ctx context.Context) {
 		}
 		failed = false
 		peers = chosen
-		a.locked(func() { a.peers, a.chosen = chosen, true })
+		a.locked(func() { a.peers, a.caution, a.chosen = chosen, caution, true })
 		due = a.Machine.Uptime() + wait
 		wait = min(wait*3/2+lookEvery, chooseSeldom)
 		if len(peers) < protocol.LeastPeers {
@@ -82,15 +83,15 @@ func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []proto
 }
 
 // choose finds peers among the agents that answer: a firewall between them shows now, and not in an outage.
-func (a *Agent) choose(ctx context.Context) ([]protocol.Peer, error) {
+func (a *Agent) choose(ctx context.Context) (peers []protocol.Peer, caution string, _ error) {
 	var node struct{ Metadata metadata }
 	if err := a.API.call(ctx, http.MethodGet, "/api/v1/nodes/"+a.Node, nil, &node); err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	a.locked(func() { a.node = node.Metadata })
 	others, err := a.candidates(ctx)
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
 	all := make([]protocol.Peer, len(others))
 	for i := range others {
@@ -98,7 +99,8 @@ func (a *Agent) choose(ctx context.Context) ([]protocol.Peer, error) {
 	}
 	there := a.greet(ctx, all)
 	others = slices.DeleteFunc(others, func(s protocol.Statement) bool { return !slices.Contains(there, s.Self) })
-	return protocol.Choose(a.Node, node.Metadata.Labels[a.DomainLabel], others), nil
+	peers, caution = protocol.Choose(a.Node, node.Metadata.Labels[a.DomainLabel], others)
+	return peers, caution, nil
 }
 
 // candidates lists the smallest lot that has enough.
@@ -111,14 +113,16 @@ func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, er
 			return nil, err
 		}
 		others = others[:0]
+		domains := map[string]bool{}
 		for i := range list.Items[:min(len(list.Items), mostCandidates)] {
 			m := &list.Items[i].Metadata
 			s, err := protocol.Parse(m.Annotations[protocol.StatementKey])
 			if err == nil && s.Self.Node == m.Name && m.Name != a.Node {
-				others = append(others, s)
+				others = append(others, protocol.Statement{Self: s.Self, Domain: s.Domain})
+				domains[s.Domain] = true
 			}
 		}
-		if len(others) >= enoughCandidates {
+		if len(others) >= enoughCandidates && len(domains) >= 3 || len(others) >= manyCandidates {
 			break
 		}
 	}

@@ -56,7 +56,7 @@ func (a *Agent) plead(ctx context.Context) {
 		kind := plea
 		var peers []protocol.Peer
 		a.locked(func() {
-			if sent-a.renewed > patience {
+			if sent-max(a.renewed, a.refused) > patience {
 				kind = longPlea
 			}
 			if sent-a.renewed > a.Interval+answerWithin {

@@ -23,6 +23,9 @@ func (a *Agent) renew(ctx context.Context) {
 		next := time.After(a.Interval)
 		var err error
 		stored, err = a.renewOnce(ctx, stored)
+		if refuses(err) {
+			a.locked(func() { a.refused = a.Machine.Uptime() })
+		}
 		switch {
 		case err == nil && failures > 1:
 			a.Log.Info("the Lease is renewed again")
@@ -123,7 +126,7 @@ func (a *Agent) statement(peers []protocol.Peer) *protocol.Statement {
 	s := &protocol.Statement{
 		Version: protocol.Version, BootID: f.BootID, SystemUUID: f.SystemUUID, Self: a.self, Domain: a.node.Labels[a.DomainLabel], Ledger: a.ledger,
 		Why: a.why, Limit: protocol.Seconds(a.permit.Limit.Seconds()), Device: f.Device, Timeout: protocol.Seconds(f.Timeout.Seconds()),
-		Virtual: f.Virtual, Settings: f.Settings, Test: a.test,
+		Virtual: f.Virtual, Settings: f.Settings, Test: a.test, Unsuited: a.unsuited() != "", Caution: a.caution,
 	}
 	for _, p := range peers {
 		s.Peers = append(s.Peers, protocol.Peer{Node: p.Node, Key: p.Key})

@@ -46,12 +46,12 @@ func (k *keeper) try(ctx context.Context) {
 // do so when an agent is killed.
 func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 	k.Machine.Sync()
-	if err := k.open(); err != nil {
+	if err := k.stops(ctx, timeout); err != nil {
 		return err
 	}
-	k.memory.Test.Identity = k.dog.Identity()
-	if protocol.Software(k.memory.Test.Identity) {
-		return errors.New(protocol.IsSoftware)
+	k.Machine.Sync()
+	if err := k.open(); err != nil {
+		return err
 	}
 	fed := k.Machine.Uptime()
 	err := k.dog.Close()
@@ -73,6 +73,26 @@ func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 		}
 	}
 	return err
+}
+
+// stops sees that the machine outlives a watchdog that was stopped. No driver says so when it is not.
+func (k *keeper) stops(ctx context.Context, timeout time.Duration) error {
+	k.memory.Test.Failure = "the machine or the agent ended while the watchdog was stopped: if it cannot be, load its driver with nowayout=0"
+	if err := k.open(); err != nil {
+		return err
+	}
+	k.memory.Test.Identity = k.dog.Identity()
+	if err := k.disarm(); err != nil {
+		return err
+	}
+	if why := protocol.Unreliable(k.memory.Test.Identity); why != "" {
+		return errors.New(why)
+	}
+	if !pause(ctx, ignoredAfter*timeout) {
+		return errors.New(interrupted)
+	}
+	k.memory.Test.Failure = ""
+	return nil
 }
 
 const interrupted = "the agent ended before the machine did: test it again"

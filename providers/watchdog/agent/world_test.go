@@ -1,20 +1,11 @@
 package agent
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"math/rand/v2"
-	"net"
-	"net/http"
 	"net/netip"
-	"path"
-	"runtime"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
@@ -48,8 +39,8 @@ type machine struct {
 	facts      host.Facts
 	disk       []byte
 	// side is its part of a divided network; the API server is in part 0. noAPI takes that alone from it.
-	side  int
-	noAPI bool
+	side                     int
+	noAPI, noToken, noWayOut bool
 	// takes is how long its watchdog really does; zero for one that is ignored.
 	takes time.Duration
 	// stall is how long the next feed or note takes.
@@ -207,158 +198,4 @@ func (m *machine) feed() {
 			m.w.after(20*time.Second, m.boot)
 		})
 	}
-}
-
-// process is all that one run of the agent can touch.
-type process struct {
-	m         *machine
-	terminate func()
-	open      bool
-	inbox     chan datagram
-	closed    chan struct{}
-}
-
-type datagram struct {
-	from netip.AddrPort
-	data []byte
-}
-
-// do ends the goroutine of a process that was killed.
-func (p *process) do(f func()) {
-	p.m.w.mu.Lock()
-	defer p.m.w.mu.Unlock()
-	if p.m.agent != p {
-		runtime.Goexit()
-	}
-	f()
-}
-
-func (p *process) stalls() {
-	var d time.Duration
-	p.do(func() { d, p.m.stall = p.m.stall, 0 })
-	time.Sleep(d)
-}
-
-// Uptime is slow by half of what the bound allows.
-func (p *process) Uptime() (d time.Duration) {
-	p.do(func() { d = (time.Minute + time.Since(p.m.bootedAt)) * 995 / 1000 })
-	return d
-}
-
-func (p *process) Inspect() (f host.Facts) { p.do(func() { f = p.m.facts }); return f }
-func (p *process) Sync()                   {}
-
-func (p *process) Load(into any) (err error) {
-	p.do(func() {
-		if p.m.disk != nil {
-			err = json.Unmarshal(p.m.disk, into)
-		}
-	})
-	return err
-}
-
-func (p *process) Save(value any) (err error) {
-	p.stalls()
-	p.do(func() { p.m.disk, err = json.Marshal(value) })
-	return err
-}
-
-func (p *process) Open() (_ host.Watchdog, err error) {
-	p.do(func() {
-		p.open = p.m.identity != ""
-		if p.open {
-			p.m.feed()
-		}
-	})
-	if !p.open {
-		return nil, errors.New("another program has it")
-	}
-	return dog{p}, nil
-}
-
-type dog struct{ *process }
-
-func (d dog) Identity() (s string) { d.do(func() { s = d.m.identity }); return s }
-func (d dog) Feed() error          { d.stalls(); d.do(d.m.feed); return nil }
-func (d dog) Disarm() error        { d.do(func() { d.open = false; d.m.stopDog() }); return nil }
-func (d dog) Close() error         { d.do(func() { d.open = false; d.m.feed() }); return nil }
-
-func (p *process) Close() error { close(p.closed); return nil }
-
-func (p *process) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
-	select {
-	case d := <-p.inbox:
-		return copy(b, d.data), d.from, nil
-	case <-p.closed:
-		return 0, netip.AddrPort{}, net.ErrClosed
-	}
-}
-
-func (p *process) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int, error) {
-	p.do(func() {
-		p.m.w.send(func() {
-			if to := p.m.w.machines[address.Port()-1]; to.agent != nil && to.side == p.m.side && len(to.agent.inbox) < cap(to.agent.inbox) {
-				to.agent.inbox <- datagram{p.m.address, b}
-			}
-		})
-	})
-	return len(b), nil
-}
-
-// RoundTrip carries a request out also when nobody waits for it any more.
-func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
-	w := p.m.w
-	answer := make(chan *http.Response, 1)
-	p.do(func() {
-		if w.away || p.m.noAPI || p.m.side != 0 {
-			return
-		}
-		w.send(func() {
-			status, object := w.serve(p.m, r)
-			body, _ := json.Marshal(object)
-			w.send(func() { answer <- &http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))} })
-		})
-	})
-	select {
-	case resp := <-answer:
-		return resp, nil
-	case <-r.Context().Done():
-		return nil, r.Context().Err()
-	}
-}
-
-func (w *world) serve(m *machine, r *http.Request) (int, any) {
-	stored, there := w.leases[m.name]
-	switch {
-	case strings.Contains(r.URL.Path, "/nodes/"):
-		return http.StatusOK, lease{Metadata: metadata{Labels: map[string]string{"rack": m.rack}}}
-	case r.Method == http.MethodGet && path.Base(r.URL.Path) == "leases":
-		label, value, _ := strings.Cut(r.URL.Query().Get("labelSelector"), "=")
-		var list struct{ Items []lease }
-		for _, l := range w.leases {
-			if l.Metadata.Labels[label] == value {
-				list.Items = append(list.Items, l)
-			}
-		}
-		return http.StatusOK, list
-	case r.Method == http.MethodGet && there:
-		return http.StatusOK, stored
-	case r.Method == http.MethodGet:
-		return http.StatusNotFound, nil
-	}
-	var l lease
-	if json.NewDecoder(r.Body).Decode(&l) != nil || l.Metadata.ResourceVersion != stored.Metadata.ResourceVersion {
-		return http.StatusConflict, nil
-	}
-	return http.StatusOK, w.store(l)
-}
-
-func (w *world) store(l lease) lease {
-	w.version++
-	l.Metadata.ResourceVersion = fmt.Sprint(w.version)
-	if l.Metadata.UID == "" {
-		l.Metadata.UID = l.Metadata.ResourceVersion
-	}
-	w.leases[l.Metadata.Name] = l
-	return l
 }

@@ -40,9 +40,15 @@ func (l *Linux) Open() (Watchdog, error) {
 		return nil, fmt.Errorf("%s is no watchdog: %w", l.Device, err)
 	}
 	d := &device{fd: fd, identity: unix.ByteSliceToString(info.Identity[:])}
+	// HPE's has the kernel panic nine seconds ahead. Most have no such thing, and say so.
+	_ = unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, 0)
 	// A driver may round it, and a chip ignore it: what counts is measured.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(l.Timeout/time.Second)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s (%s) refuses a timeout of %s: choose another --timeout: %w", l.Device, d.identity, l.Timeout, err), d.Disarm())
+	}
+	// Some start only with the first feed.
+	if err := d.Feed(); err != nil {
+		return nil, errors.Join(err, d.Disarm())
 	}
 	return d, nil
 }

@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
@@ -27,6 +29,8 @@ type Linux struct {
 	State string
 	// Unshared are mount points on the network that no other machine takes over, as a person says.
 	Unshared []string
+	// NeverSleeps: nothing suspends it, as a person says.
+	NeverSleeps bool
 }
 
 // Facts are what is known of a machine without opening its watchdog, which would start it.
@@ -51,14 +55,37 @@ func (l *Linux) Inspect() Facts {
 		f.Obstacle = "the machine's boot ID or system UUID cannot be read below " + l.Root + ": the agent needs the host's files, as root"
 		return f
 	}
-	f.Obstacle = cmp.Or(l.deviceObstacle(), l.systemdObstacle(), l.storageObstacle())
+	f.Obstacle = cmp.Or(l.deviceObstacle(), l.systemdObstacle(), l.sleepObstacle(), l.storageObstacle())
 	return f
 }
 
 // read gives the text of a file of the machine, or nothing.
 func (l *Linux) read(name string) string {
-	text, _ := os.ReadFile(filepath.Join(l.Root, name))
+	return l.readUpTo(name, 1<<20)
+}
+
+func (l *Linux) readUpTo(name string, most int64) string {
+	f, err := l.open(name)
+	if err != nil {
+		return ""
+	}
+	defer f.Close()
+	text, _ := io.ReadAll(io.LimitReader(f, most))
 	return strings.TrimSpace(string(text))
+}
+
+// open follows links as the host would, and not into the container; a kernel before 5.6 cannot.
+func (l *Linux) open(name string) (*os.File, error) {
+	root, err := os.Open(l.Root)
+	if err != nil {
+		return nil, err
+	}
+	defer root.Close()
+	fd, err := unix.Openat2(int(root.Fd()), name, &unix.OpenHow{Flags: unix.O_CLOEXEC, Resolve: unix.RESOLVE_IN_ROOT})
+	if err != nil {
+		return os.Open(filepath.Join(l.Root, name))
+	}
+	return os.NewFile(uintptr(fd), name), nil
 }
 
 // glob gives the names of files of the machine, sorted.
@@ -74,7 +101,7 @@ var (
 )
 
 func (l *Linux) virtual() string {
-	if hypervisorFlag.MatchString(l.firstProcessor()) {
+	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // the first processor of hundreds
 		return "its processor says so"
 	}
 	for _, name := range []string{"sys/class/dmi/id/sys_vendor", "sys/class/dmi/id/product_name", "sys/hypervisor/type", "proc/device-tree/hypervisor/compatible"} {
@@ -91,18 +118,7 @@ func (l *Linux) virtual() string {
 	return ""
 }
 
-// firstProcessor gives the beginning of cpuinfo. All of it is a megabyte on a large machine.
-func (l *Linux) firstProcessor() string {
-	f, err := os.Open(filepath.Join(l.Root, "proc/cpuinfo"))
-	if err != nil {
-		return ""
-	}
-	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, 8<<10))
-	return string(text)
-}
-
-// class is where sysfs tells of the device. Drivers of the old kind, as that of IPMI, have no such place.
+// class is where sysfs tells of the device. Drivers of the old kind have no such place.
 func (l *Linux) class() string {
 	name := filepath.Base(l.Device)
 	if name == "watchdog" {
@@ -111,8 +127,6 @@ func (l *Linux) class() string {
 	return "sys/class/watchdog/" + name + "/"
 }
 
-const ipmiParameters = "sys/module/ipmi_watchdog/parameters/"
-
 func (l *Linux) settings() string {
 	sum := sha256.New()
 	fmt.Fprintln(sum, l.Device, l.Timeout)
@@ -120,7 +134,7 @@ func (l *Linux) settings() string {
 		"proc/sys/kernel/osrelease", "proc/sys/kernel/version", "proc/cmdline",
 		"sys/class/dmi/id/product_uuid", "sys/class/dmi/id/board_serial", "sys/class/dmi/id/bios_*", "sys/class/dmi/id/ec_firmware_release",
 		"sys/class/firmware-attributes/*/attributes/*[Ww]atch[Dd]og*/current_value",
-		l.class() + "identity", l.class() + "device/driver/module/parameters/*", ipmiParameters + "action",
+		l.class() + "identity", l.class() + "device/driver/module/parameters/*",
 	} {
 		for _, name := range l.glob(pattern) {
 			if base := filepath.Base(name); base != "timeout" && base != "heartbeat" { // some drivers show there what the agent has set
@@ -136,10 +150,8 @@ func (l *Linux) deviceObstacle() string {
 	switch {
 	case err != nil:
 		return "there is no " + l.Device + ": load the driver of the machine's watchdog, and start the agent anew"
-	case protocol.Software(l.read(l.class() + "identity")):
-		return protocol.IsSoftware
-	case l.read(l.class()+"nowayout") == "1", l.read(ipmiParameters+"nowayout") == "Y":
+	case l.read(l.class()+"nowayout") == "1":
 		return "the watchdog cannot be stopped, so each upgrade of the agent would reset the machine: load its driver with nowayout=0"
 	}
-	return ""
+	return protocol.Unreliable(l.read(l.class() + "identity"))
 }

@@ -59,7 +59,6 @@ func TestObstacles(t *testing.T) {
 		{"there is no", files{"dev/watchdog": "-"}},
 		{"softdog", files{"sys/class/watchdog/watchdog0/identity": "Software Watchdog\n"}},
 		{"nowayout", files{"sys/class/watchdog/watchdog0/nowayout": "1\n"}},
-		{"nowayout", files{ipmiParameters + "nowayout": "Y\n"}},
 
 		{"RebootWatchdogSec", files{dropIn: "-"}},
 		{"RebootWatchdogSec", files{dropIn: "RebootWatchdogSec=off\n"}},
@@ -68,7 +67,8 @@ func TestObstacles(t *testing.T) {
 		{"systemd has the device", files{"etc/systemd/system.conf": "[Manager]\r\nRuntimeWatchdogSec=30\r\n"}},
 		{"systemd has the device", files{"proc/cmdline": "ro systemd.watchdog-sec=20"}},
 		{"may sleep", files{"etc/systemd/system/sleep.target": "-"}},
-		{"", files{"proc/1/comm": "init\n", dropIn: "-"}},
+		{"may sleep", files{"proc/1/comm": "init\n"}},
+		{"", files{"proc/1/comm": "init\n", dropIn: "-", "sys/power/state": "-"}},
 
 		{"cannot be seen", files{mounts: "-"}},
 		{"cannot be seen", files{mounts: "what\n"}},
@@ -87,6 +87,7 @@ func TestObstacles(t *testing.T) {
 		{"the host at /db", files{mounts: mount("259:1", "/db", "rw", "xfs /dev/nvme1n1p1"),
 			"sys/dev/block/259:1": "→../../devices/virtual/nvme-subsystem/nvme-subsys1/nvme1n1/nvme1n1p1", "sys/devices/virtual/nvme-subsystem/nvme-subsys1/nvme1n1/nvme1n1p1/partition": "1",
 			"sys/devices/virtual/nvme-subsystem/nvme-subsys1/nvme1": "→../../nvme-fabrics/ctl/nvme1", "sys/devices/virtual/nvme-fabrics/ctl/nvme1/transport": "tcp"}},
+		{"the host at /a", files{"etc/fstab": "→/etc/static/fstab", "etc/static/fstab": "nas:/a /a nfs\n"}},
 		{"the host at /later", files{"etc/fstab": "# nas:/a /a nfs rw\n\nUUID=1 /later xfs noauto,_netdev 0 0\n"}},
 	} {
 		got := machine(t, c.has).Inspect().Obstacle
@@ -110,7 +111,7 @@ func TestVirtual(t *testing.T) {
 func TestSettings(t *testing.T) {
 	first := machine(t, nil).Inspect().Settings
 	for file, counts := range map[string]bool{
-		"proc/sys/kernel/osrelease": true, "proc/cmdline": true, "sys/class/dmi/id/bios_version": true, "sys/class/dmi/id/product_uuid": true, ipmiParameters + "action": true,
+		"proc/sys/kernel/osrelease": true, "proc/cmdline": true, "sys/class/dmi/id/bios_version": true, "sys/class/dmi/id/product_uuid": true,
 		"sys/class/watchdog/watchdog0/device/driver/module/parameters/turn_SMI_watchdog_clear_off": true,
 		"sys/class/firmware-attributes/dell-wmi-sysman/attributes/OsWatchdogTimer/current_value":   true,
 		"proc/sys/kernel/random/boot_id": false,

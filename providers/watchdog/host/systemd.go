@@ -10,7 +10,7 @@ import (
 
 // systemdObstacle finds what systemd would do to the watchdog behind the agent's back.
 func (l *Linux) systemdObstacle() string {
-	if l.read("proc/1/comm") != "systemd" {
+	if !l.hasSystemd() {
 		return ""
 	}
 	set := l.managerSettings()
@@ -24,11 +24,17 @@ func (l *Linux) systemdObstacle() string {
 			found = append(found, "systemd would feed the watchdog through a reboot that hangs: set "+key+"=off in system.conf")
 		}
 	}
-	mask, _ := os.Readlink(filepath.Join(l.Root, "etc/systemd/system/sleep.target"))
-	if l.read("sys/power/state") != "" && mask != os.DevNull {
-		found = append(found, "the machine may sleep, which stops the watchdog: systemctl mask sleep.target")
-	}
 	return strings.Join(found, "; ")
+}
+
+func (l *Linux) hasSystemd() bool { return l.read("proc/1/comm") == "systemd" }
+
+func (l *Linux) sleepObstacle() string {
+	mask, _ := os.Readlink(filepath.Join(l.Root, "etc/systemd/system/sleep.target"))
+	if l.NeverSleeps || l.read("sys/power/state") == "" || l.hasSystemd() && mask == os.DevNull {
+		return ""
+	}
+	return "the machine may sleep, which stops the watchdog: systemctl mask sleep.target, or see to it otherwise and say --never-sleeps"
 }
 
 // managerSettings reads as systemd-system.conf(5) says: the first main file that is there, then the drop-ins by their

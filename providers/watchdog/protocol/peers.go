@@ -37,23 +37,34 @@ func distinct(peers []Peer) bool {
 }
 
 // Choose picks an agent's peers among others, from each failure domain in turn and from its own last: so a rack that is
-// cut off cannot excuse itself, and one without power leaves enough to bear witness. Safety holds with any choice.
-func Choose(node, domain string, others []Statement) []Peer {
+// cut off cannot excuse itself, and one without power leaves enough to bear witness. Safety holds with any choice;
+// caution says what else does not with this one.
+func Choose(node, domain string, others []Statement) (peers []Peer, caution string) {
 	rank := func(s Statement) string {
 		sum := sha256.Sum256([]byte(node + "/" + s.Self.Node)) // each agent another order, which spreads the load
 		return string(sum[:])
 	}
 	left := slices.SortedFunc(slices.Values(others), func(a, b Statement) int { return cmp.Compare(rank(a), rank(b)) })
-	taken := map[string]float64{domain: 1.5} // itself, and a half by which its domain loses a tie
-	var peers []Peer
+	taken := map[string]float64{domain: 0.5} // last in each round: of two domains, neither needs the other to live on
 	for len(left) > 0 && len(peers) < MostPeers {
 		next := slices.MinFunc(left, func(a, b Statement) int { return cmp.Compare(taken[a.Domain], taken[b.Domain]) })
 		peers = append(peers, next.Self)
 		taken[next.Domain]++
 		left = slices.DeleteFunc(left, func(s Statement) bool { return s.Self.Node == next.Self.Node })
 	}
-	return peers
+	for name, lost := range taken {
+		rest := len(peers) - int(lost)
+		if name != domain && rest < ToExcuse(len(peers)) {
+			return peers, "it is reset if the failure domain of most of its peers is lost with the API server" + spread
+		}
+	}
+	if len(peers)-int(taken[domain]) < ToProve(len(peers)) {
+		return peers, "it may not be released when its whole rack fails" + spread
+	}
+	return peers, ""
 }
+
+const spread = ": give --domain-label three values or more"
 
 // Ledger is whom an agent has excused. Each excuse changes it before it is given, and it never looks the same again.
 type Ledger struct {

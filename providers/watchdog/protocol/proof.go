@@ -62,11 +62,11 @@ func (p *Proof) See(s *Sight) {
 	p.conclude()
 }
 
-// Wanted gives the peers whose Leases are worth reading now: at the beginning of a span, and from its end on.
+// Wanted gives the peers whose Leases are worth reading now: until a span has begun, and from its end on.
 func (p *Proof) Wanted() (peers []Peer) {
 	for _, peer := range p.last.Statement.Peers {
 		t := p.peers[peer.Node]
-		if p.ended.IsZero() && (t == nil || p.silent.to.Sub(t.from) >= p.last.Statement.Bound()) {
+		if p.ended.IsZero() && (t == nil || t.to.IsZero() || p.silent.to.Sub(t.from) >= p.last.Statement.Bound()) {
 			peers = append(peers, peer)
 		}
 	}

@@ -31,6 +31,7 @@ func TestUncovered(t *testing.T) {
 		{"disarmed", func(s *Statement) { s.Armed = false }},
 		{"virtual", func(s *Statement) { s.Virtual = "QEMU" }},
 		{"softdog", func(s *Statement) { s.Test.Identity = "Software Watchdog" }},
+		{"BMC's timer", func(s *Statement) { s.Test.Identity = "IPMI" }},
 		{"never tested", func(s *Statement) { s.Test = Test{} }},
 		{"have changed", func(s *Statement) { s.Settings = "another kernel" }},
 		{"is ignored", func(s *Statement) { s.Test.Failure = "it is ignored" }},
@@ -108,6 +109,7 @@ func TestProof(t *testing.T) {
 		"another Lease of that name":   {from(50, "x", func(s *Sight) { s.UID = "2" }), 105},
 		"an excuse":                    {from(55, "a", excuses), 110},
 		"an excuse for somebody else":  {from(20, "a", func(s *Sight) { s.Statement.Excuse("y") }), 55},
+		"excuses for a minute":         {func(now int, s *Sight) { s.Statement.Excused = map[string]uint64{"x": uint64(min(now, 60))} }, 115},
 		"a peer restarts":              {from(50, "a", func(s *Sight) { s.Statement.Run = "2" }), 105},
 		"its ledger was full":          {from(50, "a", func(s *Sight) { s.Statement.Page = 1 }), 105},
 		"it renews once more, no more": {from(50, "a", func(s *Sight) { s.Statement.Sequence = 10 }), never},
@@ -154,28 +156,34 @@ func TestLedgerNeverLooksTheSameAgain(t *testing.T) {
 	}
 }
 
-// TestChoose: with three racks or more, whichever is lost, its machines can be proved, cannot excuse each other, and all
-// others can.
+// TestChoose: unless a caution says otherwise, whichever rack is lost, its machines can be proved, cannot excuse each other,
+// and all others can.
 func TestChoose(t *testing.T) {
-	for _, racks := range [][]int{{1, 1, 1}, {2, 2, 2}, {3, 3, 3}, {40, 3, 3}, {20, 20, 20, 20}, {2, 2, 1}} {
+	for _, c := range []struct {
+		racks   []int
+		caution string
+	}{
+		{[]int{1, 1, 1}, ""}, {[]int{2, 2, 1}, ""}, {[]int{2, 2, 2}, ""}, {[]int{3, 3, 3}, ""}, {[]int{3, 40, 3}, ""}, {[]int{40, 3, 3}, ""}, {[]int{20, 20, 20, 20}, ""},
+		{[]int{30}, "not be released"}, {[]int{20, 20}, "not be released"}, {[]int{2, 20}, "is reset"},
+	} {
 		var all []Statement
-		for rack, n := range racks {
+		for rack, n := range c.racks {
 			for i := range n {
 				all = append(all, Statement{Self: Peer{Node: fmt.Sprint(rack, "-", i)}, Domain: fmt.Sprint(rack)})
 			}
 		}
-		for i, self := range all {
-			chosen := Choose(self.Self.Node, self.Domain, append(all[:i:i], all[i+1:]...))
-			in := map[string]int{}
-			for _, p := range chosen {
-				in[p.Node[:1]]++
-			}
-			n := len(chosen)
-			for rack, lost := range in {
-				if own := rack == self.Domain; n != min(len(all)-1, MostPeers) || n-lost < ToExcuse(n) || own && (lost >= ToExcuse(n) || n-lost < ToProve(n)) {
-					t.Errorf("racks %v: %s has the peers %v", racks, self.Self.Node, chosen)
-				}
-			}
+		chosen, caution := Choose("0-0", "0", all[1:])
+		in := map[string]int{}
+		for _, p := range chosen {
+			in[p.Node[:1]]++
+		}
+		n := len(chosen)
+		good := in["0"] < ToExcuse(n) && n-in["0"] >= ToProve(n)
+		for _, lost := range in {
+			good = good && n-lost >= ToExcuse(n)
+		}
+		if n != min(len(all)-1, MostPeers) || good != (caution == "") || good != (c.caution == "") || !strings.Contains(caution, c.caution) {
+			t.Errorf("racks %v: peers in %v, %q", c.racks, in, caution)
 		}
 	}
 }

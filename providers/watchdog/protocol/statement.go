@@ -9,7 +9,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -41,6 +40,10 @@ type Statement struct {
 	Armed bool `json:"armed"`
 	// Why says why it is not armed, and what to do.
 	Why string `json:"why,omitempty"`
+	// Unsuited: no test would change that.
+	Unsuited bool `json:"unsuited,omitempty"`
+	// Caution is what Choose says of the peers.
+	Caution string `json:"caution,omitempty"`
 	// Limit is for how long a Permit lasts, and Peers are who can give one in the API server's place.
 	Limit Seconds `json:"limitSeconds"`
 	Peers []Peer  `json:"peers,omitempty"`
@@ -99,15 +102,22 @@ func Parse(text string) (Statement, error) {
 	return s, nil
 }
 
-// Software tells whether a device of that identity is a timer of the kernel, which hangs with it (Linux,
-// drivers/watchdog/softdog.c).
-func Software(identity string) bool { return strings.EqualFold(identity, "Software Watchdog") }
+// Unreliable says why a device of that identity proves nothing although it would pass a test, or nothing. The names are
+// those of Linux's softdog.c and ipmi_watchdog.c.
+func Unreliable(identity string) string {
+	switch identity {
+	case "Software Watchdog":
+		return "the device is the kernel's softdog, which hangs with the kernel: load the driver of a hardware watchdog"
+	case "IPMI":
+		return "the device is the BMC's timer, which is lost when the BMC restarts or hangs: choose the chipset's, such as --device=/dev/watchdog0"
+	}
+	return ""
+}
 
 // What is said of machines that no test can help.
 const (
-	NoAgent    = "no agent has run on the node: nodefence watchdog manifests | kubectl apply -f -"
-	IsSoftware = "the device is the kernel's softdog, which hangs with the kernel: load the driver of a hardware watchdog"
-	IsVirtual  = "the machine is virtual, and its watchdog stands still while it is paused: use the driver of its hypervisor"
+	NoAgent   = "no agent has run on the node: nodefence watchdog manifests | kubectl apply -f -"
+	IsVirtual = "the machine is virtual, and its watchdog stands still while it is paused: use the driver of its hypervisor"
 )
 
 // Unfit says why the watchdog would prove nothing even if it were armed, or nothing. virtual lets a virtual machine pass.
@@ -120,8 +130,8 @@ func (s *Statement) Unfit(virtual bool) string {
 		return "the watchdog was never tested on this machine" + again
 	case t.Settings != s.Settings:
 		return "kernel, firmware or settings have changed since the watchdog was tested" + again
-	case Software(t.Identity):
-		return IsSoftware
+	case Unreliable(t.Identity) != "":
+		return Unreliable(t.Identity)
 	case t.Failure != "":
 		return "the watchdog has failed its test: " + t.Failure
 	case !t.Over():
