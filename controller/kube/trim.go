@@ -28,17 +28,34 @@ func TrimMeta(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, UID: m.UID, ResourceVersion: m.ResourceVersion, DeletionTimestamp: m.DeletionTimestamp}
 }
 
+// trimNode keeps all labels and annotations: besides those under nodefence.io/, a configuration may name any.
 func trimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
 		n.ManagedFields = nil
 		n.Status = corev1.NodeStatus{
-			Addresses: n.Status.Addresses,
-			NodeInfo:  corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID},
-			// What memory, disks and processes are like is told at length, each few minutes.
-			Conditions: slices.DeleteFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type != corev1.NodeReady }),
+			Addresses:  n.Status.Addresses,
+			NodeInfo:   corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID},
+			Conditions: trimConditions(n.Status.Conditions),
 		}
 	}
 	return o, nil
+}
+
+// standardConditions are those that every node has, and that are False while it is well.
+var standardConditions = []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeNetworkUnavailable}
+
+// trimConditions keeps Ready as it is, and of the others what they say and since when. A standard one that is False
+// is left out.
+func trimConditions(all []corev1.NodeCondition) (kept []corev1.NodeCondition) {
+	for _, c := range all {
+		switch {
+		case c.Type == corev1.NodeReady:
+			kept = append(kept, c)
+		case c.Status != corev1.ConditionFalse || !slices.Contains(standardConditions, c.Type):
+			kept = append(kept, corev1.NodeCondition{Type: c.Type, Status: c.Status, LastTransitionTime: c.LastTransitionTime})
+		}
+	}
+	return kept
 }
 
 func trimPod(o any) (any, error) {
