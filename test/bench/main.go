@@ -31,6 +31,7 @@ func parts() []part {
 		{"decide", "One decision", measureDecide},
 		{"recovery", "From the power loss to the workload elsewhere", measureRecovery},
 		{"scale", "A large cluster", measureScale},
+		{"growth", "Idle clusters of all sizes", measureGrowth},
 	}
 }
 
@@ -45,6 +46,8 @@ type options struct {
 	Nodes, Pods, Domains, Failures, Smaller int
 	Watched                                 time.Duration
 	Profile, Flags                          string
+	// Sizes are the nodes of the played clusters, with commas between, and Program is what runs there.
+	Sizes, Program string
 }
 
 func main() { os.Exit(run()) }
@@ -54,7 +57,7 @@ func run() int {
 		return serveSimulators()
 	}
 	var o options
-	only := flag.String("run", "", "the parts to run: reading, decide, recovery, scale (default: all)")
+	only := flag.String("run", "", "the parts to run: reading, decide, recovery, scale, growth (default: all)")
 	page := flag.String("write", "docs/performance.md", "the page that takes the tables; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how often each reading is made")
 	flag.IntVar(&o.Losses, "losses", 3, "how many machines lose their power in each setting of recovery")
@@ -65,8 +68,10 @@ func run() int {
 	flag.IntVar(&o.Domains, "domains", 20, "failure domains of the large cluster")
 	flag.IntVar(&o.Failures, "failures", 500, "how many of its machines lose their power within a minute")
 	flag.DurationVar(&o.Watched, "watched", time.Minute, "how long the idle controller is watched")
-	flag.StringVar(&o.Profile, "profile", "", "folder for CPU profiles of the controller in the large cluster")
+	flag.StringVar(&o.Profile, "profile", "", "folder for CPU profiles of the controller in the large cluster, or the last played one")
 	flag.StringVar(&o.Flags, "flags", "", "further flags of the controller in the large cluster, such as \"--workers 8\"")
+	flag.StringVar(&o.Sizes, "sizes", "100,1000,5000,10000,20000", "of growth: nodes of the played clusters")
+	flag.StringVar(&o.Program, "program", "", "of growth: the path of a nodefence to measure (default: the tree's)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

@@ -20,6 +20,10 @@ import (
 const (
 	fastest, slowest = 20 * time.Millisecond, 30 * time.Second
 	profiled         = "127.0.0.1:19470"
+	// settled is when the caches are filled, the leader is elected, and all nodes were decided about once.
+	settled = 45 * time.Second
+	// What 5,000 idle nodes may cost, in bytes and in % of a core.
+	idleMemory, idleCore = 100e6, 2
 )
 
 // measureScale measures the controller in a cluster of the size that is asked for, and in a smaller
@@ -46,11 +50,7 @@ func measureScale(ctx context.Context, o options) (r result, err error) {
 // measureCluster measures the controller beside a fleet: idle, and while many machines fail.
 func measureCluster(ctx context.Context, o options) (result, error) {
 	timing := story.Defaults()
-	so := story.Options{Timing: timing, Out: io.Discard, Progress: os.Stderr, Large: true, AtOnce: o.Nodes}
-	so.Flags = strings.Fields(o.Flags)
-	if o.Profile != "" {
-		so.Flags = append(so.Flags, "--pprof", profiled)
-	}
+	so := story.Options{Timing: timing, Out: io.Discard, Progress: os.Stderr, Large: true, AtOnce: o.Nodes, Flags: o.controllerFlags()}
 	w, err := story.New(ctx, so)
 	if err != nil {
 		return result{}, err
@@ -80,6 +80,13 @@ func measureCluster(ctx context.Context, o options) (result, error) {
 	return r, errors.Join(err, g.Wait())
 }
 
+func (o options) controllerFlags() []string {
+	if o.Profile == "" {
+		return strings.Fields(o.Flags)
+	}
+	return append(strings.Fields(o.Flags), "--pprof", profiled)
+}
+
 // flaps measures what the controller uses while some nodes come and go whose machines run.
 func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	if err := wait(ctx, w.Timing.GracePeriod+15*time.Second); err != nil { // until the first have come back
@@ -103,7 +110,7 @@ func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 
 // idle measures what the controller uses when nothing happens.
 func idle(ctx context.Context, w *story.World, o options, r *result) error {
-	if err := wait(ctx, 45*time.Second); err != nil { // caches fill, the leader is elected, all are decided once
+	if err := wait(ctx, settled); err != nil {
 		return err
 	}
 	before, err := take(ctx, w)
@@ -129,8 +136,8 @@ func idle(ctx context.Context, w *story.World, o options, r *result) error {
 	for _, call := range []string{"POST fencingmachines", "PUT fencingmachines status"} {
 		first += (after.calls()[call] - before.calls()[call]) / o.Watched.Seconds()
 	}
-	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), more: megabytes(after.use.Anonymous) + " of it its own; peak " + megabytes(after.use.Peak), target: "< 150 MB", met: after.use.Resident < 150e6})
-	r.add(row{what: size + "processor", value: fmt.Sprintf("%.1f %% of a core", core), target: "< 3 %", met: core < 3})
+	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), more: megabytes(after.use.Anonymous) + " of it its own; peak " + megabytes(after.use.Peak), target: "< " + megabytes(idleMemory), met: after.use.Resident < idleMemory})
+	r.add(row{what: size + "processor", value: fmt.Sprintf("%.1f %% of a core", core), target: fmt.Sprintf("< %d %%", idleCore), met: core < idleCore})
 	r.add(row{what: size + "API requests", value: fmt.Sprintf("%.1f /s", requests), more: fmt.Sprintf("%.1f /s without what is written down of machines that are read for the first time; with the leader's lease, and %.1f readings a second", requests-first, surveyed), target: "< 5 /s", met: requests-first < 5})
 	return nil
 }

@@ -79,7 +79,8 @@ func (w *World) AddFleet(ctx context.Context, o FleetOptions) (*Fleet, error) {
 	return f, g.Wait()
 }
 
-func (f *Fleet) add(ctx context.Context, i int, o FleetOptions) error {
+// newFleetNode makes the node of that number, and starts its BMC.
+func newFleetNode(i int, o FleetOptions) (*fleetNode, *corev1.Node, error) {
 	n := &fleetNode{name: fmt.Sprintf("fleet-%04d", i)}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.name, Labels: map[string]string{fleetLabel: "true", corev1.LabelHostname: n.name}}}
 	uuid := lab.MustUUID(fmt.Sprintf("5f1ee700-0000-4000-8000-%012x", i))
@@ -91,7 +92,7 @@ func (f *Fleet) add(ctx context.Context, i int, o FleetOptions) error {
 		var err error
 		n.bmc, err = ipmibmc.Start(n.machine, ipmibmc.Config{})
 		if err != nil {
-			return fmt.Errorf("BMC of %s: %w", n.name, err)
+			return nil, nil, fmt.Errorf("BMC of %s: %w", n.name, err)
 		}
 		node.Annotations = map[string]string{fleetAddress: n.bmc.Addr()}
 	}
@@ -99,11 +100,27 @@ func (f *Fleet) add(ctx context.Context, i int, o FleetOptions) error {
 		NodeInfo:   corev1.NodeSystemInfo{SystemUUID: uuid.String(), BootID: "boot-of-" + n.name},
 		Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, Reason: "KubeletReady", LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
 	}
-	var err error
-	n.lease, err = f.client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Create(ctx, &coordinationv1.Lease{
-		ObjectMeta: metav1.ObjectMeta{Name: n.name},
+	n.lease = &coordinationv1.Lease{
+		ObjectMeta: metav1.ObjectMeta{Name: n.name, Namespace: corev1.NamespaceNodeLease},
 		Spec:       coordinationv1.LeaseSpec{HolderIdentity: &n.name, LeaseDurationSeconds: ptr.To(int32(40)), RenewTime: ptr.To(metav1.NowMicro())},
-	}, metav1.CreateOptions{})
+	}
+	return n, node, nil
+}
+
+// pod gives one of the node's pods.
+func (n *fleetNode) pod(number int) *corev1.Pod {
+	return &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Name: n.name + "-" + strconv.Itoa(number), Namespace: metav1.NamespaceDefault},
+		Spec:       corev1.PodSpec{NodeName: n.name, Containers: []corev1.Container{{Name: "app", Image: "registry.invalid/app"}}},
+	}
+}
+
+func (f *Fleet) add(ctx context.Context, i int, o FleetOptions) error {
+	n, node, err := newFleetNode(i, o)
+	if err != nil {
+		return err
+	}
+	n.lease, err = f.client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Create(ctx, n.lease, metav1.CreateOptions{})
 	if err != nil {
 		return fmt.Errorf("lease of node %s: %w", n.name, err)
 	}
@@ -114,10 +131,7 @@ func (f *Fleet) add(ctx context.Context, i int, o FleetOptions) error {
 	f.nodes[i] = n
 	f.w.mu.Unlock()
 	for p := range o.PodsEach {
-		if _, err := f.client.CoreV1().Pods("default").Create(ctx, &corev1.Pod{
-			ObjectMeta: metav1.ObjectMeta{Name: n.name + "-" + strconv.Itoa(p)},
-			Spec:       corev1.PodSpec{NodeName: n.name, Containers: []corev1.Container{{Name: "app", Image: "registry.invalid/app"}}},
-		}, metav1.CreateOptions{}); err != nil {
+		if _, err := f.client.CoreV1().Pods(metav1.NamespaceDefault).Create(ctx, n.pod(p), metav1.CreateOptions{}); err != nil {
 			return fmt.Errorf("pod %d on node %s: %w", p, n.name, err)
 		}
 	}

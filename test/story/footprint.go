@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"os"
 	"time"
+
+	"github.com/nodefence/nodefence/test/controlplane"
 )
 
 // Footprint is what the controller uses.
@@ -17,12 +19,14 @@ type Footprint struct {
 }
 
 // Footprint reads what the running controller uses (proc(5)).
-func (w *World) Footprint() (Footprint, error) {
+func (w *World) Footprint() (Footprint, error) { return footprint(w.nodefence) }
+
+func footprint(p *controlplane.Process) (Footprint, error) {
 	var f Footprint
-	if w.nodefence.Exited() {
-		return f, w.nodefence.Failure()
+	if p.Exited() {
+		return f, p.Failure()
 	}
-	dir := fmt.Sprintf("/proc/%d/", w.nodefence.Pid())
+	dir := fmt.Sprintf("/proc/%d/", p.Pid())
 	status, err := os.ReadFile(dir + "status")
 	if err != nil {
 		return f, err
@@ -38,6 +42,6 @@ func (w *World) Footprint() (Footprint, error) {
 	if f.Resident == 0 {
 		return f, fmt.Errorf("%sstatus names no memory", dir)
 	}
-	f.CPU, err = w.nodefence.ProcessorTime()
+	f.CPU, err = p.ProcessorTime()
 	return f, err
 }

@@ -1,0 +1,70 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strconv"
+	"strings"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nodefence/nodefence/test/story"
+)
+
+// measureGrowth measures idle controllers side by side, each in a played cluster of another size.
+func measureGrowth(ctx context.Context, o options) (result, error) {
+	var sizes []int
+	for size := range strings.SplitSeq(o.Sizes, ",") {
+		nodes, err := strconv.Atoi(size)
+		if err != nil || nodes < 1 {
+			return result{}, fmt.Errorf("-sizes: %q is no number of nodes", size)
+		}
+		sizes = append(sizes, nodes)
+	}
+	stage, err := story.NewStage(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), PodsEach: o.Pods, Domains: o.Domains}, os.Stderr)
+	if err != nil {
+		return result{}, err
+	}
+	defer stage.Close()
+	r := result{rows: make([]row, len(sizes))}
+	g, ctx := errgroup.WithContext(ctx)
+	for i, nodes := range sizes {
+		one := o
+		one.Nodes = nodes
+		if i < len(sizes)-1 {
+			one.Profile = ""
+		}
+		g.Go(func() (err error) { r.rows[i], err = measurePlayed(ctx, stage, one); return err })
+	}
+	return r, g.Wait()
+}
+
+func measurePlayed(ctx context.Context, stage *story.Stage, o options) (row, error) {
+	played, err := stage.Play(o.Nodes, o.controllerFlags()...)
+	if err != nil {
+		return row{}, err
+	}
+	defer played.Close()
+	if err := wait(ctx, settled); err != nil {
+		return row{}, err
+	}
+	before, err := played.Footprint()
+	if err != nil {
+		return row{}, err
+	}
+	defer profile(ctx, o, "played.pprof", o.Watched)()
+	if err := wait(ctx, o.Watched); err != nil {
+		return row{}, err
+	}
+	after, err := played.Footprint()
+	if err != nil {
+		return row{}, err
+	}
+	return row{
+		what:  fmt.Sprintf("%d nodes", o.Nodes),
+		value: fmt.Sprintf("%.1f %%, %s", 100*(after.CPU-before.CPU).Seconds()/o.Watched.Seconds(), megabytes(after.Resident)),
+		more:  megabytes(after.Anonymous) + " its own; peak " + megabytes(after.Peak),
+	}, played.Idle()
+}

@@ -1,0 +1,203 @@
+package story
+
+import (
+	"encoding/json"
+	"fmt"
+	"io"
+	"net/http"
+	"strconv"
+	"sync/atomic"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/serializer/protobuf"
+	"k8s.io/apimachinery/pkg/runtime/serializer/streaming"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/version"
+	"k8s.io/apimachinery/pkg/watch"
+	"k8s.io/client-go/kubernetes/scheme"
+	restwatch "k8s.io/client-go/rest/watch"
+	"k8s.io/utils/ptr"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+)
+
+// playedAPI answers what an idle controller asks, in the forms of a real API server
+// (https://kubernetes.io/docs/reference/using-api/api-concepts/, "Streaming lists" and "Protobuf encoding").
+type playedAPI struct {
+	stage *Stage
+	size  int
+	// unexpected is the first call that it has no answer to.
+	unexpected atomic.Pointer[string]
+	// surveys is set once the BMCs' credentials were asked for.
+	surveys  atomic.Bool
+	versions atomic.Int64
+}
+
+// apiObject is what an API server stores.
+type apiObject interface {
+	runtime.Object
+	metav1.Object
+}
+
+func (a *playedAPI) routes() http.Handler {
+	const leases, ours = "/apis/coordination.k8s.io/v1/namespaces/", "/apis/nodefence.io/v1alpha1/"
+	mux := http.NewServeMux()
+	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(io.LimitReader(r.Body, 2000)) // as much as there is
+		a.unexpected.CompareAndSwap(nil, ptr.To(fmt.Sprintf("%s %s %#q", r.Method, r.URL.Path, body)))
+		http.NotFound(w, r)
+	})
+	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
+		answerJSON(w, version.Info{Major: "1", Minor: "37", GitVersion: "v1.37.2"})
+	})
+	mux.HandleFunc("GET /api/v1/namespaces/nodefence/secrets/bmc", func(w http.ResponseWriter, _ *http.Request) {
+		a.surveys.Store(true)
+		answerJSON(w, corev1.Secret{Data: map[string][]byte{"username": []byte(userName), "password": []byte(password)}})
+	})
+	mux.HandleFunc("GET /api/v1/namespaces/{name}", http.NotFound)
+	mux.HandleFunc("GET "+leases+"nodefence/leases/{name}", http.NotFound)
+	mux.HandleFunc("POST "+leases+"nodefence/leases", echo)
+	mux.HandleFunc("PUT "+leases+"nodefence/leases/{name}", echo)
+	mux.Handle("GET "+leases+"nodefence/leases", a.collection(&coordinationv1.Lease{}, 0, nil))
+	mux.HandleFunc("GET "+leases+"kube-node-lease/leases", a.renewals)
+	mux.Handle("GET /api/v1/nodes", a.collection(&corev1.Node{}, a.size, a.node))
+	mux.Handle("GET /api/v1/pods", a.collection(&corev1.Pod{}, a.size*a.stage.podsEach, a.pod))
+	mux.Handle("GET /apis/storage.k8s.io/v1/volumeattachments", a.collection(&storagev1.VolumeAttachment{}, 0, nil))
+	mux.Handle("GET "+ours+"fencingmachines", a.collection(ofKind("FencingMachine"), a.size, a.machine))
+	mux.Handle("GET "+ours+"fencingcases", a.collection(ofKind("FencingCase"), 0, nil))
+	mux.Handle("GET "+ours+"fencingrequests", a.collection(ofKind("FencingRequest"), 0, nil))
+	mux.Handle("GET "+ours+"namespaces/nodefence/fencingremediations", a.collection(ofKind("FencingRemediation"), 0, nil))
+	return mux
+}
+
+func ofKind(kind string) *metav1.PartialObjectMetadata {
+	return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind}}
+}
+
+// What cannot be written here was for a controller that has gone.
+
+func answerJSON(w http.ResponseWriter, v any) {
+	w.Header().Set("Content-Type", runtime.ContentTypeJSON)
+	_ = json.NewEncoder(w).Encode(v)
+}
+
+func echo(w http.ResponseWriter, r *http.Request) {
+	w.Header().Set("Content-Type", r.Header.Get("Content-Type"))
+	_, _ = io.Copy(w, r.Body)
+}
+
+// collection serves so many objects, which never change. Only an empty one can be listed without a watch.
+func (a *playedAPI) collection(empty apiObject, count int, object func(int) apiObject) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if count == 0 && !r.URL.Query().Has("watch") {
+			answerJSON(w, metav1.List{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}})
+			return
+		}
+		a.watch(w, empty, count, object)
+		<-r.Context().Done()
+	}
+}
+
+// watch sends the objects that are there, and gives what sends further events.
+func (a *playedAPI) watch(w http.ResponseWriter, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
+	encode := eventEncoder(w, empty)
+	send = func(kind watch.EventType, o apiObject) {
+		o.SetResourceVersion(strconv.FormatInt(a.versions.Add(1), 10))
+		_ = encode(&watch.Event{Type: kind, Object: o})
+		if kind != watch.Added {
+			_ = http.NewResponseController(w).Flush()
+		}
+	}
+	for i := range count {
+		send(watch.Added, object(i))
+	}
+	end := empty.DeepCopyObject().(apiObject)
+	end.SetAnnotations(map[string]string{metav1.InitialEventsAnnotationKey: "true"})
+	send(watch.Bookmark, end)
+	return send
+}
+
+// eventEncoder writes Kubernetes' own kinds as protobuf, and ours as JSON.
+func eventEncoder(w http.ResponseWriter, of apiObject) func(*watch.Event) error {
+	kinds, _, err := scheme.Scheme.ObjectKinds(of)
+	if err != nil {
+		w.Header().Set("Content-Type", runtime.ContentTypeJSON)
+		return func(e *watch.Event) error {
+			return json.NewEncoder(w).Encode(map[string]any{"type": e.Type, "object": e.Object})
+		}
+	}
+	w.Header().Set("Content-Type", runtime.ContentTypeProtobuf+";stream=watch")
+	frames := streaming.NewEncoder(protobuf.LengthDelimitedFramer.NewFrameWriter(w), protobuf.NewRawSerializer(scheme.Scheme, scheme.Scheme))
+	objects := scheme.Codecs.WithoutConversion().EncoderForVersion(protobuf.NewSerializer(scheme.Scheme, scheme.Scheme), kinds[0].GroupVersion())
+	return restwatch.NewEncoder(frames, objects).Encode
+}
+
+// renewals serves the nodes' Leases, and renews one after the other, each in a write of its own.
+func (a *playedAPI) renewals(w http.ResponseWriter, r *http.Request) {
+	send := a.watch(w, &coordinationv1.Lease{}, a.size, a.lease)
+	due := time.Now()
+	for i := 0; r.Context().Err() == nil; i++ {
+		send(watch.Modified, a.lease(i%a.size))
+		due = due.Add(renewEvery / time.Duration(a.size))
+		time.Sleep(time.Until(due))
+	}
+}
+
+func playedUID(i int) types.UID { return types.UID(fmt.Sprintf("91a7ed00-0000-4000-8000-%012x", i)) }
+
+// stored adds what an API server adds to an object. The managed fields are as long as those of a kubelet's Lease.
+func stored(i int, o apiObject) apiObject {
+	now := metav1.Now()
+	fields := &metav1.FieldsV1{}
+	_ = fields.UnmarshalJSON(fmt.Appendf(nil, `{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"%s\"}":{}}},"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`, playedUID(i))) // it copies
+	o.SetUID(playedUID(i))
+	o.SetCreationTimestamp(now)
+	o.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "kubelet", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1", Time: &now, FieldsType: "FieldsV1", FieldsV1: fields}})
+	return o
+}
+
+func (a *playedAPI) node(i int) apiObject { return stored(i, a.stage.nodes[i].DeepCopy()) }
+
+func (a *playedAPI) ownedByNode(i int) []metav1.OwnerReference {
+	return []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: a.stage.nodes[i].Name, UID: playedUID(i)}}
+}
+
+func (a *playedAPI) lease(i int) apiObject {
+	l := a.stage.fleet.nodes[i].lease.DeepCopy()
+	l.OwnerReferences = a.ownedByNode(i)
+	l.Spec.RenewTime = ptr.To(metav1.NowMicro())
+	return stored(i, l)
+}
+
+func (a *playedAPI) pod(i int) apiObject {
+	p := a.stage.fleet.nodes[i%a.size].pod(i / a.size)
+	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
+		p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute, TolerationSeconds: ptr.To[int64](300)})
+	}
+	return stored(i, p)
+}
+
+// machine is what a survey leaves of a node's machine.
+func (a *playedAPI) machine(i int) apiObject {
+	n := a.stage.nodes[i]
+	now := metav1.Now()
+	group := "fleet"
+	found := metav1.Condition{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", Message: "the machine could be fenced if the node failed now", LastTransitionTime: now}
+	if i >= mostBMCs {
+		group = unread
+		found.Status = metav1.ConditionUnknown
+		found.Reason = "NotSurveyed"
+	}
+	return stored(i, &v1alpha1.FencingMachine{
+		TypeMeta: ofKind("FencingMachine").TypeMeta, ObjectMeta: metav1.ObjectMeta{Name: n.Name, OwnerReferences: a.ownedByNode(i)},
+		Status: v1alpha1.FencingMachineStatus{
+			NodeUID: string(playedUID(i)), Group: group, Mode: "Confirm", Conditions: []metav1.Condition{found},
+			Providers: []v1alpha1.MachineProvider{{Provider: group, Address: n.Annotations[fleetAddress], UUID: n.Status.NodeInfo.SystemUUID, RestorePolicy: "AlwaysOff", LearnedAt: &now, ProvedAt: &now}},
+		},
+	})
+}
