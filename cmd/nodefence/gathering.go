@@ -1,35 +1,41 @@
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
+	"io"
 	"net"
+	"net/http"
 	"time"
 
-	"k8s.io/apimachinery/pkg/runtime"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
+
+	"github.com/nodefence/nodefence/controller/kube"
 )
 
 // gatherFor is how long renewals of Leases may wait to be read together with others: nothing
 // compared with the seconds between two renewals, of a node or of the leader.
 const gatherFor = 250 * time.Millisecond
 
+// gatherBytes is more than 5,000 nodes' renewals take in that time.
+const gatherBytes = 128 << 10
+
 // renewals gives a client for Leases. It has a connection of its own: there are hundreds of renewals
 // a second in a large cluster, and to wake up for each costs more than to read it.
 func (c *cluster) renewals() (typedcoordinationv1.CoordinationV1Interface, error) {
 	cfg := rest.CopyConfig(c.config)
-	cfg.ContentType = runtime.ContentTypeProtobuf
-	cfg.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
 	dialer := &net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}
 	cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
 		conn, err := dialer.DialContext(ctx, network, address)
 		if err != nil {
 			return nil, err
 		}
-		return &gathering{Conn: conn}, nil
+		return buffered{conn, bufio.NewReaderSize(&gathering{Conn: conn}, gatherBytes)}, nil
 	}
-	client, err := typedcoordinationv1.NewForConfig(cfg)
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return bufferedWatches{next} })
+	client, err := kube.NewRenewalsClient(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
@@ -45,10 +51,53 @@ type gathering struct {
 
 // Read reads what has come.
 func (g *gathering) Read(p []byte) (int, error) {
-	time.Sleep(time.Until(g.next))
+	if err := g.rest(); err != nil {
+		return 0, fmt.Errorf("let renewals gather: %w", err)
+	}
 	n, err := g.Conn.Read(p)
 	if n < len(p) {
 		g.next = time.Now().Add(gatherFor)
 	}
 	return n, err
 }
+
+// rest waits for the next read. Not to read is not enough: the kernel would wake Go's poller for each packet.
+func (g *gathering) rest() error {
+	if !time.Now().Before(g.next) {
+		return nil
+	}
+	refused := wakeAt(g.Conn, gatherBytes) != nil // that only costs processor time
+	time.Sleep(time.Until(g.next))
+	if refused {
+		return nil
+	}
+	return wakeAt(g.Conn, 1)
+}
+
+// buffered is a connection that is read through a buffer: TLS would call the kernel for every few records.
+type buffered struct {
+	net.Conn
+	from *bufio.Reader
+}
+
+// Read reads from the buffer.
+func (b buffered) Read(p []byte) (int, error) { return b.from.Read(p) }
+
+// bufferedWatches takes from a watch all that has come at once. Event by event, HTTP/2 would send the API server a
+// packet for each 4 kB that were read.
+type bufferedWatches struct{ next http.RoundTripper }
+
+// RoundTrip makes the call.
+func (b bufferedWatches) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := b.next.RoundTrip(r)
+	if err == nil && r.URL.Query().Has("watch") {
+		answer.Body = struct {
+			io.Reader
+			io.Closer
+		}{bufio.NewReaderSize(answer.Body, gatherBytes), answer.Body}
+	}
+	return answer, err
+}
+
+// WrappedRoundTripper lets client-go find the connections behind it.
+func (b bufferedWatches) WrappedRoundTripper() http.RoundTripper { return b.next }
