@@ -18,7 +18,7 @@ func (c *Controller) listen() error {
 		c.kube.Trim,
 		func() error { return c.kube.OnClaim(c.wakeOpen) },
 		func() error { return kube.Handle(c.kube.Nodes, c.nodeChanged, c.nodeDeleted) },
-		func() error { return kube.Handle(c.kube.Pods, c.podChanged, c.podChanged) },
+		func() error { return c.kube.OnPod(c.podChanged) },
 		func() error { return kube.Handle(c.kube.Attachments, c.attachmentChanged, c.attachmentChanged) },
 	} {
 		if err := step(); err != nil {
@@ -54,9 +54,9 @@ func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.queue.Add(n.Name)
 }
 
-func (c *Controller) podChanged(p *corev1.Pod) {
+func (c *Controller) podChanged(node string) {
 	c.asides.Stir()
-	c.wakeOpen(p.Spec.NodeName)
+	c.wakeOpen(node)
 }
 
 func (c *Controller) attachmentChanged(va *storagev1.VolumeAttachment) { c.wakeOpen(va.Spec.NodeName) }

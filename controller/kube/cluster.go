@@ -84,7 +84,18 @@ func (k *Cluster) UID(node string) (uid string, there bool) {
 
 // PodsOn gives the pods of a node as the cache has them.
 func (k *Cluster) PodsOn(node string) ([]*corev1.Pod, error) {
-	return ByNode[*corev1.Pod](k.Pods.GetIndexer(), node)
+	cached, err := ByNode[*cachedPod](k.Pods.GetIndexer(), node)
+	pods := make([]*corev1.Pod, len(cached))
+	for i, c := range cached {
+		pods[i] = c.pod()
+	}
+	return pods, err
+}
+
+// OnPod has changed called with the node of a pod that comes, changes or goes; with nothing for one that has none.
+func (k *Cluster) OnPod(changed func(node string)) error {
+	told := func(p *cachedPod) { changed(p.node) }
+	return Handle(k.Pods, told, told)
 }
 
 // AttachmentsOn gives the volumes that are attached to a node as the cache has them.

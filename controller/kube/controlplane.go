@@ -63,22 +63,10 @@ func podRole(p *corev1.Pod) string {
 }
 
 func podRoles(o any) ([]string, error) {
-	if p, ok := o.(*corev1.Pod); ok && podRole(p) != "" {
-		return []string{podRole(p)}, nil
+	if p, ok := o.(*cachedPod); ok && p.role.Value() != "" {
+		return []string{p.role.Value()}, nil
 	}
 	return nil, nil
-}
-
-// What cached static pods keep of their annotations, and all pods of their conditions, shared by all.
-var (
-	staticMark = map[string]string{corev1.MirrorPodAnnotationKey: ""}
-	readyMark  = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-)
-
-func trimStatic(slim, p *corev1.Pod) {
-	if podRole(p) != "" {
-		slim.Annotations = staticMark
-	}
 }
 
 func podReady(p *corev1.Pod) bool {
@@ -155,8 +143,8 @@ func namesByRole(indexer cache.Indexer, role string) map[string]bool {
 		switch o := o.(type) {
 		case *corev1.Node:
 			names[o.Name] = true
-		case *corev1.Pod:
-			names[o.Spec.NodeName] = podReady(o)
+		case *cachedPod:
+			names[o.node] = o.ready
 		}
 	}
 	return names

@@ -7,11 +7,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// daemonSetOwner is the one owner that cached pods keep, shared by all of them.
-var daemonSetOwner = []metav1.OwnerReference{{Kind: "DaemonSet"}}
+const daemonSet = "DaemonSet"
 
 func ownedByDaemonSet(p *corev1.Pod) bool {
-	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == "DaemonSet" })
+	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == daemonSet })
 }
 
 // renames are the controllers that give the next pod another name, so that they do not wait until the last
@@ -31,19 +30,4 @@ func idle(p *corev1.Pod) bool {
 
 func finished(p *corev1.Pod) bool {
 	return p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded
-}
-
-// trimLife keeps of a pod's life what tells whether it has to move.
-func trimLife(slim, p *corev1.Pod) {
-	switch p.Status.Phase {
-	case corev1.PodFailed:
-		slim.Status.Phase = corev1.PodFailed // the constant, not a copy for each pod
-	case corev1.PodSucceeded:
-		slim.Status.Phase = corev1.PodSucceeded
-	}
-	if owner := metav1.GetControllerOfNoCopy(p); ownedByDaemonSet(p) {
-		slim.OwnerReferences = daemonSetOwner
-	} else if owner != nil && finished(p) {
-		slim.OwnerReferences = []metav1.OwnerReference{{Kind: owner.Kind}}
-	}
 }

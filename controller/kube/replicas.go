@@ -136,13 +136,17 @@ func (k *Cluster) Replicas(lost []Lost) []fencing.Replicas {
 		}
 	}
 	for _, o := range k.Pods.GetStore().List() {
-		pod, ok := o.(*corev1.Pod)
-		if !ok || !namespaces[pod.Namespace] {
+		pod, ok := o.(*cachedPod)
+		if !ok || !namespaces[pod.namespace] {
 			continue
 		}
-		for _, f := range familiesOf(pod.Namespace, pod.Name) {
+		for _, f := range familiesOf(pod.namespace, pod.name) {
+			if len(sought[f]) == 0 {
+				continue
+			}
+			whole := pod.pod()
 			for _, i := range sought[f] {
-				k.count(&found[i], pod, lost[i].Node)
+				k.count(&found[i], whole, lost[i].Node)
 			}
 		}
 	}

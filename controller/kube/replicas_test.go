@@ -55,7 +55,7 @@ func BenchmarkReplicas(b *testing.B) {
 	for i := range 100_000 {
 		node := fmt.Sprintf("node-%d", i%5000)
 		name := fmt.Sprintf("db%d-0", i)
-		if err := k.Pods.GetStore().Add(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}, Spec: corev1.PodSpec{NodeName: node}}); err != nil {
+		if err := k.Pods.GetStore().Add(newCachedPod(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name}, Spec: corev1.PodSpec{NodeName: node}})); err != nil {
 			b.Fatal(err)
 		}
 		if i%5000 < 500 {

@@ -32,8 +32,7 @@ func TestIdle(t *testing.T) {
 		if k.deleting {
 			p.DeletionTimestamp = &metav1.Time{}
 		}
-		slim := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{DeletionTimestamp: p.DeletionTimestamp}}
-		trimLife(slim, p)
+		slim := newCachedPod(p).pod()
 		for what, pod := range map[string]*corev1.Pod{"live": p, "cached": slim} {
 			if got := idle(pod); got != k.want {
 				t.Errorf("%s pod of a %q, %s, being deleted %t: idle %t", what, k.owner, k.phase, k.deleting, got)

@@ -9,13 +9,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func podNode(o any) ([]string, error) {
-	if p, ok := o.(*corev1.Pod); ok && p.Spec.NodeName != "" {
-		return []string{p.Spec.NodeName}, nil
-	}
-	return nil, nil
-}
-
 func attachmentNode(o any) ([]string, error) {
 	if va, ok := o.(*storagev1.VolumeAttachment); ok {
 		return []string{va.Spec.NodeName}, nil
@@ -56,35 +49,6 @@ func trimConditions(all []corev1.NodeCondition) (kept []corev1.NodeCondition) {
 		}
 	}
 	return kept
-}
-
-func trimPod(o any) (any, error) {
-	p, ok := o.(*corev1.Pod)
-	if !ok {
-		return o, nil
-	}
-	slim := &corev1.Pod{ObjectMeta: TrimMeta(p.ObjectMeta), Spec: corev1.PodSpec{NodeName: p.Spec.NodeName, Tolerations: p.Spec.Tolerations}}
-	for i := range p.Spec.Volumes {
-		if v := p.Spec.Volumes[i]; v.PersistentVolumeClaim != nil || v.Ephemeral != nil {
-			v.Ephemeral = trimEphemeral(v.Ephemeral)
-			slim.Spec.Volumes = append(slim.Spec.Volumes, v)
-		}
-	}
-	trimLife(slim, p)
-	trimStatic(slim, p)
-	trimRunning(slim, p)
-	if podReady(p) {
-		slim.Status.Conditions = readyMark
-	}
-	slim.DeletionGracePeriodSeconds = p.DeletionGracePeriodSeconds
-	return slim, nil
-}
-
-func trimEphemeral(e *corev1.EphemeralVolumeSource) *corev1.EphemeralVolumeSource {
-	if e == nil {
-		return nil
-	}
-	return &corev1.EphemeralVolumeSource{}
 }
 
 func trimAttachment(o any) (any, error) {

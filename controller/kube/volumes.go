@@ -30,7 +30,7 @@ func VolumesOf(names []string, bound map[string]string, pods []*corev1.Pod, tain
 // volumeUser is what Kubernetes looks at before it lets go of a pod's volumes.
 func volumeUser(pod *corev1.Pod, taint corev1.Taint) fencing.VolumeUser {
 	u := fencing.VolumeUser{
-		Pod: pod.Namespace + "/" + pod.Name, Running: len(pod.Status.ContainerStatuses) > 0, Tolerates: toleratesFor(pod, taint),
+		Pod: pod.Namespace + "/" + pod.Name, Running: anyRuns(pod), Tolerates: toleratesFor(pod, taint),
 		Finished: pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded,
 	}
 	if pod.DeletionTimestamp != nil {
@@ -67,19 +67,15 @@ func toleratesFor(pod *corev1.Pod, taint corev1.Taint) time.Duration {
 	return 0
 }
 
-// runningStatus is the one container that cached pods keep of which any was reported
-// to run, shared by all of them.
-var runningStatus = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
-
-// trimRunning keeps whether any container was reported to run: one that neither waits
+// anyRuns tells whether any container was reported to run: one that neither waits
 // nor has ended (k8s.io/kubernetes v1.37.2, pkg/volume/util, notRunning).
-func trimRunning(slim, p *corev1.Pod) {
+func anyRuns(p *corev1.Pod) bool {
 	for _, statuses := range [][]corev1.ContainerStatus{p.Status.InitContainerStatuses, p.Status.ContainerStatuses, p.Status.EphemeralContainerStatuses} {
 		for i := range statuses {
 			if s := &statuses[i].State; s.Terminated == nil && s.Waiting == nil {
-				slim.Status.ContainerStatuses = runningStatus
-				return
+				return true
 			}
 		}
 	}
+	return false
 }

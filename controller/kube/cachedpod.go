@@ -1,0 +1,117 @@
+package kube
+
+import (
+	"strings"
+	"unique"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
+)
+
+// cachedPod is what the cache keeps of a pod. A corev1.Pod takes more than a kilobyte when it is empty, and of nothing
+// there are so many. What most pods have in common is kept once.
+type cachedPod struct {
+	namespace, name, version, node string
+	uid                            types.UID
+	deleted                        *metav1.Time
+	graceSeconds                   *int64
+	// claims are the names of its claims, those made for its ephemeral volumes included.
+	claims      []string
+	tolerations []unique.Handle[toleration]
+	phase       unique.Handle[corev1.PodPhase]
+	// owner is the kind of who runs it, and role the part of the control plane that it is; empty for none.
+	owner, role    unique.Handle[string]
+	ready, running bool
+}
+
+// toleration is one that can be compared: its seconds stand beside it, and count where it is bounded.
+type toleration struct {
+	of      corev1.Toleration
+	bounded bool
+	seconds int64
+}
+
+func trimPod(o any) (any, error) {
+	if p, ok := o.(*corev1.Pod); ok {
+		return newCachedPod(p), nil
+	}
+	return o, nil
+}
+
+func newCachedPod(p *corev1.Pod) *cachedPod {
+	c := &cachedPod{
+		namespace: p.Namespace, name: p.Name, version: p.ResourceVersion, node: p.Spec.NodeName, uid: p.UID,
+		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds,
+		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
+		ready: podReady(p), running: anyRuns(p),
+	}
+	for _, claim := range claims(p) {
+		c.claims = append(c.claims, strings.TrimPrefix(claim, p.Namespace+"/"))
+	}
+	for _, t := range p.Spec.Tolerations {
+		seconds := t.TolerationSeconds
+		t.TolerationSeconds = nil
+		c.tolerations = append(c.tolerations, unique.Make(toleration{t, seconds != nil, ptr.Deref(seconds, 0)}))
+	}
+	return c
+}
+
+func ownerKind(p *corev1.Pod) string {
+	owner := metav1.GetControllerOfNoCopy(p)
+	switch {
+	case ownedByDaemonSet(p):
+		return daemonSet
+	case owner != nil:
+		return owner.Kind
+	}
+	return ""
+}
+
+// GetObjectMeta tells the cache which pod it is, and which version of it.
+func (c *cachedPod) GetObjectMeta() metav1.Object {
+	return &metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, ResourceVersion: c.version}
+}
+
+// pod gives one that is judged as the whole one would be.
+func (c *cachedPod) pod() *corev1.Pod {
+	p := &corev1.Pod{
+		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, DeletionTimestamp: c.deleted, DeletionGracePeriodSeconds: c.graceSeconds},
+		Spec:       corev1.PodSpec{NodeName: c.node},
+		Status:     corev1.PodStatus{Phase: c.phase.Value()},
+	}
+	for _, claim := range c.claims {
+		p.Spec.Volumes = append(p.Spec.Volumes, corev1.Volume{VolumeSource: corev1.VolumeSource{PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim}}})
+	}
+	for _, shared := range c.tolerations {
+		t := shared.Value()
+		if t.bounded {
+			t.of.TolerationSeconds = ptr.To(t.seconds)
+		}
+		p.Spec.Tolerations = append(p.Spec.Tolerations, t.of)
+	}
+	if kind := c.owner.Value(); kind != "" {
+		p.OwnerReferences = []metav1.OwnerReference{{Kind: kind}}
+	}
+	if c.ready {
+		p.Status.Conditions = readyMark
+	}
+	if c.running {
+		p.Status.ContainerStatuses = runningMark
+	}
+	return p
+}
+
+// What says that a pod is Ready, and that a container of it runs, shared by all.
+var (
+	readyMark   = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
+	runningMark = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}
+)
+
+func podNode(o any) ([]string, error) {
+	if p, ok := o.(*cachedPod); ok && p.node != "" {
+		return []string{p.node}, nil
+	}
+	return nil, nil
+}
