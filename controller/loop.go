@@ -3,6 +3,7 @@ package controller
 import (
 	"context"
 	"errors"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
@@ -49,7 +50,10 @@ func (c *Controller) worker(ctx context.Context) {
 		if shutdown {
 			return
 		}
-		c.turn(ctx, node)
+		// A turn needs a large stack. That of its own goroutine goes with it; hundreds of workers would each keep one.
+		var turn sync.WaitGroup
+		turn.Go(func() { c.turn(ctx, node) })
+		turn.Wait()
 		c.queue.Done(node)
 	}
 }

@@ -1,7 +1,6 @@
 package machines
 
 import (
-	"maps"
 	"slices"
 	"sync"
 
@@ -18,9 +17,9 @@ type Neighbours struct {
 	c     *Asker
 	gate  *Gate
 	mu    sync.Mutex
-	ways  map[string]map[string]wayTo // by node and provider
-	users map[string]int              // of each endpoint
-	named map[string]int              // how many nodes name each machine
+	ways  map[string][]wayTo // by node
+	users map[string]int     // of each endpoint
+	named map[string]int     // how many nodes name each machine
 	// reached are the nodes that are reached the same way, counted anew each second while somebody is silent.
 	reached map[string]*sameWay
 	rounds  map[string]*round
@@ -28,6 +27,7 @@ type Neighbours struct {
 
 // wayTo is how a machine is reached, as far as others may be reached the same way.
 type wayTo struct {
+	provider string
 	// endpoint is who answers, and network where that is.
 	endpoint, network string
 	// machine is the whole address in its one spelling.
@@ -45,25 +45,25 @@ type sameWay struct {
 }
 
 func newNeighbours(c *Asker, most, perNetwork int) *Neighbours {
-	return &Neighbours{c: c, gate: NewGate(most/2, perNetwork/2), ways: map[string]map[string]wayTo{}, users: map[string]int{}, named: map[string]int{}, reached: map[string]*sameWay{}, rounds: map[string]*round{}}
+	return &Neighbours{c: c, gate: NewGate(most/2, perNetwork/2), ways: map[string][]wayTo{}, users: map[string]int{}, named: map[string]int{}, reached: map[string]*sameWay{}, rounds: map[string]*round{}}
 }
 
 // Set takes in how a node's machine is reached; without any way it is forgotten.
 func (h *Neighbours) Set(node string, a fleet.Assignment) {
-	ways := map[string]wayTo{}
+	var ways []wayTo
 	for _, w := range a.Ways {
 		if !w.Usable() || w.Supply {
 			continue
 		}
-		to := wayTo{endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
+		to := wayTo{provider: w.Provider, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
 		if m, managed := w.Driver.(providers.Managed); managed {
 			to.server = m.ManagedBy()
 		}
-		ways[w.Provider] = to
+		ways = append(ways, to)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if maps.Equal(h.ways[node], ways) {
+	if slices.Equal(h.ways[node], ways) {
 		return
 	}
 	for _, to := range h.ways[node] {
@@ -80,11 +80,21 @@ func (h *Neighbours) Set(node string, a fleet.Assignment) {
 	}
 }
 
+// way finds how a provider reaches a node's machine, for the one who holds the lock.
+func (h *Neighbours) way(node, provider string) (to wayTo, known bool) {
+	for _, to := range h.ways[node] {
+		if to.provider == provider {
+			return to, true
+		}
+	}
+	return wayTo{}, false
+}
+
 // twice tells whether another Node names the same machine at the same address, however it is spelled.
 func (h *Neighbours) twice(node, provider string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	to, known := h.ways[node][provider]
+	to, known := h.way(node, provider)
 	return known && h.named[to.machine] > 1
 }
 
@@ -108,13 +118,16 @@ func (h *Neighbours) Count(states map[string]memory.Standing) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	clear(h.reached)
+	if len(states) == 0 {
+		return
+	}
 	for node, ways := range h.ways {
 		s, there := states[node]
 		if !there {
 			continue
 		}
-		for provider, to := range ways {
-			key, _, _ := h.shared(provider, to)
+		for _, to := range ways {
+			key, _, _ := h.shared(to.provider, to)
 			c := h.reached[key]
 			if c == nil {
 				c = &sameWay{living: map[string][]string{}}
@@ -159,7 +172,7 @@ func (h *Neighbours) Show(o *fencing.Observation) {
 
 func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 	h.mu.Lock()
-	to, known := h.ways[node][provider]
+	to, known := h.way(node, provider)
 	key, name, server := h.shared(provider, to)
 	group := h.reached[key]
 	if !known || group == nil {

@@ -33,7 +33,8 @@ type round struct {
 func (h *Neighbours) Ask(node, provider string) {
 	domain := h.c.Memory.Nodes.Domain(node)
 	h.mu.Lock()
-	key, _, _ := h.shared(provider, h.ways[node][provider])
+	to, _ := h.way(node, provider)
+	key, _, _ := h.shared(provider, to)
 	group := h.reached[key]
 	if group == nil {
 		h.mu.Unlock()

@@ -12,6 +12,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic/dynamicinformer"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/util/flowcontrol"
@@ -22,8 +23,9 @@ import (
 
 const (
 	// machineWrites bounds how many FencingMachines are written a second: with a
-	// network of BMCs all of them change.
-	machineWrites = 5
+	// network of BMCs all of them change. machineBurst lets those go together that a survey of 5,000 finds at one
+	// time: to wake up for each costs more than to write it.
+	machineWrites, machineBurst = 8, 40
 	// machineRetry is when it is tried again after the API server has refused them.
 	machineRetry = 10 * time.Minute
 	// machinesWithin is how long a new leader waits for what earlier ones have
@@ -46,7 +48,7 @@ type Store struct {
 }
 
 func newStore(c *Asker) *Store {
-	return &Store{c: c, client: kube.NewMachineClient(c.Kube.Dynamic), pace: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineWrites)}
+	return &Store{c: c, client: kube.NewMachineClient(c.Kube.Dynamic), pace: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
 }
 
 // Load takes in what earlier leaders have learned, and watches for objects that a
@@ -57,7 +59,7 @@ func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	defer enough()
 	for _, step := range []func() error{
 		func() error { return watch.SetTransform(m.trim) },
-		func() error { return kube.Handle(watch, func(*v1alpha1.FencingMachine) {}, m.deleted) },
+		func() error { return kube.Handle(watch, func(*machineStub) {}, m.deleted) },
 		func() error {
 			return watch.SetWatchErrorHandlerWithContext(func(ctx context.Context, r *cache.Reflector, err error) {
 				if m.refused(err) {
@@ -96,12 +98,27 @@ func (m *Store) trim(o any) (any, error) {
 	if _, gone := m.gone.Load(fm.UID); !gone {
 		m.c.Memory.Machines.Add(fm)
 	}
-	return &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: fm.Name, UID: fm.UID, ResourceVersion: fm.ResourceVersion}}, nil
+	return stubOf(fm), nil
+}
+
+// machineStub tells one FencingMachine from another.
+type machineStub struct {
+	Name, version string
+	UID           types.UID
+}
+
+func stubOf(fm *v1alpha1.FencingMachine) *machineStub {
+	return &machineStub{fm.Name, fm.ResourceVersion, fm.UID}
+}
+
+// GetObjectMeta tells it to the cache.
+func (s *machineStub) GetObjectMeta() metav1.Object {
+	return &metav1.ObjectMeta{Name: s.Name, UID: s.UID, ResourceVersion: s.version}
 }
 
 // deleted forgets what was learned: how a person says that a machine, or a part of
 // it, was replaced. It is read anew at once.
-func (m *Store) deleted(fm *v1alpha1.FencingMachine) {
+func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	if m.c.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		m.c.Log.Info("a FencingMachine was deleted; what was learned of the machine is forgotten", zap.String("node", fm.Name))
@@ -127,10 +144,11 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	newly, err := m.store(ctx, n, stored, status)
 	switch {
 	case err == nil:
+		newly.ManagedFields = nil // the API server keeps its own where none are sent
 		m.c.Memory.Machines.Put(n.Name, newly.Status, newly)
 		return
 	case stored != nil && apierrors.IsNotFound(err):
-		m.deleted(stored)
+		m.deleted(stubOf(stored))
 		m.gone.Store(stored.UID, true) // the watch will say so, too, and what it gives then is not to be learned again
 		return
 	}

@@ -65,6 +65,7 @@ type Notifier struct {
 	mu      sync.Mutex
 	board   *board
 	workers map[string]*worker
+	record  lastRecord
 	// term ends with the leader's; nil while another one leads.
 	term    context.Context //nolint:containedctx // it is the term's, not a call's
 	running sync.WaitGroup

@@ -47,6 +47,8 @@ type Survey struct {
 	people *people.Teller
 	mu     sync.Mutex
 	nodes  map[string]*surveyed
+	// looks counts how often it was looked for machines that are due.
+	looks int
 }
 
 // surveyed is what is known of one node's machine.
@@ -59,6 +61,8 @@ type surveyed struct {
 	result  fencing.Readiness
 	doubts  int // in a row
 	alerted time.Time
+	// look is the last of the looks that found its node well.
+	look int
 }
 
 // findings are what one look at a node's machine has brought.
@@ -111,7 +115,7 @@ func (s *Survey) dueNodes() []*corev1.Node {
 	now := s.c.Clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	seen := make(map[string]bool, len(s.nodes))
+	s.looks++
 	var due []*corev1.Node
 	nodes := s.c.Kube.Nodes.GetStore().List()
 	for _, o := range nodes {
@@ -122,19 +126,19 @@ func (s *Survey) dueNodes() []*corev1.Node {
 		if kube.ReadyStatus(n) != fencing.ReadyTrue {
 			continue // of a node that is not well its case tells
 		}
-		seen[n.Name] = true
 		k := s.nodes[n.Name]
 		if k == nil {
 			k = &surveyed{due: now.Add(spread(n.Name, now, s.first(n, len(nodes))))}
 			s.nodes[n.Name] = k
 		}
+		k.look = s.looks
 		if !k.asking && !k.due.After(now) {
 			k.asking = true
 			due = append(due, n)
 		}
 	}
-	for name := range s.nodes {
-		if !seen[name] {
+	for name, k := range s.nodes {
+		if k.look != s.looks {
 			delete(s.nodes, name)
 			s.forget(name)
 		}
