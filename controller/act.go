@@ -154,6 +154,9 @@ func (c *Controller) afterLastLook(ctx context.Context, kase fencing.Case, actio
 
 // mark taints or untaints the Node (S10).
 func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
+	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
+		return nil // a last look would only find it there, while other taints wait for the API server
+	}
 	return c.afterLastLook(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
 		ops := kube.TaintPatch(n, kase)
 		ok := true
@@ -171,6 +174,7 @@ func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing
 		}
 		if action == fencing.ActionTaint {
 			c.pace.Tainted(kase.Node)
+			c.memory.Cases.Tainted(kase.Node, c.clock.Now())
 		}
 		c.log.Info("node patched", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action))
 		return nil

@@ -44,8 +44,9 @@ func (c *Controller) store(ctx context.Context, seen *view, dec *fencing.Decisio
 	if created || len(seen.stored.Status.Timeline) == 0 {
 		dec.Entries = dec.Case.Timeline // what was said while the case was provisional is told now
 	}
+	journal := c.record(seen, *dec)
 	answered := c.pace.Asks(node)
-	newly, err := c.write(whenUrgent(ctx, *dec), seen.stored, dec.Case, c.record(seen, *dec))
+	newly, err := c.write(whenUrgent(ctx, *dec), seen.stored, dec.Case, journal)
 	answered()
 	if err != nil {
 		c.memory.Cases.NotStored(node, *dec, !refused(err), c.clock.Now())

@@ -44,6 +44,8 @@ type OpenCase struct {
 	reserved bool
 	// saved is when the newest reading was asked for that has been stored.
 	saved time.Time
+	// tainted is when the API server has taken the taint that is intended, as long as nothing was stored since.
+	tainted time.Time
 }
 
 // NewOpenCase gives a case as it is stored; without an object it is provisional.
@@ -205,6 +207,26 @@ func (b *Cases) Provisional(dec fencing.Decision, now time.Time) bool {
 		b.setPage(node, nil)
 	}
 	return true
+}
+
+// watchTellsWithin is how long the watch is given to tell of our own taint.
+const watchTellsWithin = 2 * time.Second
+
+// Tainted takes in that the API server has taken the taint of the node's case.
+func (b *Cases) Tainted(node string, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if p := b.byNode[node]; p != nil {
+		p.tainted = now
+	}
+}
+
+// JustTainted tells whether that was so short a time ago that the caches may not have it yet.
+func (b *Cases) JustTainted(node string, now time.Time) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	p := b.byNode[node]
+	return p != nil && now.Sub(p.tainted) < watchTellsWithin
 }
 
 // maxDoubts is how many decisions are kept of which it is not known whether they were

@@ -23,17 +23,22 @@ const (
 // of these, too (S14).
 const othersEvery = 4
 
+// besideReleases is how many other turns may call the API server while nodes are being tainted. Kubernetes calls nodes
+// not Ready in waves, and what is only written down can wait until one is over.
+const besideReleases = fewestTurns
+
 // Places bound how many turns call the API server at once. In an outage it is slow, and most turns have only something
-// to write down.
+// to write down. Releases have places of their own, which the rest cannot take.
 type Places struct {
-	wake     func(node string)
-	throttle *throttle
+	wake           func(node string)
+	releases, rest *throttle
 	// most is how many of the others may have a place.
 	most int
 
 	mu sync.Mutex
 	// taken are the nodes that have a place, by their lane.
 	taken   map[string]Lane
+	count   [allLanes]int
 	waiting [allLanes][]string
 	// since is how many places were given since one of the others had one.
 	since int
@@ -42,22 +47,21 @@ type Places struct {
 // NewPlaces gives places for so many turns of the others, and for more that are urgent: these wait for none of the
 // others, which wait for the API server. wake has a node decided about anew whose place is free.
 func NewPlaces(others int, wake func(node string)) *Places {
-	return &Places{wake: wake, throttle: newThrottle(urgentAndOthers(others)), most: others, taken: map[string]Lane{}}
+	return &Places{
+		wake: wake, most: others, taken: map[string]Lane{},
+		releases: newThrottle(releasesEach*others, slowForTaint), rest: newThrottle(restEach*others, slowAnswer),
+	}
 }
 
-func urgentAndOthers(others int) int {
-	if others == 1 {
-		return 1 // one node after the other
-	}
-	return 4 * others
-}
+// For each place of the others there are so many for releases, and so many for all the rest together.
+const releasesEach, restEach = 4, 2
 
 // Workers is how many there have to be, so that each place is of use and a decision waits for nobody who has one.
 func (p *Places) Workers() int {
 	if p.most == 1 {
-		return 1
+		return 1 // one node after the other
 	}
-	return urgentAndOthers(p.most) + p.most
+	return (releasesEach + restEach + 1) * p.most
 }
 
 // Enter gives the node a place. Where there is none it waits, is woken when there is one, and is to be decided about
@@ -82,14 +86,20 @@ func (p *Places) Enter(node string, in Lane) bool {
 func (p *Places) Leave(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.taken, node)
+	if in, has := p.taken[node]; has {
+		p.count[in]--
+		delete(p.taken, node)
+	}
 	for _, other := range p.give() {
 		p.wake(other)
 	}
 }
 
 // Answered takes in how long the API server took for an answer.
-func (p *Places) Answered(took time.Duration) { p.throttle.answered(took) }
+func (p *Places) Answered(took time.Duration) {
+	p.releases.answered(took)
+	p.rest.answered(took)
+}
 
 // wait has a node wait in a lane. One that is decided about again meanwhile keeps its place there.
 func (p *Places) wait(node string, in Lane) {
@@ -104,14 +114,11 @@ func (p *Places) wait(node string, in Lane) {
 
 // give gives the free places away, and tells to whom.
 func (p *Places) give() (nodes []string) {
-	for allowed := p.throttle.allowed(); len(p.taken) < allowed; {
-		next := p.next()
-		if next == allLanes {
-			break
-		}
+	for next := p.next(); next != allLanes; next = p.next() {
 		node := p.waiting[next][0]
 		p.waiting[next] = p.waiting[next][1:]
 		p.taken[node] = next
+		p.count[next]++
 		nodes = append(nodes, node)
 	}
 	return nodes
@@ -119,9 +126,9 @@ func (p *Places) give() (nodes []string) {
 
 // next is the lane whose turn it is; allLanes when nobody waits who may have a place.
 func (p *Places) next() Lane {
-	others := len(p.waiting[Others]) > 0 && p.others() < p.most
+	others := p.mayEnter(Others)
 	for l := Releases; l < Others; l++ {
-		if len(p.waiting[l]) > 0 && !(others && p.since >= othersEvery-1) {
+		if p.mayEnter(l) && !(others && p.since >= othersEvery-1) {
 			p.since++
 			return l
 		}
@@ -133,11 +140,18 @@ func (p *Places) next() Lane {
 	return Others
 }
 
-func (p *Places) others() (n int) {
-	for _, l := range p.taken {
-		if l == Others {
-			n++
-		}
+// mayEnter tells whether somebody waits in a lane, and there is room.
+func (p *Places) mayEnter(in Lane) bool {
+	rest := p.count[UnderWay] + p.count[Others]
+	switch {
+	case len(p.waiting[in]) == 0, len(p.taken) >= p.Workers():
+		return false
+	case in == Releases:
+		return p.count[Releases] < p.releases.allowed()
+	case in == Others && p.count[Others] >= p.most:
+		return false
+	case p.count[Releases] > 0:
+		return rest < besideReleases
 	}
-	return n
+	return rest < p.rest.allowed()
 }

@@ -1,6 +1,7 @@
 package queue
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"testing"
@@ -112,5 +113,37 @@ func TestSlowServerHasFewer(t *testing.T) {
 	}
 	if p.Leave("off-1"); woken != 2 {
 		t.Errorf("%d go on when it is quick again", woken)
+	}
+}
+
+// TestReleasesWaitForNobodyElse: not for those that have taken all other places, nor because answers were slow that
+// would not have failed a taint. Meanwhile few of the rest go on, and never none.
+func TestReleasesWaitForNobodyElse(t *testing.T) {
+	woken := 0
+	p := NewPlaces(32, func(string) { woken++ })
+	var rest []string
+	for i := range 500 {
+		if node := fmt.Sprint("on-", i); p.Enter(node, UnderWay) {
+			rest = append(rest, node)
+		}
+	}
+	for i := range 100 {
+		p.Answered(2 * time.Second)
+		if !p.Enter(fmt.Sprint("off-", i), Releases) {
+			t.Fatalf("release %d waits", i)
+		}
+	}
+	for _, node := range rest {
+		p.Answered(time.Millisecond)
+		p.Leave(node)
+	}
+	if woken != besideReleases {
+		t.Errorf("%d of the rest go on beside the releases", woken)
+	}
+	for i := range 100 {
+		p.Leave(fmt.Sprint("off-", i))
+	}
+	if woken != len(rest) {
+		t.Errorf("%d of the rest go on after them, and %d did before", woken, len(rest))
 	}
 }

@@ -11,29 +11,35 @@ import (
 type throttle struct {
 	mu   sync.Mutex
 	most float64
+	// slow is from where on an answer is a sign that too many wait.
+	slow time.Duration
 	// turns is how many may be at once.
 	turns float64
 }
 
 const (
-	// slowAnswer is from where on an answer is a sign that too many wait. A taint takes three, within the 10 s for
-	// which a reading counts.
-	slowAnswer = time.Second
+	// slowAnswer is that for what can wait, which gives way early. slowForTaint is that for taints, which give way only
+	// before they would fail: the last look and the patch have 5 s together, and a reading counts for 10 s.
+	slowAnswer, slowForTaint = time.Second, 2500 * time.Millisecond
 	// fewestTurns go on however slow it is.
 	fewestTurns = 4
 )
 
-func newThrottle(most int) *throttle {
-	return &throttle{most: float64(most), turns: float64(most)}
+func newThrottle(most int, slow time.Duration) *throttle {
+	return &throttle{most: float64(most), slow: slow, turns: float64(most)}
 }
 
 // answered takes in how long an answer took. Many that are slow come at once, so that each takes off a little.
+// Each that is far from slow gives a turn back: a server that has stalled once is not spared for minutes.
 func (t *throttle) answered(took time.Duration) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if took > slowAnswer {
+	switch {
+	case took > t.slow:
 		t.turns = max(t.turns*0.9, min(fewestTurns, t.most))
-	} else {
+	case took < t.slow/4:
+		t.turns = min(t.turns+1, t.most)
+	default:
 		t.turns = min(t.turns+1/t.turns, t.most)
 	}
 }

@@ -1,0 +1,93 @@
+package simulation
+
+import (
+	"slices"
+	"sync"
+	"testing"
+	"time"
+)
+
+// strained is an API server as it is in an outage: it does one thing after the other, writing a case is dear, and now
+// and then it does nothing for us.
+type strained struct {
+	// read is what reading takes; a write takes twice that, and that of a case eight times.
+	read, stall time.Duration
+
+	mu            sync.Mutex
+	free, stalled time.Time
+	calls         map[string]int
+	patched       map[string]time.Time
+}
+
+func (s *strained) answer(c call) error {
+	if c.resource == "machine" || c.election() {
+		return nil
+	}
+	took := s.read
+	if c.writes() {
+		took *= 2
+	}
+	if c.writes() && c.resource == "fencingcases" {
+		took *= 4
+	}
+	s.mu.Lock()
+	if c.verb == "patch" && time.Since(s.stalled) > 20*time.Second { // in the middle of a wave
+		s.stalled = time.Now()
+		took += s.stall
+	}
+	wait := max(0, time.Until(s.free)) + took
+	s.free = time.Now().Add(wait)
+	s.calls[c.verb+" "+c.resource]++
+	if c.verb == "patch" {
+		s.patched[c.name] = s.free
+	}
+	s.mu.Unlock()
+	time.Sleep(wait)
+	return nil
+}
+
+// TestReleasesInWaves: machines die at a rate of 500 a minute, and Kubernetes calls their nodes not Ready in waves, every
+// five seconds. No taint waits for nodefence, whatever else is to be written and though some answers are slow.
+func TestReleasesInWaves(t *testing.T) {
+	inWorld(t, func(w *world) {
+		const dead = 200
+		w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
+		w.addGroups(250, 0, "")
+		l := w.followLosses()
+		p := w.start()
+		w.run(35 * time.Second)
+		api := &strained{read: 2 * time.Millisecond, stall: 1200 * time.Millisecond, calls: map[string]int{}, patched: map[string]time.Time{}}
+		w.intercept(api.answer)
+		notReady := map[string]time.Time{}
+		follow := w.everySecond
+		w.everySecond = func() {
+			follow()
+			w.credulous = time.Now().Unix()%5 != 0
+			for node := range l.lostAt {
+				if !w.credulous && notReady[node].IsZero() && time.Since(w.kubelets[node].renewed) >= gracePeriod {
+					notReady[node] = time.Now()
+				}
+			}
+		}
+		for some := range slices.Chunk(w.nodes[50:50+dead], 25) {
+			l.strike(0, some...)
+			w.run(3 * time.Second)
+		}
+		l.check(promisedAlone)
+		api.mu.Lock()
+		defer api.mu.Unlock()
+		var took []time.Duration
+		for node, at := range notReady {
+			took = append(took, api.patched[node].Sub(at))
+		}
+		slices.Sort(took)
+		quick, all := p.within("nodefence_taint_own_duration_seconds", .25)
+		t.Logf("%d of %d taints took nodefence itself 250 ms at most; not Ready → taint: median %s, p99 %s; calls: %v", quick, all, took[dead/2], took[dead*99/100], api.calls)
+		if quick != dead || took[dead*99/100] > 3*time.Second {
+			t.Error("too slow")
+		}
+		if api.calls["get nodes"] != dead || api.calls["update fencingcases"] > 5*dead {
+			t.Error("more than one last look and five writes of the case for each taint")
+		}
+	})
+}
