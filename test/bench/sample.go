@@ -149,21 +149,21 @@ func (s sample) atMost(before sample, histogram string, part float64) time.Durat
 	return longest
 }
 
-// queued is how long calls like the controller's have waited since before in the API server's own
+// queued is how long the controller's calls have waited since before in the API server's own
 // queues (priority and fairness), in the mean.
 func (s sample) queued(before sample) time.Duration {
 	const metric = "apiserver_flowcontrol_request_wait_duration_seconds"
 	since := func(of string) float64 {
-		return sumOf(ofServiceAccounts(s.server), metric+of) - sumOf(ofServiceAccounts(before.server), metric+of)
+		return sumOf(ofNodefence(s.server), metric+of) - sumOf(ofNodefence(before.server), metric+of)
 	}
 	return time.Duration(since("_sum") / max(1, since("_count")) * 1e9)
 }
 
-// ofServiceAccounts are the metrics of the calls that the API server counts as service accounts'.
-func ofServiceAccounts(metrics string) string {
+// ofNodefence are the metrics of the calls in the flow schemas of config/rbac/flow.yaml.
+func ofNodefence(metrics string) string {
 	var own strings.Builder
 	for line := range strings.Lines(metrics) {
-		if strings.Contains(line, `flow_schema="service-accounts"`) {
+		if strings.Contains(line, `flow_schema="nodefence`) {
 			own.WriteString(line)
 		}
 	}
