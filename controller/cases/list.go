@@ -12,28 +12,25 @@ import (
 // List reads all objects of a resource whole. It decodes them at once into their type, which takes a fifth of the time that
 // a dynamic client takes. With the objects come the errors of those that cannot be read: they hide no other.
 func List[T any](ctx context.Context, r *Reader, resource string) (all []*T, unreadable []error, err error) {
-	for next := ""; ; {
-		body, err := r.part(ctx, resource, next, runtime.ContentTypeJSON)
-		if err != nil {
-			return nil, nil, err
-		}
+	err = r.eachPart(ctx, resource, runtime.ContentTypeJSON, func(body []byte) (next string, err error) {
 		var p part[T]
 		if json.Unmarshal(body, &p) != nil {
 			var broken []error
 			p, broken, err = readEach[T](body)
 			if err != nil {
-				return nil, nil, fmt.Errorf("list %s: the API server's answer is no list: %w", resource, err)
+				return "", fmt.Errorf("list %s: the API server's answer is no list: %w", resource, err)
 			}
 			unreadable = append(unreadable, broken...)
 		}
 		for i := range p.Items {
 			all = append(all, &p.Items[i])
 		}
-		next = p.Metadata.Continue
-		if next == "" {
-			return all, unreadable, nil
-		}
+		return p.Metadata.Continue, nil
+	})
+	if err != nil {
+		return nil, nil, err
 	}
+	return all, unreadable, nil
 }
 
 // part is an answer with some objects of a list.

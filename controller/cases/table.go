@@ -63,34 +63,21 @@ func compareTrue(a, b bool) int {
 // Table lists a custom resource of nodefence's.
 func (r *Reader) Table(ctx context.Context, resource string) ([]Row, error) {
 	var all []Row
-	for next := ""; ; {
-		body, err := r.part(ctx, resource, next, AsTable)
-		if err != nil {
-			return nil, err
-		}
+	err := r.eachPart(ctx, resource, AsTable, func(body []byte) (string, error) {
 		var t metav1.Table
 		if err := json.Unmarshal(body, &t); err != nil || t.Kind != "Table" {
-			return nil, fmt.Errorf("list %s: the API server's answer is no table (%s %s): %w", resource, t.APIVersion, t.Kind, err)
+			return "", fmt.Errorf("list %s: the API server's answer is no table (%s %s): %w", resource, t.APIVersion, t.Kind, err)
 		}
 		all = append(all, readTable(&t)...)
-		next = t.Continue
-		if next == "" || len(all) >= mostRows {
-			return all, nil
+		if len(all) >= mostRows {
+			return "", nil
 		}
-	}
-}
-
-// part reads the next objects of a list.
-func (r *Reader) part(ctx context.Context, resource, next, accept string) ([]byte, error) {
-	request := r.api.Get().Resource(resource).SetHeader("Accept", accept).Param("limit", fmt.Sprint(rowsAtOnce))
-	if next != "" {
-		request = request.Param("continue", next)
-	}
-	body, err := bodyOf(request.Do(ctx))
+		return t.Continue, nil
+	})
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", resource, err)
+		return nil, err
 	}
-	return body, nil
+	return all, nil
 }
 
 func readTable(t *metav1.Table) []Row {
