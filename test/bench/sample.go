@@ -33,7 +33,8 @@ type sample struct {
 func take(ctx context.Context, w *story.World) (s sample, err error) {
 	body, err := get(ctx, w.MetricsURL())
 	if err != nil {
-		return s, err
+		_, ended := w.Footprint() // with its last words
+		return s, cmp.Or(ended, err)
 	}
 	s.at, s.metrics = time.Now(), string(body)
 	server, err := w.Cluster.Admin.CoreV1().RESTClient().Get().AbsPath("/metrics").Do(ctx).Raw()
