@@ -19,8 +19,15 @@ import (
 // compared with the seconds between two renewals, of a node or of the leader.
 const gatherFor = 250 * time.Millisecond
 
-// gatherBytes is more than 5,000 nodes' renewals take in that time.
-const gatherBytes = 128 << 10
+const (
+	// gatherBytes is more than 5,000 nodes' renewals take in that time.
+	gatherBytes = 128 << 10
+	// floodBytes, read at once, may be all that TCP let the API server send. More may wait there, and the leader's own
+	// renewal behind it.
+	floodBytes = 32 << 10
+	// restBytes is for how much the kernel makes room during a rest.
+	restBytes = 1 << 20
+)
 
 // renewals gives a client for Leases. It has a connection of its own: there are hundreds of renewals
 // a second in a large cluster, and to wake up for each costs more than to read it.
@@ -55,7 +62,7 @@ func (g *gathering) Read(p []byte) (int, error) {
 		return 0, fmt.Errorf("let renewals gather: %w", err)
 	}
 	n, err := g.Conn.Read(p)
-	if n < len(p) {
+	if n < min(len(p), floodBytes) {
 		g.next = time.Now().Add(gatherFor)
 	}
 	return n, err
@@ -66,7 +73,7 @@ func (g *gathering) rest() error {
 	if !time.Now().Before(g.next) {
 		return nil
 	}
-	refused := wakeAt(g.Conn, gatherBytes) != nil // that only costs processor time
+	refused := wakeAt(g.Conn, restBytes) != nil // that only costs processor time
 	time.Sleep(time.Until(g.next))
 	if refused {
 		return nil

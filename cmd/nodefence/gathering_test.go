@@ -21,14 +21,15 @@ func TestGathering(t *testing.T) {
 		there int
 		takes time.Duration // for ten reads
 	}{
-		"renewals": {there: 300, takes: 9 * gatherFor},
-		"a list":   {there: 1 << 20, takes: 0},
+		"renewals":      {there: 300, takes: 9 * gatherFor},
+		"a full window": {there: 60_000, takes: 0},
+		"a list":        {there: 1 << 20, takes: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				conn, begin := gathering{Conn: arrivals{there: c.there}}, time.Now()
 				for range 10 {
-					if n, err := conn.Read(make([]byte, 1000)); err != nil || n != min(c.there, 1000) {
+					if n, err := conn.Read(make([]byte, gatherBytes)); err != nil || n != min(c.there, gatherBytes) {
 						t.Fatalf("%d bytes, %v", n, err)
 					}
 				}
