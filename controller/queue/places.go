@@ -24,7 +24,8 @@ const (
 const othersEvery = 4
 
 // besideReleases is how many other turns may call the API server while nodes are being tainted. Kubernetes calls nodes
-// not Ready in waves, and what is only written down can wait until one is over.
+// not Ready in waves, and what is only written down can wait until one is over. With fewer, proofs break that
+// wait to be stored.
 const besideReleases = fewestTurns
 
 // Places bound how many turns call the API server at once. In an outage it is slow, and most turns have only something
