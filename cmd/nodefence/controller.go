@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"net"
 	"os"
-	"runtime/debug"
 	"strings"
 	"time"
 
@@ -124,11 +123,6 @@ func runController(ctx context.Context, f controllerFlags) error {
 		return err
 	}
 	defer func() { _ = log.Sync() }() // stderr cannot be synced everywhere
-	if os.Getenv("GOGC") == "" {
-		// The caches live long and little garbage is made: less headroom costs
-		// hardly any time, and every node of a small cluster has to give it.
-		debug.SetGCPercent(40)
-	}
 	klog.SetLogger(zapr.NewLogger(controller.Repeated(log.Named("client-go")).WithOptions(zap.IncreaseLevel(zap.WarnLevel))))
 	if f.identity == "" {
 		host, err := os.Hostname()
@@ -258,6 +252,7 @@ func serveAndRun(ctx context.Context, f controllerFlags, log *zap.Logger, c *con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
+	g.Go(func() error { beThrifty(ctx, log); return nil })
 	for _, site := range sites {
 		g.Go(func() error { return site.Serve(ctx) })
 	}

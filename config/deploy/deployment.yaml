@@ -90,7 +90,7 @@ spec:
             scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
-        # Measured: docs/install.md. No limits: it needs most when most has failed.
+        # Measured: docs/performance.md. No limits: it needs most when most has failed.
         resources:
           requests:
             cpu: 50m

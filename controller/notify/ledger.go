@@ -43,7 +43,7 @@ func (n *Notifier) Record() []byte {
 	for name, w := range n.workers {
 		all[name] = w.sent()
 	}
-	return pack(all)
+	return n.record.of(all)
 }
 
 // Resume takes in what the last leader has recorded, before it is told of any case. What cannot be read is
