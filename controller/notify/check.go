@@ -55,11 +55,13 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 		if err != nil {
 			return struct{}{}, err
 		}
+		sending := ctx
 		if to.alerts {
 			test.Entry.Severity = fencing.Critical
+			sending = context.WithoutCancel(ctx) // one that is given up half-way may ring, and would never be ended
 		}
 		v := test.View(ch.Cluster)
-		if err := n.try(ctx, to, w.write(v, nil), "the message was answered with"); err != nil || !to.alerts {
+		if err := n.try(sending, to, w.write(v, nil), "the message was answered with"); err != nil || !to.alerts {
 			return struct{}{}, err
 		}
 		sleep(ctx, n.s.Ring)
