@@ -25,8 +25,8 @@ var apart = []string{"/test/e2e", "/test/controlplane", "/test/impact", "/test/s
 // everyDay has all that `make mutations` counts on.
 func everyDay(others []string) plan {
 	return plan{
-		{{".", "./test/e2e -parallel 3 -run " + daily}},
-		{{".", "-p 4 " + strings.Join(others, " ")}},
+		{{".", "./test/e2e -parallel 4 -run " + daily}},
+		{{".", "-p 5 " + strings.Join(others, " ")}},
 		{
 			{".", "./test/simulation -skip ^TestSeeds$"},
 			{".", "./test/simulation -run ^TestSeeds$ -seeds 100"},
@@ -61,6 +61,7 @@ func choose(ctx context.Context, args []string) (plan, error) {
 	others := slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
 		return slices.ContainsFunc(apart, func(end string) bool { return strings.HasSuffix(p, end) })
 	})
+	slices.Reverse(others) // drivers and labs wait longest
 	fmt.Println("Left to `make nightly`: the longer stories on a real control plane, the pages in a browser, watchdogs under QEMU, and deeper searches.")
 	return everyDay(others), nil
 }
