@@ -22,15 +22,15 @@ demo: ## Show the main job on a real control plane: five stories with a timeline
 	@$(GO) run ./test/demo
 
 .PHONY: test
-test: ## Run all tests, with the real control plane and the real peers
+test: ## Run the tests for each change, with the real control plane and the real peers
 	@$(GO) run ./test/runtests
 
 .PHONY: nightly
-nightly: ## Run the tests that take minutes and seldom find anything
+nightly: ## Run the rest: the longer stories, a browser, QEMU, deeper searches
 	@$(GO) run ./test/runtests -nightly
 
 .PHONY: watchdog
-watchdog: ## Run the agent on six machines under QEMU, with their watchdogs (about 20 minutes)
+watchdog: ## Run the agent on six machines under QEMU, with their watchdogs (about 15 minutes)
 	@command -v qemu-system-x86_64 >/dev/null || { echo "make watchdog: NOT RUN: QEMU is missing (Debian: qemu-system-x86)" >&2; exit 1; }
 	$(GO) test ./test/watchdog -v -count 1 -timeout 60m
 
@@ -89,13 +89,10 @@ soak: ## Search more states of the core (STATES=200000 of each setting), then pl
 	$(GO) test -c -o bin/simulation.test ./test/simulation
 	bin/simulation.test -test.run TestSeeds -test.timeout 0 -soak $(or $(FROM),2000)
 
+MODULES ?= . test/deploy test/image test/page cmd/release
 .PHONY: lint
 lint: ## Run golangci-lint (built from its module the first time)
-	$(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
-	cd test/deploy && $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
-	cd test/page && $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
-	cd test/image && $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
-	cd cmd/release && $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./...
+	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
 
 .PHONY: sbom bom
 sbom: build bom ## List what is linked into bin/nodefence as bin/nodefence.cdx.json (CycloneDX)

@@ -9,11 +9,11 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: read
+    # As root on Debian the tests install their peers, and find the kernel for the watchdogs' machines.
+    container: golang:1.26.8-bookworm
     steps:
     - uses: actions/checkout@v5
       with:
         persist-credentials: false
-    - uses: actions/setup-go@v6
-      with:
-        go-version-file: go.mod
-    - run: make nightly
+    - run: git config --global --add safe.directory "$PWD"
+    - run: make nightly lint

@@ -73,10 +73,10 @@ func (g *gathering) rest() error {
 	if !time.Now().Before(g.next) {
 		return nil
 	}
-	refused := wakeAt(g.Conn, restBytes) != nil // that only costs processor time
+	refused := wakeAt(g.Conn, restBytes) != nil
 	time.Sleep(time.Until(g.next))
 	if refused {
-		return nil
+		return nil //nolint:nilerr // that only costs processor time
 	}
 	return wakeAt(g.Conn, 1)
 }
