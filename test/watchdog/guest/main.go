@@ -104,7 +104,7 @@ func connect(name, ip string) {
 func start() *exec.Cmd {
 	//nolint:noctx // it ends with the machine
 	agent := exec.Command("/nodefence-agent", "--node", os.Getenv("NODE"), "--address", os.Getenv("ADDRESS"), "--server", "https://kubernetes.default.svc",
-		"--host", "/", "--state", "/disk", "--account", "/disk", "--allow-virtual-for-tests")
+		"--host", "/", "--state", "/disk", "--account", "/disk", "--never-sleeps", "--allow-virtual-for-tests")
 	agent.Stderr = os.Stdout
 	must(agent.Start())
 	return agent
