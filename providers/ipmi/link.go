@@ -25,27 +25,25 @@ const (
 // link is a UDP socket to one controller, for one call.
 type link struct {
 	conn net.Conn
-	stop func() bool
 	// patience is how long the next answer may take, after the slowest so far: a controller
 	// that needs a while for each would else be asked for more than it can do, and the log-in
 	// takes the answer to the last copy alone.
 	patience time.Duration
 }
 
-// dial opens a socket whose reads end with ctx.
 func dial(ctx context.Context, address string) (*link, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "udp", address)
 	if err != nil {
 		return nil, providers.Problemf(providers.ClassifyNetwork(err), "no way to the controller; check the address and the network: %v", err)
 	}
-	return &link{conn: conn, stop: context.AfterFunc(ctx, func() { _ = conn.SetReadDeadline(time.Unix(1, 0)) })}, nil
+	return &link{conn: conn}, nil
 }
 
-func (l *link) close() {
-	l.stop()
-	_ = l.conn.Close()
-}
+func (l *link) close() { _ = l.conn.Close() }
+
+// wake ends the read that waits.
+func (l *link) wake() { _ = l.conn.SetReadDeadline(time.Unix(1, 0)) }
 
 // send sends once and waits for nothing.
 func (l *link) send(pkt []byte) { _, _ = l.conn.Write(pkt) }
@@ -54,6 +52,8 @@ func (l *link) send(pkt []byte) { _, _ = l.conn.Write(pkt) }
 // a datagram (nil, or an error that is final) or ctx ends. Datagrams of which
 // accept says errNotOurs are passed over: anybody may send one.
 func (l *link) exchange(ctx context.Context, what string, next func() ([]byte, error), accept func(pkt []byte) error) error {
+	// By this very context: woken by its parent, we might not see it ended yet, and wait again.
+	defer context.AfterFunc(ctx, l.wake)()
 	buf := make([]byte, maxDatagram)
 	var junk error
 	junked := 0
@@ -70,14 +70,14 @@ func (l *link) exchange(ctx context.Context, what string, next func() ([]byte, e
 			return l.broken(ctx, what, err)
 		}
 		again := time.Now().Add(wait)
-		for {
+		for time.Now().Before(again) {
 			if err := l.setDeadline(ctx, again); err != nil {
 				return silence(ctx, what, sent, junked, junk)
 			}
 			n, err := l.conn.Read(buf)
 			var timeout net.Error
 			if errors.As(err, &timeout) && timeout.Timeout() {
-				break
+				continue // it may be the end of an earlier exchange that woke us
 			}
 			if err != nil {
 				return l.broken(ctx, what, err)
