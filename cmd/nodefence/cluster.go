@@ -116,18 +116,3 @@ func restConfig(a *access) (*rest.Config, error) {
 	cfg.DisableCompression = a.uncompressed
 	return cfg, nil
 }
-
-// eventsPerSecond is how many Events are written. They have a limit of their own: in an outage
-// there are more of them than of all else, and nothing may wait for them.
-const eventsPerSecond = 50
-
-// events gives the client that writes Events.
-func (c *cluster) events() (typedcorev1.EventInterface, error) {
-	cfg := rest.CopyConfig(c.config)
-	cfg.RateLimiter = kube.NewRateLimiter(eventsPerSecond, 4*eventsPerSecond)
-	client, err := typedcorev1.NewForConfig(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("cluster: %w", err)
-	}
-	return client.Events(""), nil
-}

@@ -1,0 +1,74 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"hash/crc32"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/kubernetes/scheme"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/record"
+
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+const (
+	// eventsPerSecond is how many Events are written. They have a limit of their own: in an outage
+	// there are more of them than of all else, and nothing may wait for them.
+	eventsPerSecond = 50
+	// eventsAtOnce is how many are under way. One recorder of client-go waits for each answer, and drops what is more than
+	// 1,000 behind: where answers take 250 ms, as in an outage, it writes four a second.
+	eventsAtOnce = 4
+	// eventsRemembered is how many are known again when they repeat: client-go's default, for all recorders together.
+	eventsRemembered = 4096
+)
+
+// events gives the client that writes Events.
+func (c *cluster) events() (typedcorev1.EventInterface, error) {
+	cfg := rest.CopyConfig(c.config)
+	cfg.RateLimiter = kube.NewRateLimiter(eventsPerSecond, 4*eventsPerSecond)
+	client, err := typedcorev1.NewForConfig(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	return client.Events(""), nil
+}
+
+// recorders write Events side by side, and those of one object in their order.
+type recorders [eventsAtOnce]record.EventRecorder
+
+// newRecorders makes some that write until ctx ends.
+func newRecorders(ctx context.Context, to typedcorev1.EventInterface) (all recorders) {
+	for i := range all {
+		b := record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{LRUCacheSize: eventsRemembered / eventsAtOnce}))
+		b.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: to})
+		all[i] = b.NewRecorder(scheme.Scheme, corev1.EventSource{Component: "nodefence"})
+	}
+	return all
+}
+
+func (r recorders) of(about runtime.Object) record.EventRecorder {
+	ref, ok := about.(*corev1.ObjectReference)
+	if !ok {
+		return r[0]
+	}
+	return r[crc32.ChecksumIEEE([]byte(ref.Name))%eventsAtOnce]
+}
+
+// Event records one, and does not wait until it is written.
+func (r recorders) Event(about runtime.Object, kind, reason, message string) {
+	r.of(about).Event(about, kind, reason, message)
+}
+
+// Eventf is Event with a format.
+func (r recorders) Eventf(about runtime.Object, kind, reason, format string, args ...any) {
+	r.of(about).Eventf(about, kind, reason, format, args...)
+}
+
+// AnnotatedEventf is Eventf with annotations.
+func (r recorders) AnnotatedEventf(about runtime.Object, annotations map[string]string, kind, reason, format string, args ...any) {
+	r.of(about).AnnotatedEventf(about, annotations, kind, reason, format, args...)
+}
