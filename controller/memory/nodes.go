@@ -23,6 +23,8 @@ type NodeHealth struct {
 	byDomain   map[string]fencing.Counts
 	// lately and unnoticed are fencing.Counts.Lately and Unnoticed of the last look.
 	lately, unnoticed int
+	// troubled counts the nodes that are down or called off.
+	troubled int
 }
 
 type nodeState struct {
@@ -121,6 +123,9 @@ func (h *NodeHealth) count(s nodeState, sign int) {
 		return c
 	}
 	h.all = add(h.all)
+	if now := s.standing(); now.Down || now.Off {
+		h.troubled += sign
+	}
 	if s.domain == "" {
 		return
 	}
@@ -207,14 +212,7 @@ func (h *NodeHealth) Standing(name string) Standing {
 func (h *NodeHealth) Standings() map[string]Standing {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	troubled := false
-	for _, s := range h.nodes {
-		if now := s.standing(); now.Down || now.Off {
-			troubled = true
-			break
-		}
-	}
-	if !troubled {
+	if h.troubled == 0 {
 		return nil
 	}
 	all := make(map[string]Standing, len(h.nodes))

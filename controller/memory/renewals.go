@@ -18,6 +18,8 @@ type Renewals struct {
 	// next is when the next Lease may be late, and sooner tells that this has changed.
 	next   time.Time
 	Sooner chan struct{}
+	// noneLateBefore spares the look at thousands of Leases each second.
+	noneLateBefore time.Time
 }
 
 type renewal struct {
@@ -45,8 +47,16 @@ func (w *Renewals) Observe(node string, l fencing.LeaseFacts, now time.Time) tim
 		r.LeaseFacts = l
 		w.seen[node] = r
 		w.plan(r)
+		w.expect(r)
 	}
 	return l.SeenAt
+}
+
+// expect takes in when the node would count as silent.
+func (w *Renewals) expect(r renewal) {
+	if at := r.LateAt(fencing.LateAfter); at.Before(w.noneLateBefore) {
+		w.noneLateBefore = at
+	}
 }
 
 // plan has the next look made in time for a renewal.
@@ -75,8 +85,13 @@ func (w *Renewals) Late(node string, now time.Time) bool {
 func (w *Renewals) allLate(now time.Time) map[string]time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+	if now.Before(w.noneLateBefore) {
+		return nil
+	}
+	w.noneLateBefore = now.Add(fencing.LateAfter)
 	late := map[string]time.Duration{}
 	for node, r := range w.seen {
+		w.expect(r)
 		if r.Late(now, fencing.LateAfter) {
 			late[node] = r.Age(now)
 		}

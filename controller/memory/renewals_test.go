@@ -1,0 +1,52 @@
+package memory
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// While all is well nobody is looked at. Whatever happens, what is said of all is what is said of each.
+func TestAllAgreeWithEach(t *testing.T) {
+	nodes := []string{"a", "b", "c"}
+	for seed := range uint64(200) {
+		dice := rand.New(rand.NewPCG(seed, 0))
+		renewals, health := newRenewals(), newNodeHealth()
+		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+		for range 300 {
+			now = now.Add(time.Duration(dice.IntN(6)) * time.Second)
+			happen(dice, nodes[dice.IntN(len(nodes))], now, renewals, health)
+			health.Listen(now, renewals)
+			for _, node := range nodes {
+				if all, one := health.late[node], renewals.Late(node, now); all != one {
+					t.Fatalf("seed %d: %s is late among all: %t, and by itself: %t", seed, node, all, one)
+				}
+				if all, one := health.Standings()[node], health.Standing(node); all != one {
+					t.Fatalf("seed %d: %s stands among all: %+v, and by itself: %+v", seed, node, all, one)
+				}
+			}
+		}
+	}
+}
+
+func happen(dice *rand.Rand, node string, now time.Time, renewals *Renewals, health *NodeHealth) {
+	lease := renewals.Get(node)
+	switch dice.IntN(12) {
+	case 0:
+		renewals.Gone(node, dice.IntN(2) == 0)
+	case 1:
+		health.Remove(node)
+	case 2, 3, 4:
+		facts := fencing.NodeFacts{Name: node, Exists: true, Ready: fencing.ReadyTrue}
+		facts.Taint.Present = dice.IntN(5) == 0
+		health.Set(facts, "", "", now)
+	case 5, 6: // without a renewal
+		lease.Duration = time.Duration(dice.IntN(2)) * time.Hour
+		renewals.Observe(node, lease, now)
+	default:
+		lease.Exists, lease.RenewedAt = true, now
+		renewals.Observe(node, lease, now)
+	}
+}
