@@ -176,7 +176,7 @@ and the taint is not put back, also where it went faster than any watch could sh
 
 * The remediation of Cluster API and Metal3 before it touches the Node: it lies on their
   Machine objects, mostly in another cluster. Its cordon can be respected
-  (` + "`leaveAlone.cordoned`" + `), and its taint is.
+  (` + "`leaveAlone.cordoned`" + `), and its taint is. Better: [let it ask nodefence](detectors.md#machinehealthcheck).
 * A Medik8s operator that keeps its Leases in another namespace (` + "`LEASE_NAMESPACE`" + `): its taints are
   recognised, its Leases are not.
 * A SelfNodeRemediation or FenceAgentsRemediation object before its operator has tainted the Node.

@@ -40,7 +40,7 @@ func Refused(exists bool, why string) Outcome {
 	return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NotLookedAfter", Message: why}
 }
 
-// Of is the outcome as the case stands. Success is what the detector is after: the machine is proved off, and the
+// Of is the outcome as the case stands. Success is what the detector is after: the node is fenced, and the
 // workloads are free to run elsewhere.
 func Of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
 	if !o.Node.Exists {
@@ -56,13 +56,13 @@ func of(p fencing.Policy, c fencing.Case) Outcome {
 	tainted := !c.Taint.AppliedAt.IsZero() && c.Taint.RemovedAt.IsZero()
 	switch {
 	case c.Open() && tainted && !c.Taint.EvacuatedAt.IsZero() && c.State != fencing.Distrusted:
-		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the machine was proved off, and everything has left the node that had to: see fencingcase " + c.Name}
+		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the node is fenced, and everything has left it that had to: see fencingcase " + c.Name}
 	case p.Mode == fencing.Observe:
 		return Outcome{Succeeded: metav1.ConditionFalse, Reason: string(fencing.ReasonObserveOnly), Message: fmt.Sprintf("the mode of group %s is Observe: nodefence changes nothing", p.Group)}
 	case c.Open() && c.Held():
 		return waits(string(c.Hold.Reason), "held: "+c.Hold.Message)
 	case c.Open() && tainted:
-		return waits(c.State.String(), "the machine is proved off and the node is tainted; its workloads are leaving: see fencingcase "+c.Name)
+		return waits(c.State.String(), "the node is fenced and tainted; its workloads are leaving: see fencingcase "+c.Name)
 	case c.Open():
 		n := len(c.Timeline)
 		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // until when it is waited

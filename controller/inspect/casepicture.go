@@ -215,8 +215,11 @@ func unanswered(kind string) string {
 	return "no answer: " + kind
 }
 
-// proofBy says what a provider's proof is of.
+// proofBy says what a provider's proof is of. Without a provider it is a person's word.
 func proofBy(s *v1alpha1.FencingCaseStatus, provider string) string {
+	if provider == "" {
+		return "confirmed off"
+	}
 	for _, w := range s.Witnesses {
 		if w.Provider == provider && slices.ContainsFunc(w.Readings, func(r v1alpha1.Reading) bool { return r.Watchdog != nil }) {
 			return "proved ended"

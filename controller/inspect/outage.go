@@ -36,6 +36,8 @@ type Outage struct {
 	Steps []Step `json:"steps"`
 	// closedAt is set where the case was closed before the workload was seen to run again.
 	closedAt time.Time
+	// proof is what the taint rests on, such as "proved off".
+	proof string
 }
 
 // followedFor is how long the controller looks after workloads whose case is closed.
@@ -87,6 +89,9 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 			o.RunsSince = &at
 		case !earlier:
 			o.closedAt = when(s.ClosedAt)
+		}
+		if s.Taint != nil {
+			o.proof = proofBy(s, s.Taint.Provider)
 		}
 		if w.RunsOn != nil {
 			o.RunsOn = w.RunsOn.Names

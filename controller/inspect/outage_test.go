@@ -41,6 +41,7 @@ func lost() *v1alpha1.FencingCase {
 // TestOutages: what the owners of a namespace read after one of its nodes was lost.
 func TestOutages(t *testing.T) {
 	fc := lost()
+	fc.Status.Taint.Provider = "bmc"
 	o := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(fc))
 	o.Unread = 2
 	style := inspect.Style{Width: 120}
@@ -97,5 +98,18 @@ func TestOutageFilter(t *testing.T) {
 	}
 	if got := o.Only(inspect.OutageFilter{Node: "node-2"}); len(got.Down)+len(got.Over) != 0 {
 		t.Errorf("another node's: %+v", got)
+	}
+}
+
+// A machine that its watchdog has reset may run again, and a person's word is no proof.
+func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
+	for provider, want := range map[string]string{"bmc": "proved off", "dog": "proved ended", "": "confirmed off"} {
+		fc := lost()
+		fc.Status.Taint.Provider = provider
+		fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}}}
+		got := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportPage().Text(inspect.Style{Width: 120})
+		if !strings.Contains(got, "node-1 was "+want) || provider != "bmc" && strings.Contains(got, "proved off") {
+			t.Errorf("by %q it was %s:\n%s", provider, want, got)
+		}
 	}
 }
