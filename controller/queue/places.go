@@ -50,7 +50,7 @@ type Places struct {
 func NewPlaces(others int, wake func(node string)) *Places {
 	return &Places{
 		wake: wake, most: others, taken: map[string]Lane{},
-		releases: newThrottle(releasesEach*others, slowForTaint), rest: newThrottle(restEach*others, slowAnswer),
+		releases: newThrottle(releasesEach*others, slowForTaint, patienceForTaint), rest: newThrottle(restEach*others, slowAnswer, 0),
 	}
 }
 

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -93,11 +94,14 @@ func TestUrgentMeanwhile(t *testing.T) {
 
 // TestSlowServerHasFewer: an API server that gets slow has fewer turns to serve, and those that wait go on when it is
 // quick again.
-func TestSlowServerHasFewer(t *testing.T) {
+func TestSlowServerHasFewer(t *testing.T) { synctest.Test(t, slowServerHasFewer) }
+
+func slowServerHasFewer(t *testing.T) {
 	woken := 0
 	p := NewPlaces(9, func(string) { woken++ })
 	for range 1000 {
 		p.Answered(time.Minute)
+		time.Sleep(15 * time.Millisecond)
 	}
 	has := 0
 	for _, node := range []string{"off-1", "off-2", "off-3", "off-4", "off-5", "off-6"} {
@@ -146,4 +150,19 @@ func TestReleasesWaitForNobodyElse(t *testing.T) {
 	if woken != len(rest) {
 		t.Errorf("%d of the rest go on after them, and %d did before", woken, len(rest))
 	}
+}
+
+// TestStallTakesFewPlaces: many late answers that come together are one sign.
+func TestStallTakesFewPlaces(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		p := NewPlaces(32, func(string) {})
+		for range 100 {
+			p.Answered(4 * time.Second)
+		}
+		for i := range 100 {
+			if !p.Enter(fmt.Sprint("off-", i), Releases) {
+				t.Fatalf("release %d waits", i)
+			}
+		}
+	})
 }

@@ -15,18 +15,24 @@ type throttle struct {
 	slow time.Duration
 	// turns is how many may be at once.
 	turns float64
+	// patience is for how long after a slow answer further ones tell nothing new, and cutAt is when that came.
+	patience time.Duration
+	cutAt    time.Time
 }
 
 const (
 	// slowAnswer is that for what can wait, which gives way early. slowForTaint is that for taints, which give way only
 	// before they would fail: the last look and the patch have 5 s together, and a reading counts for 10 s.
 	slowAnswer, slowForTaint = time.Second, 2500 * time.Millisecond
+	// patienceForTaint tells a server that has stalled, and then gives all its answers late and together, from one that stays
+	// slow. Fewer turns would not have helped the first, and the next taints would wait for nothing.
+	patienceForTaint = 500 * time.Millisecond
 	// fewestTurns go on however slow it is.
 	fewestTurns = 4
 )
 
-func newThrottle(most int, slow time.Duration) *throttle {
-	return &throttle{most: float64(most), slow: slow, turns: float64(most)}
+func newThrottle(most int, slow, patience time.Duration) *throttle {
+	return &throttle{most: float64(most), slow: slow, patience: patience, turns: float64(most)}
 }
 
 // answered takes in how long an answer took. Many that are slow come at once, so that each takes off a little.
@@ -36,7 +42,10 @@ func (t *throttle) answered(took time.Duration) {
 	defer t.mu.Unlock()
 	switch {
 	case took > t.slow:
-		t.turns = max(t.turns*0.9, min(fewestTurns, t.most))
+		if time.Since(t.cutAt) >= t.patience {
+			t.cutAt = time.Now()
+			t.turns = max(t.turns*0.9, min(fewestTurns, t.most))
+		}
 	case took < t.slow/4:
 		t.turns = min(t.turns+1, t.most)
 	default:

@@ -5,6 +5,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/controller/kube"
 )
 
 // strained is an API server as it is in an outage: it does one thing after the other, writing a case is dear, and now
@@ -42,6 +44,9 @@ func (s *strained) answer(c call) error {
 		s.patched[c.name] = s.free
 	}
 	s.mu.Unlock()
+	if c.resource == "secrets" {
+		wait = min(wait, time.Second) // then the caller goes on with the one that it has
+	}
 	time.Sleep(wait)
 	return nil
 }
@@ -49,6 +54,13 @@ func (s *strained) answer(c call) error {
 // TestReleasesInWaves: machines die at a rate of 500 a minute, and Kubernetes calls their nodes not Ready in waves, every
 // five seconds. No taint waits for nodefence, whatever else is to be written and though some answers are slow.
 func TestReleasesInWaves(t *testing.T) {
+	for stall, within := range map[time.Duration]time.Duration{1200 * time.Millisecond: 3 * time.Second, 4 * time.Second: 8 * time.Second} {
+		t.Run(stall.String(), func(t *testing.T) { releasesInWaves(t, stall, within) })
+	}
+}
+
+func releasesInWaves(t *testing.T, stall, within time.Duration) {
+	t.Helper()
 	inWorld(t, func(w *world) {
 		const dead = 200
 		w.workers, w.config = 32, promptConfig+"budget: {maxConcurrent: 1000, maxUnhealthy: 100%}\n"
@@ -56,7 +68,7 @@ func TestReleasesInWaves(t *testing.T) {
 		l := w.followLosses()
 		p := w.start()
 		w.run(35 * time.Second)
-		api := &strained{read: 2 * time.Millisecond, stall: 1200 * time.Millisecond, calls: map[string]int{}, patched: map[string]time.Time{}}
+		api := &strained{read: 2 * time.Millisecond, stall: stall, calls: map[string]int{}, patched: map[string]time.Time{}}
 		w.intercept(api.answer)
 		notReady := map[string]time.Time{}
 		follow := w.everySecond
@@ -83,10 +95,10 @@ func TestReleasesInWaves(t *testing.T) {
 		slices.Sort(took)
 		quick, all := p.within("nodefence_taint_own_duration_seconds", .25)
 		t.Logf("%d of %d taints took nodefence itself 250 ms at most; not Ready → taint: median %s, p99 %s; calls: %v", quick, all, took[dead/2], took[dead*99/100], api.calls)
-		if quick != dead || took[dead*99/100] > 3*time.Second {
+		if quick != dead || took[dead*99/100] > within {
 			t.Error("too slow")
 		}
-		if api.calls["get nodes"] != dead || api.calls["update fencingcases"] > 5*dead {
+		if within < kube.PatchDeadline && (api.calls["get nodes"] != dead || api.calls["update fencingcases"] > 5*dead) { // beyond, some begin anew
 			t.Error("more than one last look and five writes of the case for each taint")
 		}
 	})
