@@ -44,7 +44,7 @@ type options struct {
 	// Nodes, Pods, Domains and Failures are the size of the large cluster, and Smaller are the
 	// nodes of another one; 0 for none.
 	Nodes, Pods, Domains, Failures, Smaller int
-	Watched                                 time.Duration
+	Watched, Aged                           time.Duration
 	Profile, Flags                          string
 	// Sizes are the nodes of the played clusters, with commas between, and Program is what runs there.
 	Sizes, Program string
@@ -68,6 +68,7 @@ func run() int {
 	flag.IntVar(&o.Domains, "domains", 20, "failure domains of the large cluster")
 	flag.IntVar(&o.Failures, "failures", 500, "how many of its machines lose their power within a minute")
 	flag.DurationVar(&o.Watched, "watched", time.Minute, "how long the idle controller is watched")
+	flag.DurationVar(&o.Aged, "aged", 18*time.Minute, "when it is watched again in the large cluster: the survey has its lasting pace after 18m; 0 for never")
 	flag.StringVar(&o.Profile, "profile", "", "folder for CPU profiles of the controller in the large cluster, or the last played one")
 	flag.StringVar(&o.Flags, "flags", "", "further flags of the controller in the large cluster, such as \"--workers 8\"")
 	flag.StringVar(&o.Sizes, "sizes", "100,1000,5000,10000,20000", "of growth: nodes of the played clusters")

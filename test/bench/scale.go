@@ -34,6 +34,7 @@ func measureScale(ctx context.Context, o options) (r result, err error) {
 	if o.Smaller > 0 {
 		smaller := o
 		smaller.Nodes = o.Smaller
+		smaller.Aged = 0
 		smaller.Failures = o.Failures * o.Smaller / o.Nodes
 		sizes = append(sizes, smaller)
 	}
@@ -108,16 +109,26 @@ func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	return w.GroundTruth()
 }
 
-// idle measures what the controller uses when nothing happens.
+// idle measures what the controller uses when nothing happens: in its first minutes, in which it writes down the
+// machines, and when it knows them all.
 func idle(ctx context.Context, w *story.World, o options, r *result) error {
-	if err := wait(ctx, settled); err != nil {
+	aged := time.Now().Add(o.Aged)
+	if err := idleAfter(ctx, w, o, settled, "just installed", r); err != nil || o.Aged == 0 {
+		return err
+	}
+	o.Watched *= 3 // the collector runs so seldom then that a minute may have none of it
+	return idleAfter(ctx, w, o, time.Until(aged), "idle", r)
+}
+
+func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duration, when string, r *result) error {
+	if err := wait(ctx, rest); err != nil {
 		return err
 	}
 	before, err := take(ctx, w)
 	if err != nil {
 		return err
 	}
-	stop := profile(ctx, o, "idle.pprof", o.Watched)
+	stop := profile(ctx, o, strings.ReplaceAll(when, " ", "-")+".pprof", o.Watched)
 	if err := wait(ctx, o.Watched); err != nil {
 		return err
 	}
@@ -127,7 +138,7 @@ func idle(ctx context.Context, w *story.World, o options, r *result) error {
 		return err
 	}
 	fmt.Fprintf(os.Stderr, "Calls to the API server in %s:\n%s", o.Watched, after.asked(before))
-	size := fmt.Sprintf("%d nodes, %d pods, idle: ", o.Nodes, o.Nodes*o.Pods)
+	size := fmt.Sprintf("%d nodes, %d pods, %s: ", o.Nodes, o.Nodes*o.Pods, when)
 	core := 100 * (after.use.CPU - before.use.CPU).Seconds() / o.Watched.Seconds()
 	requests := (after.sum("rest_client_requests_total") - before.sum("rest_client_requests_total")) / o.Watched.Seconds()
 	surveyed := (after.sum("nodefence_readings_total") - before.sum("nodefence_readings_total")) / o.Watched.Seconds()
