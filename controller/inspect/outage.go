@@ -34,10 +34,10 @@ type Outage struct {
 	WaitsFor string `json:"waitsFor,omitempty"`
 	// Steps are where the time went, in their order.
 	Steps []Step `json:"steps"`
+	// Proof is what the taint rests on: "proved off", "proved ended" by a watchdog, or "confirmed off" by a person.
+	Proof string `json:"proof,omitempty"`
 	// closedAt is set where the case was closed before the workload was seen to run again.
 	closedAt time.Time
-	// proof is what the taint rests on, such as "proved off".
-	proof string
 }
 
 // followedFor is how long the controller looks after workloads whose case is closed.
@@ -54,6 +54,9 @@ type Step struct {
 
 // Workload names what was down, as kubectl does.
 func (o Outage) Workload() string { return strings.ToLower(o.Kind) + "/" + o.Name }
+
+// proof allows for the page of an earlier version, which does not tell.
+func (o Outage) proof() string { return cmp.Or(o.Proof, "proved off") }
 
 // Lasted is how long it was down; empty where that is not known.
 func (o Outage) Lasted(now time.Time) string {
@@ -91,7 +94,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 			o.closedAt = when(s.ClosedAt)
 		}
 		if s.Taint != nil {
-			o.proof = proofBy(s, s.Taint.Provider)
+			o.Proof = proofBy(s, s.Taint.Provider)
 		}
 		if w.RunsOn != nil {
 			o.RunsOn = w.RunsOn.Names

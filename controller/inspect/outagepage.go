@@ -92,7 +92,7 @@ func (o Outage) Means(s Step) string {
 	case "noticed":
 		return "nodefence noticed it"
 	case "proved":
-		return o.Node + " was " + o.proof
+		return o.Node + " was " + o.proof()
 	case "released":
 		return "Kubernetes let go of its pods there"
 	case "detached":

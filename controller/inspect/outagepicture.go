@@ -36,7 +36,7 @@ func lostNodeLane(w Outage) picture.Lane {
 	lane := picture.Lane{Title: w.Node, Marks: []picture.Mark{{At: w.DownSince, Says: "silent", Tone: picture.Lost}}}
 	for _, s := range w.Steps {
 		if s.What == "proved" {
-			lane.Marks = append(lane.Marks, picture.Mark{At: s.At, Says: w.proof, Tone: picture.Off})
+			lane.Marks = append(lane.Marks, picture.Mark{At: s.At, Says: w.proof(), Tone: picture.Off})
 		}
 	}
 	return lane
