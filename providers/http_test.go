@@ -17,7 +17,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {
@@ -211,7 +210,7 @@ func TestDeadlines(t *testing.T) {
 	for name, url := range map[string]string{"silent": silent.URL, "dribbling": dribbling.URL} {
 		began := time.Now()
 		_, err := do(t, providers.Request{Method: http.MethodGet, URL: url}, 0, 100*time.Millisecond)
-		if took := time.Since(began); took > providertest.Patient(300*time.Millisecond) {
+		if took := time.Since(began); took > 300*time.Millisecond {
 			t.Errorf("%s: %v", name, took)
 		}
 		if kind, words := providers.ExplainHTTP(err); kind != fencing.TimedOut || words != "no complete answer within the deadline" {
