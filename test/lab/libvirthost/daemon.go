@@ -170,6 +170,11 @@ func (d *Daemon) ReadOnlySocket() string { return d.File("libvirt-sock-ro") }
 // Close ends the daemon and removes its files.
 func (d *Daemon) Close() {
 	if d.keeper != nil {
+		// QEMU outlives its daemon. One that no longer answers has been reported by the test.
+		guests, _, _ := d.keeper.ConnectListAllDomains(1, client.ConnectListDomainsActive)
+		for _, guest := range guests {
+			_ = d.keeper.DomainDestroy(guest)
+		}
 		_ = d.keeper.Disconnect()
 	}
 	if d.cmd != nil && d.cmd.Process != nil {
