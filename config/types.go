@@ -68,13 +68,13 @@ type Provider struct {
 // CredentialSource is where credentials are read from: exactly one field is set.
 // They are read whenever they are needed, so that a rotation needs no restart.
 type CredentialSource struct {
-	// Secret is a Secret with the keys username and password, or kubeconfig. Default: none.
+	// Secret is a Secret with the keys username and password; for a provider it may have kubeconfig instead. Default: none.
 	Secret *SecretReference `json:"secret,omitempty"`
 	// File is the absolute path of a YAML file with the keys username and
-	// password, or of a kubeconfig. Default: none.
+	// password, or of a provider's kubeconfig. Default: none.
 	File string `json:"file,omitempty"`
 	// Directory is the absolute path of a directory with the files username and
-	// password, or kubeconfig, such as a mounted Secret. Default: none.
+	// password, or a provider's kubeconfig, such as a mounted Secret. Default: none.
 	Directory string `json:"directory,omitempty"`
 }
 
