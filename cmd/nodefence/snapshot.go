@@ -33,9 +33,20 @@ type snapshot struct {
 	unreadable []error
 }
 
-// read takes a snapshot. All is asked for at once: of a large cluster each part takes its time. Of several errors it gives
-// that of the first part, whichever came first.
-func (c *cluster) read(ctx context.Context) (s snapshot, err error) {
+// openCases selects the cases that have not come to their end: few, among those of years.
+const openCases = "status.state!=Closed"
+
+// read takes a snapshot.
+func (c *cluster) read(ctx context.Context) (snapshot, error) { return c.readWith(ctx, "") }
+
+// readPresent takes one that may lack the closed cases.
+func (c *cluster) readPresent(ctx context.Context) (snapshot, error) {
+	return c.readWith(ctx, openCases)
+}
+
+// readWith takes one with the cases that a field selector chooses. All is asked for at once: of a large cluster each part
+// takes its time. Of several errors it gives that of the first part, whichever came first.
+func (c *cluster) readWith(ctx context.Context, caseFields string) (s snapshot, err error) {
 	reader, err := cases.NewReader(c.config)
 	if err != nil {
 		return s, err
@@ -45,7 +56,10 @@ func (c *cluster) read(ctx context.Context) (s snapshot, err error) {
 	var reading sync.WaitGroup
 	reading.Go(func() { s.nodes, failed[0] = c.listNodes(ctx) })
 	reading.Go(func() {
-		s.cases, broken[0], failed[1] = cases.List[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource)
+		s.cases, failed[1] = kube.Narrowed(caseFields, func(fields string) (found []*v1alpha1.FencingCase, err error) {
+			found, broken[0], err = cases.Select[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource, fields)
+			return found, err
+		})
 	})
 	reading.Go(func() {
 		s.machines, broken[1], failed[2] = cases.List[v1alpha1.FencingMachine](ctx, reader, v1alpha1.FencingMachines.Resource)

@@ -57,7 +57,7 @@ which nodes are left alone, and which notifications do not arrive.` + ownersHelp
 				}
 				return f.show(cmd.OutOrStdout(), o.StatusPage(), o)
 			}
-			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).read)
+			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).readPresent)
 			if err != nil {
 				return err
 			}

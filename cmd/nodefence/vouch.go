@@ -171,11 +171,7 @@ func (n *tally) take(requests []*v1alpha1.FencingRequest, words []word, out io.W
 func (c *cluster) confirmations(ctx context.Context) ([]*v1alpha1.FencingRequest, error) {
 	ctx, cancel := context.WithTimeout(ctx, requestWithin)
 	defer cancel()
-	client := kube.NewRequestClient(c.dynamic)
-	found, err := client.Select(ctx, "spec.action="+confirmOff)
-	if apierrors.IsBadRequest(err) {
-		found, err = client.List(ctx) // Kubernetes 1.30 selects no custom resources by their fields
-	}
+	found, err := kube.NewRequestClient(c.dynamic).Select(ctx, "spec.action="+confirmOff)
 	_, err = kube.Tolerate(err)
 	return found, err
 }

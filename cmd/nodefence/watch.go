@@ -16,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -37,7 +38,7 @@ func watchStatus(ctx context.Context, f *viewFlags, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	last, err := cl.read(ctx)
+	last, err := cl.readPresent(ctx)
 	if err != nil { // a watch that may not be would be tried for ever
 		return err
 	}
@@ -95,10 +96,10 @@ func await(ctx context.Context, d time.Duration) {
 
 // follow watches what a snapshot has, and tells of each change.
 func (c *cluster) follow(ctx context.Context, changed chan<- struct{}) (func() snapshot, error) {
-	nodes := informerOf(ctx, c, corev1.SchemeGroupVersion.WithResource("nodes"), changed)
-	cases := informerOf(ctx, c, v1alpha1.FencingCases, changed)
-	machines := informerOf(ctx, c, v1alpha1.FencingMachines, changed)
-	requests := informerOf(ctx, c, v1alpha1.FencingRequests, changed)
+	nodes := informerOf(ctx, c, corev1.SchemeGroupVersion.WithResource("nodes"), "", changed)
+	cases := informerOf(ctx, c, v1alpha1.FencingCases, openCases, changed)
+	machines := informerOf(ctx, c, v1alpha1.FencingMachines, "", changed)
+	requests := informerOf(ctx, c, v1alpha1.FencingRequests, "", changed)
 	if !cache.WaitForCacheSync(ctx.Done(), nodes.HasSynced, cases.HasSynced, machines.HasSynced, requests.HasSynced) {
 		return nil, errors.New("stopped before the cluster was read")
 	}
@@ -107,12 +108,12 @@ func (c *cluster) follow(ctx context.Context, changed chan<- struct{}) (func() s
 	}, nil
 }
 
-// informerOf keeps the objects of a resource as the API server has them.
-func informerOf(ctx context.Context, c *cluster, of schema.GroupVersionResource, changed chan<- struct{}) cache.SharedIndexInformer {
+// informerOf keeps the objects of a resource as the API server has them: at least those that a field selector chooses.
+func informerOf(ctx context.Context, c *cluster, of schema.GroupVersionResource, fields string, changed chan<- struct{}) cache.SharedIndexInformer {
 	r := c.dynamic.Resource(of)
 	informer := cache.NewSharedIndexInformer(&cache.ListWatch{
-		ListWithContextFunc:  func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) { return r.List(ctx, opts) },
-		WatchFuncWithContext: r.Watch,
+		ListWithContextFunc:  narrowed(fields, func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) { return r.List(ctx, opts) }),
+		WatchFuncWithContext: narrowed(fields, r.Watch),
 	}, &unstructured.Unstructured{}, 0, cache.Indexers{})
 	tell := func() {
 		select {
@@ -126,6 +127,15 @@ func informerOf(ctx context.Context, c *cluster, of schema.GroupVersionResource,
 	})
 	go informer.RunWithContext(ctx)
 	return informer
+}
+
+func narrowed[T any](fields string, ask func(context.Context, metav1.ListOptions) (T, error)) func(context.Context, metav1.ListOptions) (T, error) {
+	return func(ctx context.Context, opts metav1.ListOptions) (T, error) {
+		return kube.Narrowed(fields, func(fields string) (T, error) {
+			opts.FieldSelector = fields
+			return ask(ctx, opts)
+		})
+	}
 }
 
 // stored gives the objects, sorted as a list has them. One that cannot be read is left out.

@@ -721,6 +721,13 @@ spec:
                   while it is not held.
                 format: date-time
                 type: string
+              watchdogs:
+                description: 'Of a summary, which has no readings: the providers that
+                  were watchdogs.'
+                items:
+                  type: string
+                type: array
+                x-kubernetes-list-type: atomic
               witnesses:
                 description: What each provider has said of the machine.
                 items:
@@ -1057,6 +1064,8 @@ spec:
         required:
         - spec
         type: object
+    selectableFields:
+    - jsonPath: .status.state
     served: true
     storage: true
     subresources:

@@ -13,6 +13,7 @@ import (
 // +kubebuilder:subresource:status
 // +kubebuilder:resource:scope=Cluster,shortName=fcase,categories=nodefence
 // +kubebuilder:metadata:annotations="helm.sh/resource-policy=keep"
+// +kubebuilder:selectablefield:JSONPath=`.status.state`
 // +kubebuilder:printcolumn:name="Node",type=string,JSONPath=`.spec.nodeName`
 // +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.state`
 // +kubebuilder:printcolumn:name="Verdict",type=string,JSONPath=`.status.verdict.kind`
@@ -159,6 +160,10 @@ type FencingCaseStatus struct {
 	// When the case was cut to a summary, long after it was closed.
 	// +optional
 	SummarizedAt *metav1.MicroTime `json:"summarizedAt,omitempty"`
+	// Of a summary, which has no readings: the providers that were watchdogs.
+	// +optional
+	// +listType=atomic
+	Watchdogs []string `json:"watchdogs,omitempty"`
 	// Proved: the machine is proved off. Held: the case may not go on. Tainted:
 	// the node carries the case's taint. Evacuated: nothing that had to leave is left.
 	// +optional

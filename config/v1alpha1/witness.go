@@ -1,6 +1,10 @@
 package v1alpha1
 
-import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+)
 
 // Witness is what one provider has said of the machine.
 type Witness struct {
@@ -121,4 +125,15 @@ type Reading struct {
 	// The part of the answer that counted.
 	// +optional
 	Raw string `json:"raw,omitempty"`
+}
+
+// WatchdogProviders names the providers whose proof is that a boot has ended, not that the machine is off.
+func (s *FencingCaseStatus) WatchdogProviders() []string {
+	names := slices.Clone(s.Watchdogs)
+	for _, w := range s.Witnesses {
+		if slices.ContainsFunc(w.Readings, func(r Reading) bool { return r.Watchdog != nil }) {
+			names = append(names, w.Provider)
+		}
+	}
+	return names
 }

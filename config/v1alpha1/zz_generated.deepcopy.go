@@ -309,6 +309,11 @@ func (in *FencingCaseStatus) DeepCopyInto(out *FencingCaseStatus) {
 		in, out := &in.SummarizedAt, &out.SummarizedAt
 		*out = (*in).DeepCopy()
 	}
+	if in.Watchdogs != nil {
+		in, out := &in.Watchdogs, &out.Watchdogs
+		*out = make([]string, len(*in))
+		copy(*out, *in)
+	}
 	if in.Conditions != nil {
 		in, out := &in.Conditions, &out.Conditions
 		*out = make([]v1.Condition, len(*in))

@@ -12,7 +12,12 @@ import (
 // List reads all objects of a resource whole. It decodes them at once into their type, which takes a fifth of the time that
 // a dynamic client takes. With the objects come the errors of those that cannot be read: they hide no other.
 func List[T any](ctx context.Context, r *Reader, resource string) (all []*T, unreadable []error, err error) {
-	err = r.eachPart(ctx, resource, runtime.ContentTypeJSON, func(body []byte) (next string, err error) {
+	return Select[T](ctx, r, resource, "")
+}
+
+// Select does the same for those that a field selector chooses.
+func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all []*T, unreadable []error, err error) {
+	err = r.eachPart(ctx, listing{resource: resource, fields: fields, accept: runtime.ContentTypeJSON}, func(body []byte) (next string, err error) {
 		var p part[T]
 		if json.Unmarshal(body, &p) != nil {
 			var broken []error

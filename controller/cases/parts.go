@@ -5,17 +5,26 @@ import (
 	"context"
 	"fmt"
 	"sync"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
+
+// listing is what is asked for: the objects of a resource that a field selector chooses, in a form.
+type listing struct {
+	resource, fields, accept string
+	// bare has a table come without the metadata of its objects.
+	bare bool
+}
 
 // eachPart has the parts of a list taken in, until take names no next one. To decode a part takes as long as the API
 // server takes to make one, so the next is asked for meanwhile.
-func (r *Reader) eachPart(ctx context.Context, resource, accept string, take func(body []byte) (next string, err error)) error {
+func (r *Reader) eachPart(ctx context.Context, l listing, take func(body []byte) (next string, err error)) error {
 	var asking sync.WaitGroup
 	defer asking.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	ask := func(next string) func() ([]byte, error) {
-		answer := sync.OnceValues(func() ([]byte, error) { return r.part(ctx, resource, next, accept) })
+		answer := sync.OnceValues(func() ([]byte, error) { return r.part(ctx, l, next) })
 		asking.Go(func() { _, _ = answer() }) // it is kept for who needs it
 		return answer
 	}
@@ -47,14 +56,20 @@ func likelyNext(body []byte) string {
 }
 
 // part reads the next objects of a list.
-func (r *Reader) part(ctx context.Context, resource, next, accept string) ([]byte, error) {
-	request := r.api.Get().Resource(resource).SetHeader("Accept", accept).Param("limit", fmt.Sprint(rowsAtOnce))
+func (r *Reader) part(ctx context.Context, l listing, next string) ([]byte, error) {
+	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(rowsAtOnce))
+	if l.fields != "" {
+		request = request.Param("fieldSelector", l.fields)
+	}
+	if l.bare {
+		request = request.Param("includeObject", string(metav1.IncludeNone))
+	}
 	if next != "" {
 		request = request.Param("continue", next)
 	}
 	body, err := bodyOf(request.Do(ctx))
 	if err != nil {
-		return nil, fmt.Errorf("list %s: %w", resource, err)
+		return nil, fmt.Errorf("list %s: %w", l.resource, err)
 	}
 	return body, nil
 }

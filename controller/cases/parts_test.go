@@ -26,7 +26,7 @@ func TestNextPartIsAskedForMeanwhile(t *testing.T) {
 		}
 	})
 	var all []int
-	err := r.eachPart(t.Context(), "fencingcases", "application/json", func(body []byte) (string, error) {
+	err := r.eachPart(t.Context(), listing{resource: "fencingcases", accept: "application/json"}, func(body []byte) (string, error) {
 		select {
 		case <-second:
 		case <-time.After(20 * time.Second):

@@ -42,7 +42,7 @@ func (r Row) Hits(namespace string) bool {
 
 // Rows lists the cases: the open ones first, and then the newest.
 func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
-	all, err := r.Table(ctx, v1alpha1.FencingCases.Resource)
+	all, err := r.table(ctx, listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
 	slices.SortStableFunc(all, func(a, b Row) int {
 		return cmp.Or(compareTrue(a.Open(), b.Open()), b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
 	})
@@ -60,19 +60,23 @@ func compareTrue(a, b bool) int {
 	return 1
 }
 
-// Table lists a custom resource of nodefence's.
-func (r *Reader) Table(ctx context.Context, resource string) ([]Row, error) {
+// Machines lists the FencingMachines, with names and columns alone.
+func (r *Reader) Machines(ctx context.Context) ([]Row, error) {
+	return r.table(ctx, listing{resource: v1alpha1.FencingMachines.Resource, accept: AsTable, bare: true})
+}
+
+func (r *Reader) table(ctx context.Context, l listing) ([]Row, error) {
 	var all []Row
-	err := r.eachPart(ctx, resource, AsTable, func(body []byte) (string, error) {
-		var t metav1.Table
+	err := r.eachPart(ctx, l, func(body []byte) (string, error) {
+		var t table
 		if err := json.Unmarshal(body, &t); err != nil || t.Kind != "Table" {
-			return "", fmt.Errorf("list %s: the API server's answer is no table (%s %s): %w", resource, t.APIVersion, t.Kind, err)
+			return "", fmt.Errorf("list %s: the API server's answer is no table (%s %s): %w", l.resource, t.APIVersion, t.Kind, err)
 		}
 		all = append(all, readTable(&t)...)
 		if len(all) >= mostRows {
 			return "", nil
 		}
-		return t.Continue, nil
+		return t.Metadata.Continue, nil
 	})
 	if err != nil {
 		return nil, err
@@ -80,7 +84,23 @@ func (r *Reader) Table(ctx context.Context, resource string) ([]Row, error) {
 	return all, nil
 }
 
-func readTable(t *metav1.Table) []Row {
+// table is what is needed of a metav1.Table. Most of one is the managed fields of its objects.
+type table struct {
+	metav1.TypeMeta
+	Metadata          metav1.ListMeta
+	ColumnDefinitions []metav1.TableColumnDefinition
+	Rows              []struct {
+		Cells  []any
+		Object struct {
+			Metadata struct {
+				Name, ResourceVersion string
+				CreationTimestamp     time.Time
+			}
+		}
+	}
+}
+
+func readTable(t *table) []Row {
 	read := make([]Row, 0, len(t.Rows))
 	for _, from := range t.Rows {
 		r := Row{Columns: make(map[string]string, len(from.Cells))}
@@ -89,13 +109,13 @@ func readTable(t *metav1.Table) []Row {
 				r.Columns[t.ColumnDefinitions[i].Name] = text
 			}
 		}
-		var object metav1.PartialObjectMetadata
-		if json.Unmarshal(from.Object.Raw, &object) != nil || object.Name == "" {
+		object := from.Object.Metadata
+		r.Name = cmp.Or(object.Name, r.Columns["Name"])
+		if r.Name == "" {
 			continue // no object has no name
 		}
-		r.Name = object.Name
 		r.Version = object.ResourceVersion
-		r.Created = object.CreationTimestamp.Time
+		r.Created = object.CreationTimestamp
 		read = append(read, r)
 	}
 	return read

@@ -220,10 +220,8 @@ func proofBy(s *v1alpha1.FencingCaseStatus, provider string) string {
 	if provider == "" {
 		return "confirmed off"
 	}
-	for _, w := range s.Witnesses {
-		if w.Provider == provider && slices.ContainsFunc(w.Readings, func(r v1alpha1.Reading) bool { return r.Watchdog != nil }) {
-			return "proved ended"
-		}
+	if slices.Contains(s.WatchdogProviders(), provider) {
+		return "proved ended"
 	}
 	return "proved off"
 }

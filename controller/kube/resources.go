@@ -88,8 +88,12 @@ func (c ResourceClient[T, P]) Get(ctx context.Context, name string) (P, error) {
 // List gives all objects, read page by page from the API server itself.
 func (c ResourceClient[T, P]) List(ctx context.Context) ([]P, error) { return c.Select(ctx, "") }
 
-// Select gives those that a field selector chooses. With an *UnreadableError come all that can be read.
+// Select gives those that a field selector chooses, or all (see Narrowed). With an *UnreadableError come all that can be read.
 func (c ResourceClient[T, P]) Select(ctx context.Context, fields string) ([]P, error) {
+	return Narrowed(fields, func(fields string) ([]P, error) { return c.list(ctx, fields) })
+}
+
+func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, error) {
 	var all []P
 	var unreadable []Unreadable
 	opts := metav1.ListOptions{Limit: 500, FieldSelector: fields}

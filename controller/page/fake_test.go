@@ -93,7 +93,7 @@ type table struct{ metav1.Table }
 
 func newTable(columns ...string) *table {
 	t := &table{metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}}}
-	for _, c := range columns {
+	for _, c := range append([]string{"Name"}, columns...) {
 		t.ColumnDefinitions = append(t.ColumnDefinitions, metav1.TableColumnDefinition{Name: c, Type: "string"})
 	}
 	return t
@@ -101,7 +101,7 @@ func newTable(columns ...string) *table {
 
 func (t *table) add(meta metav1.ObjectMeta, cells ...any) {
 	object, _ := json.Marshal(metav1.PartialObjectMetadata{ObjectMeta: meta})
-	t.Rows = append(t.Rows, metav1.TableRow{Cells: cells, Object: runtime.RawExtension{Raw: object}})
+	t.Rows = append(t.Rows, metav1.TableRow{Cells: append([]any{meta.Name}, cells...), Object: runtime.RawExtension{Raw: object}})
 }
 
 // page gives the part that is asked for.
@@ -111,6 +111,11 @@ func (t *table) page(r *http.Request) *metav1.Table {
 	_, _ = fmt.Sscan(r.URL.Query().Get("continue"), &from)
 	out := t.Table
 	out.Rows = t.Rows[from:min(from+limit, len(t.Rows))]
+	if r.URL.Query().Get("includeObject") == string(metav1.IncludeNone) {
+		for i := range out.Rows {
+			out.Rows[i].Object = runtime.RawExtension{}
+		}
+	}
 	if from+limit < len(t.Rows) {
 		out.Continue = fmt.Sprint(from + limit)
 	}

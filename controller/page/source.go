@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sync/errgroup"
 	"k8s.io/apimachinery/pkg/util/cache"
 	"k8s.io/client-go/rest"
 
@@ -88,9 +89,23 @@ func (s *source) see(ctx context.Context) (*look, error) {
 
 func (s *source) lookAnew(ctx context.Context, last *look) (*look, error) {
 	l := &look{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.Coming{}}
-	machines, err := s.Table(ctx, v1alpha1.FencingMachines.Resource)
+	var g errgroup.Group // of a large cluster each half takes its time
+	g.Go(func() error { return s.lookAtFleet(ctx, l) })
+	g.Go(func() (err error) {
+		l.cases, l.at, err = s.rows.see(ctx, s.now, s.listAnew)
+		if err != nil {
+			return err
+		}
+		return s.fill(ctx, l, last)
+	})
+	return l, g.Wait()
+}
+
+// lookAtFleet adds all but the cases.
+func (s *source) lookAtFleet(ctx context.Context, l *look) error {
+	machines, err := s.Machines(ctx)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	for _, m := range machines {
 		l.machines[m.Name] = m
@@ -98,20 +113,13 @@ func (s *source) lookAnew(ctx context.Context, last *look) (*look, error) {
 	if s.outages != nil {
 		l.outages, err = s.outages(ctx)
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if s.fragile != nil {
 		l.fragile, err = s.fragile(ctx)
-		if err != nil {
-			return nil, err
-		}
 	}
-	l.cases, l.at, err = s.rows.see(ctx, s.now, s.listAnew)
-	if err != nil {
-		return nil, err
-	}
-	return l, s.fill(ctx, l, last)
+	return err
 }
 
 func (s *source) listAnew(ctx context.Context, _ []cases.Row) ([]cases.Row, error) {

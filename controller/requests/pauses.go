@@ -8,7 +8,6 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/tools/cache"
 
@@ -75,11 +74,7 @@ func (b *Book) Pause(node, group string) Pause {
 // Pauses reads the requests that are pauses, also those that are over. Others are left out by
 // the API server, so that nobody can make a last look slow who may ask but not pause.
 func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingRequest, error) {
-	requests := kube.NewRequestClient(d)
-	pauses, err := requests.Select(ctx, "spec.action="+v1alpha1.Pause)
-	if apierrors.IsBadRequest(err) {
-		pauses, err = requests.List(ctx) // Kubernetes 1.30 selects no custom resources by their fields
-	}
+	pauses, err := kube.NewRequestClient(d).Select(ctx, "spec.action="+v1alpha1.Pause)
 	unreadable, err := kube.Tolerate(err)
 	for _, u := range unreadable {
 		pauses = append(pauses, readPart(u))

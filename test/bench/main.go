@@ -32,6 +32,7 @@ func parts() []part {
 		{"recovery", "From the power loss to the workload elsewhere", measureRecovery},
 		{"scale", "A large cluster", measureScale},
 		{"growth", "Idle clusters of all sizes", measureGrowth},
+		{"lists", "A long record", measureLists},
 	}
 }
 
@@ -57,7 +58,7 @@ func run() int {
 		return serveSimulators()
 	}
 	var o options
-	only := flag.String("run", "", "the parts to run: reading, decide, recovery, scale, growth (default: all)")
+	only := flag.String("run", "", "the parts to run: reading, decide, recovery, scale, growth, lists (default: all)")
 	page := flag.String("write", "docs/performance.md", "the page that takes the tables; empty for none")
 	flag.IntVar(&o.Times, "times", 15, "how often each reading is made")
 	flag.IntVar(&o.Losses, "losses", 3, "how many machines lose their power in each setting of recovery")

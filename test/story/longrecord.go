@@ -8,9 +8,12 @@ import (
 	"time"
 
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -19,25 +22,52 @@ import (
 // LongRecord stores closed cases as years leave them: the newest whole, the others cut to summaries. Each hit two
 // workloads, in one of many namespaces.
 func LongRecord(ctx context.Context, w *World, stored, whole int) error {
+	return w.storeAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
+}
+
+// Known stores the fleet's machines as a survey leaves them, which would take a quarter of an hour.
+func (f *Fleet) Known(ctx context.Context) error {
+	nodes, err := f.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: fleetLabel})
+	if err != nil {
+		return err
+	}
+	return f.w.storeAll(ctx, v1alpha1.FencingMachines, len(nodes.Items), func(i int) metav1.Object { return knownMachine(&nodes.Items[i], nodes.Items[i].UID) })
+}
+
+func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {
+	now := metav1.Now()
+	return &v1alpha1.FencingMachine{
+		TypeMeta:   ofKind("FencingMachine").TypeMeta,
+		ObjectMeta: metav1.ObjectMeta{Name: n.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: uid}}},
+		Status: v1alpha1.FencingMachineStatus{
+			NodeUID: string(uid), Group: "fleet", Mode: "Confirm",
+			Conditions: []metav1.Condition{{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", Message: "the machine could be fenced if the node failed now", LastTransitionTime: now}},
+			Providers:  []v1alpha1.MachineProvider{{Provider: "fleet", Address: n.Annotations[fleetAddress], UUID: n.Status.NodeInfo.SystemUUID, RestorePolicy: "AlwaysOff", LearnedAt: &now, ProvedAt: &now}},
+		},
+	}
+}
+
+// storeAll creates so many objects, each with its status.
+func (w *World) storeAll(ctx context.Context, of schema.GroupVersionResource, count int, numbered func(int) metav1.Object) error {
 	cfg := w.Cluster.RESTConfig()
 	cfg.QPS = -1
 	client, err := dynamic.NewForConfig(cfg)
 	if err != nil {
 		return err
 	}
-	resource := client.Resource(v1alpha1.FencingCases)
+	resource := client.Resource(of)
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(fleetAtOnce)
-	for i := range stored {
+	for i := range count {
 		g.Go(func() error {
-			fc := pastCase(i, i < whole)
-			object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(fc)
+			o := numbered(i)
+			object, err := runtime.DefaultUnstructuredConverter.ToUnstructured(o)
 			if err != nil {
 				return err
 			}
 			made, err := resource.Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{})
 			if err != nil {
-				return fmt.Errorf("create case %s: %w", fc.Name, err)
+				return fmt.Errorf("create %s of %s: %w", o.GetName(), of.Resource, err)
 			}
 			made.Object["status"] = object["status"]
 			_, err = resource.UpdateStatus(ctx, made, metav1.UpdateOptions{})

@@ -184,20 +184,12 @@ func (a *playedAPI) pod(i int) apiObject {
 
 // machine is what a survey leaves of a node's machine.
 func (a *playedAPI) machine(i int) apiObject {
-	n := a.stage.nodes[i]
-	now := metav1.Now()
-	group := "fleet"
-	found := metav1.Condition{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", Message: "the machine could be fenced if the node failed now", LastTransitionTime: now}
+	m := knownMachine(a.stage.nodes[i], playedUID(i))
 	if i >= mostBMCs {
-		group = unread
-		found.Status = metav1.ConditionUnknown
-		found.Reason = "NotSurveyed"
+		m.Status.Group = unread
+		m.Status.Providers[0].Provider = unread
+		m.Status.Conditions[0].Status = metav1.ConditionUnknown
+		m.Status.Conditions[0].Reason = "NotSurveyed"
 	}
-	return stored(i, &v1alpha1.FencingMachine{
-		TypeMeta: ofKind("FencingMachine").TypeMeta, ObjectMeta: metav1.ObjectMeta{Name: n.Name, OwnerReferences: a.ownedByNode(i)},
-		Status: v1alpha1.FencingMachineStatus{
-			NodeUID: string(playedUID(i)), Group: group, Mode: "Confirm", Conditions: []metav1.Condition{found},
-			Providers: []v1alpha1.MachineProvider{{Provider: group, Address: n.Annotations[fleetAddress], UUID: n.Status.NodeInfo.SystemUUID, RestorePolicy: "AlwaysOff", LearnedAt: &now, ProvedAt: &now}},
-		},
-	})
+	return stored(i, m)
 }

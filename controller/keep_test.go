@@ -1,0 +1,27 @@
+package controller
+
+import (
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/inspect"
+)
+
+func TestSummarySaysWhatTheTaintRestedOn(t *testing.T) {
+	for provider, want := range map[string]string{"bmc": "proved off", "dog": "proved ended", "": "confirmed off"} {
+		s := v1alpha1.FencingCaseStatus{
+			State: "Closed", Taint: &v1alpha1.Taint{Provider: provider}, Workloads: []v1alpha1.WorkloadOutage{{Name: "db"}},
+			Witnesses: []v1alpha1.Witness{
+				{Provider: "bmc", Readings: []v1alpha1.Reading{{Power: "Off"}}},
+				{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}},
+			},
+		}
+		for range 2 { // the next leader may cut it again
+			s = summaryOf(&s, time.Now())
+			if got := inspect.OutagesOf(&v1alpha1.FencingCase{Status: s}); len(got) != 1 || got[0].Proof != want {
+				t.Errorf("by %q it was %s, and the summary gives %+v", provider, want, got)
+			}
+		}
+	}
+}

@@ -1,0 +1,78 @@
+package story
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"slices"
+	"strings"
+	"time"
+)
+
+// RecordCases is how long a record Listings expects, and RecordWhole how many cases of it are whole by default.
+const RecordCases, RecordWhole = 5000, 500
+
+// Listing is a way to look at a long record.
+type Listing struct {
+	What string
+	// Took is how long each try took, the quickest first.
+	Took []time.Duration
+}
+
+// Listings times kubectl's list of a LongRecord, and then nodefence's commands and pages, once the controller answers.
+// An answer that lacks what it should say is an error.
+func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
+	for _, err := w.Metrics(ctx); err != nil; _, err = w.Metrics(ctx) {
+		if ctx.Err() != nil {
+			return nil, err
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	by := map[string]func(context.Context, ...string) (string, time.Duration, error){"kubectl": w.Kubectl, "nodefence": w.Took, "page": w.pageAnew}
+	var all []Listing
+	for _, way := range []struct{ what, says string }{
+		{"kubectl get fencingcases", "past-4999"},
+		{"nodefence status", "Open cases"},
+		{"nodefence history", "past-4999"},
+		{"nodefence status -n team-7", "Over in team-7"},
+		{"nodefence history -n team-7", "statefulset/db"},
+		{"nodefence report past-0007-0edef49e62", "team-7"},
+		{"page /fleet", "Latest decisions"},
+		{"page /namespaces/team-7", "statefulset/db"},
+		{"page /namespaces/team-8/outages", "past-0008"},
+	} {
+		l := Listing{What: way.what}
+		words := strings.Fields(way.what)
+		for range tries {
+			out, took, err := by[words[0]](ctx, words[1:]...)
+			if err != nil {
+				return nil, fmt.Errorf("%s: %w", way.what, err)
+			}
+			if !strings.Contains(out, way.says) {
+				return nil, fmt.Errorf("%s does not say %q:\n%.2000s", way.what, way.says, out)
+			}
+			l.Took = append(l.Took, took)
+		}
+		slices.Sort(l.Took)
+		all = append(all, l)
+	}
+	return all, nil
+}
+
+// pageAnew reads a page when what the last visitor saw is not shown any more.
+func (w *World) pageAnew(ctx context.Context, path ...string) (out string, took time.Duration, err error) {
+	time.Sleep(3 * time.Second)
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.listen+path[0], nil)
+	if err != nil {
+		return "", 0, err
+	}
+	begin := time.Now()
+	answer, err := http.DefaultClient.Do(request)
+	if err != nil {
+		return "", 0, err
+	}
+	defer answer.Body.Close()
+	body, err := io.ReadAll(answer.Body)
+	return string(body), time.Since(begin), err
+}
