@@ -13,6 +13,10 @@ COMMIT_DATE ?= $(shell git show --no-patch --format=%cI HEAD 2>/dev/null)
 IMAGE   ?= nodefence
 FLAVOUR ?= slim
 
+# As the program and Kubernetes are built, so that no package is compiled twice.
+demo test nightly lint: export CGO_ENABLED = 0
+demo test nightly lint: export GOFLAGS := $(GOFLAGS) -trimpath
+
 .PHONY: help
 help: ## Show the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
@@ -91,6 +95,8 @@ soak: ## Search more states of the core (STATES=200000 of each setting), then pl
 
 MODULES ?= . test/deploy test/image test/page cmd/release
 .PHONY: lint
+lint: export GOGC ?= 400
+lint: export GOMEMLIMIT ?= 6GiB
 lint: ## Run golangci-lint (built from its module the first time)
 	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
 
