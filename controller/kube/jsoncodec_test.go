@@ -28,7 +28,7 @@ func (a sameAnswer) RoundTrip(*http.Request) (*http.Response, error) {
 	return &http.Response{StatusCode: a.code, Header: http.Header{"Content-Type": {"application/json"}}, Body: io.NopCloser(strings.NewReader(a.body))}, nil
 }
 
-func (a sameAnswer) clients(t *testing.T) (ours, theirs dynamic.ResourceInterface) {
+func (a sameAnswer) clients(t testing.TB) (ours, theirs dynamic.ResourceInterface) {
 	t.Helper()
 	cfg := &rest.Config{Host: "http://127.0.0.1:1", QPS: -1}
 	client, err := NewDynamicClient(cfg, &http.Client{Transport: a})
@@ -43,7 +43,7 @@ func (a sameAnswer) clients(t *testing.T) (ours, theirs dynamic.ResourceInterfac
 }
 
 // heard gives all that a client makes of the answers to a get, a list and a watch.
-func heard(t *testing.T, r dynamic.ResourceInterface) []any {
+func heard(t testing.TB, r dynamic.ResourceInterface) []any {
 	t.Helper()
 	one, getErr := r.Get(t.Context(), "a", metav1.GetOptions{})
 	list, listErr := r.List(t.Context(), metav1.ListOptions{})
@@ -81,11 +81,26 @@ func TestObjectsAsClientGoReadsThem(t *testing.T) {
 	}
 }
 
+func manyEvents() sameAnswer {
+	return sameAnswer{http.StatusOK, strings.Repeat(`{"type":"MODIFIED","object":`+storedMachine+"}\n", 200)}
+}
+
 func TestEventsMakeLessGarbage(t *testing.T) {
-	ours, theirs := sameAnswer{http.StatusOK, strings.Repeat(`{"type":"MODIFIED","object":`+storedMachine+"}\n", 200)}.clients(t)
+	ours, theirs := manyEvents().clients(t)
 	got := testing.AllocsPerRun(3, func() { heard(t, ours) })
 	usual := testing.AllocsPerRun(3, func() { heard(t, theirs) })
 	if got > usual*0.85 {
 		t.Errorf("%.0f allocations, and %.0f with client-go's decoder", got, usual)
+	}
+}
+
+func BenchmarkEvents(b *testing.B) {
+	ours, theirs := manyEvents().clients(b)
+	for name, client := range map[string]dynamic.ResourceInterface{"ours": ours, "client-go": theirs} {
+		b.Run(name, func(b *testing.B) {
+			for b.Loop() {
+				heard(b, client)
+			}
+		})
 	}
 }

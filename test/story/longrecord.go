@@ -22,6 +22,7 @@ import (
 // LongRecord stores closed cases as years leave them: the newest whole, the others cut to summaries. Each hit two
 // workloads, in one of many namespaces.
 func LongRecord(ctx context.Context, w *World, stored, whole int) error {
+	w.summaries = stored
 	return w.storeAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
 }
 

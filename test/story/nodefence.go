@@ -189,6 +189,9 @@ groups:
   powerOff: {timeout: {{ $.Timing.PowerOffTimeout }}}
 {{- end }}
 budget: {maxConcurrent: {{ .AtOnce }}, maxUnhealthy: 50%}
+{{- if .Summaries }}
+records: {summaries: {{ .Summaries }}}
+{{- end }}
 {{- if .LooksAhead }}
 impact: {every: 15m}
 {{- end }}
@@ -226,7 +229,7 @@ func (w *World) writeConfig() error {
 		alertmanager = w.alerts.url
 	}
 	var b bytes.Buffer
-	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.looksAhead, "Earlier": w.leads == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Illness": w.illness, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "AtOnce": max(1, w.atOnce)}); err != nil {
+	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.looksAhead, "Earlier": w.leads == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Illness": w.illness, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "Summaries": w.summaries, "AtOnce": max(1, w.atOnce)}); err != nil {
 		return err
 	}
 	if err := os.WriteFile(w.configFile()+".new", b.Bytes(), 0o600); err != nil {

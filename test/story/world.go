@@ -33,7 +33,9 @@ type World struct {
 	liars map[string]bool
 
 	atOnce int
-	oldest bool
+	// summaries is how many cases are kept as summaries; the default when zero.
+	summaries int
+	oldest    bool
 	// looksAhead is Options.LooksAhead.
 	looksAhead bool
 	flags      []string
