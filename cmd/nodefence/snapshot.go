@@ -73,13 +73,13 @@ func (c *cluster) readWith(ctx context.Context, caseFields string) (s snapshot, 
 	return s, notInstalled(cmp.Or(failed[:]...))
 }
 
-// readCases takes one of the cases alone.
-func (c *cluster) readCases(ctx context.Context) (s snapshot, err error) {
+// readPast takes one with no more than a history needs.
+func (c *cluster) readPast(ctx context.Context) (s snapshot, err error) {
 	reader, err := cases.NewReader(c.config)
 	if err != nil {
 		return s, err
 	}
-	s.cases, s.unreadable, err = cases.List[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource)
+	s.cases, s.unreadable, err = reader.Outlines(ctx)
 	return s, notInstalled(err)
 }
 

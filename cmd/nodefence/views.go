@@ -125,7 +125,7 @@ done about which node, and how long it took.` + ownersHelp + exits,
 				o = o.Only(only)
 				return f.show(cmd.OutOrStdout(), o.HistoryPage(), o)
 			}
-			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).readCases)
+			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).readPast)
 			if err != nil {
 				return err
 			}

@@ -54,6 +54,38 @@ spec:
       name: Namespaces
       priority: 1
       type: string
+    - jsonPath: .status.group
+      name: Group
+      priority: 1
+      type: string
+    - jsonPath: .status.openedAt
+      name: Opened-At
+      priority: 1
+      type: string
+    - jsonPath: .status.powerOff.attempts
+      name: Power-Offs
+      priority: 1
+      type: string
+    - jsonPath: .status.taint.appliedAt
+      name: Tainted-At
+      priority: 1
+      type: string
+    - jsonPath: .status.taint.evacuatedAt
+      name: Evacuated-At
+      priority: 1
+      type: string
+    - jsonPath: .status.closedAt
+      name: Closed-At
+      priority: 1
+      type: string
+    - jsonPath: .status.timeline[-1:]['exactReason','reason']
+      name: Last
+      priority: 1
+      type: string
+    - jsonPath: .metadata.resourceVersion
+      name: Version
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:

@@ -24,6 +24,14 @@ import (
 // +kubebuilder:printcolumn:name="Why",type=string,priority=1,JSONPath=`.status.verdict.message`
 // +kubebuilder:printcolumn:name="Closed",type=date,priority=1,JSONPath=`.status.closedAt`
 // +kubebuilder:printcolumn:name="Namespaces",type=string,priority=1,JSONPath=`.status.namespaces`
+// +kubebuilder:printcolumn:name="Group",type=string,priority=1,JSONPath=`.status.group`
+// +kubebuilder:printcolumn:name="Opened-At",type=string,priority=1,JSONPath=`.status.openedAt`
+// +kubebuilder:printcolumn:name="Power-Offs",type=string,priority=1,JSONPath=`.status.powerOff.attempts`
+// +kubebuilder:printcolumn:name="Tainted-At",type=string,priority=1,JSONPath=`.status.taint.appliedAt`
+// +kubebuilder:printcolumn:name="Evacuated-At",type=string,priority=1,JSONPath=`.status.taint.evacuatedAt`
+// +kubebuilder:printcolumn:name="Closed-At",type=string,priority=1,JSONPath=`.status.closedAt`
+// +kubebuilder:printcolumn:name="Last",type=string,priority=1,JSONPath=`.status.timeline[-1:]['exactReason','reason']`
+// +kubebuilder:printcolumn:name="Version",type=string,priority=1,JSONPath=`.metadata.resourceVersion`
 type FencingCase struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -65,6 +66,35 @@ func TestHitting(t *testing.T) {
 	for _, r := range chosen {
 		if r.Columns["Namespaces"] == "bank,shopping" {
 			t.Error("another namespace's case is chosen")
+		}
+	}
+}
+
+// TestOpenCaseBehindTheLongestRecord: the API server lists by name, so an open case may come last. A list without an end
+// is cut.
+func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
+	const kept = 20_000 // records.keep and records.summaries at their most
+	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
+		from, _ := strconv.Atoi(r.URL.Query().Get("continue"))
+		state := "Closed"
+		if from == kept {
+			state = "Tainted"
+		}
+		rows := strings.Repeat(`,{"cells":["old","Closed","1"]}`, rowsAtOnce-1)
+		fmt.Fprintf(w, `{"kind":"Table","metadata":{"continue":"%d"},"columnDefinitions":[{"name":"Name"},{"name":"State"},{"name":"Version"}],`+
+			`"rows":[{"cells":["first",%q,"1"]}%s]}`, from+rowsAtOnce, state, rows)
+	})
+	rows, err := r.Rows(t.Context())
+	if err != nil || len(rows) != mostRows || !rows[0].Open() {
+		t.Errorf("the open case is not the first of %d rows: %v", len(rows), err)
+	}
+}
+
+// TestBrokenColumnsMakeNoOutline: such a case is read whole, and then told as unreadable.
+func TestBrokenColumnsMakeNoOutline(t *testing.T) {
+	for _, column := range []string{"Opened-At", "Closed-At", "Tainted-At", "Evacuated-At", "Power-Offs", "Last"} {
+		if fc, ok := (Row{Columns: map[string]string{column: "yesterday"}}).outline(); ok {
+			t.Errorf("%s: %+v", column, fc.Status)
 		}
 	}
 }

@@ -20,16 +20,17 @@ const (
 	// object in place of all its readings
 	// (https://kubernetes.io/docs/reference/using-api/api-concepts/#receiving-resources-as-tables).
 	AsTable = "application/json;as=Table;v=v1;g=meta.k8s.io"
-	// rowsAtOnce and mostRows bound an answer and a whole list. More machines than a
-	// cluster of the largest size has are not shown.
-	rowsAtOnce, mostRows = 500, 10_000
+	// rowsAtOnce and mostRows bound an answer and a whole list. The configuration keeps 20,000 closed cases at most, and
+	// no open one may be lost behind them.
+	rowsAtOnce, mostRows = 500, 30_000
 )
 
 // Row is an object as a table has it.
 type Row struct {
 	Name, Version string
-	Created       time.Time
-	Columns       map[string]string
+	// Created is when a case was opened, or else stored.
+	Created time.Time
+	Columns map[string]string
 }
 
 // Open tells whether a row of the cases is about one that has not come to its end.
@@ -40,9 +41,20 @@ func (r Row) Hits(namespace string) bool {
 	return slices.Contains(strings.Split(r.Columns["Namespaces"], ","), namespace)
 }
 
+// bareCases are the columns alone. With the metadata of each case the API server takes four times as long.
+var bareCases = listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable, bare: true}
+
+// lackColumns tells whether the resource's definition is that of an earlier version, with too few columns for bareCases.
+func lackColumns(rows []Row) bool {
+	return slices.ContainsFunc(rows, func(r Row) bool { return r.Version == "" })
+}
+
 // Rows lists the cases: the open ones first, and then the newest.
 func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
-	all, err := r.table(ctx, listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
+	all, err := r.table(ctx, bareCases)
+	if err == nil && lackColumns(all) {
+		all, err = r.table(ctx, listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
+	}
 	slices.SortStableFunc(all, func(a, b Row) int {
 		return cmp.Or(compareTrue(a.Open(), b.Open()), b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
 	})
@@ -114,8 +126,11 @@ func readTable(t *table) []Row {
 		if r.Name == "" {
 			continue // no object has no name
 		}
-		r.Version = object.ResourceVersion
+		r.Version = cmp.Or(object.ResourceVersion, r.Columns["Version"])
 		r.Created = object.CreationTimestamp
+		if opened, err := time.Parse(time.RFC3339, r.Columns["Opened-At"]); err == nil {
+			r.Created = opened
+		}
 		read = append(read, r)
 	}
 	return read

@@ -2,7 +2,6 @@ package inspect
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -200,7 +199,14 @@ func (p Part) widths(most int) []int {
 	}
 }
 
-// blanks are those at the end of a line, also where a colour ends after them.
-var blanks = regexp.MustCompile(`(?m) +(\x1b\[0m)? *$`)
-
-func trimLines(s string) string { return blanks.ReplaceAllString(s, "$1") }
+// trimLines drops the blanks at the end of each line, also where a colour ends after them.
+func trimLines(s string) string {
+	lines := strings.Split(s, "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimRight(line, " ")
+		if coloured, ok := strings.CutSuffix(lines[i], text.EscapeReset); ok {
+			lines[i] = strings.TrimRight(coloured, " ") + text.EscapeReset
+		}
+	}
+	return strings.Join(lines, "\n")
+}

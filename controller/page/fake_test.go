@@ -1,6 +1,7 @@
 package page
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -49,13 +50,13 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
 	switch {
 	case path == "fencingcases" && r.Header.Get("Accept") == cases.AsTable:
-		t := newTable("Node", "State", "Held", "Namespaces")
+		t := newTable("Node", "State", "Held", "Namespaces", "Opened-At", "Version")
 		for _, c := range a.cases {
 			held := ""
 			if c.Status.Hold != nil {
 				held = c.Status.Hold.Reason
 			}
-			t.add(c.ObjectMeta, c.Spec.NodeName, c.Status.State, held, c.Status.Namespaces)
+			t.add(c.ObjectMeta, c.Spec.NodeName, c.Status.State, held, c.Status.Namespaces, c.CreationTimestamp, cmp.Or(c.ResourceVersion, "1"))
 		}
 		answer(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:

@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -204,8 +205,9 @@ func TestAPIServerFails(t *testing.T) {
 // TestReaderHangsUp: nobody waits for an API server that does not answer, once the reader
 // has gone.
 func TestReaderHangsUp(t *testing.T) {
+	var first sync.Once
 	gone := make(chan struct{})
-	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done(); close(gone) }})
+	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done(); first.Do(func() { close(gone) }) }})
 	server := httptest.NewServer(s)
 	defer server.Close()
 	client := &http.Client{Timeout: 100 * time.Millisecond}

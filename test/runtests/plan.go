@@ -18,8 +18,8 @@ type tests struct{ dir, args string }
 // plan is lanes that run side by side: most tests wait, and a few need the processors. In a lane one run follows the other.
 type plan [][]tests
 
-// daily are the tests on a real control plane that `make test` runs: the main job, upgrades, and rights. A new one is nightly.
-const daily = "^(TestStories|TestVersions|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestInstall)$"
+// daily are the tests on a real control plane that `make test` runs: the main job, upgrades, rights and lists. A new one is nightly.
+const daily = "^(TestStories|TestVersions|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestInstall|TestColumns)$"
 
 // apart are the packages that the plans name by themselves.
 var apart = []string{"/test/e2e", "/test/controlplane", "/test/impact", "/test/search", "/test/simulation", "/test/watchdog"}

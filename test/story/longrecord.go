@@ -23,7 +23,7 @@ import (
 // workloads, in one of many namespaces.
 func LongRecord(ctx context.Context, w *World, stored, whole int) error {
 	w.summaries = stored
-	return w.storeAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
+	return w.StoreAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
 }
 
 // Known stores the fleet's machines as a survey leaves them, which would take a quarter of an hour.
@@ -32,7 +32,7 @@ func (f *Fleet) Known(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return f.w.storeAll(ctx, v1alpha1.FencingMachines, len(nodes.Items), func(i int) metav1.Object { return knownMachine(&nodes.Items[i], nodes.Items[i].UID) })
+	return f.w.StoreAll(ctx, v1alpha1.FencingMachines, len(nodes.Items), func(i int) metav1.Object { return knownMachine(&nodes.Items[i], nodes.Items[i].UID) })
 }
 
 func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {
@@ -48,8 +48,8 @@ func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {
 	}
 }
 
-// storeAll creates so many objects, each with its status.
-func (w *World) storeAll(ctx context.Context, of schema.GroupVersionResource, count int, numbered func(int) metav1.Object) error {
+// StoreAll creates so many objects, each with its status.
+func (w *World) StoreAll(ctx context.Context, of schema.GroupVersionResource, count int, numbered func(int) metav1.Object) error {
 	cfg := w.Cluster.RESTConfig()
 	cfg.QPS = -1
 	client, err := dynamic.NewForConfig(cfg)

@@ -1,0 +1,57 @@
+package cases
+
+import (
+	"context"
+	"strconv"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// Outlines gives all cases with at least what a history has: node, group, state, the times, and how each ended. They are
+// made of the columns, a twentieth of what whole cases are. Where those cannot be had, or do not tell it all, it is List.
+func (r *Reader) Outlines(ctx context.Context) (all []*v1alpha1.FencingCase, unreadable []error, err error) {
+	rows, err := r.table(ctx, bareCases)
+	enough := err == nil && len(rows) < mostRows && !lackColumns(rows)
+	for i := 0; enough && i < len(rows); i++ {
+		var fc *v1alpha1.FencingCase
+		fc, enough = rows[i].outline()
+		all = append(all, fc)
+	}
+	if !enough {
+		return List[v1alpha1.FencingCase](ctx, r, v1alpha1.FencingCases.Resource)
+	}
+	return all, nil, nil
+}
+
+// outline is not ok where a column cannot be read, or the case ends with a reason of a later version, for which only its
+// message has words.
+func (r Row) outline() (fc *v1alpha1.FencingCase, ok bool) {
+	ok = true
+	at := func(column string) *metav1.MicroTime {
+		if r.Columns[column] == "" {
+			return nil
+		}
+		t, err := time.Parse(time.RFC3339, r.Columns[column])
+		ok = ok && err == nil
+		return &metav1.MicroTime{Time: t}
+	}
+	s := v1alpha1.FencingCaseStatus{
+		State: r.Columns["State"], Group: r.Columns["Group"], OpenedAt: at("Opened-At"), ClosedAt: at("Closed-At"),
+		Taint: &v1alpha1.Taint{AppliedAt: at("Tainted-At"), EvacuatedAt: at("Evacuated-At")},
+	}
+	if text := r.Columns["Power-Offs"]; text != "" {
+		attempts, err := strconv.ParseInt(text, 10, 32)
+		ok = ok && err == nil
+		s.PowerOff = &v1alpha1.PowerOff{Attempts: int32(attempts)}
+	}
+	if last := r.Columns["Last"]; last != "" {
+		_, known := fencing.Reason(last).Text()
+		ok = ok && known
+		s.Timeline = []v1alpha1.TimelineEntry{{Reason: last}}
+	}
+	return &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: r.Name}, Spec: v1alpha1.FencingCaseSpec{NodeName: r.Columns["Node"]}, Status: s}, ok
+}

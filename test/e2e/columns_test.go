@@ -1,0 +1,115 @@
+package e2e
+
+import (
+	"fmt"
+	"net/http"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/cases"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/inspect/night"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/test/story"
+)
+
+// TestColumns: lists that are made of the API server's columns say what the whole cases say, however those ended, and
+// whichever version's definition is installed.
+func TestColumns(t *testing.T) {
+	ctx, w := quietWorld(t, nil, story.Shortened())
+	stored := 0
+	store := func(all ...v1alpha1.FencingCaseStatus) {
+		must(t, w.StoreAll(ctx, v1alpha1.FencingCases, len(all), func(i int) metav1.Object {
+			name := fmt.Sprint("node-", stored+i)
+			return &v1alpha1.FencingCase{
+				TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase"}, ObjectMeta: metav1.ObjectMeta{Name: name + "-case"},
+				Spec: v1alpha1.FencingCaseSpec{NodeName: name, NodeUID: name}, Status: all[i],
+			}
+		}))
+		stored += len(all)
+	}
+	calls := &dearCalls{}
+	cfg := w.Cluster.RESTConfig()
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { calls.next = next; return calls })
+	reader, err := cases.NewReader(cfg)
+	must(t, err)
+	history := func(all []*v1alpha1.FencingCase) []inspect.Past {
+		return inspect.Cluster{Cases: all}.History(inspect.Filter{})
+	}
+	same := func(when string, dear int32) {
+		t.Helper()
+		whole, _, err := cases.List[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource)
+		must(t, err)
+		calls.Store(0)
+		outlines, _, err := reader.Outlines(ctx)
+		must(t, err)
+		rows, err := reader.Rows(ctx)
+		must(t, err)
+		if diff := cmp.Diff(history(whole), history(outlines)); diff != "" || len(whole) != stored || calls.Load() != dear {
+			t.Errorf("%s: %d cases, %d calls for more than columns (-whole +outlines):\n%s", when, len(whole), calls.Load(), diff)
+		}
+		status, _, err := w.Took(ctx, "status", "-o", "json")
+		must(t, err)
+		for _, fc := range whole {
+			if !slices.ContainsFunc(rows, func(r cases.Row) bool {
+				return r.Name == fc.Name && r.Version == fc.ResourceVersion && !r.Created.IsZero()
+			}) {
+				t.Errorf("%s: %s is not among %v", when, fc.Name, rows)
+			}
+			if strings.Contains(status, fc.Name) == (fc.Status.State == "Closed") {
+				t.Errorf("%s: %s is %s, and the status:\n%s", when, fc.Name, fc.Status.State, status)
+			}
+		}
+	}
+
+	for _, fc := range night.Cluster(t).Cases {
+		store(fc.Status)
+	}
+	poweredOff := endedBy("")
+	poweredOff.PowerOff = &v1alpha1.PowerOff{Provider: "bmc", Attempts: 2}
+	untold := endedBy("")
+	untold.Timeline = nil
+	store(endedBy(""), endedBy(string(fencing.ReasonEnded)), poweredOff, untold)
+	same("today", 0)
+
+	store(endedBy("OfALaterVersion"))
+	same("with a reason that has no words", 1)
+
+	out, _, err := w.Kubectl(ctx, "replace", "-f", "../promises/testdata/crd/fencingcases.yaml")
+	for ; err == nil && (!strings.Contains(out, "NAME") || strings.Contains(out, "VERSION")); time.Sleep(100 * time.Millisecond) {
+		out, _, err = w.Kubectl(ctx, "get", "fencingcases", "-o", "wide")
+	}
+	must(t, err)
+	same("with the first definition", 2)
+}
+
+// endedBy gives a closed case without a taint.
+func endedBy(exactReason string) v1alpha1.FencingCaseStatus {
+	opened := metav1.NewMicroTime(time.Now().Add(-time.Hour))
+	closed := metav1.NowMicro()
+	return v1alpha1.FencingCaseStatus{State: "Closed", Group: "workers", OpenedAt: &opened, ClosedAt: &closed, Timeline: []v1alpha1.TimelineEntry{
+		{At: opened, Severity: "Info", Reason: "CaseOpened"},
+		{At: closed, Severity: "Info", Reason: "NodeRecovered", ExactReason: exactReason, Message: "it is over"},
+	}}
+}
+
+// dearCalls counts the lists that bring more than columns.
+type dearCalls struct {
+	atomic.Int32
+	next http.RoundTripper
+}
+
+func (d *dearCalls) RoundTrip(r *http.Request) (*http.Response, error) {
+	answer, err := d.next.RoundTrip(r)
+	if err == nil && answer.StatusCode == http.StatusOK && !r.URL.Query().Has("includeObject") {
+		d.Add(1)
+	}
+	return answer, err
+}
