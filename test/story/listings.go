@@ -10,8 +10,11 @@ import (
 	"time"
 )
 
-// RecordCases is how long a record Listings expects, and RecordWhole how many cases of it are whole by default.
-const RecordCases, RecordWhole = 5000, 500
+// The record that Listings expects: its cases, and how many of them are kept whole by default.
+const (
+	RecordCases = 5000
+	RecordWhole = 500
+)
 
 // Listing is a way to look at a long record.
 type Listing struct {
