@@ -95,8 +95,6 @@ soak: ## Search more states of the core (STATES=200000 of each setting), then pl
 
 MODULES ?= . test/deploy test/image test/page cmd/release
 .PHONY: lint
-lint: export GOGC ?= 400
-lint: export GOMEMLIMIT ?= 6GiB
 lint: ## Run golangci-lint (built from its module the first time)
 	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
 

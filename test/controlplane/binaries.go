@@ -189,12 +189,6 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 	return nil
 }
 
-// CompilerEnv is the environment for a long build: with Go's defaults the compiler spends much of it collecting garbage.
-// What the user has set comes last, and wins. It is not for tests, some of which measure memory.
-func CompilerEnv() []string {
-	return append([]string{"GOGC=400", "GOMEMLIMIT=3GiB"}, os.Environ()...)
-}
-
 func (r recipe) goBuild(ctx context.Context, module, out, work, pkg string, begin time.Time, progress io.Writer) error {
 	version := strings.Split(strings.TrimPrefix(r.kubernetes, "v"), ".")
 	flags := "-s -w"
@@ -204,7 +198,7 @@ func (r recipe) goBuild(ctx context.Context, module, out, work, pkg string, begi
 	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", out+"/", pkg)
 	cmd.Dir = module
-	cmd.Env = append(CompilerEnv(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=", "GOTMPDIR="+work)
+	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=", "GOTMPDIR="+work)
 	if r.toolchain != "" {
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN="+r.toolchain)
 	}

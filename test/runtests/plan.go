@@ -8,8 +8,6 @@ import (
 	"strings"
 
 	"golang.org/x/sync/errgroup"
-
-	"github.com/nodefence/nodefence/test/controlplane"
 )
 
 // tests are one run of go test in the module that lies in dir.
@@ -83,7 +81,6 @@ func (p plan) run(ctx context.Context, r *report, notRun string) error {
 	for _, dir := range p.modules() {
 		fmt.Printf("Running go vet in %s ...\n", dir)
 		vet := command(ctx, "-C", dir, "vet", "./...")
-		vet.Env = controlplane.CompilerEnv()
 		vet.Stdout, vet.Stderr = os.Stdout, os.Stdout
 		if err := vet.Run(); err != nil {
 			return fmt.Errorf("go vet in %s: %w", dir, err)

@@ -62,7 +62,7 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 // build runs a step of a build, which leaves nothing outside work and no child behind when it is interrupted.
 func build(ctx context.Context, work string, args ...string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(controlplane.CompilerEnv(), "GOTMPDIR="+work)
+	cmd.Env = append(os.Environ(), "GOTMPDIR="+work)
 	ownGroup(cmd)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
