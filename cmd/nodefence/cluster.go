@@ -81,7 +81,7 @@ func connectAs(ctx context.Context, a *access) (*cluster, error) {
 			c.api.policy, err = typedpolicyv1.NewForConfigAndClient(typed, client)
 			return err
 		},
-		func() (err error) { c.dynamic, err = kube.NewDynamicClient(cfg, client); return err },
+		func() (err error) { c.dynamic, err = dynamic.NewForConfigAndClient(cfg, client); return err },
 	} {
 		if err := build(); err != nil {
 			return nil, fmt.Errorf("cluster: %w", err)
