@@ -44,8 +44,6 @@ type recipe struct {
 
 type program struct{ binary, path string }
 
-// The programs are built in this order: the one that takes longest first, so that the
-// estimate is honest early.
 var (
 	controlPlane = []program{
 		{"kube-apiserver", "k8s.io/kubernetes/cmd/kube-apiserver"},
@@ -173,11 +171,8 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 	begin := time.Now()
 	fmt.Fprintf(progress, "Building Kubernetes %s and what the tests need with it from Go modules into %s.\n", r.kubernetes, dir)
 	fmt.Fprintln(progress, "The first time this takes about 10 to 15 minutes on two cores; afterwards it is cached.")
-	for i, p := range r.packages {
-		fmt.Fprintf(progress, "  [%d/%d] %s ...\n", i+1, len(r.packages), p.binary)
-		if err := r.goBuild(ctx, module, staging, work, p.path, begin, progress); err != nil {
-			return fmt.Errorf("build %s: %w", p.binary, err)
-		}
+	if err := r.goBuild(ctx, module, staging, work, begin, progress); err != nil {
+		return fmt.Errorf("build Kubernetes %s: %w", r.kubernetes, err)
 	}
 	if err := os.RemoveAll(dir); err != nil {
 		return err
@@ -189,14 +184,18 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 	return nil
 }
 
-func (r recipe) goBuild(ctx context.Context, module, out, work, pkg string, begin time.Time, progress io.Writer) error {
+// goBuild builds all with one command: one by one, a single core would work while each is fetched and linked.
+func (r recipe) goBuild(ctx context.Context, module, out, work string, begin time.Time, progress io.Writer) error {
 	version := strings.Split(strings.TrimPrefix(r.kubernetes, "v"), ".")
 	flags := "-s -w"
 	// The second is what old API servers tell of themselves.
 	for _, of := range []string{"k8s.io/component-base/version", "k8s.io/client-go/pkg/version"} {
 		flags += fmt.Sprintf(" -X %s.gitVersion=%s -X %s.gitMajor=%s -X %s.gitMinor=%s", of, r.kubernetes, of, version[0], of, version[1])
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", out+"/", pkg)
+	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", out+"/")
+	for _, p := range r.packages {
+		cmd.Args = append(cmd.Args, p.path)
+	}
 	cmd.Dir = module
 	cmd.Env = append(os.Environ(), "CGO_ENABLED=0", "GOWORK=off", "GOFLAGS=", "GOTMPDIR="+work)
 	if r.toolchain != "" {

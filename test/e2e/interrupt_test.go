@@ -34,7 +34,7 @@ func TestInterrupted(t *testing.T) {
 		{"demo while it starts", "demo", nil, "Starting etcd", syscall.SIGINT},
 		{"demo within a story", "demo", nil, "loses its power", syscall.SIGTERM},
 		{"demo killed within a story", "demo", nil, "loses its power", syscall.SIGKILL},
-		{"tests", "runtests", []string{"./test/controlplane"}, "Running go vet", syscall.SIGINT},
+		{"tests", "runtests", []string{"./test/controlplane"}, "Compiling in", syscall.SIGINT},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			interrupt(t, c.command, c.args, c.when, c.signal)

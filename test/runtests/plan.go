@@ -79,11 +79,12 @@ func (p plan) modules() (dirs []string) {
 func (p plan) run(ctx context.Context, r *report, notRun string) error {
 	// First, and for all: it compiles what the lanes share, which they would do beside tests that measure time.
 	for _, dir := range p.modules() {
-		fmt.Printf("Running go vet in %s ...\n", dir)
-		vet := command(ctx, "-C", dir, "vet", "./...")
-		vet.Stdout, vet.Stderr = os.Stdout, os.Stdout
-		if err := vet.Run(); err != nil {
-			return fmt.Errorf("go vet in %s: %w", dir, err)
+		fmt.Printf("Compiling in %s ...\n", dir)
+		// Unlike go build this takes the tests in, and unlike go vet, which `make lint` has, it analyses no dependency.
+		compile := command(ctx, "-C", dir, "list", "-export", "-test", "./...")
+		compile.Stderr = os.Stdout
+		if err := compile.Run(); err != nil {
+			return fmt.Errorf("compile in %s: %w", dir, err)
 		}
 	}
 	var lanes errgroup.Group

@@ -1,0 +1,41 @@
+package nodefence
+
+import (
+	"encoding/json"
+	"os/exec"
+	"testing"
+)
+
+// required gives the versions that the go.mod in dir asks for, by module.
+func required(t *testing.T, dir string) map[string]string {
+	t.Helper()
+	out, err := exec.CommandContext(t.Context(), "go", "-C", dir, "mod", "edit", "-json").Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var file struct {
+		Require []struct{ Path, Version string }
+	}
+	err = json.Unmarshal(out, &file)
+	if err != nil || len(file.Require) == 0 {
+		t.Fatalf("%s requires nothing (%v)", dir, err)
+	}
+	versions := map[string]string{}
+	for _, r := range file.Require {
+		versions[r.Path] = r.Version
+	}
+	return versions
+}
+
+// TestModulesAgree: with another version of one small module, all that depends on it is compiled again. For client-go
+// that takes minutes.
+func TestModulesAgree(t *testing.T) {
+	ours := required(t, ".")
+	for _, dir := range []string{"test/controlplane/binaries", "test/deploy"} {
+		for path, version := range required(t, dir) {
+			if want, shared := ours[path]; shared && version != want {
+				t.Errorf("%s/go.mod has %s %s, and go.mod %s: make them the same", dir, path, version, want)
+			}
+		}
+	}
+}
