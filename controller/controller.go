@@ -46,6 +46,8 @@ type Settings struct {
 	// to go by the same connection, so that who does not see the nodes any more does not lead, either
 	// (S6). Nil for Client.
 	Renewals typedcoordinationv1.CoordinationV1Interface
+	// Machines is the client for FencingMachines, whose answers may take their time. Nil for Dynamic.
+	Machines dynamic.Interface
 	// Management is where Cluster API's MachineHealthChecks ask; nil when they are not heard.
 	Management *detectors.Management
 	// Fleet says how each node is to be handled.
@@ -153,7 +155,7 @@ func New(s Settings) (*Controller, error) {
 	c.places = queue.NewPlaces(max(1, s.Workers), wake)
 	c.pace = queue.NewPacer(now.Now, func(own time.Duration) { s.Metrics.OwnSeconds.Observe(own.Seconds()) }, c.places.Answered)
 	c.queue = queue.New(c.pace.Due, s.Metrics.Queue)
-	c.machines = machines.New(machines.Asker{Clock: now, Kube: cluster, Fleet: s.Fleet, Memory: known, Metrics: s.Metrics, Tracer: s.Tracer, Log: s.Log, Again: again,
+	c.machines = machines.New(machines.Asker{Clock: now, Kube: cluster, Records: s.Machines, Fleet: s.Fleet, Memory: known, Metrics: s.Metrics, Tracer: s.Tracer, Log: s.Log, Again: again,
 		Wake: wake, Background: c.background, Sooner: func(node string, wait time.Duration) { c.survey.Within(node, wait) }}, s.MaxReadings, s.MaxPerNetwork)
 	c.survey = survey.New(c.machines, c.people)
 	c.asides = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: again, Wake: wake, Background: c.background})

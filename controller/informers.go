@@ -41,6 +41,7 @@ func (c *Controller) nodeChanged(n *corev1.Node) {
 	c.memory.Nodes.Set(kube.NodeFacts(n), n.Labels[c.fleet.Budget().PerDomain.Label], n.Spec.ProviderID, c.clock.Now())
 	c.machines.Neighbours.Set(n.Name, c.fleet.Assign(n))
 	c.asides.Stir()
+	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)
 }
 
@@ -51,6 +52,7 @@ func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.memory.Renewals.Forget(n.Name)
 	c.asides.Forget(n.Name)
 	c.memory.Watched.Forget(n.Name)
+	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)
 }
 

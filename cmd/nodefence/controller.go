@@ -159,6 +159,10 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
+	learned, err := cl.machines()
+	if err != nil {
+		return err
+	}
 	management, err := f.clusterAPI.management(cl.config)
 	if err != nil {
 		return err
@@ -182,7 +186,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	defer closeTraces()
 	c, err := controller.NewRunner(controller.Settings{
 		Tracer: tracer, Management: management,
-		Client: cl.api, Renewals: renewals, Dynamic: cl.dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
+		Client: cl.api, Renewals: renewals, Machines: learned, Dynamic: cl.dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
 		TaintGateMayBeOff: kube.GateMayBeOff(cl.server),
 		Illness:           fleet.Configured{Store: store}.Illness,
 		Beside:            lookAhead(f, store, cl, m, log),

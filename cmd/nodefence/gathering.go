@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"time"
 
+	"k8s.io/client-go/dynamic"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/rest"
 
@@ -32,6 +33,27 @@ const (
 // renewals gives a client for Leases. It has a connection of its own: there are hundreds of renewals
 // a second in a large cluster, and to wake up for each costs more than to read it.
 func (c *cluster) renewals() (typedcoordinationv1.CoordinationV1Interface, error) {
+	client, err := kube.NewRenewalsClient(c.gathered(0))
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	return client, nil
+}
+
+// machinesEager is how long the connection for FencingMachines is read at once: a new leader waits for the list of them.
+const machinesEager = 10 * time.Second
+
+// machines gives a client for FencingMachines. A new cluster has thousands to be written, and no case waits for that.
+func (c *cluster) machines() (dynamic.Interface, error) {
+	client, err := kube.NewLeanMachinesClient(c.gathered(machinesEager))
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	return client, nil
+}
+
+// gathered configures a connection of its own, on which answers gather once it is older than eager.
+func (c *cluster) gathered(eager time.Duration) *rest.Config {
 	cfg := rest.CopyConfig(c.config)
 	dialer := &net.Dialer{Timeout: 30 * time.Second, KeepAlive: 30 * time.Second}
 	cfg.Dial = func(ctx context.Context, network, address string) (net.Conn, error) {
@@ -39,30 +61,27 @@ func (c *cluster) renewals() (typedcoordinationv1.CoordinationV1Interface, error
 		if err != nil {
 			return nil, err
 		}
-		return buffered{conn, bufio.NewReaderSize(&gathering{Conn: conn}, gatherBytes)}, nil
+		return buffered{conn, bufio.NewReaderSize(&gathering{Conn: conn, from: time.Now().Add(eager)}, gatherBytes)}, nil
 	}
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return bufferedWatches{next} })
-	client, err := kube.NewRenewalsClient(cfg)
-	if err != nil {
-		return nil, fmt.Errorf("cluster: %w", err)
-	}
-	return client, nil
+	return cfg
 }
 
 // gathering is a connection that, once everything has been read that has come, lets more come
 // before it reads again.
 type gathering struct {
 	net.Conn
-	next time.Time
+	// from is when it begins to do so.
+	from, next time.Time
 }
 
 // Read reads what has come.
 func (g *gathering) Read(p []byte) (int, error) {
 	if err := g.rest(); err != nil {
-		return 0, fmt.Errorf("let renewals gather: %w", err)
+		return 0, fmt.Errorf("let answers gather: %w", err)
 	}
 	n, err := g.Conn.Read(p)
-	if n < min(len(p), floodBytes) {
+	if n < min(len(p), floodBytes) && !time.Now().Before(g.from) {
 		g.next = time.Now().Add(gatherFor)
 	}
 	return n, err

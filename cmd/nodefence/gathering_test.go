@@ -19,15 +19,17 @@ func (a arrivals) Read(p []byte) (int, error) { return min(a.there, len(p)), nil
 func TestGathering(t *testing.T) {
 	for name, c := range map[string]struct {
 		there int
+		eager time.Duration
 		takes time.Duration // for ten reads
 	}{
 		"renewals":      {there: 300, takes: 9 * gatherFor},
 		"a full window": {there: 60_000, takes: 0},
+		"a new leader":  {there: 300, eager: machinesEager, takes: 0},
 		"a list":        {there: 1 << 20, takes: 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				conn, begin := gathering{Conn: arrivals{there: c.there}}, time.Now()
+				conn, begin := gathering{Conn: arrivals{there: c.there}, from: time.Now().Add(c.eager)}, time.Now()
 				for range 10 {
 					if n, err := conn.Read(make([]byte, gatherBytes)); err != nil || n != min(c.there, gatherBytes) {
 						t.Fatalf("%d bytes, %v", n, err)

@@ -12,7 +12,7 @@ import (
 
 const (
 	// thriftEvery is how often it is seen how much garbage is made, and collectEvery how seldom the collector is to run.
-	thriftEvery, collectEvery = 5 * time.Second, 10 * time.Second
+	thriftEvery, collectEvery = 5 * time.Second, 15 * time.Second
 	// The least and the most room for garbage, in percent of what lives (GOGC). The caches live long, and every node of a
 	// small cluster has to be able to give the memory.
 	leastHeadroom, mostHeadroom = 20, 40

@@ -12,7 +12,7 @@ func TestThrift(t *testing.T) {
 		headroom int
 		over     bool
 	}{
-		{outage, mostHeadroom, false}, {idle, leastHeadroom, false}, {3 * idle, 30, false}, {idle, leastHeadroom, true}, {idle, leastHeadroom, false},
+		{outage, mostHeadroom, false}, {idle, leastHeadroom, false}, {2 * idle, 30, false}, {idle, leastHeadroom, true}, {idle, leastHeadroom, false},
 		{outage, mostHeadroom, false}, {idle, leastHeadroom, false}, {idle, leastHeadroom, false},
 		{outage, mostHeadroom, false}, {idle, leastHeadroom, false}, {idle, leastHeadroom, false}, {idle, leastHeadroom, true},
 	} {

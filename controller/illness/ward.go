@@ -124,8 +124,11 @@ func (w *Ward) admit(n *corev1.Node) bool {
 	if w.charts[n.Name] != nil {
 		return true
 	}
-	rules := w.Rules(n)
 	cordon, _ := kube.CordonOf(n)
+	if !cordon.Marked() && len(n.Status.Conditions) == 1 && n.Status.Conditions[0].Type == corev1.NodeReady {
+		return false // Ready is no sign, and to find the group of thousands of nodes takes time
+	}
+	rules := w.Rules(n)
 	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return showing(n, s) != nil }) {
 		return false
 	}

@@ -10,6 +10,7 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/client-go/dynamic"
 
 	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/fleet"
@@ -34,6 +35,8 @@ type Asker struct {
 	gate       *Gate
 	Neighbours *Neighbours
 	Store      *Store
+	// Records is the client by which Store keeps FencingMachines; nil for that of Kube.
+	Records dynamic.Interface
 	// Wake has a node decided about anew.
 	Wake func(node string)
 	// Background runs what asks until the leader's term ends.
@@ -51,6 +54,9 @@ const SurveyAgain = time.Minute
 func New(a Asker, most, perNetwork int) *Asker {
 	a.gate = NewGate(most, perNetwork)
 	a.Neighbours = newNeighbours(&a, most, perNetwork)
+	if a.Records == nil {
+		a.Records = a.Kube.Dynamic
+	}
 	a.Store = newStore(&a)
 	return &a
 }

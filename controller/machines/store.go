@@ -35,6 +35,9 @@ const (
 
 // Store keeps the machinebook in FencingMachines, so that the next leader
 // knows it, too. Without that resource the controller works on and says so.
+//
+// An annotation of the Node would not do: a kubelet that was broken into could make us forget (S3). Only changes are
+// written, or it would be 5,000 writes every 15 minutes.
 type Store struct {
 	c      *Asker
 	client kube.MachineClient
@@ -42,19 +45,22 @@ type Store struct {
 
 	// gone are objects of whose deletion the watch has yet to tell.
 	gone sync.Map
+	// writing has, for each node whose object is being written, the UID of one that was deleted meanwhile, or an empty
+	// one: the watch can overtake the answer.
+	writing sync.Map
 
 	mu          sync.Mutex
 	silentUntil time.Time
 }
 
 func newStore(c *Asker) *Store {
-	return &Store{c: c, client: kube.NewMachineClient(c.Kube.Dynamic), pace: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
+	return &Store{c: c, client: kube.NewMachineClient(c.Records), pace: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
 }
 
 // Load takes in what earlier leaders have learned, and watches for objects that a
 // person deletes, until ctx ends.
 func (m *Store) Load(ctx context.Context) (wait func(), err error) {
-	watch := dynamicinformer.NewFilteredDynamicInformer(m.c.Kube.Dynamic, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
+	watch := dynamicinformer.NewFilteredDynamicInformer(m.c.Records, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
 	synced, enough := context.WithTimeout(ctx, machinesWithin)
 	defer enough()
 	for _, step := range []func() error{
@@ -89,6 +95,9 @@ func (m *Store) trim(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
+	if m.c.Memory.Machines.Knows(u.GetName()) { // mostly our own write
+		return &machineStub{u.GetName(), u.GetResourceVersion(), u.GetUID()}, nil
+	}
 	fm, err := m.client.Typed(u, nil)
 	if err != nil {
 		m.c.Log.Warn("what was learned of a machine cannot be read; it is learned anew", zap.String("node", u.GetName()), zap.Error(err))
@@ -120,6 +129,7 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 // it, was replaced. It is read anew at once.
 func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
+	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
 	if m.c.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
 		m.c.Log.Info("a FencingMachine was deleted; what was learned of the machine is forgotten", zap.String("node", fm.Name))
 		m.c.Memory.Statements.BelieveChassis(fm.Name)
@@ -141,11 +151,16 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
+	m.writing.Store(n.Name, types.UID(""))
+	defer m.writing.Delete(n.Name)
 	newly, err := m.store(ctx, n, stored, status)
 	switch {
 	case err == nil:
 		newly.ManagedFields = nil // the API server keeps its own where none are sent
 		m.c.Memory.Machines.Put(n.Name, newly.Status, newly)
+		if deleted, _ := m.writing.Load(n.Name); deleted == newly.UID && newly.UID != "" {
+			m.deleted(stubOf(newly))
+		}
 		return
 	case stored != nil && apierrors.IsNotFound(err):
 		m.deleted(stubOf(stored))

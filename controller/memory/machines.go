@@ -41,6 +41,13 @@ func (b *Machines) Get(node string) (v1alpha1.FencingMachineStatus, *v1alpha1.Fe
 	return v1alpha1.FencingMachineStatus{}, nil
 }
 
+// Knows tells whether anything is known of a node's machine.
+func (b *Machines) Knows(node string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.byNode[node] != nil
+}
+
 // Doubted tells whether the node's machine could not be fenced when it was last looked at, by
 // whoever led then.
 func (b *Machines) Doubted(node string) bool {

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -15,6 +16,7 @@ import (
 	apimeta "k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
@@ -31,8 +33,7 @@ const (
 	surveyAtOnce = 4
 	// surveyAlertEvery is how often people are told of the same machine.
 	surveyAlertEvery = 24 * time.Hour
-	// surveyTick is how often it is looked for machines that are due: at all Nodes, which costs
-	// something where there are thousands.
+	// surveyTick is how often it is looked for machines that are due. To ask them together costs less than to wake up for each.
 	surveyTick = 5 * time.Second
 	// surveyAside is when it is asked again whether a node is to be surveyed that is
 	// not.
@@ -47,8 +48,8 @@ type Survey struct {
 	people *people.Teller
 	mu     sync.Mutex
 	nodes  map[string]*surveyed
-	// looks counts how often it was looked for machines that are due.
-	looks int
+	// changed are the Nodes that have since the last look; nil before the first, which is at all of them.
+	changed map[string]bool
 }
 
 // surveyed is what is known of one node's machine.
@@ -61,8 +62,6 @@ type surveyed struct {
 	result  fencing.Readiness
 	doubts  int // in a row
 	alerted time.Time
-	// look is the last of the looks that found its node well.
-	look int
 }
 
 // findings are what one look at a node's machine has brought.
@@ -96,8 +95,11 @@ func (s *Survey) Run(ctx context.Context) {
 		for _, node := range s.dueNodes() {
 			leave := places.Enter(ctx, "") // waits: a large fleet is asked all the time
 			asking.Go(func() {
-				defer leave()
-				s.ask(ctx, node)
+				status, news := s.ask(ctx, node)
+				leave() // the next machine need not wait for the API server
+				if news {
+					s.c.Store.Note(ctx, node, status)
+				}
 			})
 		}
 		select {
@@ -108,43 +110,64 @@ func (s *Survey) Run(ctx context.Context) {
 	}
 }
 
-// dueNodes marks the nodes whose machine is to be asked now, and forgets those
-// that are gone. New ones are spread over the period, so that a new leader does not
-// ask all at once.
+// Changed takes in that a Node has come, changed or gone.
+func (s *Survey) Changed(node string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.changed != nil {
+		s.changed[node] = true
+	}
+}
+
+// dueNodes marks the nodes whose machine is to be asked now.
 func (s *Survey) dueNodes() []*corev1.Node {
 	now := s.c.Clock.Now()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.looks++
+	s.enrol(now)
 	var due []*corev1.Node
-	nodes := s.c.Kube.Nodes.GetStore().List()
-	for _, o := range nodes {
-		n, ok := o.(*corev1.Node)
-		if !ok {
+	for name, k := range s.nodes {
+		if k.asking || k.due.After(now) {
 			continue
 		}
-		if kube.ReadyStatus(n) != fencing.ReadyTrue {
-			continue // of a node that is not well its case tells
-		}
-		k := s.nodes[n.Name]
-		if k == nil {
-			k = &surveyed{due: now.Add(spread(n.Name, now, s.first(n, len(nodes))))}
-			s.nodes[n.Name] = k
-		}
-		k.look = s.looks
-		if !k.asking && !k.due.After(now) {
+		if n := s.well(name); n != nil {
 			k.asking = true
 			due = append(due, n)
 		}
 	}
-	for name, k := range s.nodes {
-		if k.look != s.looks {
+	slices.SortFunc(due, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
+	return due
+}
+
+// enrol takes in the nodes that have become well, and forgets those that are no longer. New ones are spread over the
+// period, so that a new leader does not ask all at once.
+func (s *Survey) enrol(now time.Time) {
+	all := sync.OnceValue(s.c.Kube.Nodes.GetStore().ListKeys)
+	names := slices.Sorted(maps.Keys(s.changed))
+	if s.changed == nil {
+		names = all()
+	}
+	s.changed = map[string]bool{}
+	for _, name := range names {
+		n := s.well(name)
+		_, enrolled := s.nodes[name]
+		switch {
+		case n != nil && !enrolled:
+			s.nodes[name] = &surveyed{due: now.Add(spread(name, now, s.first(n, len(all()))))}
+		case n == nil && enrolled:
 			delete(s.nodes, name)
 			s.forget(name)
 		}
 	}
-	slices.SortFunc(due, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
-	return due
+}
+
+// well gives the Node if it is Ready, or nil: of any other its case tells.
+func (s *Survey) well(name string) *corev1.Node {
+	n, there := s.c.Kube.Node(name)
+	if !there || kube.ReadyStatus(n) != fencing.ReadyTrue {
+		return nil
+	}
+	return n
 }
 
 // firstEach is how much time the first look at each machine adds to that at all of them.
@@ -161,8 +184,8 @@ func (s *Survey) first(n *corev1.Node, nodes int) time.Duration {
 	return every
 }
 
-// ask reads one machine, unless a case reads it already: then that is what counts.
-func (s *Survey) ask(ctx context.Context, n *corev1.Node) {
+// ask reads one machine, unless a case reads it already: then that is what counts. With news, the status is to be kept.
+func (s *Survey) ask(ctx context.Context, n *corev1.Node) (status v1alpha1.FencingMachineStatus, news bool) {
 	a := s.c.Assign(n, fencing.Case{})
 	kase, _ := s.c.Memory.Cases.Get(n.Name)
 	if a.Policy.SurveyEvery == 0 {
@@ -170,7 +193,7 @@ func (s *Survey) ask(ctx context.Context, n *corev1.Node) {
 	}
 	if kase.Open() || a.Policy.SurveyEvery == 0 {
 		s.next(n.Name, a.Policy)
-		return
+		return status, false
 	}
 	found := findings{result: fencing.Readiness{Reason: fencing.ReasonUnaddressed, Message: a.Problem}}
 	if a.Problem == "" {
@@ -178,13 +201,14 @@ func (s *Survey) ask(ctx context.Context, n *corev1.Node) {
 		found, complete = s.askAll(ctx, n, a)
 		if !complete {
 			s.postpone(n.Name, surveyTick) // mostly the power watch asks at this moment
-			return
+			return status, false
 		}
 	}
-	if s.record(n, a.Policy, found.result) {
-		known, _ := s.c.Memory.Machines.Get(n.Name)
-		s.c.Store.Note(ctx, n, machineStatus(n, a, found, known, s.c.Clock.Now()))
+	if !s.record(n, a.Policy, found.result) {
+		return status, false
 	}
+	known, _ := s.c.Memory.Machines.Get(n.Name)
+	return machineStatus(n, a, found, known, s.c.Clock.Now()), true
 }
 
 // askAll reads the machine in every way, and gives the first thing that stands
@@ -224,8 +248,11 @@ func (s *Survey) askOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w
 	f.heard = s.c.Memory.Statements.Get(node, w.Provider)
 	f.heard.Wrong = !f.heard.WrongSince(kube.NodeFacts(n), s.c.Memory.Renewals.Get(node)).IsZero()
 	// A case that was opened meanwhile has its first reading in this one.
-	s.c.Memory.Mailbox.EndSurvey(node, w.Provider, f.reading, func() bool { kase, _ := s.c.Memory.Cases.Get(node); return kase.Open() })
-	s.c.Wake(node)
+	open := func() bool { kase, _ := s.c.Memory.Cases.Get(node); return kase.Open() }
+	s.c.Memory.Mailbox.EndSurvey(node, w.Provider, f.reading, open)
+	if open() || p.WatchEvery > 0 { // nobody else waits for their turn to ask
+		s.c.Wake(node)
+	}
 	return f
 }
 

@@ -241,3 +241,21 @@ func TestFirstSurvey(t *testing.T) {
 		}
 	})
 }
+
+// TestSurveyFollowsTheNodes: those that come, fail or go after its first look.
+func TestSurveyFollowsTheNodes(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = surveying("15m")
+		p := w.start()
+		counts := func(when string, want float64) {
+			w.await(90*time.Second, fmt.Sprint(want, " fenceable machines ", when), func() bool { return p.metric("nodefence_fenceable_machines") == want })
+		}
+		counts("at first", 3)
+		w.addNode("node-4")
+		counts("with a new node", 4)
+		w.crash("node-1")
+		counts("after a failure", 3)
+		w.remove(nodesResource, "", "node-2")
+		counts("after a deletion", 2)
+	})
+}
