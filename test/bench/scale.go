@@ -190,7 +190,10 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 				tainted++
 			}
 		}
-		if tainted >= provable && time.Since(begin) > time.Minute+w.Timing.GracePeriod+30*time.Second {
+		waits := slices.ContainsFunc(losses, func(l story.Loss) bool {
+			return l.Stored.IsZero() || l.Tainted.IsZero() && l.Answer < w.Timing.ReadTimeout*3/4
+		})
+		if !waits && time.Since(begin) > time.Minute+w.Timing.GracePeriod+30*time.Second {
 			break
 		}
 	}
@@ -199,12 +202,15 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 		return err
 	}
 	fmt.Fprintf(os.Stderr, "Calls to the API server in the outage:\n%s", after.asked(before))
-	var latency, quick, sinceNotReady, verdicts []time.Duration
+	var latency, quick, sinceNotReady, verdicts, stored []time.Duration
 	held := map[string]int{}
 	var slowestTaint story.Loss
 	for _, l := range losses {
 		if l.Tainted.IsZero() {
 			held[l.Held]++
+			if !l.Stored.IsZero() && !l.NotReady.IsZero() {
+				stored = append(stored, max(0, l.Stored.Sub(l.NotReady)))
+			}
 			continue
 		}
 		latency = append(latency, l.Latency)
@@ -226,6 +232,10 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	}
 	size := fmt.Sprintf("%d of %d machines fail in a minute: ", o.Failures, o.Nodes)
 	r.add(row{what: size + "tainted", value: fmt.Sprintf("%d", tainted), more: fmt.Sprintf("%d have BMCs that answer within 6 s; the others: %v", provable, held)})
+	if len(stored) > 0 {
+		slices.Sort(stored)
+		r.add(row{what: size + "not Ready → case stored, of those that are held", value: short(at(stored, .5)), more: "longest " + short(at(stored, 1))})
+	}
 	if len(quick) == 0 {
 		return nil
 	}

@@ -23,6 +23,8 @@ type Loss struct {
 	// Failed is when it lost its power, and Proved when nodefence was first certain of that; Tainted
 	// is zero when the node was not tainted.
 	Failed, Proved, NotReady, Tainted time.Time
+	// Stored is when its case was, in whole seconds; zero while it has none.
+	Stored time.Time
 	// Latency is from "proof complete and node not Ready" to the taint.
 	Latency time.Duration
 	// Held is why the case does not go on, if it does not.
@@ -86,6 +88,7 @@ func (f *Fleet) Outcome(ctx context.Context, losses []Loss) error {
 		if fc == nil {
 			continue
 		}
+		l.Stored = fc.CreationTimestamp.Time
 		l.Latency, _ = f.w.taintLatency(fc, l.Failed)
 		l.Held, l.Proved, l.Timeline = "", provedAt(fc), fc.Status.Timeline
 		if fc.Status.Hold != nil {
