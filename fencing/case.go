@@ -214,7 +214,8 @@ const provisionalFor = time.Minute
 // Provisional tells whether nothing hangs on the decision's case yet: its node is silent but Ready,
 // nobody says that its machine is off, and nobody is to be told anything. Nearly all silences end
 // there, above all when it is the API server that is slow. One that lasts is an incident all the same:
-// the node lifecycle controller, which would call the node not Ready, may be silent, too.
+// the node lifecycle controller, which would call the node not Ready, may be silent, too. Such a case is not
+// stored: a leader that ends takes its readings with it.
 func (d Decision) Provisional(now time.Time) bool {
 	c := &d.Case
 	return now.Sub(c.OpenedAt) < provisionalFor && (c.State == Suspected || c.State == Closed) && c.NotReadySince.IsZero() && !c.readsOff() && !c.InAction() && !c.Held() &&
@@ -302,7 +303,8 @@ func (c Case) TakenOver() Case {
 
 // CaseName is the name of the case of one incident: the same for every
 // controller that sees the same node fall silent after the same renewal, so that
-// two of them cannot open two cases (S8).
+// two of them cannot open two cases (S8). A paused process or a partition may leave two alive despite the leader's lease:
+// the second one's create fails, and it takes the case that is there.
 func CaseName(node NodeFacts, lease LeaseFacts) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", node.UID, node.BootID, lease.RenewedAt.UnixMicro()))
 	name := node.Name

@@ -10,7 +10,8 @@ import (
 // unmountWait is how long Kubernetes waits for a volume to be unmounted that no pod
 // needs any more. Then it detaches the volume from a node that is not Ready, whatever
 // the node's machine does (k8s.io/kubernetes v1.37.2,
-// pkg/controller/volume/attachdetach, maxWaitForUnmountDuration).
+// pkg/controller/volume/attachdetach, maxWaitForUnmountDuration). A pod needs it while any of its containers was last
+// reported to run (IsPodTerminated), and nobody reports for a dead kubelet: the 11 minutes that are often quoted do not hold.
 const unmountWait = 6 * time.Minute
 
 // AskVolumesAfter is how long a node has not been Ready before it is asked who uses

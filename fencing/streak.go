@@ -16,7 +16,8 @@ type Streak struct {
 	// CountedFrom is when the first answer to the present leader was complete: the last leader had
 	// another clock, and times of two clocks cannot be subtracted. Zero until there is one. The
 	// machine was off at some moment before it and some moment after Last, so that Last - CountedFrom
-	// never overstates the span.
+	// never overstates the span. A new leader so costs one hold more. The streak itself goes on, or a provider
+	// that was wrong would not be found out when the kubelet speaks (S11).
 	CountedFrom time.Time
 	// LastAnswered is when the newest answer was complete.
 	LastAnswered time.Time
@@ -146,6 +147,7 @@ func (c *Case) carryOn(p Policy, o Observation, w *Witness, last, e Evidence) {
 	r := e.Reading
 	same := w.Streak.Count > 0 && w.Streak.Provider == r.Provider && last.Address == r.Address &&
 		(e.Match == IdentityProved || last.Identity == r.Identity) && r.Hints.LastReset.Equal(w.Streak.LastReset)
+	// In a longer gap a machine can start, and be switched off again.
 	gap := r.AskedAt.Sub(w.Streak.LastAnswered)
 	unbroken := same && gap <= p.Freshness
 	renewed := w.Streak.Count > 0 && !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt)

@@ -13,6 +13,9 @@ import (
 // FromCase gives the spec and status that record c. Times are kept to the
 // microsecond, which is what the controller's clock is cut to.
 //
+// They are two types because the core imports nothing, and a new version of the resource must not touch decisions. On the
+// way back, an unknown state or a missing time is an error: to take it for a new case would forget a taint or a power-off.
+//
 //nolint:gocritic // a Case is a value
 func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	spec := FencingCaseSpec{NodeName: c.Node, NodeUID: c.NodeUID, BootID: c.BootID}

@@ -13,6 +13,9 @@ import (
 
 // Gate stands before all pages. A page that is not named as open is for those whom the
 // API server lets see it; so are the pages that are added one day.
+//
+// It is ours because a sidecar is one more image to trust, k8s.io/apiserver brings much of the control plane, and not every
+// network enforces policies. While the API server is away, nobody new gets in.
 type Gate struct {
 	Pages http.Handler
 	// Open are the paths that everybody may ask for; one that ends with / stands for all below.

@@ -191,7 +191,8 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 	return nil
 }
 
-// with runs f within a session and closes what was opened on every path.
+// with runs f within a session and closes what was opened on every path. None is kept: unlike a Redfish service, a BMC
+// that has forgotten one says nothing, and the reading would be lost in a time-out.
 func (d *driver) with(ctx context.Context, m providers.Machine, level types.PrivilegeLevel, f func(context.Context, *session) error) error {
 	if err := checkMachine(m); err != nil {
 		return err

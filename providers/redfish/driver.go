@@ -31,6 +31,8 @@ var About = providers.About{
 	ToRead: "role ReadOnly", ToPowerOff: "role Operator",
 }
 
+// driver keeps sessions, because a log-in costs a BMC two requests and an entry in its log. It subscribes to no events: they
+// prove nothing, each BMC would have to reach us, and many lose their subscriptions when they restart.
 type driver struct {
 	front providers.Front
 	opts  options

@@ -7,6 +7,9 @@
 // the API server is slow, loses answers, and carries out what nobody waits for any more; controllers are killed at any
 // of their calls, cut off or stand still; persons do what persons do. truth_test.go has what must hold each second.
 //
+// A life is played again by its seed. As a scenario file it would have to name every call, and would fit no other version.
+// What one finds becomes a small test, or a scenario where the core was wrong.
+//
 // What lives here: the simulated world, its stories and its seeds. What must not:
 // decisions of its own, and anything that listens to a network.
 package simulation
