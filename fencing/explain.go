@@ -62,7 +62,7 @@ func Explain(p Policy, c Case, o Observation) []RuleFinding {
 		}
 	}
 	if c.Verdict.Kind != VerdictOff {
-		object(c.Verdict.rule(), c.Verdict.Message)
+		object(c.Verdict.Rule(), c.Verdict.Message)
 		if e, ok := c.Deciding(); !ok || e.Failed() { // what is not known speaks for nothing
 			object("S3", "the machine has not said which one it is")
 			object("S12", "the machine has not said what it does")
@@ -84,27 +84,6 @@ func Explain(p Policy, c Case, o Observation) []RuleFinding {
 		findings = append(findings, f)
 	}
 	return findings
-}
-
-// rule is the rule that a verdict other than Off stands for.
-func (v Verdict) rule() string {
-	switch v.Kind {
-	case VerdictSuspended:
-		return "S12"
-	case Misidentified:
-		return "S3"
-	case Contradicted:
-		return "S11"
-	case Running:
-		return "S1"
-	}
-	switch v.Reason {
-	case ReasonIdentityUnproved:
-		return "S3"
-	case ReasonOffNotProved, ReasonNotEnded:
-		return "S1"
-	}
-	return "S2"
 }
 
 // personsWord is the evidence where somebody has vouched for the machine.

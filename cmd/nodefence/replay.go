@@ -31,9 +31,9 @@ func newReplayCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use: "replay [CASE|FILE]", Short: "Make a case's decisions again and show which are others now", Args: cobra.MaximumNArgs(1),
 		Long: `Runs what a case's decisions were made from, policy and observations, through the
-decision core of this program again, and shows where the outcome is another one. Each is
-made from the case as it was then. With --config it does so under the policy that another
-configuration has for the case's group: what would that have done?
+decision core of this program again, and shows where the outcome is another one, and by which
+rule of docs/safety.md. Each is made from the case as it was then. With --config it does so
+under the policy that another configuration has for the case's group: what would that have done?
 
 Without a case it does so for all that are kept, and shows where each would first have gone
 another way: look at that before you change a policy, or upgrade.

@@ -18,14 +18,22 @@ type Replayed struct {
 	Was  string `json:"was"`
 	Is   string `json:"is"`
 	Same bool   `json:"same"`
+	// Rule is the rule of safety at which they part, such as S1; empty where they are the same.
+	Rule string `json:"rule,omitempty"`
 }
+
+// now says by which rule a decision is another one, and what comes of it.
+func (r Replayed) now() string { return r.Rule + ": " + r.Is }
 
 // Replay makes recorded decisions again, each from the case as it was then.
 func Replay(name string, decisions []journal.Decision) []Replayed {
 	all := make([]Replayed, 0, len(decisions))
 	for i, d := range decisions {
 		again := journal.OutcomeOf(d.Decide())
-		all = append(all, Replayed{Case: name, Number: i + 1, At: d.Observation.Now, Was: d.Outcome.String(), Is: again.String(), Same: again.Same(d.Outcome)})
+		all = append(all, Replayed{
+			Case: name, Number: i + 1, At: d.Observation.Now,
+			Was: d.Outcome.String(), Is: again.String(), Same: again.Same(d.Outcome), Rule: d.Outcome.PartsAt(again),
+		})
 	}
 	return all
 }
@@ -38,7 +46,7 @@ func ReplayPage(all []Replayed) Page {
 		row := Row{Cells: []string{fmt.Sprint(r.Number), second(r.At), r.Was, "the same"}}
 		if !r.Same {
 			differ++
-			row.Cells[3] = r.Is
+			row.Cells[3] = r.now()
 			row.Tone = Alarming
 		}
 		p.Rows = append(p.Rows, row)
@@ -60,7 +68,7 @@ func ReplayAllPage(all []Replayed, leftOut int) Page {
 		cases[r.Case] = true
 		if !r.Same && !differs[r.Case] {
 			differs[r.Case] = true
-			p.Rows = append(p.Rows, Row{Cells: []string{r.Case, r.At.UTC().Format("2006-01-02 15:04:05"), r.Was, r.Is}, Tone: Alarming})
+			p.Rows = append(p.Rows, Row{Cells: []string{r.Case, r.At.UTC().Format("2006-01-02 15:04:05"), r.Was, r.now()}, Tone: Alarming})
 		}
 	}
 	text := []string{fmt.Sprintf("Cases that go another way now: %d of %d.", len(differs), len(cases))}

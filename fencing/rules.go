@@ -1,0 +1,81 @@
+package fencing
+
+// Rule is the rule of docs/safety.md that keeps the verdict from being Off, such as "S3". Of Off it is the rule that proves it.
+func (v Verdict) Rule() string {
+	switch v.Kind {
+	case VerdictSuspended:
+		return "S12"
+	case Misidentified:
+		return "S3"
+	case Contradicted:
+		return "S11"
+	case Running, VerdictOff:
+		return "S1"
+	}
+	switch v.Reason {
+	case ReasonIdentityUnproved:
+		return "S3"
+	case ReasonOffNotProved, ReasonNotEnded:
+		return "S1"
+	}
+	return "S2"
+}
+
+// Rule is the rule that holds the case. It is empty where the case only says that it cannot go on, as for the reason of its verdict.
+func (h Hold) Rule() string {
+	switch h.Reason {
+	case ReasonLeaseMissing, ReasonSilentButReady:
+		return "S4"
+	case ReasonObserveOnly, ReasonPaused, ReasonCordoned, ReasonCrashDump, ReasonPowerOffFailed, ReasonPowerOnFailed, ReasonOffByWhom:
+		return "S5"
+	case ReasonBudget, ReasonStorm:
+		return "S6"
+	case ReasonQuorum:
+		return "S7"
+	case ReasonOwnNode, ReasonClaimed:
+		return "S8"
+	case ReasonForeignTaint, ReasonTaintRemoved:
+		return "S10"
+	case ReasonContradiction, ReasonWordRefuted, ReasonWordDoubted, ReasonOffWhileReady:
+		return "S11"
+	case ReasonRetireWaits:
+		return "S15"
+	}
+	return ""
+}
+
+// Rule is the rule that says when the action is due, beside the proof; empty for one that changes nothing.
+func (k ActionKind) Rule() string {
+	//exhaustive:enforce
+	switch k {
+	case ActionTaint, ActionNotReady, ActionForceDelete:
+		return "S4"
+	case ActionPowerOff, ActionPowerOn:
+		return "S5"
+	case ActionUntaint:
+		return "S10"
+	case ActionDeleteNode:
+		return "S15"
+	case ActionAskNeighbours:
+		return "S6"
+	case ActionRead, ActionAlert:
+	}
+	return ""
+}
+
+// Rule is the rule by which a case comes into the state; empty for the first one.
+func (s CaseState) Rule() string {
+	//exhaustive:enforce
+	switch s {
+	case PoweringOffMachine:
+		return "S5"
+	case Tainting, Tainted:
+		return "S4"
+	case Recovering, Untainting, Closed:
+		return "S10"
+	case Distrusted:
+		return "S11"
+	case NoCase, Suspected:
+	}
+	return ""
+}
