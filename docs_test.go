@@ -1,6 +1,8 @@
 package nodefence
 
 import (
+	"bytes"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -34,18 +36,65 @@ func pages(t *testing.T) map[string]string {
 	return out
 }
 
-var link = regexp.MustCompile(`\]\(([^)#:]+)(#[^)]*)?\)`)
+var link = regexp.MustCompile(`\]\(([^)#:]*)(#[^)]*)?\)`)
 
 func TestLinks(t *testing.T) {
 	for name, body := range pages(t) {
 		for _, m := range link.FindAllStringSubmatch(body, -1) {
-			body, err := os.ReadFile(filepath.Join(filepath.Dir(name), m[1]))
-			if info, statErr := os.Stat(filepath.Join(filepath.Dir(name), m[1])); statErr != nil {
-				t.Errorf("%s links to %s, which is not there", name, m[1])
-			} else if m[2] != "" && !info.IsDir() && (err != nil || !slices.Contains(anchors(string(body)), m[2])) {
-				t.Errorf("%s links to %s%s, and there is no such heading", name, m[1], m[2])
+			target := name
+			if m[1] != "" {
+				target = filepath.Join(filepath.Dir(name), m[1])
 			}
+			wantPage(t, name, target, m[2])
 		}
+	}
+}
+
+// named finds a page of ours in a comment, a message or a manifest: by its path, or by its address.
+var named = regexp.MustCompile(`(?:[\s("'` + "`" + `]|nodefence/blob/main/)(docs/[\w/-]+\.md)(#[\w-]+)?`)
+
+func TestNamedPages(t *testing.T) {
+	found := 0
+	for _, top := range []string{"cmd", "config", "controller", "fencing", "providers", "test"} {
+		err := filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
+			if path == "test/promises/testdata" {
+				return filepath.SkipDir // as an earlier version wrote it
+			}
+			if err != nil || !d.Type().IsRegular() {
+				return err
+			}
+			body, err := os.ReadFile(path)
+			if !bytes.Contains(body, []byte("docs/")) {
+				return err
+			}
+			for _, m := range named.FindAllStringSubmatch(string(body), -1) {
+				found++
+				wantPage(t, path, m[1], m[2])
+			}
+			return nil
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	if found < 100 {
+		t.Errorf("only %d pages are named", found)
+	}
+}
+
+// wantPage sees that a file or a folder is there, with the heading of the anchor if there is one.
+func wantPage(t *testing.T, from, target, anchor string) {
+	t.Helper()
+	if _, err := os.Stat(target); err != nil {
+		t.Errorf("%s names %s, which is not there", from, target)
+		return
+	}
+	if anchor == "" {
+		return
+	}
+	body, err := os.ReadFile(target)
+	if err != nil || !slices.Contains(anchors(string(body)), anchor) {
+		t.Errorf("%s names %s%s, and there is no such heading", from, target, anchor)
 	}
 }
 

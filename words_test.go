@@ -67,3 +67,26 @@ func TestManualIsShort(t *testing.T) {
 		t.Errorf("%d words are written by hand, and %d may be: say each thing once, or let the code say it", sum, mostWords)
 	}
 }
+
+// mostToRead is half an hour at 200 words a minute.
+const mostToRead = 30 * 200
+
+// TestFirstPagesTakeHalfAnHour counts all that a newcomer reads, commands and what they print, too.
+func TestFirstPagesTakeHalfAnHour(t *testing.T) {
+	all := pages(t)
+	sum := len(strings.Fields(all["README.md"]))
+	listed := regexp.MustCompile(`(?m)^\d\. \[.*\]\((docs/manual/.*)\)$`).FindAllStringSubmatch(all["README.md"], -1)
+	for _, m := range listed {
+		sum += len(strings.Fields(all[m[1]]))
+		delete(all, m[1])
+	}
+	for name := range all {
+		if strings.HasPrefix(name, "docs/manual/") {
+			t.Errorf("README.md does not list %s", name)
+		}
+	}
+	t.Logf("%d words in README.md and %d pages", sum, len(listed))
+	if len(listed) == 0 || sum > mostToRead {
+		t.Errorf("a newcomer reads %d words on %d pages, and has time for %d: move to the reference what can be looked up", sum, len(listed), mostToRead)
+	}
+}

@@ -106,9 +106,13 @@ func TestClaimedHold(t *testing.T) {
 
 // TestClaimsPage compares docs/claims.md with the table; -update writes it.
 func TestClaimsPage(t *testing.T) {
-	const page = "../docs/claims.md"
+	const (
+		page  = "../docs/claims.md"
+		begin = "<!-- made from fencing/claims.go; write it anew with: go test ./fencing -run ClaimsPage -update -->\n"
+		end   = "<!-- end of claims -->\n"
+	)
 	var b strings.Builder
-	b.WriteString(claimsIntro)
+	b.WriteString("| name | who | how it is recognised | read in |\n|---|---|---|---|\n")
 	for _, c := range fencing.Claimants {
 		how := ""
 		switch {
@@ -126,58 +130,20 @@ func TestClaimsPage(t *testing.T) {
 		}
 		fmt.Fprintf(&b, "| `%s` | %s | %s | %s |\n", c.Name, c.Who, how, c.Source)
 	}
-	b.WriteString(claimsRest)
-	if *update {
-		if err := os.WriteFile(page, []byte(b.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
 	got, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	wantEqual(t, string(got), b.String())
+	head, rest, begins := strings.Cut(string(got), begin)
+	table, tail, ends := strings.Cut(rest, end)
+	if !begins || !ends {
+		t.Fatalf("%s lacks the lines\n%s%s", page, begin, end)
+	}
+	if !*update {
+		wantEqual(t, table, b.String())
+		return
+	}
+	if err := os.WriteFile(page, []byte(head+begin+b.String()+end+tail), 0o644); err != nil {
+		t.Fatal(err)
+	}
 }
-
-const claimsIntro = `# Claims of others
-
-Two fencers on one machine undo each other's work. So a node that another controller deals
-with is left to it: its machine is still read, but it is neither powered off nor tainted,
-and its case is held for [ClaimedByAnother](reasons.md#claimedbyanother) with the name of
-the one that claims it. The claim is looked for in the caches at each decision, and on the
-API server itself just before each taint and power-off (S8). When it is gone, the case goes on. Of a node on
-which nothing has to move nobody is warned: an autoscaler empties it first.
-
-A Lease of Medik8s' claims its node until it runs out; the namespace alone, which stays when Medik8s is removed, claims
-nothing. An ordinary installation reads a node's Lease just before it acts. With
-[config/rbac/medik8s](install.md#what-people-change) it watches them, and a case says at once who has the node.
-The Lease of a [detector that asks nodefence](detectors.md#nodehealthcheck) claims nothing.
-
-This page is made from the table in ` + "`fencing/claims.go`; write it anew with\n`go test ./fencing -run ClaimsPage -update`" + `.
-
-| name | who | how it is recognised | read in |
-|---|---|---|---|
-`
-
-const claimsRest = `
-A group that is to deal with such nodes all the same names the claimant:
-
-` + "```yaml\ngroups:\n- name: workers\n  leaveAlone: {ignoreClaims: [cluster-autoscaler]}\n```" + `
-
-## The out-of-service taint of others
-
-Whoever sets the taint ` + "`node.kubernetes.io/out-of-service`" + ` by other means (a person, Azure's
-cloud controller, Metal3's or Medik8s' remediation, Pacemaker on OpenShift) has the node:
-the case is held for [ForeignTaint](reasons.md#foreigntaint), whatever is ignored. Whoever
-removes ours is not fought: the case is held for [TaintRemoved](reasons.md#taintremoved),
-and the taint is not put back, also where it went faster than any watch could show it.
-
-## What is not recognised
-
-* The remediation of Cluster API and Metal3 before it touches the Node: it lies on their
-  Machine objects, mostly in another cluster. Its cordon can be respected
-  (` + "`leaveAlone.cordoned`" + `), and its taint is. Better: [let it ask nodefence](detectors.md#machinehealthcheck).
-* A Medik8s operator that keeps its Leases in another namespace (` + "`LEASE_NAMESPACE`" + `): its taints are
-  recognised, its Leases are not.
-* A SelfNodeRemediation or FenceAgentsRemediation object before its operator has tainted the Node.
-`

@@ -45,7 +45,7 @@ kdump:
   enabled: false
   port: 7410
 
-# Measured: docs/install.md. No limits: it needs most when most has failed.
+# Measured: docs/performance.md. No limits: it needs most when most has failed.
 resources:
   requests:
     cpu: 50m

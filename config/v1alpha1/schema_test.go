@@ -116,11 +116,15 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 	}
 }
 
-// TestPageIsComplete: docs/cases.md explains every word that a case shows.
+// TestPageIsComplete: every word that a case shows is explained, the states in the manual.
 func TestPageIsComplete(t *testing.T) {
-	page, err := os.ReadFile("../../docs/cases.md")
-	if err != nil {
-		t.Fatal(err)
+	var page []byte
+	for _, name := range []string{"../../docs/cases.md", "../../docs/manual/1-what-it-does.md"} {
+		text, err := os.ReadFile(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		page = append(page, text...)
 	}
 	var words []string
 	for _, at := range [][]string{{"status", "state"}, {"status", "verdict", "kind"}} {
@@ -133,7 +137,7 @@ func TestPageIsComplete(t *testing.T) {
 	}
 	for _, w := range words {
 		if !bytes.Contains(page, []byte("\n"+w)) {
-			t.Errorf("docs/cases.md has no row %s", w)
+			t.Errorf("neither docs/cases.md nor the manual has a row %s", w)
 		}
 	}
 	if len(words) < 8+7+8 {

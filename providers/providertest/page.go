@@ -25,7 +25,7 @@ const (
 	optionsEnd   = "<!-- end of options -->\n"
 )
 
-// Page checks the driver's page, docs/providers/NAME.md, against the code: the table of options is made from it, and there
+// Page checks the driver's page, NAME.md in docs/providers, against the code: the table of options is made from it, and there
 // is no kind of failure that does not occur. defaults is the driver's options as they are when nothing is configured.
 func Page(t *testing.T, name string, defaults any) {
 	t.Helper()

@@ -12,6 +12,7 @@ import (
 
 const (
 	runbookPage = "../../docs/operations.md"
+	heldPage    = "../../docs/manual/6-held.md"
 	reasonsPage = "../../docs/reasons.md"
 )
 
@@ -50,13 +51,13 @@ var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConf
 // TestRunbookHasEachHold: whatever a case can be held for is in the table, once, with the
 // severity that people are told of it with.
 func TestRunbookHasEachHold(t *testing.T) {
-	_, table, found := strings.Cut(read(t, runbookPage), "\n## When a case is held\n")
+	_, table, found := strings.Cut(read(t, heldPage), "\n## What to do tonight\n")
 	if !found {
 		t.Fatal("there is no table")
 	}
 	severities := map[string]string{}
 	for _, row := range regexp.MustCompile(`(?m)^\| (\w+) \| (\[.*?\)) \| `).FindAllStringSubmatch(table, -1) {
-		for _, l := range regexp.MustCompile(`\[(\w+)\]\(reasons\.md#(\w+)\)`).FindAllStringSubmatch(row[2], -1) {
+		for _, l := range regexp.MustCompile(`\[(\w+)\]\(\.\./reasons\.md#(\w+)\)`).FindAllStringSubmatch(row[2], -1) {
 			if severities[l[1]] != "" || l[2] != strings.ToLower(l[1]) {
 				t.Errorf("%s is there twice, or leads to %s", l[1], l[2])
 			}
@@ -75,7 +76,7 @@ func TestRunbookHasEachHold(t *testing.T) {
 			holds++
 			hold := fencing.Hold{Reason: fencing.Reason(h[1])}
 			if want := strings.ToLower(hold.Alert(time.Time{}).Severity.String()); severities[h[1]] != want {
-				t.Errorf("%s has the severity %q in %s; people are told of it as %s", h[1], severities[h[1]], runbookPage, want)
+				t.Errorf("%s has the severity %q in %s; people are told of it as %s", h[1], severities[h[1]], heldPage, want)
 			}
 		}
 	}

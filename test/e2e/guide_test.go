@@ -24,17 +24,26 @@ type guide struct {
 	own *strings.Replacer
 	// typed is what the reader types when a command asks.
 	typed string
+	// taken are the blocks that the reader has come to.
+	taken []string
+}
+
+// block gives a block of a step, as the reader types it.
+func (g *guide) block(t *testing.T, step string, i int) string {
+	t.Helper()
+	if i >= len(g.blocks[step]) {
+		t.Fatalf("step %q has %d blocks", step, len(g.blocks[step]))
+	}
+	g.taken = append(g.taken, g.blocks[step][i])
+	return g.own.Replace(g.blocks[step][i])
 }
 
 // step runs blocks of a step.
 func (g *guide) step(ctx context.Context, t *testing.T, step string, blocks ...int) {
 	t.Helper()
 	for _, i := range blocks {
-		if i >= len(g.blocks[step]) {
-			t.Fatalf("step %q has %d blocks", step, len(g.blocks[step]))
-		}
 		script := filepath.Join(t.TempDir(), "script")
-		must(t, os.WriteFile(script, []byte(g.own.Replace(g.blocks[step][i])), 0o600))
+		must(t, os.WriteFile(script, []byte(g.block(t, step, i)), 0o600))
 		cmd := g.command(ctx, "bash -eo pipefail "+script)
 		cmd.Stdin = strings.NewReader(g.typed)
 		out, err := cmd.CombinedOutput()
@@ -113,7 +122,7 @@ func shellBlocks(t *testing.T, page string) map[string][]string {
 	body, err := os.ReadFile(page)
 	must(t, err)
 	blocks := map[string][]string{}
-	for _, section := range strings.Split(string(body), "\n## ")[1:] {
+	for _, section := range strings.Split(strings.TrimPrefix(string(body), "# "), "\n## ") {
 		heading, text, _ := strings.Cut(section, "\n")
 		for _, rest := range strings.Split(text, "\n```sh\n")[1:] {
 			block, _, _ := strings.Cut(rest, "\n```")

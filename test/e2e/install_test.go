@@ -59,14 +59,15 @@ func TestInstall(t *testing.T) {
 
 	// What is printed for an uninstallation, with a taint of ours on a node.
 	operator.runs(ctx, t, "kubectl annotate node node-2 nodefence.io/out-of-service-case=node-2-1")
-	commands := printed(t, filepath.Join(root, "docs", "install.md"), "## Uninstalling")
-	if len(commands) != 3 {
-		t.Fatalf("commands %q", commands)
+	tainted := shellBlocks(t, filepath.Join(root, "docs", "manual", "7-upgrade.md"))["Uninstalling"]
+	commands := printed(t, filepath.Join(root, "docs", "install.md"), "## Upgrading and uninstalling")
+	if len(tainted) == 0 || len(commands) != 2 {
+		t.Fatalf("commands %q and %q", tainted, commands)
 	}
-	if out := operator.runs(ctx, t, commands[0]); out != "node-2\n" {
+	if out := operator.runs(ctx, t, tainted[0]); out != "node-2\n" {
 		t.Errorf("tainted is node-2, and listed %q", out)
 	}
-	for _, command := range commands[1:] {
+	for _, command := range commands {
 		operator.runs(ctx, t, command)
 	}
 }

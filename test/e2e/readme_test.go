@@ -18,7 +18,7 @@ import (
 )
 
 // TestReadme runs the commands of "Try it on your cluster" as they are printed, in
-// a copy of the tree and against a real cluster, and then those of the first ten minutes. (The other two commands are this
+// a copy of the tree and against a real cluster. (The other two commands are this
 // test's own caller and the demonstration, which TestInterrupted runs.)
 func TestReadme(t *testing.T) {
 	ctx, w := quietWorld(t, threeKinds, story.Shortened())
@@ -46,7 +46,6 @@ func TestReadme(t *testing.T) {
 		}
 		r.runs(ctx, t, c)
 	}
-	(&firstHour{guide: guide{reader: r, cluster: w.Cluster}, w: w}).follow(ctx, t)
 }
 
 // reader is somebody who types what the README prints.

@@ -32,6 +32,12 @@ func quietWorld(t testing.TB, nodes map[string]story.Kind, timing story.Timing) 
 // worldOf is the same for whatever options.
 func worldOf(t testing.TB, o story.Options) (context.Context, *story.World) {
 	t.Helper()
+	return worldFor(t, 10*time.Minute, o)
+}
+
+// worldFor brings up a world that lasts so long at most.
+func worldFor(t testing.TB, limit time.Duration, o story.Options) (context.Context, *story.World) {
+	t.Helper()
 	if testing.Short() {
 		t.Skip("needs the control plane; -short leaves it out")
 	}
@@ -40,7 +46,7 @@ func worldOf(t testing.TB, o story.Options) (context.Context, *story.World) {
 	if _, err := controlplane.EnsureBinaries(t.Context(), o.Progress); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), 10*time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
 	t.Cleanup(cancel)
 	w, err := story.New(ctx, o)
 	if err != nil {
