@@ -54,7 +54,7 @@ func (s *shoutrrr) send(ctx context.Context, m *outgoing) (string, error) {
 	if err != nil {
 		return "", explain(err)
 	}
-	return "taken", nil
+	return "success", nil
 }
 
 // bound gives the library's service a client that ends, where it lets us. The others use Go's
