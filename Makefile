@@ -14,8 +14,9 @@ IMAGE   ?= nodefence
 FLAVOUR ?= slim
 
 # As the program and Kubernetes are built, so that no package is compiled twice.
-demo test nightly lint: export CGO_ENABLED = 0
-demo test nightly lint: export GOFLAGS := $(GOFLAGS) -trimpath
+ALIKE = demo test nightly quick promises mutations watchdog compat oldest bench screenshots soak lint
+$(ALIKE): export CGO_ENABLED = 0
+$(ALIKE): export GOFLAGS := $(GOFLAGS) -trimpath
 
 .PHONY: help
 help: ## Show the targets

@@ -6,6 +6,10 @@ on:
 permissions: {}
 jobs:
   nightly:
+    strategy:
+      fail-fast: false
+      matrix:
+        targets: [nightly lint, mutations, test-release, compat, oldest]
     runs-on: ubuntu-24.04
     permissions:
       contents: read
@@ -16,4 +20,4 @@ jobs:
       with:
         persist-credentials: false
     - run: git config --global --add safe.directory "$PWD"
-    - run: make nightly lint
+    - run: make ${{ matrix.targets }}

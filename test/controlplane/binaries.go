@@ -136,7 +136,7 @@ func (r recipe) ensure(ctx context.Context, progress io.Writer) (string, error) 
 	if err := os.MkdirAll(filepath.Dir(dir), 0o755); err != nil {
 		return "", err
 	}
-	unlock, err := lock(ctx, dir+".lock", progress)
+	unlock, err := lock(ctx, dir+".lock", "the control plane", progress)
 	if err != nil {
 		return "", err
 	}
@@ -201,10 +201,7 @@ func (r recipe) goBuild(ctx context.Context, module, out, work string, begin tim
 	if r.toolchain != "" {
 		cmd.Env = append(cmd.Env, "GOTOOLCHAIN="+r.toolchain)
 	}
-	// A group of its own: the compiler's children end with it.
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = 10 * time.Second
+	OwnGroup(cmd)
 	var errs strings.Builder
 	cmd.Stdout = &errs
 	cmd.Stderr = &errs
@@ -271,7 +268,7 @@ func (r recipe) cacheKey(module string) (string, error) {
 }
 
 // lock waits until no other builder works on the same key.
-func lock(ctx context.Context, path string, progress io.Writer) (unlock func(), err error) {
+func lock(ctx context.Context, path, what string, progress io.Writer) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
 		return nil, err
@@ -287,7 +284,7 @@ func lock(ctx context.Context, path string, progress io.Writer) (unlock func(), 
 			return nil, fmt.Errorf("lock %s: %w", path, err)
 		}
 		if !told {
-			fmt.Fprintln(progress, "Another process builds the control plane; waiting for it ...")
+			fmt.Fprintf(progress, "Somebody else builds %s; waiting for it ...\n", what)
 			told = true
 		}
 		select {

@@ -135,10 +135,7 @@ func (c *Cluster) ProcessorTimes() (map[string]time.Duration, error) {
 }
 
 func (c *Cluster) start(name, path string, args ...string) (*Process, error) {
-	env := []string{"TMPDIR=" + c.Dir}
-	if c.options.Large {
-		env = append(env, "GOGC=400") // memory is cheaper here than processor time
-	}
+	env := []string{"TMPDIR=" + c.Dir, "GOGC=400"} // memory is cheaper here than processor time
 	p, err := StartProcess(c.Dir, name, env, path, args...)
 	if err != nil {
 		return nil, err

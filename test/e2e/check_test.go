@@ -80,13 +80,8 @@ func TestRemedies(t *testing.T) {
 	binaries, err := controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)
 	dir := t.TempDir()
-	root, err := controlplane.Root()
+	_, err = controlplane.BuildNodefence(t.Context(), dir, writer{t})
 	must(t, err)
-	build := exec.CommandContext(t.Context(), "go", "build", "-o", filepath.Join(dir, "nodefence"), "./cmd/nodefence")
-	build.Dir = root
-	if out, err := build.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
-	}
 	// What is built takes as long as it takes.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()

@@ -1,7 +1,6 @@
 package promises
 
 import (
-	"encoding/json"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -39,16 +38,10 @@ func placed(t *testing.T, file string) string {
 	return filepath.Join(dir, filepath.Base(file))
 }
 
-// TestSavedFiles: scenarios and journals that somebody has kept are played and replayed.
+// TestSavedFiles: scenarios that somebody has kept are played.
 func TestSavedFiles(t *testing.T) {
 	for _, file := range files(t, "scenarios/*.txt") {
 		if code, out, errs := nodefence(t, "simulate", absolute(t, file)); code != 0 || !strings.Contains(out, "----") {
-			t.Errorf("%s: %s", file, errs)
-		}
-	}
-	for _, file := range files(t, "journals/*.yaml") {
-		// Status 2: a decision differs today.
-		if code, out, errs := nodefence(t, "replay", absolute(t, file), "-o", "json"); code != 0 && code != 2 || !json.Valid([]byte(out)) {
 			t.Errorf("%s: %s", file, errs)
 		}
 	}

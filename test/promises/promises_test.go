@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/test/controlplane"
 )
 
 // binary is the program as users start it.
@@ -26,9 +28,9 @@ func run(m *testing.M) int {
 		return 1
 	}
 	defer os.RemoveAll(dir)
-	binary = filepath.Join(dir, "nodefence")
-	if out, err := exec.Command("go", "build", "-buildvcs=false", "-o", binary, "../../cmd/nodefence").CombinedOutput(); err != nil {
-		fmt.Fprintf(os.Stderr, "%s%v\n", out, err)
+	binary, err = controlplane.BuildNodefence(context.Background(), dir, os.Stderr)
+	if err != nil {
+		fmt.Fprintln(os.Stderr, err)
 		return 1
 	}
 	return m.Run()

@@ -101,12 +101,12 @@ func command(ctx context.Context, args ...string) *exec.Cmd {
 	return cmd
 }
 
-func goTest(ctx context.Context, r *report, notRun string, args ...string) error {
+func goTest(ctx context.Context, r *report, env []string, args ...string) error {
 	pr, pw := io.Pipe()
 	failures := make(chan int)
 	go func() { failures <- r.read(pr) }()
 	cmd := command(ctx, args...)
-	cmd.Env = append(os.Environ(), "NODEFENCE_NOT_RUN="+notRun)
+	cmd.Env = env
 	cmd.Stdout = pw
 	cmd.Stderr = os.Stderr
 	err := cmd.Run()

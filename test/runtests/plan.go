@@ -13,6 +13,16 @@ import (
 // tests are one run of go test in the module that lies in dir.
 type tests struct{ dir, args string }
 
+// environment gives tests and their linker room for garbage, which saves processor time. Not so the stories on a real
+// control plane: their nodefence is to collect as it does for users.
+func (t tests) environment(notRun string) []string {
+	env := append(os.Environ(), "NODEFENCE_NOT_RUN="+notRun)
+	if os.Getenv("GOGC") == "" && !strings.Contains(t.args, "./test/e2e") {
+		env = append(env, "GOGC=400")
+	}
+	return env
+}
+
 // plan is lanes that run side by side: most tests wait, and a few need the processors. In a lane one run follows the other.
 type plan [][]tests
 
@@ -32,7 +42,6 @@ func everyDay(others []string) plan {
 			{".", "./test/simulation -run ^TestSeeds$ -seeds 100"},
 			{".", "./test/search -states 1000"},
 			{"test/deploy", "./..."},
-			{"test/image", "./..."},
 		},
 	}
 }
@@ -41,6 +50,7 @@ func everyDay(others []string) plan {
 var everyNight = plan{{
 	{".", "./test/e2e -parallel 4 -skip " + daily},
 	{"test/page", "./..."},
+	{"test/image", "./..."},
 	{".", "./test/simulation -run ^TestSeeds$"},
 	{".", "./providers/watchdog/protocol -deep"},
 	{".", "./providers/watchdog/agent -run ^TestSeeds$ -seeds 200"},
@@ -62,7 +72,7 @@ func choose(ctx context.Context, args []string) (plan, error) {
 		return slices.ContainsFunc(apart, func(end string) bool { return strings.HasSuffix(p, end) })
 	})
 	slices.Reverse(others) // drivers and labs wait longest
-	fmt.Println("Left to `make nightly`: the longer stories on a real control plane, the pages in a browser, watchdogs under QEMU, and deeper searches.")
+	fmt.Println("Left to `make nightly`: the longer stories on a real control plane, the pages in a browser, the image's build, watchdogs under QEMU, and deeper searches.")
 	return everyDay(others), nil
 }
 
@@ -92,7 +102,7 @@ func (p plan) run(ctx context.Context, r *report, notRun string) error {
 		lanes.Go(func() error {
 			for _, t := range lane {
 				args := append([]string{"-C", t.dir, "test", "-json", "-vet=off", "-timeout", "60m"}, strings.Fields(t.args)...)
-				if err := goTest(ctx, r, notRun, args...); err != nil {
+				if err := goTest(ctx, r, t.environment(notRun), args...); err != nil {
 					return err
 				}
 			}

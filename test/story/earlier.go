@@ -49,7 +49,7 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 	for _, args := range [][]string{
 		{"git", "-C", root, "archive", "--output", archive, earlierCommit},
 		{"tar", "-x", "-C", work, "-f", archive},
-		{"go", "build", "-C", work, "-buildvcs=false", "-o", "nodefence", "./cmd/nodefence"},
+		{"go", "build", "-C", work, "-buildvcs=false", "-ldflags=-s -w", "-o", "nodefence", "./cmd/nodefence"},
 	} {
 		if err := build(ctx, work, args...); err != nil {
 			return "", fmt.Errorf("build the nodefence of commit %s (a clone without its history has not got it: git fetch --unshallow): %w", earlierCommit, err)
@@ -63,7 +63,7 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 func build(ctx context.Context, work string, args ...string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+work)
-	ownGroup(cmd)
+	controlplane.OwnGroup(cmd)
 	if out, err := cmd.CombinedOutput(); err != nil {
 		return fmt.Errorf("%w\n%s", err, out)
 	}

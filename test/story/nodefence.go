@@ -10,9 +10,7 @@ import (
 	"io/fs"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"syscall"
 	"text/template"
 	"time"
 
@@ -35,38 +33,20 @@ const namespace = "nodefence"
 
 // buildNodefence builds the binary that the stories run, from the tree.
 func buildNodefence(ctx context.Context, progress io.Writer) (string, error) {
-	root, err := controlplane.Root()
-	if err != nil {
-		return "", err
-	}
 	dir, err := os.MkdirTemp("", "nodefence-bin-")
 	if err != nil {
 		return "", err
 	}
 	fmt.Fprintln(progress, "Building nodefence (a minute or two the first time) ...")
-	binary := filepath.Join(dir, "nodefence")
-	// Not with a release's flags: most of it has been compiled with the tests then.
-	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-o", binary, "./cmd/nodefence")
-	cmd.Dir = root
-	// An interrupted build leaves its work folder: it lies in ours.
-	cmd.Env = append(os.Environ(), "GOTMPDIR="+dir)
-	ownGroup(cmd)
-	if out, err := cmd.CombinedOutput(); err != nil {
+	binary, err := controlplane.BuildNodefence(ctx, dir, progress)
+	if err != nil {
 		_ = os.RemoveAll(dir)
-		return "", fmt.Errorf("build nodefence: %w\n%s", err, out)
 	}
-	return binary, nil
+	return binary, err
 }
 
 // Binary is the program that the stories run.
 func (w *World) Binary() string { return w.binary }
-
-// ownGroup has all that a command starts end with it.
-func ownGroup(cmd *exec.Cmd) {
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
-	cmd.WaitDelay = 10 * time.Second
-}
 
 // install applies what an operator applies, file by file, and the Secret with
 // the BMCs' credentials.

@@ -1,0 +1,69 @@
+package controlplane
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"syscall"
+	"time"
+)
+
+// BuildNodefence puts the program, as the tree has it now, into dir, and gives its path.
+//
+// Linking takes ten seconds, and a dozen tests want it. So it is built in the cache, where go build leaves alone what is
+// up to date, and each caller gets a copy, which a build from another tree cannot replace.
+func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string, error) {
+	root, err := Root()
+	if err != nil {
+		return "", err
+	}
+	cache, err := CacheDir()
+	if err != nil {
+		return "", err
+	}
+	if err := os.MkdirAll(cache, 0o755); err != nil {
+		return "", err
+	}
+	latest := filepath.Join(cache, "nodefence")
+	unlock, err := lock(ctx, latest+".lock", "nodefence", progress)
+	if err != nil {
+		return "", err
+	}
+	defer unlock()
+	// It is moved away meanwhile, so that a build that is killed leaves no half program that passes for a whole one.
+	building := latest + ".building"
+	if err := os.RemoveAll(building); err != nil {
+		return "", err
+	}
+	if err := os.Rename(latest, building); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return "", err
+	}
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", building, "./cmd/nodefence")
+	cmd.Dir = root
+	// An interrupted build leaves its work folder: it lies in the caller's.
+	cmd.Env = append(os.Environ(), "GOTMPDIR="+dir)
+	OwnGroup(cmd)
+	if out, err := cmd.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("build nodefence: %w\n%s", err, out)
+	}
+	if err := os.Rename(building, latest); err != nil {
+		return "", err
+	}
+	binary := filepath.Join(dir, "nodefence")
+	// Not by this process: a child that it starts meanwhile would hold the file open for writing, and nobody could run it.
+	if out, err := exec.CommandContext(ctx, "cp", latest, binary).CombinedOutput(); err != nil {
+		return "", fmt.Errorf("copy nodefence: %w\n%s", err, out)
+	}
+	return binary, nil
+}
+
+// OwnGroup has all that a command starts end with it.
+func OwnGroup(cmd *exec.Cmd) {
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
+	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
+	cmd.WaitDelay = 10 * time.Second
+}
