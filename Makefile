@@ -85,7 +85,7 @@ screenshots: ## Take pictures of all pages (bin/pictures), and renew those that 
 	cp bin/pictures/fleet-desktop.png bin/pictures/case-phone.png docs/images
 
 .PHONY: mutations
-mutations: ## Switch off each rule of safety in turn and see tests fail (20 to 35 minutes)
+mutations: ## Switch off each rule of safety in turn and see tests fail (20 to 40 minutes)
 	@$(GO) run ./test/mutations
 
 .PHONY: soak
