@@ -134,9 +134,11 @@ func (c *Cluster) ProcessorTimes() (map[string]time.Duration, error) {
 	return used, nil
 }
 
+// environment is that of Kubernetes' programs. Memory is cheaper here than processor time.
+func environment(tmp string) []string { return []string{"TMPDIR=" + tmp, "GOGC=400"} }
+
 func (c *Cluster) start(name, path string, args ...string) (*Process, error) {
-	env := []string{"TMPDIR=" + c.Dir, "GOGC=400"} // memory is cheaper here than processor time
-	p, err := StartProcess(c.Dir, name, env, path, args...)
+	p, err := StartProcess(c.Dir, name, environment(c.Dir), path, args...)
 	if err != nil {
 		return nil, err
 	}

@@ -63,7 +63,7 @@ func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error
 		return nil, err
 	}
 	lease := int(max(o.LeaseDuration, 0) / time.Second)
-	p, err := StartProcess(c.Dir, "node-"+o.Name, []string{"TMPDIR=" + root}, c.options.Binaries.HollowNode,
+	p, err := StartProcess(c.Dir, "node-"+o.Name, environment(root), c.options.Binaries.HollowNode,
 		"--name", o.Name, "--kubeconfig", kubeconfig, "--root", root, "--system-uuid", o.SystemUUID, "--boot-id", o.BootID,
 		"--provider-id", o.ProviderID, "--labels", o.Labels, "--lease-seconds", fmt.Sprint(lease), "--status-every", o.StatusEvery.String(), "--shutdown-grace", o.ShutdownGrace.String())
 	if err != nil {

@@ -23,6 +23,7 @@ import (
 // TestColumns: lists that are made of the API server's columns say what the whole cases say, however those ended, and
 // whichever version's definition is installed.
 func TestColumns(t *testing.T) {
+	t.Parallel()
 	ctx, w := quietWorld(t, nil, story.Shortened())
 	stored := 0
 	store := func(all ...v1alpha1.FencingCaseStatus) {

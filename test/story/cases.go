@@ -18,26 +18,49 @@ func (w *World) cases() dynamic.ResourceInterface { return w.dynamic.Resource(v1
 
 // allCases gives those that are stored.
 func (w *World) allCases(ctx context.Context) ([]*v1alpha1.FencingCase, error) {
+	all, _, err := w.listCases(ctx)
+	return all, err
+}
+
+// listCases gives the list's resource version, too.
+func (w *World) listCases(ctx context.Context) (all []*v1alpha1.FencingCase, version string, err error) {
 	list, err := w.cases().List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return nil, err
+		return nil, "", err
 	}
-	all := make([]*v1alpha1.FencingCase, len(list.Items))
+	all = make([]*v1alpha1.FencingCase, len(list.Items))
 	for i := range list.Items {
 		all[i] = &v1alpha1.FencingCase{}
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(list.Items[i].Object, all[i]); err != nil {
-			return nil, err
+			return nil, "", err
 		}
 	}
-	return all, nil
+	return all, list.GetResourceVersion(), nil
+}
+
+// awaitChange returns once a case has changed since that version of their list, after 50 ms at the soonest and a second at
+// the latest. To list them again and again instead is most of what the API server would have to do in a story.
+func (w *World) awaitChange(ctx context.Context, version string) {
+	ctx, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if pause(ctx, 50*time.Millisecond) != nil || version == "" {
+		return
+	}
+	changes, err := w.cases().Watch(ctx, metav1.ListOptions{ResourceVersion: version})
+	if err != nil {
+		return // the next list says what is wrong
+	}
+	defer changes.Stop()
+	<-changes.ResultChan() // closed when ctx ends
 }
 
 // newest gives the node's newest case that was opened after since, or nil.
 func (w *World) newest(ctx context.Context, node string, since time.Time) (*v1alpha1.FencingCase, error) {
 	all, err := w.allCases(ctx)
-	if err != nil {
-		return nil, err
-	}
+	return newestOf(all, node, since), err
+}
+
+func newestOf(all []*v1alpha1.FencingCase, node string, since time.Time) *v1alpha1.FencingCase {
 	var of []*v1alpha1.FencingCase
 	for _, fc := range all {
 		if fc.Spec.NodeName == node && fc.Status.OpenedAt != nil && !fc.Status.OpenedAt.Time.Before(since) {
@@ -45,10 +68,10 @@ func (w *World) newest(ctx context.Context, node string, since time.Time) (*v1al
 		}
 	}
 	if len(of) == 0 {
-		return nil, nil
+		return nil
 	}
 	sort.Slice(of, func(i, j int) bool { return of[i].Status.OpenedAt.Before(of[j].Status.OpenedAt) })
-	return of[len(of)-1], nil
+	return of[len(of)-1]
 }
 
 // WaitCase waits until the node's case of this story is as it should be.
@@ -57,7 +80,8 @@ func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what str
 	defer cancel()
 	last := "it has none"
 	for {
-		fc, err := w.newest(ctx, n.Name, since)
+		all, version, err := w.listCases(ctx)
+		fc := newestOf(all, n.Name, since)
 		switch {
 		case err != nil && ctx.Err() == nil:
 			last = err.Error() // an API server that is away comes back
@@ -69,10 +93,9 @@ func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what str
 		if w.nodefence != nil && w.nodefence.Exited() {
 			return nil, wrong("while waiting for the case of %s to be %s: %v", n.Name, what, w.nodefence.Failure())
 		}
-		select {
-		case <-ctx.Done():
+		w.awaitChange(ctx, version)
+		if ctx.Err() != nil {
 			return nil, wrong("waiting for the case of %s to be %s: %s", n.Name, what, last)
-		case <-time.After(50 * time.Millisecond):
 		}
 	}
 }
