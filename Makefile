@@ -13,14 +13,21 @@ COMMIT_DATE ?= $(shell git show --no-patch --format=%cI HEAD 2>/dev/null)
 IMAGE   ?= nodefence
 FLAVOUR ?= slim
 
-# As the program and Kubernetes are built, so that no package is compiled twice.
-ALIKE = demo test nightly quick promises mutations watchdog compat oldest bench screenshots soak lint
-$(ALIKE): export CGO_ENABLED = 0
-$(ALIKE): export GOFLAGS := $(GOFLAGS) -trimpath
+# As Kubernetes is built for the tests, so that no package is compiled twice.
+ALIKE = env demo test nightly quick promises mutations watchdog compat oldest screenshots soak lint
+GIVEN_GOFLAGS := $(GOFLAGS)
+$(ALIKE) bench: export CGO_ENABLED = 0
+$(ALIKE): export GOFLAGS = $(shell grep "^[-']" test/controlplane/goflags) $(GIVEN_GOFLAGS)
+# What is measured is compiled as a release is.
+bench: export GOFLAGS = -trimpath $(GIVEN_GOFLAGS)
 
 .PHONY: help
 help: ## Show the targets
 	@grep -hE '^[a-z-]+:.*##' $(MAKEFILE_LIST) | sed -E 's/:.*## /\t/' | expand -t 14
+
+.PHONY: env
+env: ## Let go in this shell share what make has compiled: eval "$(make -s env)"
+	@echo "export CGO_ENABLED=0 GOFLAGS=\"$$GOFLAGS\""
 
 .PHONY: demo
 demo: ## Show the main job on a real control plane: five stories with a timeline

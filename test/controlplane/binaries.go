@@ -192,7 +192,10 @@ func (r recipe) goBuild(ctx context.Context, module, out, work string, begin tim
 	for _, of := range []string{"k8s.io/component-base/version", "k8s.io/client-go/pkg/version"} {
 		flags += fmt.Sprintf(" -X %s.gitVersion=%s -X %s.gitMajor=%s -X %s.gitMinor=%s", of, r.kubernetes, of, version[0], of, version[1])
 	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false", "-ldflags", flags, "-o", out+"/")
+	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags", flags, "-o", out+"/")
+	for _, quoted := range GoFlags() {
+		cmd.Args = append(cmd.Args, strings.Trim(quoted, "'"))
+	}
 	for _, p := range r.packages {
 		cmd.Args = append(cmd.Args, p.path)
 	}
@@ -245,7 +248,7 @@ func Root() (string, error) {
 
 func (r recipe) cacheKey(module string) (string, error) {
 	h := sha256.New()
-	fmt.Fprintln(h, runtime.Version(), runtime.GOOS, runtime.GOARCH)
+	fmt.Fprintln(h, runtime.Version(), runtime.GOOS, runtime.GOARCH, GoFlags())
 	err := filepath.WalkDir(module, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err

@@ -12,11 +12,17 @@ import (
 	"time"
 )
 
+// Built is the variable in which `make test` gives its tests the path of the program that it has just built.
+const Built = "NODEFENCE_TEST_BUILT"
+
 // BuildNodefence puts the program, as the tree has it now, into dir, and gives its path.
 //
 // Linking takes ten seconds, and a dozen tests want it. So it is built in the cache, where go build leaves alone what is
 // up to date, and each caller gets a copy, which a build from another tree cannot replace.
 func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string, error) {
+	if built := os.Getenv(Built); built != "" {
+		return copyInto(ctx, dir, built)
+	}
 	root, err := Root()
 	if err != nil {
 		return "", err
@@ -53,9 +59,13 @@ func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string
 	if err := os.Rename(building, latest); err != nil {
 		return "", err
 	}
+	return copyInto(ctx, dir, latest)
+}
+
+func copyInto(ctx context.Context, dir, built string) (string, error) {
 	binary := filepath.Join(dir, "nodefence")
 	// Not by this process: a child that it starts meanwhile would hold the file open for writing, and nobody could run it.
-	if out, err := exec.CommandContext(ctx, "cp", latest, binary).CombinedOutput(); err != nil {
+	if out, err := exec.CommandContext(ctx, "cp", built, binary).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("copy nodefence: %w\n%s", err, out)
 	}
 	return binary, nil

@@ -47,6 +47,9 @@ func TestSameObjects(t *testing.T) {
 // TestManifestsAll: the program alone prints what kustomize makes of the checkout.
 func TestManifestsAll(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", "run", "./cmd/nodefence", "manifests", "--all")
+	if built := os.Getenv("NODEFENCE_TEST_BUILT"); built != "" { // by make test
+		cmd = exec.CommandContext(t.Context(), built, "manifests", "--all")
+	}
 	cmd.Dir = "../.."
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()

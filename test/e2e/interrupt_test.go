@@ -66,7 +66,7 @@ func interrupt(t *testing.T, command string, args []string, when string, signal 
 	elsewhere := outsideTMPDIR(t)
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "TMPDIR="+tmp)
+	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, controlplane.Built+"=") // it is to build for itself
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out := &sharedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out

@@ -13,6 +13,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -35,8 +36,7 @@ func run(ctx context.Context, args []string) error {
 	if err := compileOnce(); err != nil {
 		return err
 	}
-	fmt.Println("Preparing the real control plane (built once, then cached) ...")
-	if _, err := controlplane.EnsureBinaries(ctx, os.Stdout); err != nil {
+	if err := prepareControlPlane(ctx); err != nil {
 		return fmt.Errorf("build the control plane: %w", err)
 	}
 	dir, err := os.MkdirTemp("", "nft-") // short: unix sockets lie below it
@@ -57,6 +57,12 @@ func run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if err := p.compile(ctx); err != nil {
+		return err
+	}
+	if err := buildOnce(ctx, dir); err != nil {
+		return err
+	}
 	r := newReport(os.Stdout)
 	testErr := p.run(ctx, r, notRun)
 	missing := readLines(notRun)
@@ -74,10 +80,33 @@ func run(ctx context.Context, args []string) error {
 	return nil
 }
 
-// compileOnce has tests compiled with the flags of `make build`, whose program some of them run: else nearly every package
-// is compiled twice.
+// compileOnce has tests compiled as Kubernetes is, also without make: else what they share is compiled twice.
 func compileOnce() error {
-	return errors.Join(os.Setenv("CGO_ENABLED", "0"), os.Setenv("GOFLAGS", strings.TrimSpace(os.Getenv("GOFLAGS")+" -trimpath")))
+	flags := strings.Join(append(controlplane.GoFlags(), os.Getenv("GOFLAGS")), " ")
+	return errors.Join(os.Setenv("CGO_ENABLED", "0"), os.Setenv("GOFLAGS", flags))
+}
+
+// prepareControlPlane fetches the modules of the tests meanwhile: by itself, that would leave the processors idle.
+func prepareControlPlane(ctx context.Context) error {
+	fmt.Println("Preparing the real control plane (built once, then cached) ...")
+	var fetching sync.WaitGroup
+	defer fetching.Wait()
+	meanwhile, stop := context.WithCancel(ctx)
+	defer stop()
+	fetching.Go(func() {
+		_ = command(meanwhile, "list", "-deps", "-test", "./...").Run() // the compiler tries again, and says what fails
+	})
+	_, err := controlplane.EnsureBinaries(ctx, os.Stdout)
+	return err
+}
+
+// buildOnce builds the program for all tests that run it: for each to find that it is up to date takes seconds.
+func buildOnce(ctx context.Context, dir string) error {
+	binary, err := controlplane.BuildNodefence(ctx, dir, os.Stdout)
+	if err != nil {
+		return err
+	}
+	return os.Setenv(controlplane.Built, binary)
 }
 
 // remove removes the tests' files. Processes that an interrupted test has started

@@ -13,14 +13,16 @@ import (
 // tests are one run of go test in the module that lies in dir.
 type tests struct{ dir, args string }
 
-// environment gives tests and their linker room for garbage, which saves processor time. Not so the stories on a real
-// control plane: their nodefence is to collect as it does for users.
+// roomy is an environment with room for garbage, which saves processor time. A GOGC that is given counts.
+func roomy() []string { return append([]string{"GOGC=400"}, os.Environ()...) }
+
+// environment is roomy, but for the stories on a real control plane: their nodefence is to collect as it does for users.
 func (t tests) environment(notRun string) []string {
-	env := append(os.Environ(), "NODEFENCE_NOT_RUN="+notRun)
-	if os.Getenv("GOGC") == "" && !strings.Contains(t.args, "./test/e2e") {
-		env = append(env, "GOGC=400")
+	env := roomy()
+	if strings.Contains(t.args, "./test/e2e") {
+		env = os.Environ()
 	}
-	return env
+	return append(env, "NODEFENCE_NOT_RUN="+notRun)
 }
 
 // plan is lanes that run side by side: most tests wait, and a few need the processors. In a lane one run follows the other.
@@ -38,8 +40,8 @@ func everyDay(others []string) plan {
 		{{".", "./test/e2e -parallel 4 -run " + daily}},
 		{{".", "-p 5 " + strings.Join(others, " ")}},
 		{
-			{".", "./test/simulation -skip ^TestSeeds$"},
-			{".", "./test/simulation -run ^TestSeeds$ -seeds 100"},
+			// Short: all its tests, with 60 seeds, and a controller that ends at every seventh of its calls.
+			{".", "./test/simulation -short"},
 			{".", "./test/search -states 1000"},
 			{"test/deploy", "./..."},
 		},
@@ -51,7 +53,7 @@ var everyNight = plan{{
 	{".", "./test/e2e -parallel 4 -skip " + daily},
 	{"test/page", "./..."},
 	{"test/image", "./..."},
-	{".", "./test/simulation -run ^TestSeeds$"},
+	{".", "./test/simulation"},
 	{".", "./providers/watchdog/protocol -deep"},
 	{".", "./providers/watchdog/agent -run ^TestSeeds$ -seeds 200"},
 	{".", "-p 1 ./test/search ./test/controlplane ./test/impact ./test/watchdog"},
@@ -85,18 +87,23 @@ func (p plan) modules() (dirs []string) {
 	return dirs
 }
 
-// run counts the tests that fail; an error is what keeps tests from running.
-func (p plan) run(ctx context.Context, r *report, notRun string) error {
-	// First, and for all: it compiles what the lanes share, which they would do beside tests that measure time.
+// compile compiles what the lanes share, which each would do for itself, and beside tests that measure time.
+func (p plan) compile(ctx context.Context) error {
 	for _, dir := range p.modules() {
 		fmt.Printf("Compiling in %s ...\n", dir)
 		// Unlike go build this takes the tests in, and unlike go vet, which `make lint` has, it analyses no dependency.
 		compile := command(ctx, "-C", dir, "list", "-export", "-test", "./...")
+		compile.Env = roomy()
 		compile.Stderr = os.Stdout
 		if err := compile.Run(); err != nil {
 			return fmt.Errorf("compile in %s: %w", dir, err)
 		}
 	}
+	return nil
+}
+
+// run counts the tests that fail; an error is what keeps tests from running.
+func (p plan) run(ctx context.Context, r *report, notRun string) error {
 	var lanes errgroup.Group
 	for _, lane := range p {
 		lanes.Go(func() error {
