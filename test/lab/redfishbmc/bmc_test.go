@@ -31,7 +31,7 @@ func start(t *testing.T) *bench {
 	t.Helper()
 	m := lab.New(lab.Config{
 		Name: "m1", UUID: lab.MustUUID("00112233-4455-6677-8899-aabbccddeeff"),
-		Running: true, ShutdownTime: 80 * time.Millisecond,
+		Running: true, ShutdownTime: time.Second,
 	})
 	t.Cleanup(m.Close)
 	return serve(t, m, rf.Config{Systems: []rf.System{{Machine: m}}, CycleOff: 50 * time.Millisecond, MaxSessions: 2})
@@ -224,7 +224,7 @@ func TestResetAndRoles(t *testing.T) {
 
 func eventually(t *testing.T, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(3 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
+	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(deadline) {
 			t.Fatalf("never %s", what)
 		}

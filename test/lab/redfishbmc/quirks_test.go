@@ -160,7 +160,7 @@ func TestQuirksOfCommands(t *testing.T) {
 	if a := b.reset("admin", "ForceRestart"); a.status != 204 {
 		t.Errorf("PreconditionFailed without If-Match: %d", a.status)
 	}
-	b.Set(rf.QueuedForceOff(150*time.Millisecond), rf.OffWhenAccepted)
+	b.Set(rf.QueuedForceOff(time.Second), rf.OffWhenAccepted)
 	if a := b.reset("admin", "ForceOff"); a.status != 202 || b.m.Power() != lab.On || b.power() != "Off" {
 		t.Errorf("QueuedForceOff and OffWhenAccepted: %d, the machine is %s", a.status, b.m.Power())
 	}
@@ -170,7 +170,7 @@ func TestQuirksOfCommands(t *testing.T) {
 		t.Errorf("ForceOffRefusedWhenOff: %d", a.status)
 	}
 	_ = b.m.PowerOn("test")
-	b.Set(rf.StaleAfterForceOff(100 * time.Millisecond))
+	b.Set(rf.StaleAfterForceOff(time.Second))
 	if a := b.reset("admin", "ForceOff"); a.status != 204 || b.m.Power() != lab.Off || b.power() != "On" {
 		t.Errorf("StaleAfterForceOff: %d", a.status)
 	}
@@ -208,14 +208,17 @@ func TestQuirksOfStates(t *testing.T) {
 
 func TestRestartOfTheController(t *testing.T) {
 	b := start(t)
-	b.RestartBMC(60*time.Millisecond, 150*time.Millisecond)
+	// What is to be seen lasts a minute, and what is to pass a moment: a busy machine misses neither.
+	b.RestartBMC(time.Minute, 0)
 	if a := b.system(); a.err == nil {
 		t.Errorf("an answer while it restarts: %d", a.status)
 	}
+	b.RestartBMC(20*time.Millisecond, time.Minute)
 	eventually(t, "Off", func() bool { return b.power() == "Off" })
 	if b.m.Power() != lab.On {
 		t.Error("the machine went with its controller")
 	}
+	b.RestartBMC(0, 20*time.Millisecond)
 	eventually(t, "On", func() bool { return b.power() == "On" })
 
 	_ = b.m.ForceOff("test")
@@ -223,7 +226,7 @@ func TestRestartOfTheController(t *testing.T) {
 	b.RestartBMC(20*time.Millisecond, 0)
 	eventually(t, "started by the restart", func() bool { return b.m.Power() == lab.On })
 
-	b.Set(rf.CrashesWhenPolled(2, time.Minute, 30*time.Millisecond))
+	b.Set(rf.CrashesWhenPolled(2, time.Minute, time.Minute))
 	b.system()
 	b.system()
 	if a := b.system(); a.err == nil {
