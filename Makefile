@@ -102,9 +102,12 @@ soak: ## Search more states of the core (STATES=200000 of each setting), then pl
 	bin/simulation.test -test.run TestSeeds -test.timeout 0 -soak $(or $(FROM),2000)
 
 MODULES ?= . test/deploy test/image test/page cmd/release
+# One that conda-forge has, too: .ci/run takes it from there where it can.
+LINTER_VERSION = 2.12.2
+LINTER ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINTER_VERSION)
 .PHONY: lint
-lint: ## Run golangci-lint (built from its module the first time)
-	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
+lint: ## Run golangci-lint (built from its module the first time, unless LINTER names one)
+	for module in $(MODULES); do (cd $$module && $(LINTER) run ./...) || exit; done
 
 .PHONY: sbom bom
 sbom: build bom ## List what is linked into bin/nodefence as bin/nodefence.cdx.json (CycloneDX)

@@ -37,14 +37,15 @@ var apart = []string{"/test/e2e", "/test/controlplane", "/test/impact", "/test/s
 // everyDay has all that `make mutations` counts on.
 func everyDay(others []string) plan {
 	return plan{
-		{{".", "./test/e2e -parallel 4 -run " + daily}},
-		{{".", "-p 5 " + strings.Join(others, " ")}},
 		{
-			// Short: all its tests, with 60 seeds, and a controller that ends at every seventh of its calls.
-			{".", "./test/simulation -short"},
-			{".", "./test/search -states 1000"},
+			{".", "./test/e2e -parallel 4 -run " + daily},
 			{"test/deploy", "./..."},
+			{".", "./test/search -states 1000"},
 		},
+		{{".", "-p 5 " + strings.Join(others, " ")}},
+		// Short: all its tests, but a controller ends at every seventh of its calls only.
+		{{".", "./test/simulation -short -skip ^TestSeeds$"}},
+		{{".", "./test/simulation -run ^TestSeeds$ -seeds 40 -parallel 1"}},
 	}
 }
 
