@@ -82,7 +82,11 @@ func run(ctx context.Context, args []string) error {
 
 // compileOnce has tests compiled as Kubernetes is, also without make: else what they share is compiled twice.
 func compileOnce() error {
-	flags := strings.Join(append(controlplane.GoFlags(), os.Getenv("GOFLAGS")), " ")
+	flags := os.Getenv("GOFLAGS")
+	// Not twice: go matches each pattern against each package of each test, which takes seconds.
+	if ours := strings.Join(controlplane.GoFlags(), " "); !strings.Contains(flags, ours) {
+		flags = ours + " " + flags
+	}
 	return errors.Join(os.Setenv("CGO_ENABLED", "0"), os.Setenv("GOFLAGS", flags))
 }
 

@@ -28,8 +28,15 @@ func (t tests) environment(notRun string) []string {
 // plan is lanes that run side by side: most tests wait, and a few need the processors. In a lane one run follows the other.
 type plan [][]tests
 
-// daily are the tests on a real control plane that `make test` runs: the main job, upgrades, rights and lists. A new one is nightly.
-const daily = "^(TestStories|TestVersions|TestCrashes|TestFastLane|TestRights|TestStolenTokens|TestInstall|TestColumns)$"
+// daily are the tests on a real control plane that `make test` runs: the main job, crashes, upgrades, rights and the installation. A
+// new one is nightly.
+const daily = "^(TestStories|TestVersions|TestCrashes|TestStolenTokens|TestInstall)$"
+
+// Nightly, too, are the simulations of a day or of hundreds of cases, and the measurements of the largest clusters.
+const (
+	longSimulations = "TestOwnersOfAHeldWorkload|TestOwnersOfAWorkloadWithoutAPlace|TestOwnersInAStorm|TestNotFenceable|TestManyReleases|TestReleasesInWaves"
+	measurements    = "^(TestScale|TestSpeed)$"
+)
 
 // apart are the packages that the plans name by themselves.
 var apart = []string{"/test/e2e", "/test/controlplane", "/test/impact", "/test/search", "/test/simulation", "/test/watchdog"}
@@ -42,9 +49,9 @@ func everyDay(others []string) plan {
 			{"test/deploy", "./..."},
 			{".", "./test/search -states 1000"},
 		},
-		{{".", "-p 5 " + strings.Join(others, " ")}},
-		// Short: all its tests, but a controller ends at every seventh of its calls only.
-		{{".", "./test/simulation -short -skip ^TestSeeds$"}},
+		{{".", "-p 5 -skip " + measurements + " " + strings.Join(others, " ")}},
+		// Short: a controller ends at every seventh of its calls only.
+		{{".", "./test/simulation -short -skip ^(TestSeeds|" + longSimulations + ")$"}},
 		{{".", "./test/simulation -run ^TestSeeds$ -seeds 40 -parallel 1"}},
 	}
 }
@@ -55,6 +62,7 @@ var everyNight = plan{{
 	{"test/page", "./..."},
 	{"test/image", "./..."},
 	{".", "./test/simulation"},
+	{".", "-p 1 ./controller/... -run " + measurements},
 	{".", "./providers/watchdog/protocol -deep"},
 	{".", "./providers/watchdog/agent -run ^TestSeeds$ -seeds 200"},
 	{".", "-p 1 ./test/search ./test/controlplane ./test/impact ./test/watchdog"},
@@ -75,7 +83,7 @@ func choose(ctx context.Context, args []string) (plan, error) {
 		return slices.ContainsFunc(apart, func(end string) bool { return strings.HasSuffix(p, end) })
 	})
 	slices.Reverse(others) // drivers and labs wait longest
-	fmt.Println("Left to `make nightly`: the longer stories on a real control plane, the pages in a browser, the image's build, watchdogs under QEMU, and deeper searches.")
+	fmt.Println("Left to `make nightly`: the longer stories and simulations, measurements, the pages in a browser, the image's build, watchdogs under QEMU, and deeper searches.")
 	return everyDay(others), nil
 }
 
