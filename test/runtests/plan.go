@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path"
 	"slices"
 	"strings"
 
@@ -49,7 +50,7 @@ func everyDay(others []string) plan {
 			{"test/deploy", "./..."},
 			{".", "./test/search -states 1000"},
 		},
-		{{".", "-p 5 -skip " + measurements + " " + strings.Join(others, " ")}},
+		{{".", "-p 6 -skip " + measurements + " " + strings.Join(others, " ")}},
 		// Short: a controller ends at every seventh of its calls only.
 		{{".", "./test/simulation -short -skip ^(TestSeeds|" + longSimulations + ")$"}},
 		{{".", "./test/simulation -run ^TestSeeds$ -seeds 40 -parallel 1"}},
@@ -82,9 +83,18 @@ func choose(ctx context.Context, args []string) (plan, error) {
 	others := slices.DeleteFunc(strings.Fields(string(out)), func(p string) bool {
 		return slices.ContainsFunc(apart, func(end string) bool { return strings.HasSuffix(p, end) })
 	})
-	slices.Reverse(others) // drivers and labs wait longest
+	slices.Reverse(others) // drivers and labs wait longer than most
+	slices.SortStableFunc(others, func(a, b string) int { return turn(a) - turn(b) })
 	fmt.Println("Left to `make nightly`: the longer stories and simulations, measurements, the pages in a browser, the image's build, watchdogs under QEMU, and deeper searches.")
 	return everyDay(others), nil
+}
+
+// turn is -1 for the packages that wait for minutes: started last, they would leave the processors idle.
+func turn(pkg string) int {
+	if slices.Contains([]string{"notify", "fenceagent", "ipmi"}, path.Base(pkg)) {
+		return -1
+	}
+	return 0
 }
 
 func (p plan) modules() (dirs []string) {
