@@ -38,7 +38,7 @@ test: ## Run the tests for each change, with the real control plane and the real
 	@$(GO) run ./test/runtests
 
 .PHONY: nightly
-nightly: ## Run the rest: the longer stories, a browser, QEMU, deeper searches
+nightly: ## Run the rest: longer stories and simulations, a browser, QEMU, deeper searches
 	@$(GO) run ./test/runtests -nightly
 
 .PHONY: watchdog
@@ -102,12 +102,9 @@ soak: ## Search more states of the core (STATES=200000 of each setting), then pl
 	bin/simulation.test -test.run TestSeeds -test.timeout 0 -soak $(or $(FROM),2000)
 
 MODULES ?= . test/deploy test/image test/page cmd/release
-# One that conda-forge has, too: .ci/run takes it from there where it can.
-LINTER_VERSION = 2.12.2
-LINTER ?= $(GO) run github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v$(LINTER_VERSION)
 .PHONY: lint
-lint: ## Run golangci-lint (built from its module the first time, unless LINTER names one)
-	for module in $(MODULES); do (cd $$module && $(LINTER) run ./...) || exit; done
+lint: ## Run golangci-lint (built from its module the first time)
+	for module in $(MODULES); do $(GO) run -C $$module github.com/golangci/golangci-lint/v2/cmd/golangci-lint@v2.15.0 run ./... || exit; done
 
 .PHONY: sbom bom
 sbom: build bom ## List what is linked into bin/nodefence as bin/nodefence.cdx.json (CycloneDX)
