@@ -170,7 +170,7 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 	}
 	begin := time.Now()
 	fmt.Fprintf(progress, "Building Kubernetes %s and what the tests need with it from Go modules into %s.\n", r.kubernetes, dir)
-	fmt.Fprintln(progress, "The first time this takes 10 to 20 minutes on two cores; afterwards it is cached.")
+	fmt.Fprintln(progress, "The first time this takes 10 to 15 minutes on two cores; afterwards it is cached.")
 	if err := r.goBuild(ctx, module, staging, work, begin, progress); err != nil {
 		return fmt.Errorf("build Kubernetes %s: %w", r.kubernetes, err)
 	}
