@@ -15,9 +15,13 @@ FLAVOUR ?= slim
 
 # As Kubernetes is built for the tests, so that no package is compiled twice.
 ALIKE = env demo test nightly quick promises mutations watchdog compat oldest screenshots soak lint
-GIVEN_GOFLAGS := $(GOFLAGS)
+# The image's build has no such file.
+TEST_GOFLAGS := $(shell grep -s "^[-']" test/controlplane/goflags)
+# Without those that `make env` has left in the shell: they are not to reach a release.
+GIVEN_GOFLAGS := $(filter-out $(TEST_GOFLAGS),$(GOFLAGS))
+export GOFLAGS := $(GIVEN_GOFLAGS)
 $(ALIKE) bench: export CGO_ENABLED = 0
-$(ALIKE): export GOFLAGS = $(shell grep "^[-']" test/controlplane/goflags) $(GIVEN_GOFLAGS)
+$(ALIKE): export GOFLAGS = $(TEST_GOFLAGS) $(GIVEN_GOFLAGS)
 # What is measured is compiled as a release is.
 bench: export GOFLAGS = -trimpath $(GIVEN_GOFLAGS)
 
