@@ -39,7 +39,7 @@ func (w *World) listCases(ctx context.Context) (all []*v1alpha1.FencingCase, ver
 }
 
 // awaitChange returns once a case has changed since that version of their list, after 50 ms at the soonest and a second at
-// the latest. To list them again and again instead is most of what the API server would have to do in a story.
+// the latest. A list is dear: it has every case with its journal.
 func (w *World) awaitChange(ctx context.Context, version string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
