@@ -252,8 +252,9 @@ func TestMailServers(t *testing.T) {
 			if got := strings.Join(slices.Sorted(slices.Values(to)), " "); got != strings.Join(slices.Sorted(slices.Values(strings.Fields(tt.want))), " ") {
 				t.Errorf("the mail has come to %s, want %s", got, tt.want)
 			}
-			if said := bench.said(); !strings.Contains(said, tt.said) || strings.Contains(said, "example.com") {
-				t.Errorf("want %q in what is said, and no address:\n%s", tt.said, said)
+			await(t, "it is said: "+tt.said, func() bool { return strings.Contains(bench.said(), tt.said) })
+			if said := bench.said(); strings.Contains(said, "example.com") {
+				t.Errorf("an address is in what is said:\n%s", said)
 			}
 		})
 	}

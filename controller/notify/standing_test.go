@@ -120,9 +120,9 @@ func TestChannelProvesItself(t *testing.T) {
 		}
 		p.behave(takes)
 		await(t, "it is known to work", func() bool { return len(notify.Outages(b.Record())) == 0 })
-		if !strings.Contains(b.said(), "true people are told by the channel it again") {
-			t.Errorf("nobody is told that it works again:\n%s", b.said())
-		}
+		await(t, "people are told that it works again", func() bool {
+			return strings.Contains(b.said(), "true people are told by the channel it again")
+		})
 		if _, opened := p.open(); p.station.alerts && p.station.name != "Alertmanager" && opened > 0 {
 			t.Errorf("somebody is paged: %v", p.all())
 		}
