@@ -153,16 +153,18 @@ func TestRetries(t *testing.T) {
 		}
 	}
 	var n atomic.Int32
-	var last atomic.Int64
+	var dropped, answered atomic.Pointer[time.Time]
 	flaky := serve(t, func(_ http.ResponseWriter, _ *http.Request) {
 		if n.Add(1) < 3 {
+			dropped.Store(new(time.Now()))
 			panic(http.ErrAbortHandler)
 		}
-		last.Store(time.Now().UnixNano())
+		answered.Store(new(time.Now()))
 	})
 	a, err := do(t, providers.Request{Method: http.MethodGet, URL: flaky.URL}, 0, 5*time.Second)
-	if err != nil || a.AskedAt.After(time.Unix(0, last.Load())) || time.Unix(0, last.Load()).Sub(a.AskedAt) > 40*time.Millisecond {
-		t.Errorf("asked at %v, the attempt that was answered came at %v, %v", a.AskedAt, time.Unix(0, last.Load()), err)
+	const pause = 50 * time.Millisecond // the least between two attempts
+	if err != nil || a.AskedAt.Sub(*dropped.Load()) < pause || a.AskedAt.After(*answered.Load()) {
+		t.Errorf("asked at %v; an attempt was dropped at %v, and the next answered at %v: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
 	}
 	n.Store(0)
 	refused := serve(t, func(w http.ResponseWriter, _ *http.Request) { n.Add(1); w.WriteHeader(http.StatusServiceUnavailable) })
@@ -175,21 +177,21 @@ func TestRetries(t *testing.T) {
 // answer is no older than the request that was answered.
 func TestAskedAgain(t *testing.T) {
 	var n atomic.Int32
-	var last atomic.Pointer[time.Time]
+	var dropped, answered atomic.Pointer[time.Time]
+	dropped.Store(new(time.Now()))
 	srv := serve(t, func(_ http.ResponseWriter, _ *http.Request) {
-		now := time.Now()
-		last.Store(&now)
 		if n.Add(1) == 2 {
-			time.Sleep(100 * time.Millisecond)
+			dropped.Store(new(time.Now()))
 			panic(http.ErrAbortHandler)
 		}
+		answered.Store(new(time.Now()))
 	})
 	h := providers.NewHTTP(nil, 0, time.Now)
 	defer h.Close()
 	for range 2 {
 		a, err := h.Do(t.Context(), providers.Request{Method: http.MethodGet, URL: srv.URL})
-		if age := last.Load().Sub(a.AskedAt); err != nil || age < 0 || age > 50*time.Millisecond {
-			t.Errorf("asked %v before the request came: %v", age, err)
+		if err != nil || a.AskedAt.Before(*dropped.Load()) || a.AskedAt.After(*answered.Load()) {
+			t.Errorf("asked at %v, not between %v and %v: %v", a.AskedAt, dropped.Load(), answered.Load(), err)
 		}
 	}
 	if n.Load() != 3 {

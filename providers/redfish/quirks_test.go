@@ -78,10 +78,10 @@ func TestChassisThatCannotBeRead(t *testing.T) {
 func TestControllerRestarts(t *testing.T) {
 	s := newBench(t, "")
 	wantPower(t, s.read(), fencing.On)
-	s.RestartBMC(150*time.Millisecond, time.Minute)
+	s.RestartBMC(time.Minute, 0)
 	s.timeout = 100 * time.Millisecond
 	wantPower(t, s.read(), fencing.Unknown)
-	time.Sleep(150 * time.Millisecond)
+	s.RestartBMC(0, time.Minute)
 	s.timeout = 5 * time.Second
 	if r := s.read(); r.Hints.Conflict == "" {
 		t.Errorf("it says %v of a machine that runs, and nothing contradicts", r.Power)
@@ -260,14 +260,14 @@ func TestQueuedForceOff(t *testing.T) {
 
 func TestStaleOnAfterForceOff(t *testing.T) {
 	s := newBench(t, "")
-	s.Set(rf.StaleAfterForceOff(150 * time.Millisecond))
+	s.Set(rf.StaleAfterForceOff(time.Second))
 	if err := s.powerOff(); err != nil {
 		t.Fatal(err)
 	}
 	if r := s.read(); r.SaysOff() {
 		t.Error("the stale state is On, and the reading says Off")
 	}
-	time.Sleep(160 * time.Millisecond)
+	time.Sleep(time.Second)
 	wantPower(t, s.read(), fencing.Off)
 }
 

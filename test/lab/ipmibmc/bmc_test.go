@@ -117,7 +117,7 @@ func TestSuitesUsersAndGUID(t *testing.T) {
 }
 
 func TestControl(t *testing.T) {
-	m, b := start(t, ipmibmc.Config{CycleOff: 30 * time.Millisecond})
+	m, b := start(t, ipmibmc.Config{})
 	c, err := connect(t, b, "operator", "operatorpass", types.PrivilegeLevelOperator, types.CipherSuiteID17)
 	if err != nil {
 		t.Fatal(err)
@@ -147,7 +147,9 @@ func TestControl(t *testing.T) {
 	if got, err := read(t, b); err != nil || got.PowerIsOn {
 		t.Errorf("within a cycle: %+v, %v", got, err)
 	}
-	time.Sleep(60 * time.Millisecond)
+	for end := time.Now().Add(5 * time.Second); m.Power() != lab.On && time.Now().Before(end); {
+		time.Sleep(10 * time.Millisecond)
+	}
 	if got, err := read(t, b); err != nil || !got.PowerIsOn || !got.LastPowerOnByCommand {
 		t.Errorf("after a cycle: %+v, %v", got, err)
 	}

@@ -34,7 +34,7 @@ func start(t *testing.T) *bench {
 		Running: true, ShutdownTime: time.Second,
 	})
 	t.Cleanup(m.Close)
-	return serve(t, m, rf.Config{Systems: []rf.System{{Machine: m}}, CycleOff: 50 * time.Millisecond, MaxSessions: 2})
+	return serve(t, m, rf.Config{Systems: []rf.System{{Machine: m}}, MaxSessions: 2})
 }
 
 func serve(t *testing.T, m *lab.Machine, cfg rf.Config) *bench {
