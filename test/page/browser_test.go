@@ -71,6 +71,20 @@ func (b browser) visit(t *testing.T, url string) string {
 	return evaluate[string](t, b, `document.querySelector("main").innerText`)
 }
 
+// await visits a page until it says something.
+func (b browser) await(t *testing.T, url, want string) {
+	t.Helper()
+	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
+		text := b.visit(t, url)
+		if strings.Contains(text, want) {
+			return
+		}
+		if time.Now().After(end) {
+			t.Fatalf("the page never says %q:\n%s", want, text)
+		}
+	}
+}
+
 func evaluate[T any](t *testing.T, b browser, script string) T {
 	t.Helper()
 	v, err := chromedp.Run(b.ctx, chromedp.Evaluate[T](script, chromedp.EvalAwaitPromise))
