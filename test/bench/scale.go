@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -231,7 +232,11 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 		fmt.Fprintf(os.Stderr, "  %s %s: %s\n", e.At.UTC().Format("15:04:05"), e.Reason, e.Message)
 	}
 	size := fmt.Sprintf("%d of %d machines fail in a minute: ", o.Failures, o.Nodes)
-	r.add(row{what: size + "tainted", value: fmt.Sprintf("%d", tainted), more: fmt.Sprintf("%d have BMCs that answer within 6 s; the others: %v", provable, held)})
+	more := fmt.Sprintf("%d have BMCs that answer within 6 s", provable)
+	for _, reason := range slices.Sorted(maps.Keys(held)) {
+		more += fmt.Sprintf("; %d held as %s", held[reason], reason)
+	}
+	r.add(row{what: size + "tainted", value: fmt.Sprintf("%d", tainted), more: more})
 	if len(stored) > 0 {
 		slices.Sort(stored)
 		r.add(row{what: size + "not Ready → case stored, of those that are held", value: short(at(stored, .5)), more: "longest " + short(at(stored, 1))})
