@@ -54,7 +54,7 @@ func (s *bench) read() fencing.Reading {
 	defer cancel()
 	began := time.Now()
 	r := s.driver.Read(ctx, s.m)
-	if took := time.Since(began); took > s.timeout+providertest.Patient(200*time.Millisecond) {
+	if took := time.Since(began); took > s.timeout+200*time.Millisecond {
 		s.t.Errorf("it took %v, and the deadline was %v", took, s.timeout)
 	}
 	inJSON, _ := json.Marshal(r)

@@ -14,7 +14,6 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/providers/providertest/labend"
 	"github.com/nodefence/nodefence/test/lab"
 	rf "github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -99,7 +98,7 @@ func (s *bench) powerOff() error {
 
 func (s *bench) inTime(began time.Time) {
 	s.t.Helper()
-	if took := time.Since(began); took > s.timeout+providertest.Patient(200*time.Millisecond) {
+	if took := time.Since(began); took > s.timeout+200*time.Millisecond {
 		s.t.Errorf("it took %v, and the deadline was %v", took, s.timeout)
 	}
 }

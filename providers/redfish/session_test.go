@@ -80,7 +80,7 @@ func TestHangsWhileOthersWait(t *testing.T) {
 		defer cancel()
 		began := time.Now()
 		r := s.driver.Read(ctx, s.m)
-		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, says) || time.Since(began) > timeout+providertest.Patient(200*time.Millisecond) {
+		if r.Failure.Kind != fencing.TimedOut || !strings.Contains(r.Failure.Message, says) || time.Since(began) > timeout+200*time.Millisecond {
 			t.Errorf("after %v of %v: %v: %s", time.Since(began), timeout, r.Failure.Kind, r.Failure.Message)
 		}
 	}
