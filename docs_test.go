@@ -122,3 +122,13 @@ func TestPoliciesKnowOurMarks(t *testing.T) {
 		t.Errorf("config/rbac/limits.yaml does not speak of %s", kube.CaseAnnotation)
 	}
 }
+
+// TestReadmeListsTheManual checks that README.md links to every page of the manual.
+func TestReadmeListsTheManual(t *testing.T) {
+	all := pages(t)
+	for name := range all {
+		if strings.HasPrefix(name, "docs/manual/") && !strings.Contains(all["README.md"], "]("+name+")") {
+			t.Errorf("README.md does not list %s", name)
+		}
+	}
+}

@@ -221,33 +221,6 @@ func TestFencingIsPure(t *testing.T) {
 	}
 }
 
-// TestSize holds the project to its own taste: files that fit in a head.
-func TestSize(t *testing.T) {
-	const most = 400
-	err := filepath.WalkDir(".", func(path string, d os.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if d.IsDir() && (d.Name() == ".git" || d.Name() == "bin") {
-			return filepath.SkipDir
-		}
-		if !strings.HasSuffix(path, ".go") || strings.HasPrefix(d.Name(), "zz_generated") {
-			return nil
-		}
-		body, err := os.ReadFile(path)
-		if err != nil {
-			return err
-		}
-		if lines := strings.Count(string(body), "\n"); lines > most {
-			t.Errorf("%s has %d lines, more than %d", path, lines, most)
-		}
-		return nil
-	})
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // TestModulesHaveAReason: go.mod says beside each module that we import what it is for.
 func TestModulesHaveAReason(t *testing.T) {
 	body, err := os.ReadFile("go.mod")

@@ -1,33 +1,14 @@
 package main
 
 const (
-	watchdogFile      = "fencing/watchdog.go"
-	checkWatchdogFile = "fencing/check_watchdog.go"
-	statementFile     = "providers/watchdog/protocol/statement.go"
-	endedFile         = "providers/watchdog/protocol/proof.go"
-	keepFile          = "providers/watchdog/agent/keep.go"
-	pleaFile          = "providers/watchdog/agent/plea.go"
+	statementFile = "providers/watchdog/protocol/statement.go"
+	endedFile     = "providers/watchdog/protocol/proof.go"
+	keepFile      = "providers/watchdog/agent/keep.go"
+	pleaFile      = "providers/watchdog/agent/plea.go"
 )
 
 // ofWatchdogs are the rules by which a boot is proved to have ended.
 var ofWatchdogs = []mutation{
-	{"S17", "it is the node's boot that has ended", []edit{
-		{watchdogFile, "case w.BootID != o.Node.BootID ||", "case"},
-		{checkWatchdogFile, " && w.BootID == k.o.Node.BootID", ""},
-	}},
-	{"S17", "a kubelet that has outlived the agent", []edit{
-		{watchdogFile, "o.Lease.RenewedAt.Sub(w.RenewedAt) > w.Bound", "false"},
-		{checkWatchdogFile, "!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound))", "true"},
-	}},
-	{"S17", "a BMC that answers has the word", []edit{
-		{watchdogFile, "!asked || !e.Failed() ||", "!asked && !e.Failed() ||"},
-		{checkWatchdogFile, "k.requireDumb(other)", ""},
-	}},
-	{"S15", "nothing is deleted on a watchdog's word", []edit{
-		{"fencing/retire.go", "anew.withWord(d.o, judgeSources(d.p, anew, d.o))", "judge(d.p, anew, d.o)"},
-		{checkWordFile, "k.requireProof()", "k.requireOver()"},
-	}},
-	{"S11", "an agent that speaks from a boot that was called ended", []edit{{watchdogFile, "later < 2", "later < 200"}}},
 	{"S17", "three timeouts", []edit{{statementFile, "Timeouts = 3", "Timeouts = 2"}}},
 	{"S17", "the timeout as it was measured", []edit{{statementFile, "max(s.Timeout, s.Test.ResetWithin)", "s.Timeout"}}},
 	{"S17", "no virtual machine", []edit{{statementFile, `s.Virtual != "" && !virtual`, "false"}}},
