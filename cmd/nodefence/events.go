@@ -4,6 +4,9 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"strconv"
+	"strings"
+	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -13,6 +16,7 @@ import (
 	"k8s.io/client-go/tools/record"
 
 	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
 )
 
 const (
@@ -43,11 +47,26 @@ type recorders [eventsAtOnce]record.EventRecorder
 // newRecorders makes some that write until ctx ends.
 func newRecorders(ctx context.Context, to typedcorev1.EventInterface) (all recorders) {
 	for i := range all {
-		b := record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{LRUCacheSize: eventsRemembered / eventsAtOnce}))
+		b := record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{LRUCacheSize: eventsRemembered / eventsAtOnce, SpamKeyFunc: spamKeys()}))
 		b.StartRecordingToSink(&typedcorev1.EventSinkImpl{Interface: to})
 		all[i] = b.NewRecorder(scheme.Scheme, corev1.EventSource{Component: "nodefence"})
 	}
 	return all
+}
+
+// spamKeys returns the keys by which client-go's spam filter counts Events. By default, all Events about one object share
+// an allowance of 25, so a flapping BMC would crowd out the Event that the node was tainted. Only changes of the verdict
+// and of holds can flap, and they get an allowance per object and reason. Every other Event gets one of its own.
+func spamKeys() record.EventSpamKeyFunc {
+	var serial atomic.Uint64
+	return func(e *corev1.Event) string {
+		reason := fencing.Reason(e.Reason)
+		if reason != fencing.ReasonVerdict && reason != fencing.ReasonReleased && !strings.Contains(e.Message, fencing.HeldPrefix) {
+			return strconv.FormatUint(serial.Add(1), 10)
+		}
+		about := e.InvolvedObject
+		return strings.Join([]string{about.Kind, about.Name, string(about.UID), e.Reason}, " ")
+	}
 }
 
 func (r recorders) of(about runtime.Object) record.EventRecorder {
