@@ -225,10 +225,9 @@ type Proof struct {
 	// HoldAfterPowerOff takes the place of Hold after a power-off of our own.
 	// Default: 10s.
 	HoldAfterPowerOff metav1.Duration `json:"holdAfterPowerOff"`
-	// HoldDomain takes the place of Hold, if it is longer, where a BMC has not answered since the node
-	// fell silent, or has just restarted: it may say Off for a while; and where a failure domain of
-	// several nodes is silent as a whole, or everything that is reached the same way: nobody is left
-	// there who could show that the BMCs tell the truth. Default: 2m.
+	// HoldDomain is the long proof window. It replaces Hold, if it is longer, when the BMC has failed to respond properly or
+	// has restarted since it last reported On, because it may then report Off for a while. It also applies when no healthy
+	// machine is available to verify the management path, as when a whole failure domain is unresponsive. Default: 2m.
 	HoldDomain metav1.Duration `json:"holdDomain"`
 	// Freshness is how old the newest Off reading may be when it is used.
 	// Default: 10s.
@@ -369,8 +368,9 @@ type Budget struct {
 	// MaxConcurrent is how many machines may be powered off at once: each counts until its
 	// workloads have left. Default: 1.
 	MaxConcurrent int `json:"maxConcurrent"`
-	// MaxUnhealthy is how many nodes may be silent for no reason that is known before no
-	// machine is powered off any more: a number of nodes or a percentage of all. Default: 40%.
+	// MaxUnhealthy is how many nodes may be unresponsive before nodefence stops powering machines off: a number, or a
+	// percentage of all nodes. Machines that nodefence has powered off count until their nodes are back or deleted. Those
+	// that lost power by themselves do not count. Default: 40%.
 	MaxUnhealthy Amount `json:"maxUnhealthy"`
 	// Cooldown is how long no machine is powered off after too many were silent: in the gaps
 	// of a network that comes and goes the nodes look well. Default: 5m.
@@ -389,8 +389,7 @@ type DomainBudget struct {
 	// MaxConcurrent is how many machines may be powered off at once in one domain; 0 for
 	// as many as in the whole cluster. Default: 0.
 	MaxConcurrent int `json:"maxConcurrent"`
-	// MaxUnhealthy is how many nodes of a domain may be silent before none of its machines
-	// is powered off: a number of nodes or a percentage of the domain's. One may always be,
-	// and all at once only with 100%. Default: 50%.
+	// MaxUnhealthy is the same limit within one domain: a number, or a percentage of the domain's nodes. One node may
+	// always be unresponsive, and all of them only with 100%. Default: 50%.
 	MaxUnhealthy Amount `json:"maxUnhealthy"`
 }

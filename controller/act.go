@@ -22,7 +22,7 @@ func (c *Controller) act(ctx context.Context, seen *view, dec fencing.Decision) 
 	c.learn(seen, dec)
 	c.yieldFor(seen.Observation)
 	ctx = whenUrgent(ctx, dec)
-	err = errors.Join(c.carryOut(ctx, node, seen.how, dec), c.requests.Answer(ctx, seen.asked, dec.Answers))
+	err = errors.Join(c.carryOut(ctx, node, seen.how, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.asked, dec.Answers))
 	c.memory.Planned.Set(node, !dec.NextAt.IsZero())
 	onlyLease := dec.Case.State == fencing.NoCase && seen.how.Policy.WatchEvery == 0 && seen.Lease.Exists
 	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.how.Policy.SuspectAfter)) {
@@ -37,17 +37,16 @@ func (c *Controller) learn(seen *view, dec fencing.Decision) {
 	node := seen.Node.Name
 	c.memory.Nodes.Judge(&seen.Observation, dec.Case)
 	c.memory.Statements.Started(node, seen.Sources, dec.Started)
-	if len(dec.ChassisOn) > 0 {
-		c.memory.Statements.KnowChassis(node, dec.ChassisOn, seen.Now)
-		c.survey.Within(node, 0) // which stores it for the next leader
+	for _, s := range seen.Sources {
+		if slices.Contains(dec.ChassisOn, s.Provider) {
+			c.memory.Statements.KnowChassis(node, []string{s.PathKey()}, seen.Now)
+			c.survey.Within(node, 0) // which stores it for the next leader
+		}
 	}
 	if seen.kase.State == fencing.Distrusted && dec.Case.State != fencing.Distrusted {
 		c.memory.Statements.Believe(node)
 	}
 	c.memory.Mailbox.Take(node, &seen.Observation)
-	if seen.how.Policy.WatchEvery > 0 {
-		c.memory.Watched.Note(node, seen.Sources)
-	}
 }
 
 // whenUrgent has calls wait for no limit of our own that are part of what changes the cluster or a machine.
@@ -170,9 +169,13 @@ func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing
 		err := c.kube.PatchNode(ctx, kase.Node, ops)
 		answered()
 		if err != nil {
+			if action == fencing.ActionTaint && !refused(err) {
+				c.pendingTaints.Store(kase.Node, true)
+			}
 			return err
 		}
 		if action == fencing.ActionTaint {
+			c.pendingTaints.Delete(kase.Node)
 			c.pace.Tainted(kase.Node)
 			c.memory.Cases.Tainted(kase.Node, c.clock.Now())
 		}

@@ -25,6 +25,7 @@ import (
 	"github.com/nodefence/nodefence/controller/election"
 	"github.com/nodefence/nodefence/controller/fleet"
 	"github.com/nodefence/nodefence/controller/illness"
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/machines"
 	"github.com/nodefence/nodefence/controller/memory"
@@ -93,6 +94,7 @@ type Controller struct {
 	owners   *people.Owners
 	survey   *survey.Survey
 	election *election.Election
+	guard    *term.Guard
 	fleet    fleet.Fleet
 	metrics  *metrics.Metrics
 	tracer   *tracing.Tracer
@@ -122,6 +124,8 @@ type Controller struct {
 	requests     *requests.Book
 	detectors    *detectors.Book
 	ward         *illness.Ward
+	// pendingTaints holds the names of the nodes for which a taint's patch may still be in flight.
+	pendingTaints sync.Map
 
 	// term ends with the leader's lease: nothing that was begun under it goes on
 	// (S8).
@@ -146,11 +150,11 @@ func New(s Settings) (*Controller, error) {
 	cluster := kube.NewCluster(s.Client, s.Dynamic, now, s.Log, again)
 	known := memory.New(cluster.UID)
 	c := &Controller{
-		kube: cluster, memory: known, election: leader, fleet: s.Fleet, metrics: s.Metrics, tracer: s.Tracer, log: s.Log, again: again, clock: now,
+		kube: cluster, memory: known, election: leader, guard: term.NewGuard(leader), fleet: s.Fleet, metrics: s.Metrics, tracer: s.Tracer, log: s.Log, again: again, clock: now,
 		caseClient: kube.NewCaseClient(s.Dynamic), leases: s.Client.CoordinationV1().Leases(s.Election.Namespace),
 		host: s.Node, gateMayBeOff: s.TaintGateMayBeOff, storms: &stormWatch{}, dumps: s.Dumps, beside: s.Beside,
 	}
-	c.people = people.New(people.Teller{Clock: now, Log: s.Log, Again: again, Events: s.Events, Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})
+	c.people = people.New(people.Teller{Clock: now, Log: s.Log, Again: again, Events: c.guard.Events(s.Events), Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})
 	wake := func(node string) { c.queue.Add(node) }
 	c.places = queue.NewPlaces(max(1, s.Workers), wake)
 	c.pace = queue.NewPacer(now.Now, func(own time.Duration) { s.Metrics.OwnSeconds.Observe(own.Seconds()) }, c.places.Answered)
@@ -210,7 +214,9 @@ func (c *Controller) Run(ctx context.Context) error {
 // lead loads the open cases, so that what another controller has begun goes on
 // (S9), and works until ctx ends.
 func (c *Controller) lead(ctx context.Context) {
+	ctx = c.guard.Context(ctx)
 	c.term = ctx
+	c.memory.Renewals.BeginTerm(c.clock.Now())
 	defer c.people.Begin(ctx)()
 	c.people.Resume(ctx)
 	if err := c.loadCases(ctx); err != nil {
@@ -233,6 +239,9 @@ func (c *Controller) lead(ctx context.Context) {
 		return
 	}
 	defer stopLearning()
+	for _, kase := range c.memory.Cases.Open() {
+		c.memory.Statements.Resume(kase)
+	}
 	defer c.detectors.Begin(ctx)()
 	c.Requeue()
 	c.lookUp(ctx) // before the first decision
@@ -298,6 +307,9 @@ func (c *Controller) loadCases(ctx context.Context) error {
 			continue
 		}
 		pages[kase.Node] = memory.NewOpenCase(kase.TakenOver(), fc)
+		if kase.State == fencing.Tainting || !kase.Taint.WithdrawnAt.IsZero() {
+			c.pendingTaints.Store(kase.Node, true)
+		}
 		c.queue.Add(kase.Node)
 	}
 	c.people.Settle(func(kase string) bool { return known[kase] }, c.kube.Exists)

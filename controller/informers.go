@@ -51,7 +51,6 @@ func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.memory.Statements.Forget(n.Name)
 	c.memory.Renewals.Forget(n.Name)
 	c.asides.Forget(n.Name)
-	c.memory.Watched.Forget(n.Name)
 	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)
 }

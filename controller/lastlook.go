@@ -45,6 +45,7 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 		}
 		return nil
 	})
+	g.Go(func() error { return c.election.Confirm(ctx) })
 	g.Go(func() (err error) { l.lease, err = c.liveLease(ctx, kase.Node); return err })
 	g.Go(func() (err error) { l.asked, err = c.requests.Granted(ctx, kase); return err })
 	g.Go(func() (err error) { l.pauses, err = c.requests.LivePauses(ctx); return err })

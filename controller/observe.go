@@ -58,6 +58,7 @@ func (c *Controller) look(ctx context.Context, node string, kase fencing.Case) (
 		a = c.machines.Assign(n, kase)
 		c.requests.SetPause(&o.Node, n, c.requests.Pause(node, a.Policy.Group))
 		o.Node.NotReadySeenAt = c.memory.Nodes.NotReadySince(node)
+		o.Node.ShuttingDown = o.Node.ShuttingDown || o.Node.Ready == fencing.ReadyUnknown && c.memory.Nodes.ShuttingDown(node)
 		o.Node.Claims = append(o.Node.Claims, c.kube.Claims(node, o.Now)...)
 	}
 	o.Unaddressed, o.Sources = a.Problem, a.Sources()
@@ -75,8 +76,10 @@ func (c *Controller) look(ctx context.Context, node string, kase fencing.Case) (
 	}
 	c.machines.Neighbours.Show(&o)
 	c.memory.Mailbox.Peek(node, &o)
-	if a.Policy.WatchEvery > 0 {
-		c.memory.Watched.Show(node, o.Sources)
+	if a.Policy.WatchEvery == 0 {
+		for i := range o.Sources {
+			o.Sources[i].Watched = fencing.Watched{} // A case does not inherit the periodic check's back-off.
+		}
 	}
 	return o, a
 }

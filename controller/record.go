@@ -132,9 +132,9 @@ func (c *Controller) write(ctx context.Context, stored *v1alpha1.FencingCase, ka
 	return out, nil
 }
 
-// createCase makes the object. One of that name that is there already is the
-// same incident, left by a controller that stopped between the two calls, or
-// closed before its taint was found again.
+// createCase creates the object. An existing one of that name is the same incident. It is reused if it has no status yet,
+// or was closed before its taint was found again. An open one holds another leader's decisions, and is never overwritten:
+// it is loaded, and the decision is made again.
 func (c *Controller) createCase(ctx context.Context, kase fencing.Case, spec v1alpha1.FencingCaseSpec) (*v1alpha1.FencingCase, error) {
 	fc := &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: kase.Name}, Spec: spec}
 	if len(kase.Node) <= 63 {
@@ -145,6 +145,10 @@ func (c *Controller) createCase(ctx context.Context, kase fencing.Case, spec v1a
 		out, err = c.caseClient.Get(ctx, kase.Name)
 		if err == nil && (out.Spec.NodeName != spec.NodeName || out.Spec.NodeUID != spec.NodeUID) {
 			return nil, fmt.Errorf("case %s exists and is about node %s (UID %s), not %s (UID %s): delete it", kase.Name, out.Spec.NodeName, out.Spec.NodeUID, spec.NodeName, spec.NodeUID)
+		}
+		if err == nil && out.Status.State != "" && out.Status.State != fencing.Closed.String() {
+			c.reload(ctx, kase.Node, kase.Name)
+			err = apierrors.NewConflict(v1alpha1.FencingCases.GroupResource(), kase.Name, errors.New("the case is open already"))
 		}
 	}
 	if err != nil {
@@ -176,6 +180,9 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 		dec, doubted := c.memory.Cases.Doubted(kase)
 		if !doubted {
 			kase = kase.TakenOver()
+			if kase.State == fencing.Tainting {
+				c.pendingTaints.Store(node, true)
+			}
 		}
 		c.memory.Cases.Put(kase, fc)
 		if !kase.Open() {

@@ -10,7 +10,9 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -131,16 +133,6 @@ func (c *Controller) recordStorm(ctx context.Context, s fencing.Storm) error {
 		spec.AcquireTime = &since
 		spec.RenewTime = &now
 	}
-	leases := c.leases
-	l, err := leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		_, err = leases.Create(ctx, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: kube.StormLease, Namespace: c.election.Settings.Namespace}, Spec: spec}, metav1.CreateOptions{})
-		return err
-	}
-	if err != nil {
-		return err
-	}
-	l.Spec = spec
-	_, err = leases.Update(ctx, l, metav1.UpdateOptions{})
-	return err
+	name := types.NamespacedName{Namespace: c.election.Settings.Namespace, Name: kube.StormLease}
+	return term.ChangeLease(ctx, c.leases, name, func(l *coordinationv1.Lease) { l.Spec = spec })
 }

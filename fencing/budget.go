@@ -12,8 +12,8 @@ type Budget struct {
 	// MaxConcurrent is how many cases may be in action (their machines being powered
 	// off, until the workloads have left) at once. At least 1.
 	MaxConcurrent int
-	// MaxUnhealthy is how many of the cluster's nodes may be silent; above it
-	// the network or the control plane is suspected and no machine is powered off.
+	// MaxUnhealthy is how many of the cluster's nodes may be silent or powered off by nodefence. Above it a common cause
+	// is suspected, and no machine is powered off.
 	// Percent of all nodes when MaxUnhealthyPercent is set.
 	MaxUnhealthy        int
 	MaxUnhealthyPercent bool
@@ -128,6 +128,8 @@ type Counts struct {
 	// Explained is how many of NotReady and Late are no sign of a broken network
 	// (Case.Explained), or have a kubelet that speaks.
 	Explained int
+	// PoweredOff is how many of Explained nodefence has powered off itself (Case.PoweredOff).
+	PoweredOff int
 	// Lately is how many of the rest have fallen silent within the last HiddenFor.
 	Lately int
 	// Unnoticed is how many of Late have no such reason: the control plane has not seen it yet, or
@@ -137,6 +139,18 @@ type Counts struct {
 
 // Silent is how many nodes are not heard of for no reason that is known.
 func (c Counts) Silent() int { return c.NotReady + c.Late - c.Explained }
+
+// unhealthy returns how many nodes count against MaxUnhealthy. Our own power-off does not explain why a node fell silent,
+// so it must not take the node out of the count: a slow trickle of kubelet failures would power off the whole cluster.
+func (c Counts) unhealthy() int { return c.Silent() + c.PoweredOff }
+
+// describe returns that count in words, for example "3 of 10 nodes in zone=a are silent".
+func (c Counts) describe(where string) string {
+	if c.PoweredOff == 0 {
+		return fmt.Sprintf("%d of %d nodes%s are silent", c.unhealthy(), c.Nodes, where)
+	}
+	return fmt.Sprintf("%d of %d nodes%s are silent (nodefence has powered off %d of them)", c.unhealthy(), c.Nodes, where, c.PoweredOff)
+}
 
 // overBudget says why the budget does not allow another case in action (S6), or
 // nothing.
@@ -192,7 +206,7 @@ func budgetReason(why string) Reason {
 
 // full says why no other case may come into action among the nodes, or nothing.
 func (c Counts) full(mostInAction, mostUnhealthy int) string {
-	switch unhealthy := c.Silent() + c.Fenced; {
+	switch unhealthy := c.unhealthy() + c.Fenced; {
 	case c.InAction >= mostInAction:
 		return fmt.Sprintf("%d other cases are in action, as many as the budget allows (%d)", c.InAction, mostInAction)
 	case unhealthy > mostUnhealthy:

@@ -65,3 +65,28 @@ func TestDomainsInDecisions(t *testing.T) {
 		})
 	}
 }
+
+// Check refuses a power-off by itself if the machines that nodefence has powered off exhaust the limit (S6).
+func TestCheckCountsOwnPowerOffs(t *testing.T) {
+	p := policy()
+	p.Mode = fencing.Fence
+	var c fencing.Case
+	var o fencing.Observation
+	for s := 15.0; c.State != fencing.PoweringOffMachine && s < 200; s += 5 {
+		r := reading(s, fencing.On)
+		o = silent(s + 0.1)
+		o.Sources[0].Reading = &r
+		c = fencing.Decide(p, c, o).Case
+	}
+	o.Cluster.NotReady, o.Cluster.Explained = 5, 4
+	o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 3, Explained: 2}}
+	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) > 0 {
+		t.Fatalf("refused although the other machines lost power by themselves: %v", got)
+	}
+	for _, v := range []violation{
+		{"in the cluster", "S6", "5 of 10", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.PoweredOff = 4 }},
+		{"in the domain", "S6", "3 of 4", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.Domain.PoweredOff = 2 }},
+	} {
+		v.try(t, p, c, o, fencing.ActionPowerOff)
+	}
+}

@@ -160,6 +160,8 @@ type PowerOffRecord struct {
 type TaintRecord struct {
 	// Provider is whose readings proved Off.
 	Provider string
+	// Proof is the kind of proof. It is NoProof for an adopted taint, and in cases of earlier versions.
+	Proof ProofKind `json:",omitzero"`
 	// BootID is the boot ID of a node that fell silent again while its taint was on;
 	// empty for one that did not.
 	BootID string
@@ -180,6 +182,8 @@ type TaintRecord struct {
 	// StuckAt is when something had not left for too long. From then on the case keeps no place in
 	// the budget.
 	StuckAt time.Time
+	// RecoveringSince is when the machine or the node was last found to be back.
+	RecoveringSince time.Time
 	// UntaintIntendedAt is when its removal was decided and stored.
 	UntaintIntendedAt time.Time
 	// RemovedAt is when it was first seen to be gone.
@@ -255,6 +259,12 @@ func (c Case) CalledOff() bool { return c.Open() && (c.readsOff() || c.Taint.on(
 func (c Case) Explained(n NodeFacts) bool {
 	parked := c.Hold.Reason == ReasonNothingToMove && (n.Cordoned || !c.ShutdownAt.IsZero())
 	return c.Open() && (c.Verdict.Kind == VerdictOff || c.Taint.on() && !c.Verdict.Kind.alive() || parked)
+}
+
+// PoweredOff reports whether nodefence may have powered the machine off in this case. Such a machine counts against
+// Budget.MaxUnhealthy until its node is back or deleted (S6). So does one with an adopted taint, whose history is lost.
+func (c Case) PoweredOff() bool {
+	return c.Open() && (c.PowerOff.Attempts > 0 || c.Taint.on() && c.Taint.IntendedAt.IsZero())
 }
 
 // Clone copies the case so that nothing is shared: what is done to the copy leaves

@@ -81,7 +81,7 @@ func (w *Witness) unsure() string {
 // noteChassis keeps whether the chassis goes on to say On of a machine that is certainly off.
 func (c *Case) noteChassis(w *Witness, e Evidence) {
 	_, vouched := c.granted(RequestConfirmOff)
-	certain := vouched && c.onWord()
+	certain := vouched && c.unverified()
 	switch {
 	case !certain, e.Power != Off, e.Failed(), e.Match == IdentityMismatch:
 	case !e.Hints.ChassisOn:
@@ -97,7 +97,7 @@ func (c *Case) noteChassis(w *Witness, e Evidence) {
 // chassisOn names the providers whose chassis say On for ever, when the node is back from another boot.
 func (c *Case) chassisOn() (providers []string) {
 	for _, w := range c.Witnesses {
-		if w.ChassisOn && c.Taint.Provider == "" {
+		if w.ChassisOn && c.proof() == ProofManual {
 			providers = append(providers, w.Provider)
 		}
 	}

@@ -47,12 +47,17 @@ func isFew(c Counts, most int, percent bool) bool {
 	return silent <= most
 }
 
-// unexplained: not heard of, and neither proved off nor emptied before.
-func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained }
+// unexplained counts the unresponsive nodes, except those that were drained or whose machines went off by themselves.
+func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.PoweredOff }
 
 // requireStarted: the machine is not starting, as far as its age tells: unless its provider was seen to
 // tell of restarts, and tells of none, enough time has passed for one (S5).
 func (k *checker) requireStarted() {
+	silent := k.o.Lease.Age(k.o.Now)
+	if !k.c.ShutdownAt.IsZero() {
+		k.require(silent >= 2*k.p.StartWithin, "S5", "the kubelet announced a shutdown and has been silent for %s; its machine may need %s to restart", silent, 2*k.p.StartWithin)
+		return
+	}
 	for _, s := range k.o.Sources {
 		e, ok := k.newest(s)
 		told := ok && e.Failure.Kind == NoFailure && e.Hints.LastReset.Equal(s.Starts.Reset)
@@ -60,7 +65,6 @@ func (k *checker) requireStarted() {
 			return
 		}
 	}
-	silent := k.o.Lease.Age(k.o.Now)
 	k.require(silent >= k.p.StartWithin, "S5", "the node has been silent for %s, and its machine may need %s to start", silent, k.p.StartWithin)
 }
 
@@ -74,9 +78,9 @@ func (k *checker) requireWitness(s Source, from time.Time, span time.Duration) {
 	whole := d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late == d.Nodes
 	long := span >= k.p.HoldDomain
 	k.require(!whole || long, "S6", "all nodes of %s are silent, and %s has called the machine off for %s only, %s are needed", d.Name, s.Provider, span, k.p.HoldDomain)
-	if n.Off > 0 {
+	if n.Off > 0 || n.Server && n.Living > 0 {
 		asked := !n.AskedAt.Before(from)
 		nobody := n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0
-		k.require(asked && n.On > 0 || long && nobody && !n.Server, "S6", "%s: %d others are called off, too, and by the same way no machine is called on that runs", s.Provider, n.Off)
+		k.require(asked && n.On > 0 || long && nobody && (!n.Server || n.Off == 0), "S6", "%s: the same path has reported no healthy machine as on, and %d others as off", s.Provider, n.Off)
 	}
 }

@@ -12,7 +12,7 @@ func (k *checker) takeAnswers() {
 	k.c = k.c.next()
 	for _, s := range k.o.Sources {
 		for _, r := range s.answers() {
-			w := k.c.witness(s.Provider)
+			w := k.c.witness(s)
 			if n := len(w.Readings); n > 0 && !r.AskedAt.After(w.Readings[n-1].AskedAt) {
 				continue
 			}
@@ -74,7 +74,7 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	if !k.offByUs(s, oldest) {
 		lacks.requireWitness(s, k.countedFrom(s, run), span)
 	}
-	away := k.c.Witness(s.Provider).AwayAt
+	away := k.troubleAt(s, k.countedFrom(s, run))
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s did not answer at %s, and may have restarted: it has called the machine off for %s only, %s are needed",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
 	lacks.requireAwake(s, k.c.Witness(s.Provider).AwakeSince, span, run)
@@ -83,6 +83,16 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	renewed := k.c.Witness(s.Provider).Streak.LeaseRenewedAt
 	lacks.require(k.o.Lease.RenewedAt.Equal(renewed), "S4", "the Lease was renewed at %s, after the first Off reading", k.o.Lease.RenewedAt.UTC().Format(time.RFC3339))
 	return lacks.violations, run
+}
+
+// troubleAt returns when the source's BMC last had trouble: as recorded, or as another path to it has shown since then.
+func (k *checker) troubleAt(s Source, since time.Time) time.Time {
+	for _, other := range k.o.Sources {
+		if e, _ := k.newest(other); s.Host != "" && other.Host == s.Host && e.Failure.Kind != NoFailure && e.AnsweredAt.After(since) {
+			return e.AnsweredAt
+		}
+	}
+	return k.c.Witness(s.Provider).AwayAt
 }
 
 // requireAwake: where the chassis says On, it is known to do so for ever, and the BMC has not restarted lately (S2).

@@ -2,6 +2,7 @@ package fencing
 
 import (
 	"fmt"
+	"slices"
 	"time"
 )
 
@@ -21,14 +22,6 @@ func (v sourceVerdict) saysOff() bool {
 // alive tells whether the newest reading says that the machine has power. A supply
 // that is on says so only where nobody else says anything.
 func (v sourceVerdict) alive() bool { return v.verdict.Kind.alive() && !v.source.Supply }
-
-// maybeAlive tells whether the newest reading says so of a machine that is not proved to be the node's, nor
-// another one: that proves nothing, but a doubt needs no proof.
-func (v sourceVerdict) maybeAlive() bool {
-	e := &v.newest
-	says := e.Power == On || e.Power.Transitional() || e.Power == Suspended
-	return says && !e.Failed() && !v.source.Supply && e.Match == IdentityUnproved && !v.alive()
-}
 
 // supplied tells whether all that the newest reading says is that there is a supply.
 func (v sourceVerdict) supplied() bool { return v.verdict.Kind.alive() && v.source.Supply }
@@ -53,7 +46,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 		var ok bool
 		v.newest, ok = v.witness.Newest()
 		switch {
-		case s.Watchdog:
+		case !s.readsPower():
 			continue
 		case s.Unaddressed != "":
 			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: s.Unaddressed}
@@ -79,72 +72,76 @@ func (v sourceVerdict) doubtsOff() bool {
 	return says && !e.Failed() && e.Match != IdentityMismatch && !proved(v)
 }
 
-// combine makes one verdict of the words of all. Another machine anywhere, or words
-// that cannot be true together, are no choice but a doubt (S2, S3).
+// combine merges the sources' verdicts into one. A wrong machine on any path, or readings that cannot both be true, make
+// the result inconclusive (S2, S3).
 func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
-	v := combineWords(p, c, vs)
+	if v, found := first(vs, func(v sourceVerdict) bool { return v.verdict.Kind == Misidentified }); found {
+		return v
+	}
+	if v, found := disagreement(vs); found {
+		return v
+	}
+	// An On from before another source's first Off was true at the time, and no longer counts.
+	current := slices.DeleteFunc(slices.Clone(vs), func(on sourceVerdict) bool {
+		return on.alive() && slices.ContainsFunc(vs, sourceVerdict.saysOff)
+	})
+	how := p.Combine
+	if c.State == Tainted {
+		how = CombineAny
+	}
+	v := how.choose(current)
+	if how == CombineAll && v.Kind == VerdictOff && len(current) < len(vs) {
+		v = Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Provider: v.Provider,
+			Message: "the machine reads Off, not yet proved: not every provider has been asked since it went off"}
+	}
 	if doubt, found := first(vs, sourceVerdict.doubtsOff); found && (v.Kind == VerdictOff || v.Reason == ReasonOffNotProved) {
 		return doubt
 	}
 	return v
 }
 
-func combineWords(p Policy, c Case, vs []sourceVerdict) Verdict {
-	for _, v := range vs {
-		if v.verdict.Kind == Misidentified {
-			return v.verdict
+// choose returns the verdict that decides: the strongest for CombineAny, the first conclusive one for CombineLevels, and the
+// weakest for CombineAll. If none stands out, it returns the first, with the messages of all.
+func (how Combine) choose(vs []sourceVerdict) Verdict {
+	type test = func(sourceVerdict) bool
+	order := []test{sourceVerdict.alive, sourceVerdict.supplied, func(v sourceVerdict) bool { return !v.saysOff() }, func(v sourceVerdict) bool { return !proved(v) }}
+	switch how {
+	case CombineAny:
+		order = []test{proved, sourceVerdict.alive, sourceVerdict.saysOff, sourceVerdict.supplied}
+	case CombineLevels:
+		order = []test{func(v sourceVerdict) bool { return v.alive() || v.saysOff() }, sourceVerdict.supplied}
+	}
+	for _, is := range order {
+		if v, found := first(vs, is); found {
+			return v
 		}
 	}
-	if v, found := disagreement(vs); found {
-		return v
-	}
-	heard := withoutStale(vs)
-	switch {
-	case c.State == Tainted || p.Combine == CombineAny:
-		return combineAny(heard)
-	case p.Combine == CombineLevels:
-		return combineLevels(heard)
-	}
-	v := combineAll(heard)
-	if v.Kind == VerdictOff && len(heard) < len(vs) {
-		return Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Provider: v.Provider,
-			Message: "the machine reads Off, not yet proved: not every provider has been asked since it went off"}
+	v := vs[0].verdict
+	for _, other := range vs[1:] {
+		if _, answered := other.witness.Newest(); answered {
+			v.Message += "; " + other.verdict.Message
+		}
 	}
 	return v
 }
 
-// disagreement finds one that calls the machine off and one that has since called
-// it alive.
+// disagreement finds a source that reports the machine as off, and another that has since reported it as powered. The
+// second need not have proved the machine's identity, because a doubt needs no proof.
 func disagreement(vs []sourceVerdict) (Verdict, bool) {
 	for _, off := range vs {
 		for _, on := range vs {
-			if off.saysOff() && on.alive() && on.newest.AskedAt.After(off.offRunSince()) {
+			switch e := on.newest; {
+			case !off.saysOff() || !e.AskedAt.After(off.offRunSince()):
+			case on.alive():
 				return Verdict{Kind: Contradicted, Reason: ReasonProvidersDisagree, Provider: on.source.Provider,
-					Message: fmt.Sprintf("%s says that the machine is Off, %s says %s", off.source.Provider, on.source.Provider, on.newest.Power)}, true
-			}
-			if off.saysOff() && on.maybeAlive() && on.newest.AskedAt.After(off.offRunSince()) {
+					Message: fmt.Sprintf("%s says that the machine is Off, %s says %s", off.source.Provider, on.source.Provider, e.Power)}, true
+			case on.source.reportsPower(e) && e.Power != Off && e.Power != Unknown && e.Match == IdentityUnproved:
 				return Verdict{Kind: Unverifiable, Reason: ReasonWitnessConflict, Provider: on.source.Provider,
-					Message: fmt.Sprintf("%s says that the machine is Off, and %s says %s of a machine that may be the same: %s", off.source.Provider, on.source.Provider, on.newest.Power, on.newest.MatchReason)}, true
+					Message: fmt.Sprintf("%s says that the machine is Off, and %s says %s of a machine that may be the same: %s", off.source.Provider, on.source.Provider, e.Power, e.MatchReason)}, true
 			}
 		}
 	}
 	return Verdict{}, false
-}
-
-// withoutStale leaves out who called the machine alive before another one first
-// called it off: that was so then.
-func withoutStale(vs []sourceVerdict) []sourceVerdict {
-	var left []sourceVerdict
-	for _, v := range vs {
-		stale := false
-		for _, off := range vs {
-			stale = stale || off.saysOff() && v.alive() && !v.newest.AskedAt.After(off.offRunSince())
-		}
-		if !stale {
-			left = append(left, v)
-		}
-	}
-	return left
 }
 
 // first gives the first verdict of which something is so.
@@ -159,61 +156,15 @@ func first(vs []sourceVerdict, is func(sourceVerdict) bool) (Verdict, bool) {
 
 func proved(v sourceVerdict) bool { return v.verdict.Kind == VerdictOff }
 
-// combineAny takes the strongest word.
-func combineAny(vs []sourceVerdict) Verdict {
-	for _, is := range []func(sourceVerdict) bool{proved, sourceVerdict.alive, sourceVerdict.saysOff, sourceVerdict.supplied} {
-		if v, found := first(vs, is); found {
-			return v
-		}
-	}
-	return silent(vs)
-}
-
-// combineLevels takes the first word.
-func combineLevels(vs []sourceVerdict) Verdict {
-	for _, is := range []func(sourceVerdict) bool{func(v sourceVerdict) bool { return v.alive() || v.saysOff() }, sourceVerdict.supplied} {
-		if v, found := first(vs, is); found {
-			return v
-		}
-	}
-	return silent(vs)
-}
-
-// combineAll takes the weakest word.
-func combineAll(vs []sourceVerdict) Verdict {
-	for _, is := range []func(sourceVerdict) bool{sourceVerdict.alive, sourceVerdict.supplied, func(v sourceVerdict) bool { return !v.saysOff() }, func(v sourceVerdict) bool { return !proved(v) }} {
-		if v, found := first(vs, is); found {
-			return v
-		}
-	}
-	v := vs[0].verdict
-	for _, other := range vs[1:] {
-		v.Message += "; " + other.verdict.Message
-	}
-	return v
-}
-
-// silent is the verdict where nobody can say anything: the first one's reason, in
-// the words of all.
-func silent(vs []sourceVerdict) Verdict {
-	v := vs[0].verdict
-	for _, other := range vs[1:] {
-		if _, answered := other.witness.Newest(); answered {
-			v.Message += "; " + other.verdict.Message
-		}
-	}
-	return v
-}
-
 // asks tells whether the source with that index is to be read now. In levels, the
 // next one is asked only when those before it cannot say anything; and the one that
-// switches the machine next is asked in any case, as is a watchdog, whose bound begins with the first reading.
+// switches the machine next is asked in any case, as is one that provides another kind of proof.
 func (c Case) asks(p Policy, o Observation, index int) bool {
 	s := o.Sources[index]
 	if s.Unaddressed != "" {
 		return false
 	}
-	if p.Combine != CombineLevels || s.Watchdog || c.switchedBy(p, o) == s.Provider {
+	if p.Combine != CombineLevels || !s.readsPower() || c.switchedBy(p, o) == s.Provider {
 		return true
 	}
 	if o.Cluster.Domain.allSilent() && c.State == Suspected && c.readsOff() {

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
 	"time"
 )
@@ -107,13 +108,14 @@ func (d *decider) advance() {
 	if d.c.Group != d.p.Group {
 		d.c.Group = d.p.Group
 	}
+	d.o.Lease = d.c.inferSent(d.o.Lease)
 	d.distrustClocks()
 	d.setClocks()
 	d.noteShutdown()
 	d.endEarly()
 	d.absorbPowerOff()
 	d.absorbPowerOn()
-	d.absorbReadings()
+	falseOff := d.absorbReadings()
 	d.endOutdated()
 	switch {
 	case !d.o.Node.Exists:
@@ -126,8 +128,9 @@ func (d *decider) advance() {
 		d.close(ReasonClosedRestarted, fmt.Sprintf("the node reported from another boot (%q, before %q), and is not Ready", d.o.Node.BootID, d.c.BootID))
 		return
 	}
-	if lie := d.contradiction(); lie != "" && d.c.State != Distrusted {
-		d.distrust(lie)
+	// An early case has no silent node yet, so a false Off only closes it.
+	if why := cmp.Or(d.refutation(), falseOff); why != "" && !d.c.Early && d.c.State != Distrusted {
+		d.distrust(why)
 	}
 	d.setVerdict()
 	if d.hear() {
@@ -145,22 +148,32 @@ func (d *decider) advance() {
 	}
 }
 
-// absorbReadings takes in what came by each source.
-func (d *decider) absorbReadings() {
-	d.c.forgetOthers(d.o.Sources)
+// absorbReadings adds each source's new readings to the case. It describes a path that the case has just found to report
+// a running machine as off, or returns "" (S11).
+func (d *decider) absorbReadings() (falseOff string) {
+	d.c.matchWitnesses(d.o.Sources)
 	d.c.compareAgain(d.p, d.o.Sources)
 	for _, s := range d.o.Sources {
-		if w := d.c.Witness(s.Provider); w != nil {
-			w.noteRenewal(d.c, d.o.Lease)
+		if d.c.Witness(s.Provider) == nil && s.Reading == nil && s.WrongSince.IsZero() {
+			continue
 		}
-		if !s.WrongSince.IsZero() {
-			d.c.witness(s.Provider).distrustSince(d.p, s)
-		}
+		known := d.c.witness(s).record().Wrong
 		for _, r := range s.answers() {
-			s.Reading = r
-			d.c.absorbReading(d.p, d.o, s)
+			d.c.absorbReading(d.p, d.o, s, *r)
 		}
+		w := d.c.witness(s)
+		h := w.record()
+		h.Wrong = h.contradicted(d.o.Node, d.o.Lease)
+		if h.Wrong && !known {
+			falseOff = fmt.Sprintf("%s says that the machine is off, but its kubelet is still renewing the Lease, last seen at %s", s.Provider, clock(d.o.Lease.SeenAt))
+		}
+		onSince := func(e *Evidence) bool { return s.provesPower(d.p, *e) && e.AskedAt.After(s.WrongSince) }
+		if !h.Wrong && !s.WrongSince.IsZero() && !w.any(onSince) {
+			h.Wrong, h.OffSince = true, s.WrongSince // Another reader found the contradiction.
+		}
+		w.setRecord(h)
 	}
+	return falseOff
 }
 
 // rebooted tells whether the node has reported from another boot than the one
@@ -245,10 +258,12 @@ func (d *decider) distrustClocks() {
 			w.Streak = Streak{}
 			w.AwakeSince = time.Time{}
 		}
+		w.OffSince = earliest(w.OffSince, d.o.Now)
 	}
 	for _, t := range []*time.Time{
 		&c.NotReadySince, &c.ReadySince, &c.SpeaksSince, &c.RestartedAt, &c.Verdict.Since, &c.Hold.Since, &c.Hold.AlertedAt, &c.Hold.AloneSince,
 		&c.PowerOff.IntendedAt, &c.PowerOff.EndedAt, &c.PowerOn.IntendedAt, &c.PowerOn.EndedAt, &c.Taint.IntendedAt, &c.Taint.AppliedAt, &c.Taint.WithdrawnAt,
+		&c.Taint.OffSince, &c.Taint.RecoveringSince,
 		&c.Detach.UnusedSince, &c.Detach.AlertedAt,
 	} {
 		if t.After(d.o.Now) {
@@ -287,7 +302,7 @@ func severityOf(v Verdict) Severity {
 
 // scheduleReading asks each source for the next reading when it is due. Readings
 // go on for as long as the case is open, also after the taint: a machine may be
-// started again by a person, a watchdog or its restore policy.
+// started again at any time.
 func (d *decider) scheduleReading() {
 	if d.o.Unaddressed != "" || d.c.State == Distrusted || d.c.State == Closed || d.c.State == Suspected && d.othersTaint() {
 		return

@@ -91,12 +91,15 @@ const personsWord = "a person's word takes the place of the provider's"
 
 // whatOthersSay is why the same cause cannot have many machines called off that run.
 func whatOthersSay(c Case, o Observation) string {
-	if c.Verdict.Reason == ReasonEnded {
-		return "each machine has a watchdog of its own, and its peers bear witness"
+	if c.Verdict.proof() == ProofBootEnded {
+		return "each machine ends its own boot, and its peers confirm that"
 	}
 	for _, s := range o.Sources {
 		switch n := s.Neighbours; {
-		case s.Provider != c.Verdict.Provider || n.Off == 0:
+		case s.Provider != c.Verdict.Provider || !n.needed():
+		case n.Off == 0 && n.On > 0:
+			return fmt.Sprintf("the same path (%s) reports %d healthy machines as on", n.Way, n.On)
+		case n.Off == 0:
 		case n.On > 0:
 			return fmt.Sprintf("%d other machines are called off, too; the same way (%s) calls %d on that run", n.Off, n.Way, n.On)
 		default:
@@ -107,7 +110,7 @@ func whatOthersSay(c Case, o Observation) string {
 }
 
 func whichMachine(c Case) string {
-	if c.Verdict.Reason == ReasonConfirmedOff {
+	if c.Verdict.proof() == ProofManual {
 		return personsWord
 	}
 	e, _ := c.Deciding()
@@ -115,7 +118,7 @@ func whichMachine(c Case) string {
 }
 
 func newestWords(c Case) string {
-	if c.Verdict.Reason == ReasonConfirmedOff {
+	if c.Verdict.proof() == ProofManual {
 		return personsWord
 	}
 	e, ok := c.Deciding()

@@ -118,19 +118,11 @@ func (d *decider) endOutdated() {
 			// All since then, not only the newest: an answer may have been taken for another machine's, until the
 			// Node named none any more.
 			r.Void = r.Void || slices.ContainsFunc(d.o.Sources, func(s Source) bool {
-				w := d.c.Witness(s.Provider)
-				return w != nil && slices.ContainsFunc(w.Readings, func(e *Evidence) bool { return s.mayLive(*e) && e.AskedAt.After(r.GrantedAt) })
+				return d.c.Witness(s.Provider).any(func(e *Evidence) bool { return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt) })
 			})
 		case r.Kind == RequestPowerOff && d.c.State == Suspected:
 			// It has restarted since: it may not hang any more.
 			r.Void = r.Void || d.c.Verdict.Kind == Rebooting && d.c.Verdict.Since.After(r.GrantedAt)
 		}
 	}
-}
-
-// mayLive tells whether an answer says that a machine has power that may be the node's,
-// proved or not: enough to doubt what a person says.
-func (s Source) mayLive(e Evidence) bool {
-	says := e.Power != Off && e.Power != Unknown || e.Hints.Conflict != ""
-	return says && !e.Failed() && !s.Supply && e.Match != IdentityMismatch
 }

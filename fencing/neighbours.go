@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"slices"
 	"time"
 )
 
@@ -35,11 +34,15 @@ type Neighbours struct {
 // anything. One BMC may be wrong by itself.
 func (n Neighbours) lie() bool { return n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 }
 
-// noneAnswers tells whether none of the living has borne witness since then: there is none, or they did not
-// answer.
-func (n Neighbours) noneAnswers(since time.Time) bool {
+// needed reports whether the path must be verified against a healthy machine: other machines read Off too, or a shared
+// server has a healthy machine to be asked about.
+func (n Neighbours) needed() bool { return n.Off > 0 || n.Server && n.Living > 0 }
+
+// unverifiable reports whether the long proof window replaces that verification, because no healthy machine exists or
+// none has responded since then. It never does for a server that reports several machines as off: it could do so for ever.
+func (n Neighbours) unverifiable(since time.Time) bool {
 	asked := !n.AskedAt.IsZero() && !n.AskedAt.Before(since)
-	return n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0
+	return n.needed() && (n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0) && (!n.Server || n.Off == 0)
 }
 
 // allSilent tells whether several nodes of a domain are silent as a whole.
@@ -62,31 +65,21 @@ func (s Source) disbelieved(w *Witness) string {
 	return ""
 }
 
-// distrustSince takes over that the source was wrong, unless it has called the machine on since.
-func (w *Witness) distrustSince(p Policy, s Source) {
-	on := slices.ContainsFunc(w.Readings, func(e *Evidence) bool { return s.speaksOfLife(p, *e) && e.AskedAt.After(s.WrongSince) })
-	if w.WrongSince.IsZero() && !on {
-		w.WrongSince = s.WrongSince
-		w.Streak = Streak{}
+// lacking says why a run of Off readings that began at since is not verified yet, or returns "".
+func (n Neighbours) lacking(since time.Time) string {
+	cause := fmt.Sprintf("%d other machines read Off too", n.Off)
+	if n.Off == 0 {
+		cause = "one server reports on many machines"
 	}
-}
-
-// unwitnessed says what a run of Off still lacks because other machines are called off, too, or nothing. Where
-// nobody can bear witness, the longer hold of holdNeeded takes the place of that; but not where one server
-// speaks for all: it would say the same for ever.
-func (w *Witness) unwitnessed(s Source, own bool) string {
-	n := s.Neighbours
 	switch {
-	case own, n.Off == 0, n.On > 0 && !n.AskedAt.Before(w.Streak.CountedFrom):
+	case !n.needed(), n.unverifiable(since), n.On > 0 && !n.AskedAt.Before(since):
 		return ""
-	case n.Server && n.Living == 0:
-		return fmt.Sprintf("%d other machines are called off, too, and %s speaks for all of them: there is none left that is known to run, and could show that it tells the truth", n.Off, n.Way)
-	case n.Living == 0, n.noneAnswers(w.Streak.CountedFrom) && !n.Server:
-		return ""
-	case n.AskedAt.Before(w.Streak.CountedFrom):
-		return fmt.Sprintf("%d other machines are called off, too, and it is not known yet whether the same way (%s) calls machines on that run", n.Off, n.Way)
+	case n.Living == 0:
+		return fmt.Sprintf("%s, and no healthy machine is left to verify their shared server (%s)", cause, n.Way)
+	case n.AskedAt.Before(since):
+		return fmt.Sprintf("%s, and the same path (%s) has yet to report a healthy machine as on", cause, n.Way)
 	}
-	return fmt.Sprintf("%d other machines are called off, too, and the same way (%s) calls none of the %d machines on that are known to run", n.Off, n.Way, n.Living)
+	return fmt.Sprintf("%s, and the same path (%s) reports none of %d healthy machines as on", cause, n.Way, n.Living)
 }
 
 // witnessEvery is how often the same neighbours are asked at first, and witnessSeldom later: a case may be
@@ -96,11 +89,11 @@ const (
 	witnessSeldom = time.Minute
 )
 
-// askNeighbours has the living neighbours asked when others are called off, too, until the machine is
-// released: a cause that has begun with the silent ones may reach the others later.
+// askNeighbours has the healthy neighbours read until the workloads have moved, because a fault that began with the silent
+// nodes' machines may reach the others later.
 func (d *decider) askNeighbours() {
 	proving := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting
-	if !proving && (d.c.State != Tainted || d.c.Taint.Provider == "" || !d.c.Moving() && !d.deletionDue()) {
+	if !proving && (d.c.State != Tainted || d.c.unverified() || !d.c.Moving() && !d.deletionDue()) {
 		return
 	}
 	every := min(max(witnessEvery, d.o.Now.Sub(d.c.OpenedAt)/8), witnessSeldom)
@@ -108,10 +101,14 @@ func (d *decider) askNeighbours() {
 		w := d.c.Witness(s.Provider)
 		n := s.Neighbours
 		e, ok := w.Newest()
-		if !ok || !e.SaysOff() || n.Off == 0 && !n.lie() || n.Living == 0 {
+		if !ok || !e.SaysOff() || !n.needed() && !n.lie() || n.Living == 0 {
 			continue
 		}
-		if due := n.AskedAt.Add(every); due.After(d.o.Now) {
+		due := n.AskedAt.Add(every)
+		if n.Off == 0 && n.AskedAt.Before(w.Streak.CountedFrom) {
+			due = n.AskedAt.Add(d.p.ReadInterval) // A single failure must not wait for the next round.
+		}
+		if due.After(d.o.Now) {
 			d.wake(due)
 			continue
 		}

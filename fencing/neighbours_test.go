@@ -72,9 +72,9 @@ func TestOwnPowerOffNeedsNoWitness(t *testing.T) {
 	}
 }
 
-// TestHeard: a provider was wrong when it called a machine off whose kubelet has gone on to speak in the
-// same boot; and until it has called it on (S6).
-func TestHeard(t *testing.T) {
+// A path is contradicted from the kubelet's heartbeats in the same boot until its next On (S11). These Leases have no
+// Sent, as with callers that predate it.
+func TestPathRecordWithoutSent(t *testing.T) {
 	failed, other := reading(30, fencing.On), reading(30, fencing.On)
 	failed.Failure.Kind, other.Identity.UUID = fencing.TimedOut, otherUUID
 	off := reading(10, fencing.Off)
@@ -86,16 +86,16 @@ func TestHeard(t *testing.T) {
 		want    time.Time
 	}{
 		{"on", []fencing.Reading{reading(10, fencing.On)}, 40, "boot-1", time.Time{}},
-		{"off, and its kubelet speaks", []fencing.Reading{off}, 40, "boot-1", at(10)},
-		{"since it was first called off", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-1", at(10)},
+		{"off, and its kubelet speaks", []fencing.Reading{off}, 40, "boot-1", off.AnsweredAt},
+		{"since it was first called off", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-1", off.AnsweredAt},
 		{"off, and the last renewal was on its way", []fencing.Reading{off}, 15, "boot-1", time.Time{}},
 		{"off, and started again", []fencing.Reading{off}, 40, "boot-2", time.Time{}},
-		{"known to be wrong, and started again", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-2", at(10)},
+		{"known to be wrong, and started again", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-2", off.AnsweredAt},
 		{"on again", []fencing.Reading{off, reading(30, fencing.On)}, 40, "boot-1", time.Time{}},
-		{"off, and it fails", []fencing.Reading{off, failed}, 40, "boot-1", at(10)},
-		{"off, and another machine is on", []fencing.Reading{off, other}, 40, "boot-1", at(10)},
+		{"off, and it fails", []fencing.Reading{off, failed}, 40, "boot-1", off.AnsweredAt},
+		{"off, and another machine is on", []fencing.Reading{off, other}, 40, "boot-1", off.AnsweredAt},
 	} {
-		var h fencing.Heard
+		var h fencing.PathRecord
 		o := silent(40)
 		for _, r := range k.said {
 			if o.Lease.SeenAt = at(k.renewed); o.Lease.SeenAt.After(r.AskedAt) {

@@ -144,11 +144,13 @@ func (n NodeFacts) NotReady() bool {
 // LeaseFacts are what the node's Lease says.
 type LeaseFacts struct {
 	Exists bool
-	// RenewedAt is the renewal time that the kubelet wrote, by its clock. It is
-	// compared for equality only: clocks differ.
+	// RenewedAt is the renewal time that the kubelet wrote, by its clock. It is never compared with the controller's clock.
 	RenewedAt time.Time
 	// SeenAt is when the controller first saw this renewal, by its own clock.
 	SeenAt time.Time
+	// Sent holds the latest times, by the controller's clock, at which the kubelet can have sent its last renewals, newest
+	// first. Next maintains it. A leader must clear the times from before its term, because the case has another clock's.
+	Sent [keptRenewals]time.Time `json:",omitzero"`
 	// Duration is how long the kubelet says that a renewal counts (its setting
 	// nodeLeaseDurationSeconds); zero where it does not say so.
 	Duration time.Duration

@@ -86,7 +86,7 @@ type Policy struct {
 
 	// PowerOffAfter is how long a node must have been not Ready, by our own
 	// clock, before its machine is powered off (S5): time for kdump and for
-	// watchdogs. Mode Fence only.
+	// an automatic reset. Mode Fence only.
 	PowerOffAfter time.Duration
 	// StartWithin is how long a machine may need from a reset until its kubelet speaks: one that is on
 	// is not powered off sooner, unless it is known to hang; twice as long when it is known to have

@@ -44,7 +44,7 @@ func (d *decider) considerPowerOn() {
 			return
 		}
 	}
-	if off := d.o.Now.Sub(d.c.PowerOff.EndedAt); off > startWithin {
+	if off := d.o.Now.Sub(d.c.PowerOff.EndedAt); off > powerOnWithin {
 		d.hold(ReasonPowerOnFailed, fmt.Sprintf("it has been off for %s: by now somebody may be at work on it", off.Round(time.Minute)))
 		return
 	}
@@ -74,9 +74,9 @@ func (d *decider) isOffBy(provider string, e Evidence) bool {
 	return slices.ContainsFunc(d.o.Sources, func(s Source) bool { return s.Provider == provider && e.countsAsOff(d.p, s) })
 }
 
-// startWithin is how long after its own power-off nodefence starts a machine again:
+// powerOnWithin is how long after its own power-off nodefence starts a machine again:
 // nobody expects that after hours.
-const startWithin = time.Hour
+const powerOnWithin = time.Hour
 
 // wantedOff tells whether a person has asked for the machine to be off, or has vouched
 // that it is: it is theirs to start it.
@@ -101,9 +101,8 @@ func (d *decider) offByUs() bool {
 
 // seenOn tells whether a source has seen the machine alive since it went off.
 func (d *decider) seenOn(s Source) bool {
-	w := d.c.Witness(s.Provider)
-	return w != nil && slices.ContainsFunc(w.Readings, func(e *Evidence) bool {
-		return e.AskedAt.After(d.c.Taint.OffSince) && s.speaksOfLife(d.p, *e)
+	return d.c.Witness(s.Provider).any(func(e *Evidence) bool {
+		return e.AskedAt.After(d.c.Taint.OffSince) && s.provesPower(d.p, *e)
 	})
 }
 

@@ -6,7 +6,7 @@ import "time"
 // that the proof of its Off begins when it goes off and not when its Lease is late. It
 // permits nothing: what follows needs the same proof and the same last look.
 
-// Watched is the last reading of a source that has been taken in.
+// Watched is the part of a PathRecord that paces the power watch.
 type Watched struct {
 	// AskedAt is when the machine was asked; zero for never.
 	AskedAt time.Time
@@ -18,26 +18,18 @@ type Watched struct {
 	RetryAfter time.Duration
 }
 
-// After is what is known of a source once the reading has been taken in.
-func (w Watched) After(r *Reading) Watched {
+// after returns the newest reading's facts once r is known.
+func (w Watched) after(r *Reading) Watched {
 	if r == nil || !r.AskedAt.After(w.AskedAt) {
 		return w
 	}
-	return Watched{AskedAt: r.AskedAt, Power: r.Power, Refusals: w.refusals(r), RetryAfter: r.Failure.RetryAfter}
+	return Watched{AskedAt: r.AskedAt, Power: r.Power, Refusals: r.refusals(w.Refusals), RetryAfter: r.Failure.RetryAfter}
 }
 
-func (w Watched) refusals(r *Reading) int {
-	if r.Failure.Kind == Unauthorized {
-		return w.Refusals + 1
-	}
-	return 0
-}
-
-// wentOff finds a source that has just seen the right machine go off. One that has called
-// the machine of a healthy node off for long is wrong: of that the survey tells people.
+// wentOff finds a credible source that has just reported the right machine as off.
 func (d *decider) wentOff() (provider string, off bool) {
 	for _, s := range d.o.Sources {
-		if d.p.WatchEvery == 0 || s.Reading == nil || s.Watched.Power != On || !d.o.Lease.Exists {
+		if d.p.WatchEvery == 0 || s.Reading == nil || !d.o.Lease.Exists {
 			continue
 		}
 		if e := s.evidence(*s.Reading, nil); e.countsAsOff(d.p, s) && s.disbelieved(nil) == "" {
@@ -61,10 +53,10 @@ func (d *decider) watchPower() {
 		return
 	}
 	for _, s := range d.o.Sources {
-		if s.Unaddressed != "" || s.Watchdog {
+		if s.Unaddressed != "" || !s.readsPower() {
 			continue
 		}
-		last := s.Watched.After(s.Reading)
+		last := s.Watched.after(s.Reading)
 		if due := last.AskedAt.Add(gently(d.p.WatchEvery, last.Refusals, last.RetryAfter)); due.After(d.o.Now) {
 			d.wake(due)
 			continue
@@ -87,10 +79,8 @@ func (d *decider) endEarly() {
 	}
 }
 
-// outlived tells whether the kubelet speaks of a machine that went off before it could fall
-// silent. A BMC that restarts may call its machine off for a moment: nothing rests on that
-// yet, and the provider is not distrusted for it.
+// outlived reports whether the machine of an early case is alive after all. A restarting BMC may report Off for a moment.
+// Nothing rests on that yet, so the case closes; the path stays contradicted until it reports On.
 func (d *decider) outlived() bool {
-	l := d.o.Lease
-	return d.c.Early && !l.RenewedAt.Equal(d.c.LeaseRenewedAt) && l.SeenAt.Sub(d.c.OpenedAt) > leaseLag
+	return d.c.Early && alive(d.o.Node, d.o.Lease, d.c.BootID, d.c.OpenedAt, d.o.Now)
 }

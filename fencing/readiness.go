@@ -27,27 +27,30 @@ func (r Readiness) Worse(other Readiness) Readiness {
 	return r
 }
 
-// JudgeReadiness concludes from one reading of the machine of a node that is well
-// (S14: what could not be fenced is told before it has to be). The zero Reading
-// stands for none, where the source says why. The same doubts count as for a case;
-// and a machine that reads Off or Suspended while its node is Ready is not the
-// node's, or its provider is wrong.
+// JudgeReadiness is JudgeNodeReadiness for a caller that does not know the Node and its Lease.
 func JudgeReadiness(p Policy, s Source, r Reading, a Access) Readiness {
+	return JudgeNodeReadiness(p, s, r, a, NodeFacts{}, LeaseFacts{})
+}
+
+// JudgeNodeReadiness reports, from one reading of a healthy node's machine, whether the source could prove a failure that
+// happened now (S14). It applies the same tests as a case does. The zero Reading stands for none, and the source says why.
+func JudgeNodeReadiness(p Policy, s Source, r Reading, a Access, n NodeFacts, l LeaseFacts) Readiness {
 	if s.Unaddressed != "" {
 		return Readiness{Reason: ReasonUnaddressed, Message: s.Unaddressed}
 	}
-	e := s.evidence(r, nil)
-	if s.Watchdog {
-		v, _ := doubtWatchdog(p, s, e)
-		return Readiness{Reason: v.Reason, Message: v.Message}
-	}
+	return s.proves().rules().readiness(p, s, s.evidence(r, nil), a, &Observation{Node: n, Lease: l})
+}
+
+// powerReadiness judges a source that reads the power state. If it reports Off or Suspended, it is wrong or leads to
+// another machine.
+func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Readiness {
 	for _, doubt := range []func(Policy, Source, Evidence) (Verdict, bool){doubtFailure, doubtIdentity, doubtConflict} {
 		if v, found := doubt(p, s, e); found {
 			return Readiness{Reason: v.Reason, Message: v.Message}
 		}
 	}
 	if e.Power == Off || e.Power == Suspended {
-		return Readiness{Reason: ReasonOffWhileReady, Message: fmt.Sprintf("%s at %s says that the machine is %s, and the node is Ready", e.Driver, e.Address, e.Power)}
+		return Readiness{Reason: ReasonOffWhileReady, Message: fmt.Sprintf("%s at %s says that the machine is %s, and its kubelet is running", e.Driver, e.Address, e.Power)}
 	}
 	return judgeAccess(p, s, e, a)
 }

@@ -112,7 +112,7 @@ func (d *decider) holdTaintRemoved() {
 
 func (d *decider) recover(r Reason, message string) {
 	d.release()
-	d.c.State = Recovering
+	d.c.State, d.c.Taint.RecoveringSince = Recovering, d.o.Now
 	d.note(Info, r, message)
 	d.wake(d.o.Now.Add(retryAction))
 }
@@ -134,15 +134,8 @@ func (d *decider) stepRecovering() {
 		d.recordProof()
 		d.note(Warning, ReasonRelapsed, d.c.Verdict.Message)
 		return
-	case d.backSince().IsZero() && d.c.onWord() && d.c.Verdict.Kind.alive():
-		d.holdAfter(d.p.PowerOffAfter, ReasonWordDoubted, "a person vouched that the machine is off, and nobody has seen it off since; now "+d.c.Verdict.Message)
-		return
 	case d.backSince().IsZero():
-		settle := d.p.MaxWait // it is on, or was, and does not come back
-		if d.c.onWord() {
-			settle = d.p.PowerOffAfter // the person who vouched for it may have been wrong
-		}
-		d.holdForVerdict(settle)
+		d.holdUntilBack()
 		return
 	}
 	d.release()
@@ -165,6 +158,27 @@ func (d *decider) stepRecovering() {
 	}
 }
 
+// holdUntilBack holds the case of a tainted node whose machine is on, or was, and whose kubelet does not return.
+//
+// If no provider saw the machine off, it may have been running all along, which is a critical alert (S11). But power
+// returning looks the same. A reset reported since the failure settles the question, and an older one confirms the doubt.
+// Without a reset time, the machine gets its time to boot before the warning becomes critical.
+func (d *decider) holdUntilBack() {
+	e, _ := d.c.Deciding()
+	reset := e.Hints.LastReset
+	if !d.c.unverified() || reset.After(d.c.OpenedAt) {
+		d.holdForVerdict(d.p.MaxWait)
+		return
+	}
+	booted := d.c.Taint.RecoveringSince.Add(d.startWithin())
+	if !d.c.Verdict.Kind.alive() || reset.Before(plausible) && d.o.Now.Before(booted) {
+		d.wake(booted)
+		d.holdForVerdict(d.p.PowerOffAfter)
+		return
+	}
+	d.holdAfter(d.p.PowerOffAfter, ReasonWordDoubted, "no provider proved the machine off before the taint, and it may have been running ever since: "+d.c.Verdict.Message)
+}
+
 // backSince is since when the node is back: it is Ready, or its kubelet speaks from a new boot. The taint
 // itself may keep the node from being Ready, where the network's pods do not tolerate it (S10).
 func (d *decider) backSince() time.Time {
@@ -176,7 +190,7 @@ func (d *decider) backSince() time.Time {
 
 // taintNeedless tells whether a stable node has nothing left that needs the taint (S10).
 func (d *decider) taintNeedless() bool {
-	return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.newBoot() && d.o.Workloads.Gone()
+	return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.c.proof().rules().obsolete(d) && d.o.Workloads.Gone()
 }
 
 // taintOverdue tells whether the taint has been on a node that is back for so long that it goes whatever

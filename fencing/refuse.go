@@ -73,7 +73,7 @@ func (d *decider) refuseConfirmOff(r Request) string {
 		return "a provider says otherwise: " + d.c.Verdict.Message + "; force overrides it, if you are certain"
 	}
 	for _, s := range d.o.Sources {
-		if e, ok := d.c.Witness(s.Provider).lastWord(); ok && s.mayLive(e) && d.o.Now.Sub(e.AskedAt) <= lately {
+		if e, ok := d.c.Witness(s.Provider).lastWord(); ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= lately {
 			return fmt.Sprintf("%s said %s, %s ago; force overrides it, if you are certain", s.Provider, e.said(), d.o.Now.Sub(e.AskedAt).Round(time.Second))
 		}
 	}

@@ -90,11 +90,11 @@ func (d *decider) considerDeletion() bool {
 }
 
 // verdictAnew judges the evidence as if the node were not tainted yet: what was proved
-// then is no proof for now. It is for what deletes, so a watchdog has no say (S15).
+// then is no proof for now. It is for what deletes, so only the kinds of proof count that permit that (S15).
 func (d *decider) verdictAnew() Verdict {
 	anew := d.c
 	anew.State = Suspected
-	return anew.withWord(d.o, judgeSources(d.p, anew, d.o))
+	return anew.judgeBy(d.p, d.o, func(r proofRules) bool { return r.permitsDeletion })
 }
 
 // holdDeletion tells people when a Node that they have retired cannot be deleted, because
@@ -104,7 +104,7 @@ func (d *decider) holdDeletion(why string) bool {
 	if !retired {
 		return false
 	}
-	due := latest(r.GrantedAt, d.c.Taint.EvacuatedAt).Add(d.p.HoldAfter + 2*d.holdNeeded())
+	due := latest(r.GrantedAt, d.c.Taint.EvacuatedAt).Add(d.p.HoldAfter + 2*d.longestWindow())
 	if d.o.Now.Before(due) {
 		d.wake(due)
 		return false

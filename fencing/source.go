@@ -8,6 +8,10 @@ type Source struct {
 	// Provider is the provider's name in the configuration; unique among the
 	// sources of a node.
 	Provider string
+	// Path identifies the management path by driver and address, so that its record survives a change of Provider.
+	Path string
+	// Host is the BMC that answers at that address. It is empty for other kinds of source.
+	Host string
 	// Expected is the identity that the machine must have.
 	Expected Expectation
 	// AllowUnproved accepts a machine whose identity this provider cannot prove,
@@ -29,14 +33,10 @@ type Source struct {
 	// Earlier are those before it that no decision has taken in either, oldest first: the API server kept the
 	// case waiting, and the machine was read on.
 	Earlier []*Reading
-	// Watched is the one before it, for the power watch; zero where there is none.
-	Watched Watched
-	// WrongSince is since when the provider has called the machine off although the node's kubelet went
-	// on to speak; zero when it has not, or has called it on since.
+	// Watched, WrongSince and AwayAt come from the path's PathRecord. Watched paces the power watch, and is zero without it.
+	Watched    Watched
 	WrongSince time.Time
-	// AwayAt is when the provider did not answer, or restarted, while the node was well; zero when it has called
-	// the machine on since.
-	AwayAt time.Time
+	AwayAt     time.Time
 	// Neighbours are the others that are reached the same way.
 	Neighbours Neighbours
 	// Starts is what is known of the machine's earlier restarts.
@@ -57,6 +57,18 @@ func (s Source) answers() []*Reading {
 // accepts tells whether a machine with that match may be judged at all (S3).
 func (s Source) accepts(p Policy, m IdentityMatch) bool {
 	return m == IdentityProved || m == IdentityUnproved && !s.Shared && (p.AllowUnproved || s.AllowUnproved)
+}
+
+// reportsPower reports whether a reading says that a machine has power that may be the node's. The identity need not be
+// proved, because a doubt needs no proof. An outlet that is on says nothing about the machine.
+func (s Source) reportsPower(e Evidence) bool {
+	says := e.Power != Off && e.Power != Unknown || e.Hints.Conflict != ""
+	return says && !e.Failed() && !s.Supply && e.Match != IdentityMismatch
+}
+
+// provesPower reports whether a reading shows that the node's own machine has power.
+func (s Source) provesPower(p Policy, e Evidence) bool {
+	return s.reportsPower(e) && e.Power != Off && e.Power != Unknown && s.accepts(p, e.Match)
 }
 
 // Combine is how the words of several providers of one node become one verdict.

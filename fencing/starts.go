@@ -1,7 +1,9 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 )
@@ -76,35 +78,35 @@ func (h Hints) starting() bool {
 	return strings.HasSuffix(h.BootProgress, "InitializationStarted") || h.BootProgress == "PCIResourceConfigStarted" || h.BootProgress == "SetupEntered"
 }
 
-// startsUntil is until when a machine that is on may still be starting, so that it is not powered off; zero
-// when it is known to hang. One that is known to have been reset, or whose kubelet has announced it, has
-// twice the time of one of which nothing is known.
-func (d *decider) startsUntil() time.Time {
+// startWithin returns how long the machine may need from a reset to its kubelet's first heartbeat.
+func (d *decider) startWithin() time.Duration {
 	within := d.p.StartWithin
-	e := Evidence{}
 	for _, s := range d.o.Sources {
 		if within > 0 {
 			within = max(within, min(s.Starts.Took, longestStart)*3/2)
 		}
-		if w := d.c.Witness(s.Provider); w != nil {
-			e, _ = w.Newest()
-			if d.c.RestartedAt.IsZero() && s.Starts.hang(e, d.c.BootID) && !e.Hints.starting() {
-				return time.Time{}
-			}
-		}
 	}
-	e, _ = d.c.Deciding()
-	switch {
-	case !d.c.RestartedAt.IsZero(), e.Hints.starting():
-		since := d.c.RestartedAt
-		if since.IsZero() {
-			since = d.c.Verdict.Since
-		}
-		return latest(since.Add(max(2*within, d.p.PowerOffAfter)), d.o.Lease.SeenAt.Add(within))
-	case !d.c.ShutdownAt.IsZero():
-		return latest(d.c.ShutdownAt, d.o.Lease.SeenAt).Add(2 * within)
+	return within
+}
+
+// startsUntil returns until when a machine that is on may be booting, and is therefore not powered off (S5). The time
+// doubles if the machine is known to have been reset, or its kubelet announced a shutdown. It is zero for a known hang.
+func (d *decider) startsUntil() time.Time {
+	within := d.startWithin()
+	hangs := slices.ContainsFunc(d.o.Sources, func(s Source) bool {
+		e, _ := d.c.Witness(s.Provider).Newest()
+		return s.Starts.hang(e, d.c.BootID) && !e.Hints.starting()
+	})
+	until := d.o.Lease.SeenAt.Add(within)
+	if !d.c.ShutdownAt.IsZero() {
+		until = latest(d.c.ShutdownAt, d.o.Lease.SeenAt).Add(2 * within)
+	} else if hangs && d.c.RestartedAt.IsZero() {
+		return time.Time{}
 	}
-	return d.o.Lease.SeenAt.Add(within)
+	if e, _ := d.c.Deciding(); !d.c.RestartedAt.IsZero() || e.Hints.starting() {
+		return latest(until, cmp.Or(d.c.RestartedAt, d.c.Verdict.Since).Add(max(2*within, d.p.PowerOffAfter)))
+	}
+	return until
 }
 
 // HiddenFor is how long nodes that fell silent together, with machines that run, are taken for hidden by a

@@ -151,14 +151,10 @@ func (d *decider) holdWhileUnproved() {
 				d.release()
 			}
 		}
-		d.holdForVerdict(d.p.HoldAfter + 2*d.holdNeeded())
+		d.holdForVerdict(d.p.HoldAfter + 2*d.longestWindow())
 		return
 	}
-	e, _ := d.c.Deciding()
-	settle := d.p.HoldAfter
-	if d.c.Verdict.Reason == ReasonNotEnded {
-		settle += e.Watchdog.Bound * 3 / 2 // the peers speak after it
-	}
+	settle := d.p.HoldAfter + d.boundPending()
 	if d.c.Verdict.Kind == Misidentified || d.c.Verdict.Kind == VerdictSuspended {
 		settle = 0 // a clear answer, not a fault that may pass
 	}
@@ -183,20 +179,6 @@ func (d *decider) intendTaint() {
 	d.note(Info, ReasonTaintIntended, d.c.Verdict.Message)
 	d.actions = append(d.actions, Action{Kind: ActionTaint})
 	d.wake(d.o.Now.Add(retryAction))
-}
-
-// recordProof keeps what the Off that the taint stands for rests on.
-func (d *decider) recordProof() {
-	t := &d.c.Taint
-	t.Provider = d.c.Verdict.Provider
-	if e, _ := d.c.Deciding(); d.c.Verdict.Reason == ReasonEnded {
-		t.OffSince = e.Watchdog.EndedBy
-	} else if w := d.c.Witness(t.Provider); w != nil {
-		t.OffSince = w.Streak.First
-		t.LastReset = w.Streak.LastReset
-	} else if r, vouched := d.c.vouchedOff(d.o); vouched {
-		t.OffSince = r.GrantedAt
-	}
 }
 
 // retryAction is when an action that did not show its effect is decided anew.
@@ -246,14 +228,14 @@ func (d *decider) taintableSince() time.Time {
 	case w.Streak.CountedFrom.IsZero():
 		return d.o.Now // its first answer to this leader is awaited
 	}
-	return latest(d.c.Taint.IntendedAt, w.Streak.CountedFrom.Add(d.holdNeeded()))
+	return latest(d.c.Taint.IntendedAt, w.Streak.CountedFrom.Add(d.longestWindow()))
 }
 
 func (d *decider) withdrawTaint(why string) {
 	d.release()
 	d.c.State = Suspected
 	// It may be carried out yet: then what it rested on tells whether the machine ran on (S11).
-	d.c.Taint = TaintRecord{Provider: d.c.Taint.Provider, OffSince: d.c.Taint.OffSince, LastReset: d.c.Taint.LastReset, Effect: d.c.Taint.Effect, WithdrawnAt: d.o.Now}
+	d.c.Taint = TaintRecord{Provider: d.c.Taint.Provider, Proof: d.c.Taint.Proof, OffSince: d.c.Taint.OffSince, LastReset: d.c.Taint.LastReset, Effect: d.c.Taint.Effect, WithdrawnAt: d.o.Now}
 	d.note(Warning, ReasonTaintWithdrawn, why)
 	d.wake(d.o.Now.Add(retryAction))
 }

@@ -85,11 +85,11 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 			next.Seen[name] = at
 		}
 	}
-	if seen.Nodes.Silent() > b.Limit(seen.Nodes.Nodes) {
+	if seen.Nodes.unhealthy() > b.Limit(seen.Nodes.Nodes) {
 		next.Seen[""] = seen.Now
 	}
 	for name, c := range seen.Domains {
-		if c.Silent() > b.PerDomain.Limit(c.Nodes) {
+		if c.unhealthy() > b.PerDomain.Limit(c.Nodes) {
 			next.Seen[name] = seen.Now
 		}
 	}
@@ -101,7 +101,7 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	if next.Since.IsZero() {
 		next.Since = seen.Now
 	}
-	if seen.Nodes.Silent() > next.Height.Silent() {
+	if seen.Nodes.unhealthy() > next.Height.unhealthy() {
 		next.Height = seen.Nodes
 	}
 	asks := len(seen.Waiting) > 0 && !next.Asked
@@ -117,19 +117,19 @@ func (s Storm) over(now time.Time) []Entry {
 		return nil
 	}
 	return []Entry{{At: now, Severity: Info, Reason: ReasonStormOver, Message: fmt.Sprintf(
-		"it began at %s; at its height %d of %d nodes were silent", clock(s.Since), s.Height.Silent(), s.Height.Nodes)}}
+		"it began at %s; at its height %d of %d nodes were silent", clock(s.Since), s.Height.unhealthy(), s.Height.Nodes)}}
 }
 
 // describe says how many nodes are silent and where, and when things go on.
 func (s Storm) describe(b Budget, seen ClusterView) string {
-	message := fmt.Sprintf("%d of %d nodes are silent", seen.Nodes.Silent(), seen.Nodes.Nodes)
+	message := seen.Nodes.describe("")
 	names := slices.Collect(maps.Keys(seen.Domains))
-	names = slices.DeleteFunc(names, func(n string) bool { return seen.Domains[n].Silent() == 0 })
+	names = slices.DeleteFunc(names, func(n string) bool { return seen.Domains[n].unhealthy() == 0 })
 	slices.SortFunc(names, func(a, b string) int {
-		return cmp.Or(seen.Domains[b].Silent()-seen.Domains[a].Silent(), strings.Compare(a, b))
+		return cmp.Or(seen.Domains[b].unhealthy()-seen.Domains[a].unhealthy(), strings.Compare(a, b))
 	})
 	for i, n := range names {
-		names[i] = fmt.Sprintf("%s %d of %d", n, seen.Domains[n].Silent(), seen.Domains[n].Nodes)
+		names[i] = fmt.Sprintf("%s %d of %d", n, seen.Domains[n].unhealthy(), seen.Domains[n].Nodes)
 	}
 	if len(names) > 0 {
 		message += ", " + listing("by "+b.PerDomain.Label, names)
@@ -219,11 +219,11 @@ func (d *decider) storm() (Reason, string) {
 	if why := d.blind(); why != "" {
 		return ReasonStorm, why
 	}
-	if n, limit := cl.Silent(), b.Limit(cl.Nodes); n > limit {
-		return ReasonStorm, fmt.Sprintf("%d of %d nodes are silent, more than the budget's %d", n, cl.Nodes, limit)
+	if n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {
+		return ReasonStorm, fmt.Sprintf("%s, more than the budget's %d", cl.describe(""), limit)
 	}
-	if n, limit := cl.Domain.Silent(), b.PerDomain.Limit(cl.Domain.Nodes); cl.Domain.Name != "" && n > limit {
-		return ReasonStorm, fmt.Sprintf("%d of %d nodes of %s are silent, more than the budget's %d", n, cl.Domain.Nodes, b.PerDomain.named(cl.Domain.Name), limit)
+	if n, limit := cl.Domain.unhealthy(), b.PerDomain.Limit(cl.Domain.Nodes); cl.Domain.Name != "" && n > limit {
+		return ReasonStorm, fmt.Sprintf("%s, more than the budget's %d", cl.Domain.describe(" of "+b.PerDomain.named(cl.Domain.Name)), limit)
 	}
 	if calm := cl.StormSeenAt.Add(b.Cooldown); d.o.Now.Before(calm) {
 		d.wake(calm)

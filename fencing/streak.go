@@ -29,10 +29,6 @@ type Streak struct {
 	LastReset time.Time
 }
 
-// leaseLag is how long after the first Off reading a renewal may still come to
-// our eyes that was made before it: watch latency, with room.
-const leaseLag = 5 * time.Second
-
 // missing says what the streak lacks as a proof at now, or nothing.
 func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 	switch span := s.Last.Sub(s.CountedFrom); {
@@ -53,7 +49,7 @@ func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 // lacking says what the witness's streak lacks as a proof of Off now (S1, S6), or
 // nothing. A Lease that was renewed since the streak began is not a detail (S4).
 func (w *Witness) lacking(p Policy, po PowerOffRecord, o Observation, s Source) string {
-	if m := w.Streak.missing(p, w.holdNeeded(p, po, o, s), o.Now); m != "" {
+	if m := w.Streak.missing(p, w.window(p, po, o, s), o.Now); m != "" {
 		return m
 	}
 	if !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt) {
@@ -62,20 +58,22 @@ func (w *Witness) lacking(p Policy, po PowerOffRecord, o Observation, s Source) 
 	if why := w.unsure(); why != "" {
 		return why
 	}
-	return w.unwitnessed(s, w.offByUs(p, po))
+	if w.offByUs(p, po) {
+		return "" // The path reported On before the command.
+	}
+	return s.Neighbours.lacking(w.Streak.CountedFrom)
 }
 
-// holdNeeded is the hold of S1: shorter after a power-off of our own, because then the Off is not the
-// first half of somebody's power cycle; and longer where the BMC may have just restarted and say Off until
-// it knows better, or where others are called off, too, and nobody living can bear witness (S6).
-func (w *Witness) holdNeeded(p Policy, po PowerOffRecord, o Observation, s Source) time.Duration {
+// window returns how long the path must report Off (S1). It is long if the path may be wrong: it has had trouble since
+// its last On, or no healthy machine is available to verify it (S6). It is short after our own power-off, because that Off
+// is not the first half of a power cycle.
+func (w *Witness) window(p Policy, po PowerOffRecord, o Observation, s Source) time.Duration {
+	own := w.offByUs(p, po)
 	switch {
-	case !w.AwayAt.IsZero():
+	case !w.AwayAt.IsZero(), !own && (o.Cluster.Domain.allSilent() || s.Neighbours.unverifiable(w.Streak.CountedFrom)):
 		return max(p.Hold, p.HoldDomain)
-	case w.offByUs(p, po):
+	case own:
 		return p.HoldAfterPowerOff
-	case o.Cluster.Domain.allSilent(), s.Neighbours.Off > 0 && !s.Neighbours.Server && s.Neighbours.noneAnswers(w.Streak.CountedFrom):
-		return max(p.Hold, p.HoldDomain)
 	}
 	return p.Hold
 }
@@ -88,11 +86,9 @@ func (w *Witness) offByUs(p Policy, po PowerOffRecord) bool {
 		w.Streak.First.Equal(w.FirstOffAt) && w.Streak.First.Sub(po.EndedAt) <= p.PowerOffRetry
 }
 
-// absorbReading adds a source's reading to the case and carries the streak on, or
-// breaks it (S1, S2, S3).
-func (c *Case) absorbReading(p Policy, o Observation, s Source) {
-	w := c.witness(s.Provider)
-	r := *s.Reading
+// absorbReading adds a reading to the case, and extends or breaks the streak (S1, S2, S3).
+func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
+	w := c.witness(s)
 	last, ok := w.Newest()
 	if ok && !r.AskedAt.After(last.AskedAt) {
 		return // seen already, or older than what is known
@@ -101,60 +97,35 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source) {
 	w.noteAwake(e)
 	c.noteChassis(w, e)
 	w.Readings = append(w.Readings, &e)
-	w.Refusals = Watched{Refusals: max(w.Refusals, s.Watched.Refusals)}.refusals(&r)
+	w.Refusals = max(w.Refusals, s.Watched.Refusals-1) // The power watch may have been refused before the case.
+	w.setRecord(w.record().after(p, s, e, o.Node, o.Lease))
 	if po := c.PowerOff; r.Power == Off && !po.EndedAt.IsZero() && w.FirstOffAt.IsZero() && r.AskedAt.After(po.EndedAt) {
 		w.FirstOffAt = r.AnsweredAt
 	}
-	if len(w.Readings) == 1 && w.AwayAt.IsZero() {
-		w.AwayAt = s.AwayAt
-	}
-	w.AwayAt = e.awayAt(w.AwayAt)
-	if s.mayLive(e) {
-		c.endStreaks() // whoever called it off meanwhile was wrong, or begins anew
-	}
-	if s.speaksOfLife(p, e) {
-		w.WrongSince = time.Time{}
-		w.LateRenewal = time.Time{}
+	if s.reportsPower(e) {
+		c.endStreaks() // Whichever path reported Off was wrong, or must start again.
 	}
 	if e.countsAsOff(p, s) && s.disbelieved(w) == "" && c.countsAfterPowerOff(r) {
-		c.carryOn(p, o, w, last, e)
+		w.extendStreak(p, o, last, e)
 	} else {
 		w.Streak = Streak{}
 	}
 	w.boundReadings()
-}
-
-// awakeAfter is above what BMCs need after their own restart until they know what their machine does.
-const awakeAfter = 10 * time.Minute
-
-// awayAt is when the provider last did not answer, or restarted, once this answer is known too; zero once it has
-// called the machine on. before is what was known of that.
-func (e *Evidence) awayAt(before time.Time) time.Time {
-	switch {
-	case e.Failure.Kind == Unreachable, e.Failure.Kind == TimedOut:
-		return e.AnsweredAt
-	case e.SaysOff() && e.Hints.Awake > 0 && e.Hints.Awake < awakeAfter:
-		return e.AnsweredAt.Add(-e.Hints.Awake)
-	case !e.Failed() && e.Power == On && e.Match != IdentityMismatch:
-		return time.Time{}
+	for _, other := range o.Sources {
+		if at := r.TroubleAt(); !at.IsZero() && s.SameBMC(other) {
+			c.witness(other).AwayAt = at
+		}
 	}
-	return before
 }
 
-// carryOn carries a witness's streak on with a reading that counts as Off, or
-// begins it anew; so does a renewal of the Lease (S4).
-func (c *Case) carryOn(p Policy, o Observation, w *Witness, last, e Evidence) {
+// extendStreak adds a reading that counts as Off to the streak. A gap, a reset or a Lease renewal restarts the streak (S4).
+func (w *Witness) extendStreak(p Policy, o Observation, last, e Evidence) {
 	r := e.Reading
 	same := w.Streak.Count > 0 && w.Streak.Provider == r.Provider && last.Address == r.Address &&
 		(e.Match == IdentityProved || last.Identity == r.Identity) && r.Hints.LastReset.Equal(w.Streak.LastReset)
 	// In a longer gap a machine can start, and be switched off again.
-	gap := r.AskedAt.Sub(w.Streak.LastAnswered)
-	unbroken := same && gap <= p.Freshness
+	unbroken := same && r.AskedAt.Sub(w.Streak.LastAnswered) <= p.Freshness
 	renewed := w.Streak.Count > 0 && !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt)
-	// While the taint is on, readings are further apart.
-	if watched := unbroken || same && c.Taint.on() && gap <= 2*calmInterval; !watched {
-		w.LateRenewal = time.Time{} // it may have run meanwhile
-	}
 	if !unbroken || renewed {
 		w.Streak = Streak{}
 		if o.Lease.SeenAt.After(r.AnsweredAt) {
@@ -240,7 +211,7 @@ func (w *Witness) boundReadings() {
 	for len(w.Readings) > MaxReadings {
 		oldest := 0
 		if last, _ := w.lastWord(); last.Power == Suspended && last.AskedAt.Equal(w.Readings[0].AskedAt) {
-			oldest++ // its watchdog proves nothing, however long the provider is silent (S12)
+			oldest++ // It stays suspended, however long the provider fails to respond (S12).
 		}
 		for oldest < 2 && w.Streak.begins(w.Readings[oldest]) {
 			oldest++

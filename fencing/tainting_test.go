@@ -79,21 +79,18 @@ func TestOldProofIsRenewed(t *testing.T) {
 	wantState(t, short, fencing.Suspected)
 }
 
-// TestLeaseOfTheDead: two renewals between two Off readings of a tainted machine are a
-// contradiction when both readings are of one provider and not too far apart (S11).
+// TestLeaseOfTheDead: two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
+// else differs between the readings (S11). The observations have no LeaseFacts.Sent, as with callers that predate it.
 func TestLeaseOfTheDead(t *testing.T) {
 	for _, k := range []struct {
 		name   string
 		second float64
 		change func(*fencing.Reading)
-		want   bool
 	}{
-		{"at the next reading", 85, func(*fencing.Reading) {}, true},
-		{"as late as a calm reading may be", 115, func(*fencing.Reading) {}, true},
-		{"later than that", 115.2, func(*fencing.Reading) {}, false},
-		{"by another provider", 85, func(r *fencing.Reading) { r.Provider = "pdu" }, false},
-		{"at another address", 85, func(r *fencing.Reading) { r.Address = "https://bmc-2" }, false},
-		{"after a reset", 85, func(r *fencing.Reading) { r.Hints.LastReset = at(70) }, false},
+		{"at the next reading", 85, func(*fencing.Reading) {}},
+		{"much later", 300, func(*fencing.Reading) {}},
+		{"at another address", 85, func(r *fencing.Reading) { r.Address = "https://bmc-2" }},
+		{"after a reset", 85, func(r *fencing.Reading) { r.Hints.LastReset = at(70) }},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p, c, see := tainted(t)
@@ -114,7 +111,7 @@ func TestLeaseOfTheDead(t *testing.T) {
 			}
 			o.Lease.RenewedAt, o.Lease.SeenAt = at(70), at(70)
 			d := fencing.Decide(p, c, o)
-			if got := d.Case.State == fencing.Distrusted; got != k.want {
+			if d.Case.State != fencing.Distrusted {
 				t.Errorf("state %s", d.Case.State)
 			}
 		})

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -60,19 +61,23 @@ func judge(p Policy, c Case, o Observation) Verdict {
 	if c.State == Distrusted {
 		return c.Verdict
 	}
-	return c.withWord(o, c.withWatchdog(p, o, judgeSources(p, c, o)))
+	return c.judgeBy(p, o, func(proofRules) bool { return true })
+}
+
+// judgeBy concludes from the kinds of proof that are accepted.
+func (c Case) judgeBy(p Policy, o Observation, accepted func(proofRules) bool) (v Verdict) {
+	for _, k := range proofKinds {
+		if rules := k.rules(); accepted(rules) {
+			v = rules.judge(c, p, o, v)
+		}
+	}
+	return v
 }
 
 // judgeSources concludes from what the providers say.
-func judgeSources(p Policy, c Case, o Observation) Verdict {
-	if o.Unaddressed != "" {
-		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: o.Unaddressed}
-	}
-	if len(o.Sources) == 0 {
-		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: "no provider is configured for the node"}
-	}
-	if !slices.ContainsFunc(o.Sources, Source.tellsPower) {
-		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: "a watchdog does not tell whether the machine is off, and the node has no other provider"}
+func (c Case) judgeSources(p Policy, o Observation, _ Verdict) Verdict {
+	if o.Unaddressed != "" || !slices.ContainsFunc(o.Sources, Source.readsPower) {
+		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: cmp.Or(o.Unaddressed, "no provider is configured that reports whether the node's machine is off")}
 	}
 	vs := c.sourceVerdicts(p, o)
 	if len(vs) == 0 {
@@ -157,22 +162,12 @@ func (v sourceVerdict) judgeOn(p Policy, c Case, o Observation) Verdict {
 	case e.Hints.LastReset.After(silentSince):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted,
 			Message: fmt.Sprintf("the machine is on and was reset at %s, after it fell silent", e.Hints.LastReset.UTC().Format(time.RFC3339))}
-	case v.witness.wasOff():
+	case v.witness.any(func(e *Evidence) bool { return e.SaysOff() && e.Match != IdentityMismatch }):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on again after it read Off"}
 	case v.witness.unseenAfter(p, c.PowerOff.EndedAt):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on, and was told to power off; it may have been off since, because for some time it could not be seen"}
 	}
 	return Verdict{Kind: Running, Reason: ReasonPoweredOn, Message: fmt.Sprintf("the machine is on: %s at %s says so", e.Driver, e.Address)}
-}
-
-// wasOff tells whether an earlier reading of this case said Off.
-func (w *Witness) wasOff() bool {
-	for _, e := range w.Readings {
-		if e.SaysOff() && e.Match != IdentityMismatch {
-			return true
-		}
-	}
-	return false
 }
 
 // unseenAfter tells whether a power-off may have worked without being seen: while it could still take effect the

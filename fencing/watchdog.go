@@ -37,8 +37,6 @@ func (r Reading) Said() string {
 	return r.Power.String()
 }
 
-func (s Source) tellsPower() bool { return !s.Watchdog }
-
 // withWatchdog lets a watchdog take over from providers that are silent. v is their verdict.
 func (c Case) withWatchdog(p Policy, o Observation, v Verdict) Verdict {
 	i := slices.IndexFunc(o.Sources, func(s Source) bool { return s.Watchdog })
@@ -48,7 +46,7 @@ func (c Case) withWatchdog(p Policy, o Observation, v Verdict) Verdict {
 	own := c.judgeWatchdog(p, o, o.Sources[i])
 	own.Provider = o.Sources[i].Provider
 	switch {
-	case !slices.ContainsFunc(o.Sources, Source.tellsPower), own.Kind == VerdictOff:
+	case !slices.ContainsFunc(o.Sources, Source.readsPower), own.Kind == VerdictOff:
 		return own
 	case v.Kind != Unverifiable, !o.Node.NotReady() && c.State != Suspected:
 		return v
@@ -102,12 +100,10 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 		return v
 	}
 	switch w := e.Watchdog; {
-	case w.BootID != o.Node.BootID || w.BootID == "":
-		return doubt(ReasonNotEnded, "the agent speaks of the boot %q, and the kubelet of %q", w.BootID, o.Node.BootID)
+	case w.stale(&o) != "":
+		return doubt(ReasonNotEnded, "%s: the machine has restarted, or its watchdog has not fired", w.stale(&o))
 	case w.EndedBy.IsZero() || w.Silent < w.Bound:
 		return doubt(ReasonNotEnded, "the watchdog may not have fired: %s", e.Raw)
-	case o.Lease.RenewedAt.Sub(w.RenewedAt) > w.Bound: // both by the machine's own clock
-		return doubt(ReasonNotEnded, "the kubelet spoke %s after the agent's last renewal: the machine has started again, or its watchdog has not fired", o.Lease.RenewedAt.Sub(w.RenewedAt).Round(time.Second))
 	case e.AskedAt.Sub(o.Lease.SeenAt) < w.Bound:
 		return doubt(ReasonNotEnded, "the kubelet has not been silent for %s yet", w.Bound)
 	case c.State != Tainted && o.Now.Sub(e.AskedAt) > p.Freshness:
@@ -117,22 +113,52 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 		Message: fmt.Sprintf("its watchdog had reset the machine by %s, if it had power: %s; %s", clock(e.Watchdog.EndedBy), e.Raw, e.MatchReason)}
 }
 
-// onWatchdog tells whether the taint was set on a watchdog's word.
-func (d *decider) onWatchdog() bool {
-	return slices.ContainsFunc(d.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == d.c.Taint.Provider })
+// endedBy returns when the boot had ended at the latest.
+func (d *decider) endedBy() time.Time {
+	e, _ := d.c.Deciding()
+	return e.Watchdog.EndedBy
 }
 
-// renewsOn tells of an agent that speaks from the boot that was called ended (S11). As with a kubelet, one renewal may have
-// been on its way, and a second may not.
-func (d *decider) renewsOn(w *Witness) string {
-	var renewals []time.Time
-	for _, e := range w.Readings {
-		if e.Watchdog.BootID == d.c.boot() && e.AskedAt.After(d.c.Taint.OffSince) {
-			renewals = append(renewals, e.Watchdog.RenewedAt)
+// boundPending returns how long a proof that the boot has ended may still take. The peers report after the bound.
+func (d *decider) boundPending() time.Duration {
+	if e, _ := d.c.Deciding(); d.c.Verdict.Reason == ReasonNotEnded {
+		return e.Watchdog.Bound * 3 / 2
+	}
+	return 0
+}
+
+// stale says why the agent's last renewal is not about the kubelet's current boot, or returns "".
+func (w Watchdog) stale(o *Observation) string {
+	if w.BootID != o.Node.BootID || w.BootID == "" {
+		return fmt.Sprintf("the agent last reported the boot %q, and the kubelet reports %q", w.BootID, o.Node.BootID)
+	}
+	if after := o.Lease.RenewedAt.Sub(w.RenewedAt); after > w.Bound { // Both times are by the machine's own clock.
+		return fmt.Sprintf("the kubelet renewed its Lease %s after the agent's last renewal", after.Round(time.Second))
+	}
+	return ""
+}
+
+// watchdogReadiness reports whether the watchdog would prove the boot ended if the node failed now.
+func watchdogReadiness(p Policy, s Source, e Evidence, _ Access, o *Observation) Readiness {
+	v, found := doubtWatchdog(p, s, e)
+	if why := e.Watchdog.stale(o); !found && o.Node.Exists && why != "" {
+		return Readiness{Reason: ReasonNotCovered, Message: why}
+	}
+	return Readiness{Reason: v.Reason, Message: v.Message}
+}
+
+// agentAlive describes an agent that has renewed its Lease twice in the boot that was proved to have ended (S11).
+func (d *decider) agentAlive() string {
+	for _, w := range d.c.Witnesses {
+		var renewals []time.Time
+		for _, e := range w.Readings {
+			if e.Watchdog.BootID == d.c.boot() && e.AskedAt.After(d.c.Taint.OffSince) {
+				renewals = append(renewals, e.Watchdog.RenewedAt)
+			}
+		}
+		if later := len(slices.CompactFunc(renewals, time.Time.Equal)) - 1; later >= aliveRenewals {
+			return fmt.Sprintf("%s said that the boot %s had ended, but its agent is still renewing its Lease: the watchdog has not fired", w.Provider, d.c.boot())
 		}
 	}
-	if later := len(slices.CompactFunc(renewals, time.Time.Equal)) - 1; later < 2 {
-		return ""
-	}
-	return fmt.Sprintf("%s said that the boot %s had ended, but its agent goes on to renew its Lease: the watchdog has not fired", w.Provider, d.c.boot())
+	return ""
 }

@@ -1,23 +1,24 @@
 package fencing
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
 
-// Witness is what one provider has said of the machine in a case. Each proves by
-// itself (S1); combine.go says what several of them prove together.
+// Witness is the reading history of one management path in a case. Each path proves by itself (S1); combine.go says what
+// several prove together.
 type Witness struct {
-	Provider string
-	Streak   Streak
-	// Refusals counts consecutive readings whose credentials were refused.
-	Refusals int
-	// WrongSince is since when the provider has called the machine off although it ran; zero once it
-	// has called it on again. What it says until then proves nothing (S6).
+	// Provider and Path are those of the Source.
+	Provider, Path string
+	Streak         Streak
+	// Refusals, OffSince, OffBootID and AwayAt are the case's copy of the PathRecord, so that the next leader has it.
+	Refusals  int
+	OffSince  time.Time
+	OffBootID string
+	AwayAt    time.Time
+	// WrongSince equals OffSince while the path is contradicted, and is zero otherwise. The streak is empty meanwhile.
 	WrongSince time.Time
-	// AwayAt is when the provider last did not answer, or restarted; zero once it has called the machine on since. It may
-	// have restarted, and may call a machine off that runs until it knows better (S1).
-	AwayAt time.Time
 	// AwakeSince is since when the provider has been running without a break, as far as that is known; zero
 	// before its first answer to the present leader.
 	AwakeSince time.Time
@@ -25,8 +26,7 @@ type Witness struct {
 	// certainly off; zero while it has not. ChassisOn is set once that has lasted.
 	ChassisOnSince time.Time
 	ChassisOn      bool
-	// LateRenewal is the first renewal of the Lease that was seen while the provider called the machine off;
-	// zero while there was none (S11).
+	// LateRenewal is used only for an observation without LeaseFacts.Sent.
 	LateRenewal time.Time
 	// FirstOffAt is when the first reading was answered that was begun after our
 	// newest power-off had ended and said Off; zero while there is none. Only a
@@ -35,6 +35,23 @@ type Witness struct {
 	// Readings are the newest, oldest first. None is changed once it is here: the decisions
 	// of a case share them.
 	Readings []*Evidence
+}
+
+// record returns the case's copy of the path's record.
+func (w *Witness) record() PathRecord {
+	return PathRecord{OffSince: cmp.Or(w.WrongSince, w.OffSince), BootID: w.OffBootID, Wrong: !w.WrongSince.IsZero(), AwayAt: w.AwayAt, Refusals: w.Refusals}
+}
+
+func (w *Witness) setRecord(h PathRecord) {
+	w.OffSince, w.OffBootID, w.AwayAt, w.Refusals, w.WrongSince = h.OffSince, h.BootID, h.AwayAt, h.Refusals, time.Time{}
+	if h.Wrong {
+		w.WrongSince, w.Streak = h.OffSince, Streak{}
+	}
+}
+
+// any reports whether one of the readings matches.
+func (w *Witness) any(match func(*Evidence) bool) bool {
+	return w != nil && slices.ContainsFunc(w.Readings, match)
 }
 
 // Newest gives the newest reading, if there is one.
@@ -95,8 +112,8 @@ func (c Case) longestRun() int {
 	return most
 }
 
-// holdNeeded is the longest hold that a run of Off still needs (S1).
-func (d *decider) holdNeeded() time.Duration {
+// longestWindow returns the longest proof window that any of the paths needs (S1).
+func (d *decider) longestWindow() time.Duration {
 	longest := d.p.HoldAfterPowerOff
 	for _, s := range d.o.Sources {
 		switch w := d.c.Witness(s.Provider); {
@@ -104,31 +121,42 @@ func (d *decider) holdNeeded() time.Duration {
 		case w.Streak.Count == 0:
 			longest = max(longest, d.p.Hold)
 		default:
-			longest = max(longest, w.holdNeeded(d.p, d.c.PowerOff, d.o, s))
+			longest = max(longest, w.window(d.p, d.c.PowerOff, d.o, s))
 		}
 	}
 	return longest
 }
 
-// witness gives what a provider has said, and makes a place for it when it has
-// said nothing yet.
-func (c *Case) witness(provider string) *Witness {
-	if w := c.Witness(provider); w != nil {
+// witness returns the source's history. A new one starts with the trouble that the path had before the case.
+func (c *Case) witness(s Source) *Witness {
+	if w := c.Witness(s.Provider); w != nil {
 		return w
 	}
-	c.Witnesses = append(c.Witnesses, Witness{Provider: provider})
+	c.Witnesses = append(c.Witnesses, Witness{Provider: s.Provider, Path: s.Path, AwayAt: s.AwayAt})
 	return &c.Witnesses[len(c.Witnesses)-1]
 }
 
-// forgetOthers drops the words of providers that are none of the node's any more.
-// Without any source it is only not known which they are.
-func (c *Case) forgetOthers(sources []Source) {
+// matchWitnesses follows a change of the configuration. A history stays with its path if the provider was renamed, and is
+// dropped if the node no longer has the path. Without any source the node's paths are unknown, and nothing changes.
+func (c *Case) matchWitnesses(sources []Source) {
 	if len(sources) == 0 {
 		return
 	}
-	c.Witnesses = slices.DeleteFunc(c.Witnesses, func(w Witness) bool {
+	removed := func(w Witness) bool {
 		return !slices.ContainsFunc(sources, func(s Source) bool { return s.Provider == w.Provider })
-	})
+	}
+	for _, s := range sources {
+		i := slices.IndexFunc(c.Witnesses, func(w Witness) bool { return s.Path != "" && w.Path == s.Path && removed(w) })
+		if w := c.Witness(s.Provider); w != nil {
+			w.Path = s.Path
+		} else if i >= 0 {
+			if c.Taint.Provider == c.Witnesses[i].Provider {
+				c.Taint.Provider = s.Provider
+			}
+			c.Witnesses[i].Provider = s.Provider
+		}
+	}
+	c.Witnesses = slices.DeleteFunc(c.Witnesses, removed)
 }
 
 // endStreaks ends every run of Off.
@@ -136,12 +164,4 @@ func (c *Case) endStreaks() {
 	for i := range c.Witnesses {
 		c.Witnesses[i].Streak = Streak{}
 	}
-}
-
-// speaksOfLife tells whether a reading, taken alone, says that the machine has power
-// or wakes up by itself: a clean answer, of a machine that is not another one, by a
-// provider that can know.
-func (s Source) speaksOfLife(p Policy, e Evidence) bool {
-	alive := e.Power == On || e.Power.Transitional() || e.Power == Suspended
-	return alive && !e.Failed() && !s.Supply && s.accepts(p, e.Match)
 }

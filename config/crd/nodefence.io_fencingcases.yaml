@@ -662,8 +662,17 @@ spec:
                     description: When the first reading of the proof was answered.
                     format: date-time
                     type: string
+                  proof:
+                    description: 'The kind of proof: MachineOff, BootEnded or Manual.
+                      Absent for an adopted taint, and in cases of earlier versions.'
+                    type: string
                   provider:
                     description: Whose readings proved Off.
+                    type: string
+                  recoveringSince:
+                    description: When the machine or the node was last found to be
+                      back.
+                    format: date-time
                     type: string
                   removedAt:
                     description: When it was first seen to be gone.
@@ -771,8 +780,8 @@ spec:
                       format: date-time
                       type: string
                     awayAt:
-                      description: When the provider last did not answer, or restarted;
-                        absent once it has called the machine on since.
+                      description: When the path, or another path to the same BMC,
+                        last failed or restarted; absent once it has reported On.
                       format: date-time
                       type: string
                     chassisOn:
@@ -792,6 +801,18 @@ spec:
                       description: The first renewal of the node's Lease that was
                         seen while the provider called the machine off.
                       format: date-time
+                      type: string
+                    offBootID:
+                      description: The node's boot ID at offSince.
+                      type: string
+                    offSince:
+                      description: When the path first reported Off in the boot offBootID;
+                        absent once it has reported On.
+                      format: date-time
+                      type: string
+                    path:
+                      description: Driver and normalised address. The history follows
+                        them if the provider is renamed.
                       type: string
                     provider:
                       description: Name of the provider in the configuration.

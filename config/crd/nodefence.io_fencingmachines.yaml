@@ -182,6 +182,11 @@ spec:
                       description: Since when all of these have been known.
                       format: date-time
                       type: string
+                    path:
+                      description: Driver and normalised address. The record follows
+                        them if the provider is renamed.
+                      maxLength: 2200
+                      type: string
                     powerOff:
                       description: |-
                         Whether the account may power the machine off; absent when it need not, or the

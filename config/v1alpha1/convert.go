@@ -36,7 +36,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	}
 	s.PowerOff, s.PowerOn = fromPower(c.PowerOff), fromPower(fencing.PowerOffRecord(c.PowerOn))
 	if t := c.Taint; t != (fencing.TaintRecord{}) {
-		s.Taint = &Taint{Provider: t.Provider, BootID: t.BootID, OffSince: micro(t.OffSince), LastReset: micro(t.LastReset), Effect: t.Effect.String(), IntendedAt: micro(t.IntendedAt), AppliedAt: micro(t.AppliedAt),
+		s.Taint = &Taint{Provider: t.Provider, Proof: t.Proof.String(), RecoveringSince: micro(t.RecoveringSince), BootID: t.BootID, OffSince: micro(t.OffSince), LastReset: micro(t.LastReset), Effect: t.Effect.String(), IntendedAt: micro(t.IntendedAt), AppliedAt: micro(t.AppliedAt),
 			WithdrawnAt: micro(t.WithdrawnAt), EvacuatedAt: micro(t.EvacuatedAt), StuckAt: micro(t.StuckAt), UntaintIntendedAt: micro(t.UntaintIntendedAt), RemovedAt: micro(t.RemovedAt)}
 	}
 	for i := range c.Witnesses {
@@ -50,7 +50,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 }
 
 func fromWitness(w *fencing.Witness) Witness {
-	out := Witness{Provider: w.Provider, Refusals: int32(w.Refusals), FirstOffAt: micro(w.FirstOffAt), WrongSince: micro(w.WrongSince), AwayAt: micro(w.AwayAt), LateRenewal: micro(w.LateRenewal),
+	out := Witness{Provider: w.Provider, Path: w.Path, OffSince: micro(w.OffSince), OffBootID: w.OffBootID, Refusals: int32(w.Refusals), FirstOffAt: micro(w.FirstOffAt), WrongSince: micro(w.WrongSince), AwayAt: micro(w.AwayAt), LateRenewal: micro(w.LateRenewal),
 		AwakeSince: micro(w.AwakeSince), ChassisOnSince: micro(w.ChassisOnSince), ChassisOn: w.ChassisOn}
 	if k := w.Streak; k.Count > 0 {
 		out.Streak = &Streak{Provider: k.Provider, Count: int32(k.Count), First: metav1.NewMicroTime(k.First), Last: metav1.NewMicroTime(k.Last),
@@ -115,8 +115,9 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	}
 	c.PowerOff, c.PowerOn = r.power("status.powerOff", s.PowerOff), fencing.PowerOnRecord(r.power("status.powerOn", s.PowerOn))
 	if t := s.Taint; t != nil {
-		c.Taint = fencing.TaintRecord{Provider: t.Provider, BootID: t.BootID, OffSince: when(t.OffSince), LastReset: when(t.LastReset), IntendedAt: when(t.IntendedAt), AppliedAt: when(t.AppliedAt),
+		c.Taint = fencing.TaintRecord{Provider: t.Provider, RecoveringSince: when(t.RecoveringSince), BootID: t.BootID, OffSince: when(t.OffSince), LastReset: when(t.LastReset), IntendedAt: when(t.IntendedAt), AppliedAt: when(t.AppliedAt),
 			WithdrawnAt: when(t.WithdrawnAt), EvacuatedAt: when(t.EvacuatedAt), StuckAt: when(t.StuckAt), UntaintIntendedAt: when(t.UntaintIntendedAt), RemovedAt: when(t.RemovedAt)}
+		r.text("status.taint.proof", &c.Taint.Proof, t.Proof)
 		if t.Effect != "" { // absent in cases of earlier versions
 			r.text("status.taint.effect", &c.Taint.Effect, t.Effect)
 		}
@@ -182,7 +183,7 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 }
 
 func (r *reader) witness(path string, in *Witness) fencing.Witness {
-	w := fencing.Witness{Provider: in.Provider, Refusals: int(in.Refusals), FirstOffAt: when(in.FirstOffAt), WrongSince: when(in.WrongSince), AwayAt: when(in.AwayAt), LateRenewal: when(in.LateRenewal),
+	w := fencing.Witness{Provider: in.Provider, Path: in.Path, OffSince: when(in.OffSince), OffBootID: in.OffBootID, Refusals: int(in.Refusals), FirstOffAt: when(in.FirstOffAt), WrongSince: when(in.WrongSince), AwayAt: when(in.AwayAt), LateRenewal: when(in.LateRenewal),
 		AwakeSince: when(in.AwakeSince), ChassisOnSince: when(in.ChassisOnSince), ChassisOn: in.ChassisOn}
 	if k := in.Streak; k != nil {
 		w.Streak = fencing.Streak{Provider: k.Provider, Count: int(k.Count), First: k.First.UTC(), Last: k.Last.UTC(),

@@ -249,6 +249,9 @@ type Taint struct {
 	// Whose readings proved Off.
 	// +optional
 	Provider string `json:"provider,omitempty"`
+	// The kind of proof: MachineOff, BootEnded or Manual. Absent for an adopted taint, and in cases of earlier versions.
+	// +optional
+	Proof string `json:"proof,omitempty"`
 	// Boot ID of a node that fell silent again while its taint was on.
 	// +optional
 	BootID string `json:"bootID,omitempty"`
@@ -278,6 +281,9 @@ type Taint struct {
 	// When people were first told that something does not leave.
 	// +optional
 	StuckAt *metav1.MicroTime `json:"stuckAt,omitempty"`
+	// When the machine or the node was last found to be back.
+	// +optional
+	RecoveringSince *metav1.MicroTime `json:"recoveringSince,omitempty"`
 	// When its removal was decided and stored.
 	// +optional
 	UntaintIntendedAt *metav1.MicroTime `json:"untaintIntendedAt,omitempty"`

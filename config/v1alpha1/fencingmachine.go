@@ -83,6 +83,10 @@ type MachineProvider struct {
 	// Where the machine was asked last.
 	// +kubebuilder:validation:MaxLength=2048
 	Address string `json:"address"`
+	// Driver and normalised address. The record follows them if the provider is renamed.
+	// +optional
+	// +kubebuilder:validation:MaxLength=2200
+	Path string `json:"path,omitempty"`
 	// What the machine told of itself while it was proved to be the Node's.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
@@ -166,4 +170,14 @@ func (s *FencingMachineStatus) Provider(name string) MachineProvider {
 		}
 	}
 	return MachineProvider{}
+}
+
+// ForSource returns what is known by the source's provider, or by the same path under another name, or the zero value.
+func (s *FencingMachineStatus) ForSource(source fencing.Source) MachineProvider {
+	for _, p := range s.Providers {
+		if p.Path != "" && p.Path == source.Path {
+			return p
+		}
+	}
+	return s.Provider(source.Provider)
 }

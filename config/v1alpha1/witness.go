@@ -11,6 +11,15 @@ type Witness struct {
 	// Name of the provider in the configuration.
 	// +kubebuilder:validation:MaxLength=63
 	Provider string `json:"provider"`
+	// Driver and normalised address. The history follows them if the provider is renamed.
+	// +optional
+	Path string `json:"path,omitempty"`
+	// When the path first reported Off in the boot offBootID; absent once it has reported On.
+	// +optional
+	OffSince *metav1.MicroTime `json:"offSince,omitempty"`
+	// The node's boot ID at offSince.
+	// +optional
+	OffBootID string `json:"offBootID,omitempty"`
 	// The unbroken run of Off readings.
 	// +optional
 	Streak *Streak `json:"streak,omitempty"`
@@ -21,7 +30,7 @@ type Witness struct {
 	// again. Until then its word proves nothing.
 	// +optional
 	WrongSince *metav1.MicroTime `json:"wrongSince,omitempty"`
-	// When the provider last did not answer, or restarted; absent once it has called the machine on since.
+	// When the path, or another path to the same BMC, last failed or restarted; absent once it has reported On.
 	// +optional
 	AwayAt *metav1.MicroTime `json:"awayAt,omitempty"`
 	// Since when the provider has been running without a break, as far as the present leader knows.

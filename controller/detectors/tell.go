@@ -14,6 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/dynamic"
 
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
@@ -93,6 +94,9 @@ func patch(ctx context.Context, in dynamic.ResourceInterface, r remediation, fie
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
+	if err := term.Check(ctx); err != nil {
+		return err
+	}
 	_, err = in.Patch(ctx, r.GetName(), types.MergePatchType, body, metav1.PatchOptions{}, subresources...)
 	return err
 }

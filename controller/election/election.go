@@ -82,6 +82,7 @@ type Election struct {
 	// regained is when a renewal succeeded after several had not.
 	regained atomic.Pointer[time.Time]
 	lock     *timedLock
+	client   typedcoordinationv1.LeaseInterface
 	// leases tell when the lease is free.
 	leases cache.SharedIndexInformer
 	mu     sync.Mutex
@@ -92,6 +93,8 @@ type Election struct {
 	writing, freed bool
 	// yielded: the lead was given away on purpose.
 	yielded atomic.Bool
+	// deposed is set for good once another process was seen to hold the lease during our term.
+	deposed atomic.Bool
 }
 
 // New makes one that has not begun. leases is the client for the leader's own Lease.
@@ -104,7 +107,7 @@ func New(client kube.API, leases typedcoordinationv1.CoordinationV1Interface, s 
 	if err != nil {
 		return nil, fmt.Errorf("leader election: %w", err)
 	}
-	e := &Election{Settings: s, now: now}
+	e := &Election{Settings: s, now: now, client: leases.Leases(s.Namespace)}
 	e.lock = &timedLock{Interface: lock, e: e}
 	e.leases = kube.NewInformer(client, client.CoordinationV1().Leases(s.Namespace), &coordinationv1.Lease{}, nil)
 	_, err = e.leases.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, now any) {
@@ -126,10 +129,44 @@ func (e *Election) Watch(ctx context.Context) { e.leases.RunWithContext(ctx) }
 // Remaining is how long the lease surely lasts without another renewal.
 func (e *Election) Remaining() time.Duration {
 	at := e.renewed.Load()
-	if at == nil {
+	if at == nil || e.deposed.Load() {
 		return 0
 	}
 	return e.Settings.LeaseDuration - elapsed(*at, e.now())
+}
+
+// errDeposed is the cause when the API server does not have this process as the leader.
+var errDeposed = errors.New("this process is no longer the leader")
+
+// Confirm reads the leader's lease from the API server, and returns nil if this process holds it. Unlike Remaining, it does
+// not depend on the local clock. If another process holds the lease, the term ends.
+func (e *Election) Confirm(ctx context.Context) error {
+	if e.deposed.Load() {
+		return errDeposed
+	}
+	ctx, cancel := context.WithTimeout(kube.Urgently(ctx), kube.StoreDeadline)
+	defer cancel()
+	l, err := e.client.Get(ctx, e.Settings.Name, metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("confirm the leadership: %w", err)
+	}
+	holder := resourcelock.LeaseSpecToLeaderElectionRecord(&l.Spec).HolderIdentity
+	e.noteHolder(holder)
+	if holder != e.Settings.Identity {
+		return errDeposed
+	}
+	return nil
+}
+
+// noteHolder ends the term if the lease, as just read, belongs to another process. client-go would go on trying to renew
+// it, and keep the term running, for the whole RenewDeadline.
+func (e *Election) noteHolder(holder string) {
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if holder != "" && holder != e.Settings.Identity && e.renewed.Load() != nil {
+		e.deposed.Store(true)
+		e.campaign()
+	}
 }
 
 // errNotLeader is the cause when the leader's lease does not last (S8).
@@ -301,6 +338,7 @@ const longestLease = time.Hour
 func (l *timedLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	r, raw, err := l.Interface.Get(ctx)
 	if err == nil {
+		l.e.noteHolder(r.HolderIdentity)
 		r.LeaseDurationSeconds = min(r.LeaseDurationSeconds, int(max(longestLease, l.e.Settings.LeaseDuration)/time.Second))
 	}
 	return r, raw, err

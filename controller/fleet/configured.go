@@ -3,6 +3,7 @@ package fleet
 import (
 	"context"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 
@@ -76,6 +77,11 @@ func (f Configured) way(w *config.Way, view config.NodeView) Way {
 		return out
 	}
 	out.Expected, out.Driver, out.Address, out.Endpoint = m.Expected, w.Provider().Driver(), m.Address+m.System, m.Address
+	address := config.SameAddress(out.Address)
+	out.Path = w.Provider().DriverName + " " + strings.TrimSpace(address)
+	if managed, ok := out.Driver.(providers.Managed); !out.Supply && !out.Watchdog && (!ok || managed.ManagedBy() == "") {
+		out.Host, _, _ = strings.Cut(address, " ")
+	}
 	out.Machine = func(ctx context.Context) (providers.Machine, error) {
 		var err error
 		m := m

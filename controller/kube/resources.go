@@ -12,6 +12,7 @@ import (
 	"k8s.io/client-go/dynamic"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/term"
 )
 
 // StoreDeadline bounds the writing of a custom resource.
@@ -24,7 +25,8 @@ type custom[T any] interface {
 	metav1.Object
 }
 
-// ResourceClient reads and writes custom resources as typed objects.
+// ResourceClient reads and writes custom resources as typed objects. In a leader's context, its writes fail once that
+// leader is deposed (S8).
 type ResourceClient[T any, P custom[T]] struct {
 	resource dynamic.ResourceInterface
 	kind     string
@@ -60,6 +62,9 @@ func (c ResourceClient[T, P]) Create(ctx context.Context, o P) (P, error) {
 	if err != nil {
 		return nil, err
 	}
+	if err := term.Check(ctx); err != nil {
+		return nil, err
+	}
 	return c.Typed(c.resource.Create(ctx, u, metav1.CreateOptions{}))
 }
 
@@ -71,10 +76,14 @@ func (c ResourceClient[T, P]) UpdateStatus(ctx context.Context, o P) (P, error) 
 	if err != nil {
 		return nil, err
 	}
+	if err := term.BeforeUpdate(ctx, o); err != nil {
+		return nil, err
+	}
 	answer, err := c.resource.UpdateStatus(ctx, u, metav1.UpdateOptions{})
 	if err != nil {
 		return nil, err
 	}
+	term.Wrote(ctx, answer)
 	stored := *o
 	P(&stored).SetResourceVersion(answer.GetResourceVersion())
 	return &stored, nil
@@ -123,6 +132,9 @@ func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, err
 
 // Delete deletes one object; with a UID only that one, and not another of its name.
 func (c ResourceClient[T, P]) Delete(ctx context.Context, name string, uid types.UID) error {
+	if err := term.Check(ctx); err != nil {
+		return err
+	}
 	var opts metav1.DeleteOptions
 	if uid != "" {
 		opts.Preconditions = &metav1.Preconditions{UID: &uid}

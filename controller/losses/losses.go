@@ -16,10 +16,12 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/util/retry"
 
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
@@ -149,18 +151,9 @@ func (w Watch) keep(ctx context.Context, found impact.Fragile) error {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	err = retry.RetryOnConflict(retry.DefaultBackoff, func() error {
-		l, err := w.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
-		if apierrors.IsNotFound(err) {
-			l = &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: kube.StormLease, Annotations: map[string]string{Annotation: string(text)}}}
-			_, err = w.Leases.Create(ctx, l, metav1.CreateOptions{})
-			return err
-		}
-		if err != nil {
-			return err
-		}
-		metav1.SetMetaDataAnnotation(&l.ObjectMeta, Annotation, string(text))
-		_, err = w.Leases.Update(ctx, l, metav1.UpdateOptions{})
-		return err
+		return term.ChangeLease(ctx, w.Leases, types.NamespacedName{Name: kube.StormLease}, func(l *coordinationv1.Lease) {
+			metav1.SetMetaDataAnnotation(&l.ObjectMeta, Annotation, string(text))
+		})
 	})
 	if err != nil {
 		return fmt.Errorf("write down what was found: %w", err)

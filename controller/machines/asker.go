@@ -138,24 +138,30 @@ func (a *Asker) Ask(ctx context.Context, w fleet.Way, read func(context.Context,
 	return read(ctx, m)
 }
 
-// Hear keeps what a reading says of the machine of a node, which is well as long as its kubelet speaks.
-// While it is not, only an On is of use: it ends a doubt.
+// Hear adds a reading to the record of its path. Every reading passes through here, whichever part of the controller
+// asked for it.
 func (a *Asker) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fencing.Reading) {
-	provider := cmp.Or(r.Provider, s.Provider)
+	s.Provider = cmp.Or(r.Provider, s.Provider)
 	facts := kube.NodeFacts(n)
 	lease := a.Memory.Renewals.Get(n.Name)
-	well := !lease.Late(r.AskedAt, p.SuspectAfter) && kube.IsReady(n)
-	a.Memory.Statements.Change(n.Name, func(known map[string]memory.Statement) {
-		h := known[provider]
-		if well || r.Power == fencing.On {
-			h.Heard = h.After(p, s, r, facts, lease)
-		}
-		if well || r.Power == fencing.Off {
+	healthy := !lease.Late(r.AskedAt, p.SuspectAfter) && kube.IsReady(n)
+	recheck := false
+	a.Memory.Statements.Update(n.Name, s, func(h *memory.Statement) {
+		before := h.AwayAt
+		h.Heard = h.After(p, s, r, facts, lease)
+		if healthy || r.Power == fencing.Off {
 			h.Starts = h.Starts.Learn(facts.BootID, r)
 		}
-		known[provider] = h
+		recheck = !h.OffSince.IsZero() || before.IsZero() && !h.AwayAt.IsZero()
 	})
-	if well && a.Memory.Statements.Doubted(n.Name) {
+	if at := r.TroubleAt(); !at.IsZero() && s.Host != "" {
+		for _, other := range a.Fleet.Assign(n).Sources() {
+			if s.SameBMC(other) {
+				a.Memory.Statements.Update(n.Name, other, func(h *memory.Statement) { h.AwayAt = at })
+			}
+		}
+	}
+	if recheck { // Only an On clears the record. Until then a failover would be slow or impossible.
 		a.Sooner(n.Name, SurveyAgain)
 	}
 }
@@ -176,9 +182,10 @@ func (a *Asker) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 		how.Ways[i].Shared = a.Neighbours.twice(n.Name, how.Ways[i].Provider)
 		x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)
 		x.SharedInstanceID = a.Memory.Nodes.Claimed(n.Spec.ProviderID)
-		how.Ways[i].ChassisOn = !a.Memory.Statements.Get(n.Name, how.Ways[i].Provider).ChassisOn.IsZero()
-		how.Ways[i].Strangers = a.Memory.Machines.Strangers(n.Name, string(n.UID), how.Ways[i].Provider, how.Ways[i].Address)
-		x.Learned = a.Memory.Machines.Learned(n.Name, string(n.UID), how.Ways[i].Provider)
+		how.Ways[i].ChassisOn = !a.Memory.Statements.Of(n.Name, how.Ways[i].Source).ChassisOn.IsZero()
+		stored := a.Memory.Machines.StoredAs(n.Name, how.Ways[i].Source)
+		how.Ways[i].Strangers = a.Memory.Machines.Strangers(n.Name, string(n.UID), stored, how.Ways[i].Address)
+		x.Learned = a.Memory.Machines.Learned(n.Name, string(n.UID), stored)
 		if a.Memory.Nodes.Elsewhere(n.Name, x.Learned.UUID) {
 			x.Learned.UUID = ""
 		}

@@ -27,13 +27,13 @@ func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 
 // Of gives what the node's machine has told by a provider, as the controller counts it.
 func (l Learned) Of(n *corev1.Node, w fleet.Way) fencing.Identity {
-	return l.book.Learned(n.Name, string(n.UID), w.Provider)
+	return l.book.Learned(n.Name, string(n.UID), l.book.StoredAs(n.Name, w.Source))
 }
 
 // With gives the way with all that the controller would know of the machine.
 func (l Learned) With(n *corev1.Node, w fleet.Way) fleet.Way {
 	known, _ := l.book.Get(n.Name)
-	w.Expected.Learned, w.Strangers = l.Of(n, w), l.book.Strangers(n.Name, string(n.UID), w.Provider, w.Address)
-	w.ChassisOn = known.NodeUID == string(n.UID) && known.Provider(w.Provider).ChassisOnSince != nil
+	w.Expected.Learned, w.Strangers = l.Of(n, w), l.book.Strangers(n.Name, string(n.UID), l.book.StoredAs(n.Name, w.Source), w.Address)
+	w.ChassisOn = known.NodeUID == string(n.UID) && known.ForSource(w.Source).ChassisOnSince != nil
 	return w
 }

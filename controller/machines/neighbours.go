@@ -27,7 +27,7 @@ type Neighbours struct {
 
 // wayTo is how a machine is reached, as far as others may be reached the same way.
 type wayTo struct {
-	provider string
+	provider, path string
 	// endpoint is who answers, and network where that is.
 	endpoint, network string
 	// machine is the whole address in its one spelling.
@@ -55,7 +55,7 @@ func (h *Neighbours) Set(node string, a fleet.Assignment) {
 		if !w.Usable() || w.Supply {
 			continue
 		}
-		to := wayTo{provider: w.Provider, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
+		to := wayTo{provider: w.Provider, path: w.Path, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
 		if m, managed := w.Driver.(providers.Managed); managed {
 			to.server = m.ManagedBy()
 		}
@@ -157,12 +157,12 @@ func (c *sameWay) witnesses(key, domain string) (nodes []string, name string) {
 	return nodes, key
 }
 
-// Show adds to the sources what is known of their neighbours, and of what they said of the machine while
-// its node was well.
+// Show adds to each source its path's record, and what is known of its neighbours.
 func (h *Neighbours) Show(o *fencing.Observation) {
 	for i := range o.Sources {
 		s := &o.Sources[i]
-		heard := h.c.Memory.Statements.Get(o.Node.Name, s.Provider)
+		heard := h.c.Memory.Statements.Of(o.Node.Name, *s)
+		s.Watched = fencing.Watched{AskedAt: heard.AskedAt, Power: heard.Power, Refusals: heard.Refusals, RetryAfter: heard.RetryAfter}
 		s.WrongSince = heard.WrongSince(o.Node, o.Lease)
 		s.Starts = heard.Starts
 		s.AwayAt = heard.AwayAt
@@ -198,7 +198,7 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 	}
 	n.AskedAt = r.begun
 	for _, other := range r.asked {
-		switch heard := h.c.Memory.Statements.Get(other, provider); {
+		switch heard := h.record(other, provider); {
 		case other == node, heard.AskedAt.Before(r.begun):
 		case heard.Power == fencing.On:
 			n.On++
@@ -210,4 +210,12 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 		}
 	}
 	return n
+}
+
+// record returns the record of the provider's path to a node's machine.
+func (h *Neighbours) record(node, provider string) memory.Statement {
+	h.mu.Lock()
+	to, _ := h.way(node, provider)
+	h.mu.Unlock()
+	return h.c.Memory.Statements.Of(node, fencing.Source{Provider: provider, Path: to.path})
 }

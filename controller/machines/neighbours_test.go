@@ -44,7 +44,8 @@ func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) s
 		if i < down {
 			c.Memory.Nodes.Judge(&fencing.Observation{Node: f}, fencing.Case{State: fencing.Suspected, Witnesses: []fencing.Witness{{Provider: "p", Streak: fencing.Streak{Count: 1}}}})
 		}
-		_ = c.Kube.Nodes.GetStore().Add(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}})
+		_ = c.Kube.Nodes.GetStore().Add(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name},
+			Status: corev1.NodeStatus{Conditions: []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionStatus(ready.String())}}}})
 		c.Neighbours.Set(name, fleet.Assignment{Ways: []fleet.Way{{Source: fencing.Source{Provider: "p"}, Endpoint: address(i), Address: address(i), Driver: driver,
 			Machine: func(context.Context) (providers.Machine, error) { return providers.Machine{}, nil }}}})
 	}
@@ -83,13 +84,13 @@ func TestNeighbours(t *testing.T) {
 	}
 }
 
-// TestAnswersOfNeighbours: an On is a witness; an Off is a lie once the kubelet has spoken again, and until
+// TestAnswersOfNeighbours: an On is a witness; an Off is a lie once the kubelet has renewed its Lease twice, and until
 // then may be the word about a machine that has just died.
 func TestAnswersOfNeighbours(t *testing.T) {
 	c := fleetOf(6, 2, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
 	begun := time.Now()
 	c.Neighbours.rounds["p https://192.0.2.1"] = &round{begun: begun, over: true, asked: []string{"node-2", "node-3", "node-4", "node-5"}}
-	for node, h := range map[string]fencing.Heard{
+	for node, h := range map[string]fencing.PathRecord{
 		"node-2": {Power: fencing.On, AskedAt: begun},
 		"node-3": {Power: fencing.Off, AskedAt: begun, OffSince: begun},
 		"node-4": {Power: fencing.Off, AskedAt: begun, OffSince: begun},
@@ -97,8 +98,12 @@ func TestAnswersOfNeighbours(t *testing.T) {
 	} {
 		c.Memory.Statements.Change(node, func(known map[string]memory.Statement) { known["p"] = memory.Statement{Heard: h} })
 	}
-	c.Memory.Renewals.Observe("node-3", fencing.LeaseFacts{Exists: true, RenewedAt: begun.Add(8 * time.Second)}, begun.Add(8*time.Second))
-	c.Memory.Renewals.Observe("node-4", fencing.LeaseFacts{Exists: true, RenewedAt: begun.Add(time.Second)}, begun.Add(time.Second))
+	for node, renewals := range map[string]int{"node-3": 2, "node-4": 1} {
+		for i := range renewals + 1 {
+			at := begun.Add(time.Duration(10*i-2) * time.Second)
+			c.Memory.Renewals.Observe(node, fencing.LeaseFacts{Exists: true, RenewedAt: at}, at)
+		}
+	}
 	want := fencing.Neighbours{Way: "p https://192.0.2.1", Server: true, Off: 1, Living: 4, AskedAt: begun, On: 1, Lying: 1, Pending: 1}
 	if got := c.Neighbours.of("node-0", "", "p"); got != want {
 		t.Errorf("%+v\nwant %+v", got, want)
@@ -108,7 +113,7 @@ func TestAnswersOfNeighbours(t *testing.T) {
 // TestHeardIsKept: the next leader knows what providers said, of that very Node alone.
 func TestHeardIsKept(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
-	before := memory.Statement{Heard: fencing.Heard{OffSince: at, Wrong: true}, Starts: fencing.Starts{BootID: "boot-1", Reset: at.Add(-time.Hour), Tells: true, Took: 4 * time.Minute}}
+	before := memory.Statement{Heard: fencing.PathRecord{OffSince: at, Wrong: true}, Starts: fencing.Starts{BootID: "boot-1", Reset: at.Add(-time.Hour), Tells: true, Took: 4 * time.Minute}}
 	c := fleetOf(1, 0, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
 	for uid, want := range map[string]memory.Statement{"": before, "another": {}} {
 		p := v1alpha1.MachineProvider{Provider: "p"}

@@ -16,6 +16,9 @@ const (
 	// neighboursAtMost bounds how many machines are asked to bear witness. What calls all machines off that
 	// run is found out by any two of them, and what calls a tenth of them off by 32 nearly for certain.
 	neighboursAtMost = 32
+	// neighboursForOne is how many are asked first when only one machine reads Off. A management server limits the rate of
+	// requests, and a rejected reading would restart the proof.
+	neighboursForOne = 2
 	// roundDeadline bounds a round of questions: a proof needs no longer.
 	roundDeadline = 20 * time.Second
 )
@@ -24,7 +27,8 @@ const (
 type round struct {
 	begun time.Time
 	asked []string
-	over  bool
+	// verified is set if one of the machines read On.
+	over, verified bool
 	// last is the one before it, which counts until this one is over.
 	last *round
 }
@@ -49,7 +53,12 @@ func (h *Neighbours) Ask(node, provider string) {
 	if last != nil {
 		last.last = nil
 	}
-	r := &round{begun: h.c.Clock.Now(), asked: someOf(witnesses, neighboursAtMost), last: last}
+	most := neighboursAtMost
+	if group.off <= 1 && (last == nil || last.verified) {
+		most = neighboursForOne
+	}
+	witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(other string) bool { return other == node })
+	r := &round{begun: h.c.Clock.Now(), asked: someOf(witnesses, most), last: last}
 	h.rounds[name] = r
 	h.mu.Unlock()
 	h.c.Background(func(ctx context.Context) {
@@ -62,8 +71,9 @@ func (h *Neighbours) Ask(node, provider string) {
 			}
 		}
 		asking.Wait()
+		verified := slices.ContainsFunc(r.asked, func(other string) bool { return h.record(other, provider).Power == fencing.On })
 		h.mu.Lock()
-		r.over = true
+		r.over, r.verified = true, verified
 		h.mu.Unlock()
 		h.c.Wake(node)
 	})

@@ -18,6 +18,7 @@ import (
 	"k8s.io/client-go/util/flowcontrol"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
@@ -181,7 +182,9 @@ func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.Fenc
 		stored, err = m.client.Create(ctx, &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{
 			Name: n.Name, OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}},
 		}})
-		if apierrors.IsAlreadyExists(err) {
+		if err == nil {
+			term.Wrote(ctx, stored) // This saves a read for each of thousands of machines.
+		} else if apierrors.IsAlreadyExists(err) {
 			stored, err = m.client.Get(ctx, n.Name)
 		}
 		if err != nil || stored.Status.NodeUID != "" {

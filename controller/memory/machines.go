@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"strings"
 	"sync"
 
@@ -78,6 +79,12 @@ func (b *Machines) Learned(node, uid, provider string) fencing.Identity {
 		Serial:     alone(serialKey(known.Serial), known.Serial),
 		InstanceID: alone(instanceKey(known.InstanceID), known.InstanceID),
 	}
+}
+
+// StoredAs returns the provider's name under which the source's path is stored, which differs after a rename.
+func (b *Machines) StoredAs(node string, s fencing.Source) string {
+	known, _ := b.Get(node)
+	return cmp.Or(known.ForSource(s).Provider, s.Provider)
 }
 
 // Strangers gives the systems at the machine's address that were other machines (fencing.Access).

@@ -8,9 +8,10 @@ type Memory struct {
 	Cases *Cases
 	// Machines are as they are stored for the next leader.
 	Machines *Machines
-	// Statements are what providers said of machines while their nodes were well, and Watched what they said last.
+	// Statements has the record of each management path.
 	Statements *Statements
-	Watched    *Watched
+	// Deprecated: use Statements.
+	Watched *Watched
 	// Mailbox has the answers of machines that no stored decision has taken in yet.
 	Mailbox *Mailbox
 	// Nodes counts who is well, and Renewals knows when each kubelet last spoke.

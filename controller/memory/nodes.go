@@ -34,7 +34,11 @@ type nodeState struct {
 	// (fencing.Case.Explained).
 	says, explained bool
 	// off: somebody calls its machine off (fencing.Case.CalledOff).
-	off             bool
+	off bool
+	// poweredOff: nodefence may have powered its machine off (fencing.Case.PoweredOff).
+	poweredOff bool
+	// shuttingDown: the kubelet's last status announced a shutdown.
+	shuttingDown    bool
 	domain, uuidKey string
 	providerID      string
 	// since is when it was first seen not to be Ready; zero while it is.
@@ -50,16 +54,16 @@ func newNodeHealth() *NodeHealth {
 func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	since := time.Time{}
-	if n.NotReady() {
-		since = h.nodes[n.Name].since
-		if since.IsZero() {
-			since = now
-		}
+	s := h.nodes[n.Name]
+	s.notReady, s.tainted, s.says = n.NotReady(), n.Taint.Present, n.Ready == fencing.ReadyFalse
+	s.domain, s.uuidKey, s.providerID = domain, fencing.UUIDKey(n.SystemUUID), providerID
+	if n.Ready != fencing.ReadyUnknown {
+		s.shuttingDown = n.ShuttingDown
 	}
-	s := nodeState{
-		notReady: n.NotReady(), late: h.nodes[n.Name].late, tainted: n.Taint.Present, says: n.Ready == fencing.ReadyFalse, explained: h.nodes[n.Name].explained, off: h.nodes[n.Name].off,
-		domain: domain, uuidKey: fencing.UUIDKey(n.SystemUUID), providerID: providerID, since: since,
+	if !s.notReady {
+		s.since = time.Time{}
+	} else if s.since.IsZero() {
+		s.since = now
 	}
 	h.drop(n.Name)
 	h.nodes[n.Name] = s
@@ -74,6 +78,14 @@ func (h *NodeHealth) NotReadySince(name string) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.nodes[name].since
+}
+
+// ShuttingDown reports whether the kubelet's last status announced a shutdown. The control plane erases that from the Node
+// when it sets Ready to Unknown, which may be before this process opens a case.
+func (h *NodeHealth) ShuttingDown(name string) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	return h.nodes[name].shuttingDown
 }
 
 // Remove drops a deleted node.
@@ -120,6 +132,9 @@ func (h *NodeHealth) count(s nodeState, sign int) {
 		if s.noSign() {
 			c.Explained += sign
 		}
+		if s.noSign() && s.poweredOff && s.explained {
+			c.PoweredOff += sign
+		}
 		return c
 	}
 	h.all = add(h.all)
@@ -143,13 +158,12 @@ func (s nodeState) noSign() bool {
 // Judge takes in what is known of a node's silence.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	explained := c.Explained(o.Node) || o.Parked()
-	off := c.CalledOff()
+	off, poweredOff := c.CalledOff(), c.PoweredOff()
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if s, ok := h.nodes[o.Node.Name]; ok && (s.explained != explained || s.off != off) {
+	if s, ok := h.nodes[o.Node.Name]; ok && (s.explained != explained || s.off != off || s.poweredOff != poweredOff) {
 		h.count(s, -1)
-		s.explained = explained
-		s.off = off
+		s.explained, s.off, s.poweredOff = explained, off, poweredOff
 		h.count(s, 1)
 		h.nodes[o.Node.Name] = s
 	}

@@ -20,6 +20,8 @@ type Renewals struct {
 	Sooner chan struct{}
 	// noneLateBefore spares the look at thousands of Leases each second.
 	noneLateBefore time.Time
+	// termBegan is when this process became the leader.
+	termBegan time.Time
 }
 
 type renewal struct {
@@ -38,11 +40,8 @@ func newRenewals() *Renewals {
 func (w *Renewals) Observe(node string, l fencing.LeaseFacts, now time.Time) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r, ok := w.seen[node]
-	l.SeenAt = r.SeenAt
-	if !ok || !r.RenewedAt.Equal(l.RenewedAt) {
-		l.SeenAt = now
-	}
+	r := w.seen[node]
+	l = r.Next(l, now)
 	if l != r.LeaseFacts {
 		r.LeaseFacts = l
 		w.seen[node] = r
@@ -140,10 +139,24 @@ func (w *Renewals) Overdue(now time.Time) (nodes []string, next time.Time) {
 func (w *Renewals) Get(node string) fencing.LeaseFacts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if r := w.seen[node]; r.Exists {
-		return r.LeaseFacts
+	l := w.seen[node].LeaseFacts
+	if !l.Exists {
+		return fencing.LeaseFacts{}
 	}
-	return fencing.LeaseFacts{}
+	for i, sent := range l.Sent {
+		if sent.Before(w.termBegan) {
+			l.Sent[i] = time.Time{}
+		}
+	}
+	return l
+}
+
+// BeginTerm hides the renewals from before now in LeaseFacts.Sent. They cannot be compared with the times that an earlier
+// leader stored, because its clock may differ.
+func (w *Renewals) BeginTerm(now time.Time) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.termBegan = now
 }
 
 // Gone notes that a Lease was deleted. While its node is there, that is silent, too.

@@ -50,3 +50,17 @@ func happen(dice *rand.Rand, node string, now time.Time, renewals *Renewals, hea
 		renewals.Observe(node, lease, now)
 	}
 }
+
+// A standby has seen renewals that cannot be compared with the times in a case, because another leader's clock wrote those.
+func TestRenewalsBeforeTheTermAreHidden(t *testing.T) {
+	renewals := newRenewals()
+	begin := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
+	renewals.BeginTerm(begin.Add(25 * time.Second))
+	for i := range 4 {
+		at := begin.Add(time.Duration(i) * 10 * time.Second)
+		renewals.Observe("a", fencing.LeaseFacts{Exists: true, RenewedAt: at}, at)
+	}
+	if sent := renewals.Get("a").Sent; sent[0].IsZero() || !sent[1].IsZero() {
+		t.Errorf("one renewal was sent in the term, and Sent is %v", sent)
+	}
+}

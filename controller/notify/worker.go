@@ -10,6 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -72,12 +73,12 @@ func (w *worker) wake() {
 
 // run works until ctx ends, which does not outlive the term. A channel that was removed takes
 // its leave.
-func (w *worker) run(ctx, term context.Context) {
+func (w *worker) run(ctx, leading context.Context) {
 	defer close(w.left)
 	defer w.stop()
 	w.serve(ctx)
 	if w.removed.Load() {
-		w.takeLeave(term)
+		w.takeLeave(leading)
 	}
 }
 
@@ -216,6 +217,10 @@ func once[T any](ctx context.Context, s Settings, ch *config.Channel, send func(
 	if err != nil {
 		var none T
 		return none, failure{text: err.Error(), refused: true}
+	}
+	if err := term.Check(ctx); err != nil {
+		var none T
+		return none, failure{text: err.Error()}
 	}
 	return send(ctx, c)
 }

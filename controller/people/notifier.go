@@ -8,7 +8,9 @@ import (
 	coordinationv1 "k8s.io/api/coordination/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -93,19 +95,9 @@ func (p *Teller) Record(ctx context.Context) {
 }
 
 func (p *Teller) writeTold(ctx context.Context, text string) error {
-	leases := p.Leases
-	l, err := leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
-	if apierrors.IsNotFound(err) {
-		meta := metav1.ObjectMeta{Name: kube.StormLease, Namespace: p.Namespace, Annotations: map[string]string{ToldAnnotation: text}}
-		_, err = leases.Create(ctx, &coordinationv1.Lease{ObjectMeta: meta}, metav1.CreateOptions{})
-		return err
-	}
-	if err != nil {
-		return err
-	}
-	metav1.SetMetaDataAnnotation(&l.ObjectMeta, ToldAnnotation, text)
-	_, err = leases.Update(ctx, l, metav1.UpdateOptions{})
-	return err
+	return term.ChangeLease(ctx, p.Leases, types.NamespacedName{Namespace: p.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
+		metav1.SetMetaDataAnnotation(&l.ObjectMeta, ToldAnnotation, text)
+	})
 }
 
 // New completes it; without a notifier nobody is told in another way than by log, Events and metrics.
@@ -126,8 +118,8 @@ func (silent) Begin(context.Context) (wait func()) { return func() {} }
 func (silent) Tell(...message.Notice) {}
 
 // Begin has people told until the term ends, or the result is called.
-func (p *Teller) Begin(term context.Context) (end func()) {
-	ctx, cancel := context.WithCancel(term)
+func (p *Teller) Begin(ctx context.Context) (end func()) {
+	ctx, cancel := context.WithCancel(ctx)
 	wait := p.Notifier.Begin(ctx)
 	return func() {
 		cancel()

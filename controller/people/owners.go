@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/nodefence/nodefence/controller/internal/term"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -73,6 +74,9 @@ func (o *Owners) Run(ctx context.Context) {
 func (o *Owners) tell(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ownersPatience)
 	defer cancel()
+	if term.Check(ctx) != nil {
+		return
+	}
 	now := o.Clock.Now()
 	outages := message.Outages(o.Losses())
 	slices.SortStableFunc(outages, func(a, b []message.Loss) int { return rank(a[0].Kind) - rank(b[0].Kind) })

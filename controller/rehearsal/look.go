@@ -234,7 +234,7 @@ func (l *look) ask(ctx context.Context, n *corev1.Node, a fleet.Assignment) erro
 // of life that is certainly younger.
 func (l *look) doubtful(n *corev1.Node) bool {
 	for _, w := range l.seen.Ways {
-		heard := l.memory.Statements.Get(n.Name, w.Provider)
+		heard := l.memory.Statements.Of(n.Name, w.Source)
 		if !heard.OffSince.IsZero() && heard.WrongSince(kube.NodeFacts(n), l.memory.Renewals.Get(n.Name)).IsZero() {
 			return true
 		}

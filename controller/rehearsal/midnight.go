@@ -20,9 +20,12 @@ func atMidnight(o fencing.Observation) fencing.Observation {
 		}
 	}
 	move(&o.Now, &o.Lease.RenewedAt, &o.Lease.SeenAt, &o.Node.PausedUntil)
+	for i := range o.Lease.Sent {
+		move(&o.Lease.Sent[i])
+	}
 	for i := range o.Sources {
 		s := &o.Sources[i]
-		move(&s.WrongSince, &s.AwayAt, &s.Neighbours.AskedAt)
+		move(&s.WrongSince, &s.AwayAt, &s.Neighbours.AskedAt, &s.Watched.AskedAt)
 		for _, r := range append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading) {
 			if r != nil {
 				move(&r.AskedAt, &r.AnsweredAt)

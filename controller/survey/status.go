@@ -28,15 +28,16 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	}
 	for _, w := range a.Ways {
 		if w.Watchdog {
-			s.Watchdog = cover(a.Policy, w.Source, f.byProvider[w.Provider].reading)
+			s.Watchdog = cover(f.byProvider[w.Provider])
 		}
-		known := before.Provider(w.Provider)
+		known := before.ForSource(w.Source)
 		if w.Usable() && known.Address != w.Address {
 			// What identifies the machine holds wherever it is asked; the rest was seen there.
 			known = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address,
 				UUID: known.UUID, Serial: known.Serial, InstanceID: known.InstanceID, LearnedAt: known.LearnedAt}
 		}
 		if known.Provider != "" {
+			known.Provider, known.Path = w.Provider, cmp.Or(w.Path, known.Path)
 			s.Providers = append(s.Providers, learn(known, w.Expected, f.byProvider[w.Provider], now))
 		}
 	}
@@ -51,12 +52,12 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	return s
 }
 
-// cover says what a machine's watchdog is good for.
-func cover(p fencing.Policy, s fencing.Source, r fencing.Reading) string {
-	if judged := fencing.JudgeReadiness(p, s, r, fencing.Access{}); !judged.Ready() {
-		return fmt.Sprintf("not covered: %.*s", fencing.MaxRawLength, judged.Message)
+// cover says whether a machine's watchdog could prove a failure now.
+func cover(f finding) string {
+	if !f.result.Ready() {
+		return fmt.Sprintf("not covered: %.*s", fencing.MaxRawLength, f.result.Message)
 	}
-	return "covered, with a bound of " + r.Watchdog.Bound.String()
+	return "covered, with a bound of " + f.reading.Watchdog.Bound.String()
 }
 
 // unsurveyed is what is known of a machine that is not read while its node is well.

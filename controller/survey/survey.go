@@ -74,6 +74,7 @@ type findings struct {
 type finding struct {
 	reading fencing.Reading
 	access  fencing.Access
+	result  fencing.Readiness
 	// heard is what is known with that of what the provider says.
 	heard memory.Statement
 }
@@ -130,7 +131,7 @@ func (s *Survey) dueNodes() []*corev1.Node {
 		if k.asking || k.due.After(now) {
 			continue
 		}
-		if n := s.well(name); n != nil {
+		if n := s.reporting(name); n != nil {
 			k.asking = true
 			due = append(due, n)
 		}
@@ -149,7 +150,7 @@ func (s *Survey) enrol(now time.Time) {
 	}
 	s.changed = map[string]bool{}
 	for _, name := range names {
-		n := s.well(name)
+		n := s.reporting(name)
 		_, enrolled := s.nodes[name]
 		switch {
 		case n != nil && !enrolled:
@@ -161,14 +162,26 @@ func (s *Survey) enrol(now time.Time) {
 	}
 }
 
-// well gives the Node if it is Ready, or nil: of any other its case tells.
-func (s *Survey) well(name string) *corev1.Node {
+// reporting returns the Node if its kubelet posts its status, whether or not it is Ready. Any other node has a case.
+func (s *Survey) reporting(name string) *corev1.Node {
 	n, there := s.c.Kube.Node(name)
-	if !there || kube.ReadyStatus(n) != fencing.ReadyTrue {
+	if !there || kube.ReadyStatus(n) != fencing.ReadyTrue && kube.ReadyStatus(n) != fencing.ReadyFalse {
 		return nil
 	}
 	return n
 }
+
+// doubted reports whether one of the node's paths has reported its machine as off, and not as on since. Such a path may
+// be unable to prove a failure, so it is read within machines.SurveyAgain, even if the periodic check is disabled.
+func (s *Survey) doubted(node string) bool {
+	n, there := s.c.Kube.Node(node)
+	return there && s.c.Memory.Statements.Doubted(node) && slices.ContainsFunc(s.c.Fleet.Assign(n).Ways, func(w fleet.Way) bool {
+		return !s.c.Memory.Statements.Of(node, w.Source).OffSince.IsZero()
+	})
+}
+
+// recheckAfter is when a doubted path is due, so that it is read within machines.SurveyAgain.
+const recheckAfter = machines.SurveyAgain - surveyTick
 
 // firstEach is how much time the first look at each machine adds to that at all of them.
 const firstEach = time.Second
@@ -176,6 +189,9 @@ const firstEach = time.Second
 // first is the span within which a new node's machine is asked. One of which it is not known yet whether it could be fenced
 // waits for no whole period, where there are few: somebody has just installed nodefence, and wants to see what it sees.
 func (s *Survey) first(n *corev1.Node, nodes int) time.Duration {
+	if s.doubted(n.Name) {
+		return surveyTick
+	}
 	every := period(s.c.Fleet.Assign(n).Policy)
 	known, _ := s.c.Memory.Machines.Get(n.Name)
 	if c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable); c == nil || c.Status == metav1.ConditionUnknown {
@@ -192,6 +208,9 @@ func (s *Survey) ask(ctx context.Context, n *corev1.Node) (status v1alpha1.Fenci
 		s.leave(ctx, n)
 	}
 	if kase.Open() || a.Policy.SurveyEvery == 0 {
+		if !kase.Open() && s.doubted(n.Name) {
+			s.askAll(ctx, n, a)
+		}
 		s.next(n.Name, a.Policy)
 		return status, false
 	}
@@ -228,8 +247,9 @@ func (s *Survey) askAll(ctx context.Context, n *corev1.Node, a fleet.Assignment)
 		if ctx.Err() != nil {
 			return f, false
 		}
+		told.result = fencing.JudgeNodeReadiness(a.Policy, w.Source, told.reading, told.access, kube.NodeFacts(n), s.c.Memory.Renewals.Get(node))
 		f.byProvider[w.Provider] = told
-		f.result = f.result.Worse(fencing.JudgeReadiness(a.Policy, w.Source, told.reading, told.access))
+		f.result = f.result.Worse(told.result)
 	}
 	return f, true
 }
@@ -245,7 +265,7 @@ func (s *Survey) askOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w
 	})
 	s.c.Metrics.ObserveReading(f.reading, s.c.Clock.Now().Sub(begin))
 	s.c.Hear(n, p, w.Source, f.reading)
-	f.heard = s.c.Memory.Statements.Get(node, w.Provider)
+	f.heard = s.c.Memory.Statements.Of(node, w.Source)
 	f.heard.Wrong = !f.heard.WrongSince(kube.NodeFacts(n), s.c.Memory.Renewals.Get(node)).IsZero()
 	// A case that was opened meanwhile has its first reading in this one.
 	open := func() bool { kase, _ := s.c.Memory.Cases.Get(node); return kase.Open() }
@@ -286,7 +306,7 @@ func (s *Survey) Within(node string, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	k := s.nodes[node]
-	due := s.c.Clock.Now().Add(wait)
+	due := s.c.Clock.Now().Add(wait - surveyTick)
 	if k != nil && due.Before(k.due) {
 		k.due = due
 	}
@@ -298,8 +318,8 @@ func (s *Survey) Within(node string, wait time.Duration) {
 // wait is the time until the machine is to be asked next.
 func (s *Survey) wait(node string, now time.Time, p fencing.Policy) time.Duration {
 	every := period(p)
-	if s.c.Memory.Statements.Doubted(node) {
-		return min(machines.SurveyAgain, every)
+	if s.doubted(node) {
+		return recheckAfter
 	}
 	return jitter(node, now, every)
 }
@@ -360,7 +380,7 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, result fencing.Readine
 	} else {
 		k.doubts++
 		if k.doubts == 1 {
-			wait = min(machines.SurveyAgain, p.SurveyEvery)
+			wait = min(machines.SurveyAgain, wait)
 		}
 		changed := !k.alerted.IsZero() && before.Reason != result.Reason
 		if k.doubts > 1 && (k.alerted.IsZero() || changed || now.Sub(k.alerted) >= surveyAlertEvery) {

@@ -54,6 +54,7 @@ func (a *args) counts(c *fencing.Counts) {
 	a.number("fenced", &c.Fenced)
 	a.number("in-action", &c.InAction)
 	a.number("explained", &c.Explained)
+	a.number("powered-off", &c.PoweredOff)
 	a.number("lately", &c.Lately)
 	a.number("unnoticed", &c.Unnoticed)
 }

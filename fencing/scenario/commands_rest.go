@@ -53,7 +53,7 @@ func (w *World) behave(b *bmc, a *args) {
 	wrong := false
 	a.truth("wrong", &wrong)
 	if wrong {
-		b.wrongSince = w.now
+		b.record.OffSince, b.record.Wrong = w.now, true
 	}
 	if v, ok := a.take("last-reset-is"); ok {
 		t, err := time.Parse("2006-01-02", v)
@@ -69,6 +69,7 @@ func (w *World) behave(b *bmc, a *args) {
 	b.chassis = chassis(says)
 	a.truth("chassis-known", &b.chassisOn)
 	a.string("address", &b.address)
+	a.string("host", &b.host)
 	a.text("restore", &b.restore)
 	id := w.machine.identity
 	if b.identity != nil {
@@ -246,6 +247,8 @@ func (w *World) cmdCase(a *args) {
 		return
 	}
 	w.ctl.stored = fencing.Case{}
+	w.versions.kase++
+	w.trustAgain()
 	w.turn()
 }
 
@@ -258,23 +261,19 @@ func (w *World) cmdCrash(a *args) {
 	a.truth("standby", &standby)
 	point := a.word()
 	if point == "" {
-		seen, renewal := w.ctl.seen, w.ctl.renewal
+		seen := w.ctl.lease
 		w.crash(back)
 		if standby { // the next one has watched all the time
-			w.ctl.seen, w.ctl.renewal = seen, renewal
+			w.ctl.lease = fencing.LeaseFacts{RenewedAt: seen.RenewedAt, SeenAt: seen.SeenAt}
 		}
 		return
 	}
 	on := a.word()
-	for k := fencing.ActionRead; k <= fencing.ActionAskNeighbours; k++ {
-		if k.String() == on {
-			w.ctl.crashAt = point
-			w.ctl.crashOn = k
-			w.ctl.back = back
-		}
+	if k := actionNamed(on); k != 0 {
+		w.ctl.crashAt, w.ctl.crashOn, w.ctl.back = point, k, back
 	}
 	switch {
-	case point != "before-store" && point != "after-store" && point != "after-action":
+	case point != beforeStore && point != "after-store" && point != "after-action":
 		a.fail(fmt.Errorf("the loop has no point %q", point))
 	case w.ctl.crashAt != point:
 		a.fail(fmt.Errorf("there is no action %q", on))

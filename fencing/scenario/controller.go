@@ -20,8 +20,7 @@ type controller struct {
 	powerOff *fencing.PowerOffResult
 	powerOn  *fencing.PowerOnResult
 	fencing  bool
-	seen     time.Time // of the Lease's newest renewal
-	renewal  time.Time
+	lease    fencing.LeaseFacts // as it was last seen
 	wake     time.Time
 	// waits is how the case waits for a place in the budget, and counts until waitsUntil.
 	waits      fencing.Waiting
@@ -32,6 +31,7 @@ type controller struct {
 	crashAt string
 	crashOn fencing.ActionKind
 	back    time.Duration // how long until another controller takes over
+	pause   pause
 
 	refused string
 }
@@ -88,30 +88,30 @@ func (w *World) observe() fencing.Observation {
 	}
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
 	for _, b := range w.ways {
-		wrong := b.wrongSince
-		if wrong.IsZero() {
-			wrong = b.heard.WrongSince(w.node, w.seenLease())
+		s := b.source(w)
+		s.Reading, s.WrongSince, s.AwayAt, s.Neighbours = b.reading, b.record.WrongSince(w.node, w.seenLease()), b.record.AwayAt, w.neighbourhood()
+		if w.policy.WatchEvery > 0 {
+			s.Watched = fencing.Watched{AskedAt: b.record.AskedAt, Power: b.record.Power, Refusals: b.record.Refusals, RetryAfter: b.record.RetryAfter}
 		}
-		s := fencing.Source{Provider: b.provider, Expected: b.expects(w), Shared: b.shared, AllowUnproved: b.allowUnproved || b.supply, Supply: b.supply, ReadOnly: b.readOnly, Watchdog: b.watchdog,
-			Unaddressed: b.unaddressed, Reading: b.reading, Watched: b.watched, WrongSince: wrong, Starts: b.starts, ChassisOn: b.chassisOn, AwayAt: b.awayAt, Neighbours: w.neighbourhood()}
 		o.Sources = append(o.Sources, s)
 	}
 	o.Lease = w.seenLease()
 	return o
 }
 
-// seenLease is the node's Lease, and when its newest renewal was seen.
+// source returns the provider as the configuration has it.
+func (b *bmc) source(w *World) fencing.Source {
+	return fencing.Source{Provider: b.provider, Host: b.host, Expected: b.expects(w), Shared: b.shared, AllowUnproved: b.allowUnproved || b.supply, Supply: b.supply,
+		ReadOnly: b.readOnly, Watchdog: b.watchdog, Unaddressed: b.unaddressed, Starts: b.starts, ChassisOn: b.chassisOn}
+}
+
+// seenLease returns the node's Lease as the controller knows it.
 func (w *World) seenLease() fencing.LeaseFacts {
-	l := w.lease
-	if !l.Exists {
-		return l
+	if !w.lease.Exists {
+		return w.lease
 	}
-	if w.ctl.seen.IsZero() || !w.ctl.renewal.Equal(l.RenewedAt) {
-		w.ctl.seen = w.now
-		w.ctl.renewal = l.RenewedAt
-	}
-	l.SeenAt = w.ctl.seen
-	return l
+	w.ctl.lease = w.ctl.lease.Next(w.lease, w.now)
+	return w.ctl.lease
 }
 
 // turn is one turn of the loop: observe, decide, store, act.
@@ -124,8 +124,12 @@ func (w *World) turn() {
 	o := w.observe()
 	d := fencing.Decide(w.policy, old, o)
 	w.tell(o, old, d)
-	if w.crashes("before-store", d) {
+	if w.crashes(beforeStore, d) || w.pauses(beforeStore, d.Actions, (*World).caseVersion, func(w *World) { w.storeLate(d.Case) }) {
 		return
+	}
+	w.countWrites(old, d)
+	if old.State == fencing.Distrusted && d.Case.State != fencing.Distrusted {
+		w.trustAgain()
 	}
 	w.checkDistrust(old, d.Case)
 	w.ctl.stored = d.Case
@@ -139,13 +143,6 @@ func (w *World) turn() {
 	w.ctl.powerOn = nil
 	for _, b := range w.ways {
 		b.chassisOn = b.chassisOn || slices.Contains(d.ChassisOn, b.provider)
-		if b.reading != nil {
-			b.watched = b.watched.After(b.reading)
-			b.learn(w, o)
-			if !d.Case.Open() {
-				b.awayAt = fencing.Heard{AwayAt: b.awayAt}.After(w.policy, fencing.Source{Expected: b.expects(w)}, *b.reading, o.Node, o.Lease).AwayAt
-			}
-		}
 		b.reading = nil
 	}
 	if !d.NextAt.IsZero() {
@@ -161,6 +158,19 @@ func (w *World) turn() {
 	}
 	if w.ctl.life == life {
 		w.crashes("after-action", d)
+	}
+}
+
+// storeLate is a deposed leader's write of the case. The present leader loads it at its next conflict.
+func (w *World) storeLate(c fencing.Case) {
+	w.versions.kase++
+	w.ctl.stored, w.ctl.written = c.TakenOver(), true
+}
+
+// trustAgain forgets that the node's paths were contradicted.
+func (w *World) trustAgain() {
+	for _, b := range w.ways {
+		b.record.OffSince, b.record.Wrong = time.Time{}, false
 	}
 }
 
@@ -188,17 +198,7 @@ func (w *World) act(c fencing.Case, a fencing.Action) {
 	case fencing.ActionPowerOn:
 		w.sendPowerOn(c, w.way(a.Provider))
 	case fencing.ActionTaint:
-		if w.allowed(c, a.Kind) && !w.refuses {
-			w.node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: c.BootID, Since: c.Taint.IntendedAt.Truncate(time.Second), Effect: c.Taint.Effect}
-			w.printf("node    tainted")
-			w.holdAgainstTruth(c)
-			if w.fought {
-				w.node.Taint = fencing.TaintFacts{Removed: c.Name, RemovedSince: c.Taint.IntendedAt.Truncate(time.Second)}
-				w.printf("node    somebody removes the taint")
-			}
-			w.evacuate()
-			w.soon()
-		}
+		w.patch(c, a, func(w *World) { w.taint(c) })
 	case fencing.ActionNotReady:
 		if w.allowed(c, a.Kind) && !w.refuses {
 			w.setReady(fencing.ReadyUnknown)
@@ -220,13 +220,32 @@ func (w *World) act(c fencing.Case, a fencing.Action) {
 			w.deleteNode()
 		}
 	case fencing.ActionUntaint:
-		if w.allowed(c, a.Kind) && !w.refuses {
+		w.patch(c, a, func(w *World) {
 			w.checkUntaint(c)
 			w.node.Taint = fencing.TaintFacts{}
 			w.printf("node    untainted")
 			w.soon()
-		}
+		})
 	}
+}
+
+// patch changes the Node if the final safety check allows it.
+func (w *World) patch(c fencing.Case, a fencing.Action, apply func(*World)) {
+	if w.allowed(c, a.Kind) && !w.refuses && !w.pauses(beforePatch, []fencing.Action{a}, (*World).nodeVersion, apply) {
+		apply(w)
+	}
+}
+
+func (w *World) taint(c fencing.Case) {
+	w.node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: c.BootID, Since: c.Taint.IntendedAt.Truncate(time.Second), Effect: c.Taint.Effect}
+	w.printf("node    tainted")
+	w.holdAgainstTruth(c)
+	if w.fought {
+		w.node.Taint = fencing.TaintFacts{Removed: c.Name, RemovedSince: c.Taint.IntendedAt.Truncate(time.Second)}
+		w.printf("node    somebody removes the taint")
+	}
+	w.evacuate()
+	w.soon()
 }
 
 // soon is the watch that tells the controller of a change.
@@ -263,7 +282,10 @@ func (w *World) way(provider string) *bmc {
 func (w *World) forgetAnswers() {
 	for _, b := range w.ways {
 		b.reading = nil
-		b.watched = fencing.Watched{}
+		b.record.AskedAt, b.record.Refusals, b.record.RetryAfter = time.Time{}, 0, 0
+		if !b.record.Wrong { // Only a contradiction is stored for the next leader.
+			b.record.OffSince = time.Time{}
+		}
 		b.asking = false
 	}
 }
@@ -285,6 +307,7 @@ func (w *World) read(b *bmc) {
 		answer.AnsweredAt = w.now
 		b.asking = false
 		b.reading = &answer
+		w.hear(b, answer)
 		w.turn()
 	})
 }

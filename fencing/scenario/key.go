@@ -106,8 +106,9 @@ func (k *keyMaker) ofMachine(w *World) {
 			k.numbers(int(b.says[0]))
 		}
 		k.truths(b.asking, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.BootID == w.node.BootID)
-		k.numbers(int(b.heard.Power))
-		k.times(b.wrongSince, b.wakesUntil, b.awakeSince, b.heard.OffSince)
+		k.numbers(int(b.record.Power))
+		k.truths(b.record.Wrong, b.record.OffSince.IsZero(), b.record.AwayAt.IsZero())
+		k.times(b.wakesUntil, b.awakeSince)
 	}
 }
 
@@ -118,11 +119,11 @@ func (k *keyMaker) ofCluster(w *World) {
 		n.Taint.Present, n.Taint.Case == "", n.Taint.Case == c.stored.Name, n.Taint.Removed == "", w.lease.Exists, w.lease.RenewedAt.Equal(c.stored.LeaseRenewedAt),
 		w.work.Known, w.stuck, w.refuses, w.fought, c.down, c.fencing, c.powerOff != nil, c.powerOn != nil, c.written)
 	k.numbers(int(n.Ready), len(w.work.Leaving), len(w.work.Attachments), len(w.requests), int(c.crashOn), w.cluster.NotReady)
-	k.words(c.crashAt)
+	k.words(c.crashAt, c.pause.at, c.pause.on.String())
 	o := w.neighbourhood()
 	k.numbers(o.Off, o.Living, o.On, o.Lying, o.Pending, w.cluster.Domain.NotReady, w.cluster.Late)
 	k.times(o.AskedAt, w.neighbours.lyingSince)
-	k.times(n.DumpSeenAt, c.seen, w.all[0].storms.regained, w.all[0].storms.storm.Since)
+	k.times(n.DumpSeenAt, c.lease.SeenAt, w.all[0].storms.regained, w.all[0].storms.storm.Since)
 	for _, r := range w.requests {
 		k.numbers(int(r.Kind))
 	}
@@ -139,7 +140,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		v := &c.Witnesses[i]
 		k.numbers(min(v.Streak.Count, w.policy.Readings), min(v.Refusals, 6))
 		k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.FirstOffAt, v.AwayAt)
-		k.truths(v.LateRenewal.IsZero(), v.LateRenewal.Equal(w.lease.RenewedAt))
+		k.truths(v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince))
 		if e, ok := v.Newest(); ok {
 			if e.Hints.ChassisOn {
 				k.times(v.AwakeSince, v.ChassisOnSince)

@@ -85,8 +85,9 @@ func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
 func newWay(s fencing.Source, bootID string) *bmc {
 	b := &bmc{
 		provider: s.Provider, expected: &s.Expected, shared: s.Shared, supply: s.Supply, readOnly: s.ReadOnly, watchdog: s.Watchdog, allowUnproved: s.AllowUnproved, unaddressed: s.Unaddressed,
-		chassisOn: s.ChassisOn, wrongSince: s.WrongSince, awayAt: s.AwayAt, starts: s.Starts, powerOffTakes: 3 * time.Second,
+		chassisOn: s.ChassisOn, host: s.Host, starts: s.Starts, powerOffTakes: 3 * time.Second,
 	}
+	b.record = fencing.PathRecord{OffSince: s.WrongSince, Wrong: !s.WrongSince.IsZero(), AwayAt: s.AwayAt}
 	if b.starts.BootID == bootID {
 		b.starts.BootID = bootOf(1)
 	}

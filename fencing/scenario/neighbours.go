@@ -87,7 +87,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 		f.On = counted - f.Lying
 	}
 	for _, o := range near {
-		switch heard := o.ways[0].heard; {
+		switch heard := o.ways[0].record; {
 		case heard.Power == fencing.On:
 			f.On++
 		case heard.OffSince.IsZero():
@@ -125,7 +125,7 @@ func (w *World) askNeighbours() {
 		if b := o.ways[0]; o != w && !o.down() {
 			r := o.reply(b)
 			r.AnsweredAt = w.now
-			b.heard = b.heard.After(o.policy, fencing.Source{Provider: b.provider, Expected: b.expects(o), ChassisOn: b.chassisOn}, r, o.node, o.seenLease())
+			o.hear(b, r)
 		}
 	}
 	w.at(w.now.Add(100*time.Millisecond), "neighbours", nil, func(w *World) {
@@ -134,13 +134,16 @@ func (w *World) askNeighbours() {
 	})
 }
 
-// learn keeps what a reading tells of the machine's restarts.
-func (b *bmc) learn(w *World, o fencing.Observation) {
-	if b.reading.Power == fencing.On && !b.reading.Failed() {
-		b.wrongSince = time.Time{}
-		b.heard = fencing.Heard{}
+// hear adds a reading to the record of its path, as the controller does.
+func (w *World) hear(b *bmc, r fencing.Reading) {
+	s := b.source(w)
+	b.record = b.record.After(w.policy, s, r, w.node, w.seenLease())
+	if w.node.Ready == fencing.ReadyTrue || r.Power == fencing.Off {
+		b.starts = b.starts.Learn(w.node.BootID, r)
 	}
-	if w.node.Ready == fencing.ReadyTrue || b.reading.Power == fencing.Off {
-		b.starts = b.starts.Learn(o.Node.BootID, *b.reading)
+	for _, other := range w.ways {
+		if at := r.TroubleAt(); !at.IsZero() && s.SameBMC(other.source(w)) {
+			other.record.AwayAt = at
+		}
 	}
 }

@@ -70,7 +70,7 @@ func (w *World) named(name string) *World {
 
 // late tells whether the node's Lease has not been renewed for so long that it counts as silent.
 func (w *World) late() bool {
-	return w.lease.Exists && !w.ctl.seen.IsZero() && w.now.Sub(w.ctl.seen) >= fencing.LateAfter
+	return w.lease.Exists && !w.ctl.lease.SeenAt.IsZero() && w.now.Sub(w.ctl.lease.SeenAt) >= fencing.LateAfter
 }
 
 // down tells whether the node is silent or fenced.
@@ -89,13 +89,16 @@ func (w *World) countInto(c *fencing.Counts) {
 	default:
 		return
 	}
-	age := w.now.Sub(w.ctl.seen)
+	age := w.now.Sub(w.ctl.lease.SeenAt)
 	parked := w.ctl.stored.Open() && w.node.Cordoned && w.work.NothingToMove()
 	if w.ctl.stored.Explained(w.node) || parked || w.lease.Exists && age < fencing.LateAfter {
 		c.Explained++
+		if w.ctl.stored.PoweredOff() && (w.ctl.stored.Explained(w.node) || parked) {
+			c.PoweredOff++
+		}
 		return
 	}
-	if age < fencing.HiddenFor || w.ctl.seen.IsZero() {
+	if age < fencing.HiddenFor || w.ctl.lease.SeenAt.IsZero() {
 		c.Lately++
 	}
 	if !w.node.NotReady() {

@@ -68,6 +68,8 @@ type World struct {
 	ways []*bmc
 	ctl  controller
 
+	versions versions
+
 	// see, when set, is told of each decision that says something.
 	see func(journal.Input, fencing.Decision)
 	// given is a recorded decision in the making, and lived what the story has begun with, if that was given.
@@ -94,6 +96,8 @@ type machine struct {
 	kubelet int
 	alive   bool
 	ready   fencing.ReadyStatus
+	// postsFrom is the earliest time at which the kubelet posts its node status. It renews its Lease before that too.
+	postsFrom time.Time
 }
 
 // bmc is how the machine's provider behaves.
@@ -127,18 +131,15 @@ type bmc struct {
 	supply, off                       bool
 	allowUnproved, readOnly, watchdog bool
 	unaddressed                       string
-	// watched is the last reading that was taken in.
-	watched fencing.Watched
-	// wrongSince and starts are what is known of it from before.
-	wrongSince time.Time
-	starts     fencing.Starts
+	// host is the BMC that it leads to, if other providers lead there too.
+	host string
+	// record and starts are what the controller knows of the path.
+	record fencing.PathRecord
+	starts fencing.Starts
 	// answers are what it has really said, expected whose machine it must be, and shared whether another Node names it, too.
 	answers  []*fencing.Reading
 	expected *fencing.Expectation
 	shared   bool
-	// heard is what it said when it was asked as a witness, and awayAt when it did not answer while the node was well.
-	heard  fencing.Heard
-	awayAt time.Time
 	// asking is a question under way, reading its answer until it is taken in.
 	asking  bool
 	reading *fencing.Reading
@@ -233,7 +234,7 @@ func (w *World) heartbeat() {
 	w.machine.spoke = w.machine.life
 	w.feed()
 	boot := bootOf(w.machine.boots)
-	if w.node.Ready != w.machine.ready || w.node.BootID != boot {
+	if (w.node.Ready != w.machine.ready || w.node.BootID != boot) && !w.now.Before(w.machine.postsFrom) {
 		w.node.BootID = boot
 		w.setReady(w.machine.ready)
 	}

@@ -45,8 +45,8 @@ func TestRunbook(t *testing.T) {
 	}
 }
 
-// noHold are reasons of verdicts with which a case goes on.
-var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConfirmedOff), string(fencing.ReasonEnded)}
+// noHold are reasons of verdicts that never name a hold. A case with the verdict WordRefuted is held for Contradiction.
+var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConfirmedOff), string(fencing.ReasonEnded), string(fencing.ReasonWordRefuted)}
 
 // TestRunbookHasEachHold: whatever a case can be held for is in the table, once, with the
 // severity that people are told of it with.

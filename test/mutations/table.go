@@ -20,7 +20,7 @@ var ofOne = []mutation{
 		{proofFile, "lacks.require(age >= 0 && age <= k.p.Freshness,", "lacks.require(true,"},
 	}},
 	{"S1", "gaps break the proof", []edit{
-		{streakFile, "unbroken := same && gap <= p.Freshness", "unbroken := same"},
+		{streakFile, "unbroken := same && r.AskedAt.Sub(w.Streak.LastAnswered) <= p.Freshness", "unbroken := same"},
 		{proofFile, "(b.AskedAt.Sub(a.AnsweredAt) <= k.p.Freshness || dropped)", "(true || dropped)"},
 	}},
 	{"S1", "one provider, one address", []edit{
@@ -42,13 +42,13 @@ var ofOne = []mutation{
 		{"fencing/source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
 	{"S1", "a BMC that did not answer may have restarted", []edit{
-		{streakFile, "case e.Failure.Kind == Unreachable, e.Failure.Kind == TimedOut:\n", "case false:\n"},
+		{pathFile, "case r.Failed():", "case false:"},
 	}},
 	{"S1", "a BMC that says that it has just restarted", []edit{
-		{streakFile, "e.Hints.Awake > 0 && e.Hints.Awake < awakeAfter:", "false:"},
+		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < awakeAfter:", "false:"},
 	}},
 	{"S2", "an On of a machine whose identity is not proved is a doubt", []edit{
-		{combineFile, "if off.saysOff() && on.maybeAlive() &&", "if false && on.maybeAlive() &&"},
+		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},
 		{proofFile, "k.require(dumb || match == IdentityMismatch ||", "k.require(dumb || !k.right(other, match) ||"},
 	}},
 	{"S3", "two Nodes that name one machine", []edit{
@@ -84,20 +84,19 @@ var ofOne = []mutation{
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
 	}},
 	{"S2", "providers that disagree", []edit{
-		{streakFile, "c.endStreaks() // whoever", "_ = s // whoever"},
+		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
 		{combineFile, "if v, found := disagreement(vs); found {", "if v, found := disagreement(vs); found && false {"},
 		{proofFile, "k.require(dumb || match == IdentityMismatch ||", "k.require(true || dumb || match == IdentityMismatch ||"},
 	}},
 	{"S2", "all have to prove it where all are asked for", []edit{
-		{combineFile, "v := combineAll(heard)", "v := combineAny(heard)"},
-		{combineFile, "if v.Kind == VerdictOff && len(heard) < len(vs) {", "if false {"},
+		{combineFile, "if c.State == Tainted {", "if c.State == Tainted || how == CombineAll {"},
 		{proofFile, "!oneIsEnough && proofs < len(sources)", "!oneIsEnough && false"},
 	}},
 	{"S2", "a supply that is on is no life", []edit{
 		{combineFile, "return v.verdict.Kind.alive() && !v.source.Supply }", "return v.verdict.Kind.alive() }"},
 	}},
 	{"S3", "another machine by whichever way", []edit{
-		{combineFile, "if v.verdict.Kind == Misidentified {", "if false {"},
+		{combineFile, "return v.verdict.Kind == Misidentified", "return false"},
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
 	{"S3", "another machine is not ours", []edit{
@@ -201,7 +200,7 @@ var ofOne = []mutation{
 		{checkOnFile, "	k.requireSilent()\n", ""},
 	}},
 	{"S11", "two that go on to disagree once the taint is on", []edit{
-		{lieFile, "v.Reason == ReasonProvidersDisagree && d.ourTaint()", "v.Reason == ReasonProvidersDisagree && false"},
+		{contradictionFile, "v.Reason == ReasonProvidersDisagree && d.ourTaint()", "v.Reason == ReasonProvidersDisagree && false"},
 	}},
 	{"S1", "nobody is called not Ready without proof", []edit{
 		{"fencing/fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
@@ -253,7 +252,7 @@ var ofOne = []mutation{
 		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node carries an out-of-service taint already\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
 	}},
 	{"S10", "stable before the taint goes", []edit{
-		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.newBoot()", "return d.newBoot()"},
+		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) &&", "return"},
 		{checkFile, "k.require(ready >= k.p.StableFor,", "k.require(true,"},
 	}},
 	{"S10", "a new boot before the taint goes", []edit{
@@ -261,7 +260,7 @@ var ofOne = []mutation{
 		{checkFile, "k.require(k.c.BootID != \"\" && n.BootID != \"\" && n.BootID != k.c.boot(),", "k.require(true,"},
 	}},
 	{"S10", "everything has left before the taint goes", []edit{
-		{recoveryFile, "d.newBoot() && d.o.Workloads.Gone()", "d.newBoot()"},
+		{recoveryFile, "obsolete(d) && d.o.Workloads.Gone()", "obsolete(d)"},
 		{checkFile, "k.require(k.o.Workloads.Gone(),", "k.require(true,"},
 	}},
 	{"S10", "the taint goes in any case after maxWait", []edit{
@@ -277,25 +276,25 @@ var ofOne = []mutation{
 		{"controller/kube/pods.go", "return finished(p) && !awaited", "_ = awaited\n\treturn finished(p)"},
 	}},
 	{"S11", "the return with the old boot", []edit{
-		{lieFile, "if n.Ready == ReadyTrue && n.BootID != \"\" && n.BootID == d.c.boot() {", "if false {"},
+		{contradictionFile, "case n.Ready == ReadyTrue:", "case false:"},
 	}},
 	{"S11", "the Lease of a machine that is off", []edit{
-		{lieFile, "if w.Streak.Count == 0 || w.LateRenewal.IsZero() ||", "if true || w.LateRenewal.IsZero() ||"},
+		{decideFile, "if h.Wrong && !known {", "if h.Wrong && !known && false {"},
 	}},
 	{"S11", "a renewal that is carried out late is no lie", []edit{
-		{lieFile, "|| l.RenewedAt.Equal(w.LateRenewal) ||", "||"},
+		{heartbeatFile, "aliveRenewals = 2", "aliveRenewals = 1"},
 	}},
 	{"S11", "a last reset that is told late is no lie", []edit{
-		{lieFile, "|| e.AskedAt.Sub(w.onSince()) < resetLag {", "{"},
+		{contradictionFile, "|| e.AskedAt.Sub(w.onSince()) < resetLag {", "{"},
 	}},
 	{"S11", "who said Off before another one said On has not lied", []edit{
-		{lieFile, "d.ourTaint() && d.c.saidOffAt(v.Since.Add(d.p.Hold)):", "d.ourTaint() && d.o.Now.Sub(v.Since) >= d.p.Hold:"},
+		{contradictionFile, "return w.Streak.Count > 0 && !w.Streak.Last.Before(v.Since.Add(d.p.Hold))", "return d.o.Now.Sub(v.Since) >= d.p.Hold"},
 	}},
 	{"S12", "suspended is not off", []edit{
 		{verdictFile, "case e.Power == Suspended:", "case false:"},
 		{"fencing/reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == Suspended) &&"},
-		{"fencing/witness.go", "e.Power.Transitional() || e.Power == Suspended", "e.Power.Transitional()"},
+		{"fencing/source.go", "says := e.Power != Off &&", "says := e.Power != Off && e.Power != Suspended &&"},
 	}},
 	{"S8", "a node that another fencer claims", []edit{
 		{"fencing/claims.go", "if slices.Contains(d.p.IgnoreClaims, c.By) {", "if true {"},
@@ -318,12 +317,12 @@ var ofOne = []mutation{
 		{checkWordFile, "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) && k.o.Now.Sub(r.At) <= RequestLasts {", "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) {"},
 	}},
 	{"S2", "a provider that speaks against a person's word", []edit{
-		{"fencing/hear.go", "return s.mayLive(*e) && e.AskedAt.After(r.GrantedAt)", "return s.mayLive(*e) && false"},
+		{"fencing/hear.go", "return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt)", "return s.reportsPower(*e) && false"},
 		{wordFile, "v.speaksAgainstOff() && !r.Force {", "false {"},
 		{checkWordFile, "if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {", "if said && match == IdentityMismatch && false {"},
 	}},
 	{"S2", "a provider that has just spoken against it", []edit{
-		{"fencing/refuse.go", "ok && s.mayLive(e) && d.o.Now.Sub(e.AskedAt) <= lately", "ok && s.mayLive(e) && false"},
+		{"fencing/refuse.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= lately", "ok && s.reportsPower(e) && false"},
 	}},
 	{"S4", "a kubelet that speaks against a person's word", []edit{
 		{"fencing/request.go", "!g.Void && g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)", "!g.Void"},
@@ -342,7 +341,7 @@ var ofOne = []mutation{
 		{"fencing/refuse.go", "case saw && !r.LeaseRenewedAt.Equal(l.RenewedAt), !saw && l.SeenAt.After(r.At):", "case saw && false:"},
 	}},
 	{"S11", "a person who was wrong", []edit{
-		{lieFile, "v.Reason == ReasonWordRefuted &&", "false &&"},
+		{contradictionFile, "case alive(n,", "case !d.c.unverified() && alive(n,"},
 	}},
 	{"S11", "the boot of a node that fell silent again", []edit{
 		{recoveryFile, "d.c.Taint.BootID = n.BootID", ""},

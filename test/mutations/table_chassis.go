@@ -5,7 +5,7 @@ const chassisFile = "fencing/chassis.go"
 // ofChassis are the rules for a second witness that says On for ever (S2), and for BMCs that restart unseen.
 var ofChassis = []mutation{
 	{"S1", "a BMC that did not answer while the node was well may have restarted", []edit{
-		{streakFile, "w.AwayAt = s.AwayAt", "w.AwayAt = time.Time{}"},
+		{"fencing/witness.go", ", AwayAt: s.AwayAt}", "}"},
 	}},
 	{"S2", "the veto of a chassis ends only where it is known to say On for ever", []edit{
 		{chassisFile, "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},
@@ -27,12 +27,12 @@ var ofChassis = []mutation{
 		{caseFile, "w.AwakeSince = time.Time{}\n\t\tw.ChassisOnSince = time.Time{}", ""},
 	}},
 	{"S2", "what is known of a chassis does not come from a BMC", []edit{
-		{chassisFile, "certain := vouched && c.onWord()", "certain := vouched || c.Taint.on()"},
-		{chassisFile, `if w.ChassisOn && c.Taint.Provider == "" {`, "if w.ChassisOn {"},
+		{chassisFile, "certain := vouched && c.unverified()", "certain := vouched || c.Taint.on()"},
+		{chassisFile, "if w.ChassisOn && c.proof() == ProofManual {", "if w.ChassisOn {"},
 	}},
 	{"S2", "a chassis that says On stands against every way to the machine", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, "e.Hints.ChassisOn && v.source.ChassisOn"},
-		{streakFile, "if s.mayLive(e) {", "if s.speaksOfLife(p, e) {"},
+		{streakFile, "if s.reportsPower(e) {", "if s.provesPower(p, e) {"},
 		{proofFile, `e.Power == Off && e.Hints.Conflict == ""`, "e.Power == Off"},
 	}},
 	{"S2", "where it always says so, the BMC has to have looked, by whichever way it is asked", []edit{
@@ -43,6 +43,6 @@ var ofChassis = []mutation{
 		{chassisFile, "case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:", "case true:"},
 	}},
 	{"S2", "the next leader knows of the chassis, too", []edit{
-		{"controller/memory/heard.go", "if p.ChassisOnSince != nil {", "if false {"},
+		{"controller/memory/paths.go", "if p.ChassisOnSince != nil {", "if false {"},
 	}},
 }

@@ -12,10 +12,10 @@ var ofMany = []mutation{
 		{budgetFile, "if domain.Name != \"\" {", "if domain.Name == \"\" {"},
 	}},
 	{"S6", "nodes that are being fenced are unhealthy", []edit{
-		{budgetFile, "unhealthy := c.Silent() + c.Fenced;", "unhealthy := c.Silent();"},
+		{budgetFile, "unhealthy := c.unhealthy() + c.Fenced;", "unhealthy := c.unhealthy();"},
 	}},
 	{"S6", "storms", []edit{
-		{stormFile, "n, limit := cl.Silent(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.Silent(), b.Limit(cl.Nodes); n > limit && false {"},
+		{stormFile, "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit && false {"},
 		{checkBudgetFile, "k.require(isFew(cl.Counts,", "k.require(true || isFew(cl.Counts,"},
 	}},
 	{"S6", "storms in a failure domain", []edit{
@@ -59,7 +59,7 @@ var ofMany = []mutation{
 		{checkBudgetFile, "k.require(isFew(unnoticed,", "k.require(true || isFew(unnoticed,"},
 	}},
 	{"S6", "a living witness, where others are called off, too", []edit{
-		{streakFile, "return w.unwitnessed(s, w.offByUs(p, po))", "return \"\""},
+		{streakFile, "return s.Neighbours.lacking(w.Streak.CountedFrom)", "return \"\""},
 		{checkBudgetFile, "k.require(asked && n.On > 0 ||", "k.require(true || asked && n.On > 0 ||"},
 	}},
 	{"S6", "a way that calls machines off that run", []edit{
@@ -71,14 +71,12 @@ var ofMany = []mutation{
 		{proofFile, "lacks.require(wrong.IsZero(),", "lacks.require(true || wrong.IsZero(),"},
 	}},
 	{"S6", "the long hold, where nobody is left to bear witness", []edit{
-		{streakFile, "case o.Cluster.Domain.allSilent(), s.Neighbours.Off > 0 &&", "case false &&"},
+		{streakFile, ", !own && (o.Cluster.Domain.allSilent()", ", false && (o.Cluster.Domain.allSilent()"},
 		{checkBudgetFile, "long := span >= k.p.HoldDomain", "long := true"},
 	}},
 	{"S6", "no hold replaces the witness against a server that speaks for all", []edit{
-		{neighboursFile, "case n.Server && n.Living == 0:", "case false:"},
-		{neighboursFile, "n.noneAnswers(w.Streak.CountedFrom) && !n.Server:", "n.noneAnswers(w.Streak.CountedFrom):"},
-		{streakFile, "s.Neighbours.Off > 0 && !s.Neighbours.Server && s", "s.Neighbours.Off > 0 && s"},
-		{checkBudgetFile, "long && nobody && !n.Server,", "long && nobody,"},
+		{neighboursFile, " && (!n.Server || n.Off == 0)", ""},
+		{checkBudgetFile, "long && nobody && (!n.Server || n.Off == 0),", "long && nobody,"},
 	}},
 	{"S6", "nodes that a broken switch may hide", []edit{
 		{startsFile, "if n <= d.p.Budget.MaxConcurrent || d.c.forced(d.o) {", "if n >= 0 {"},
@@ -96,16 +94,16 @@ var ofMany = []mutation{
 		{caseFile, "return c.Open() && (c.Verdict.Kind == VerdictOff ||", "return c.Open() && (c.readsOff() ||"},
 	}},
 	{"S6", "who was wrong is found out while the node is well", []edit{
-		{"fencing/heard.go", "	return h.OffSince\n", "	return time.Time{}\n"},
+		{pathFile, "	return h.OffSince\n", "	return time.Time{}\n"},
 	}},
 	{"S6", "it stays so in a later boot", []edit{
-		{"fencing/heard.go", "!h.Wrong && !ranOn", "!ranOn"},
+		{pathFile, "return h.Wrong || alive(", "return alive("},
 	}},
 	{"S6", "living neighbours are asked until the release", []edit{
-		{neighboursFile, "n.Off == 0 && !n.lie() || n.Living == 0 {", "n.Off == 0 && !n.lie() || n.Living == 0 || n.On > 0 {"},
+		{neighboursFile, "!n.needed() && !n.lie() || n.Living == 0 {", "!n.needed() && !n.lie() || n.Living == 0 || n.On > 0 {"},
 	}},
 	{"S5", "a restart is not forgotten with the readings that told of it", []edit{
-		{startsFile, "case !d.c.RestartedAt.IsZero(), e.Hints.starting():", "case d.c.Verdict.Kind == Rebooting, e.Hints.starting():"},
+		{startsFile, "; !d.c.RestartedAt.IsZero() || e.Hints.starting() {", "; d.c.Verdict.Kind == Rebooting || e.Hints.starting() {"},
 	}},
 	{"S6", "a domain that is silent as a whole has every provider asked", []edit{
 		{combineFile, "if o.Cluster.Domain.allSilent() &&", "if false &&"},

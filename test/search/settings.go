@@ -45,6 +45,20 @@ var Settings = []Setting{
 		}),
 	},
 	{
+		Name:   "a leader that is paused, and resumes after its successor has taken over",
+		Begins: "policy mode=Fence start-within=0s\n",
+		Deeds: join(machine, []Deed{
+			{Does: "pause before-store Read", May: isLed},
+			{Does: "pause before-store PowerOff", May: isLed},
+			{Does: "pause before-store Taint", May: isLed},
+			{Does: "pause before-patch Taint", May: isLed},
+			{Does: "pause before-store Untaint", May: isTainted},
+			{Does: "pause before-patch Untaint", May: isTainted},
+			{Does: "bmc says=Off", May: hangs},
+			{Does: "bmc ok"},
+		}),
+	},
+	{
 		Name:   "one BMC that may lie, and persons",
 		Begins: "policy mode=Confirm\n",
 		Deeds: join(machine, []Deed{

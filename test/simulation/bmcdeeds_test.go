@@ -67,7 +67,8 @@ func unreachable(m *machine) {
 // bmcRestarts: it is away, and then says Off for a while, whatever the machine does.
 func (c *chaos) bmcRestarts(h *host) {
 	const away, wrong = "its BMC restarts", "its BMC says Off after its restart"
-	c.spoil(h, away, unreachable)
+	kind := []fencing.FailureKind{fencing.Unreachable, fencing.Busy, fencing.Failed}[c.random.IntN(3)]
+	c.spoil(h, away, func(m *machine) { m.failure = fencing.Failure{Kind: kind, Message: "the BMC is starting"} })
 	lie := c.between(5*time.Second, 25*time.Second)
 	c.later(c.between(30*time.Second, 90*time.Second), func() {
 		if h.ill == away {

@@ -60,6 +60,15 @@ type host struct {
 	// marked: a person has removed nodefence's taint, and its marks are left. They do
 	// not make a later taint its own.
 	marked bool
+	// forgotten: a person has deleted its case or its Node, and with them the record of what nodefence did.
+	forgotten bool
+	// expired: its kubelet's certificate has expired, and nobody attends to the machine until the chaos ends.
+	expired bool
+	// unreported is set once a boot has ended that renewed its Lease but never reported its boot ID. Nothing tells its
+	// renewals from those of the boot before.
+	unreported bool
+	// troubled is when its BMC was last unable to respond.
+	troubled time.Time
 
 	seen seen
 }
@@ -156,6 +165,9 @@ func (c *chaos) second() {
 		if h.m.state() != fencing.On || !bmcWell(h) {
 			h.unseen = time.Now()
 		}
+		if !bmcWell(h) {
+			h.troubled = time.Now()
+		}
 		switch {
 		case h.m.state() != fencing.Off:
 			h.off = time.Time{}
@@ -169,6 +181,10 @@ func (c *chaos) second() {
 		if !h.booting.IsZero() && !time.Now().Before(h.booting) {
 			h.booting = time.Time{}
 			h.k.running, h.k.renewed = true, time.Time{}
+			if !c.peace && !c.quiet && c.chance(20) {
+				c.tell(h.node, "renews its Lease before it reports its new boot")
+				h.k.postsFrom = c.inTime(5*time.Second, 40*time.Second)
+			}
 		}
 	}
 	c.keepTwo()
@@ -237,7 +253,7 @@ func (c *chaos) heal() {
 	}
 	for _, h := range c.hosts {
 		c.mendBMC(h)
-		h.k.unwell = false
+		h.k.unwell, h.expired = false, false
 		c.annotate(h.node, kube.PausedAnnotation, "")
 		c.cordon(h.node, false)
 		c.foreignTaint(h.node, false)

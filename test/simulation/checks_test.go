@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -19,7 +20,7 @@ import (
 // stored case (S9) and against the machine itself. by is the case that intended it when it
 // was sent: a person may delete that one while the change is on its way.
 func (w *world) checkCall(c call, by types.UID) {
-	if c.verb != "patch" || c.resource != "nodes" || c.onlyCordons() {
+	if c.verb != "patch" || c.resource != "nodes" || c.onlyCordons() || c.revokes() {
 		return
 	}
 	if c.subresource == "status" {
@@ -31,6 +32,11 @@ func (w *world) checkCall(c call, by types.UID) {
 		return
 	}
 	w.checkTaint(c.name, by)
+}
+
+// revokes reports whether a patch of a Node only changes its resource version, so that a withdrawn taint cannot arrive.
+func (c call) revokes() bool {
+	return bytes.Contains(c.patch, []byte("out-of-service-withdrawn")) && !bytes.Contains(c.patch, []byte("taints"))
 }
 
 // removesTaint tells whether a patch of a Node removes our taint.
@@ -51,7 +57,7 @@ func (w *world) removesTaint(c call) bool {
 
 // intendedBy gives the stored case that intends a patch of its Node, if there is one.
 func (w *world) intendedBy(c call) types.UID {
-	if c.verb != "patch" || c.resource != "nodes" {
+	if c.verb != "patch" || c.resource != "nodes" || c.revokes() {
 		return ""
 	}
 	fc := w.newestCase(c.name)

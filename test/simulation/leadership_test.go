@@ -78,7 +78,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 				cut := moment + tt.left - w.election.LeaseDuration
 				heal := moment + 2*time.Second
 				w.intercept(func(c call) error {
-					if since := time.Since(begin); c.election() && since > cut && since < heal {
+					if since := time.Since(begin); c.election() && c.writes() && since > cut && since < heal {
 						return errors.New("connection refused")
 					}
 					return nil

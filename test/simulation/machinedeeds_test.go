@@ -8,6 +8,7 @@ import (
 
 // endImage ends what runs on a machine.
 func (c *chaos) endImage(h *host) {
+	c.noteUnreported(h)
 	h.k.running, h.silent, h.dead, h.booting = false, false, false, time.Time{}
 }
 
@@ -25,7 +26,17 @@ func (c *chaos) powerOn(h *host) {
 }
 
 // silence stops a kubelet whose image runs on.
-func (c *chaos) silence(h *host) { h.k.running, h.silent = false, true }
+func (c *chaos) silence(h *host) {
+	c.noteUnreported(h)
+	h.k.running, h.silent = false, true
+}
+
+// noteUnreported notes a kubelet that stops before it has reported its boot ID.
+func (c *chaos) noteUnreported(h *host) {
+	if n := c.node(h.node); n != nil && h.k.running && n.Status.NodeInfo.BootID != bootID(h.node, h.k.boots) {
+		h.unreported = true
+	}
+}
 
 // wake lets a silent machine go on with the image that it has.
 func (c *chaos) wake(h *host) {
@@ -68,9 +79,22 @@ func (c *chaos) rack(do func(*host)) {
 	}
 }
 
+// trickle stops one kubelet after another, far enough apart that each failure looks like a single one.
+func (c *chaos) trickle() {
+	for i, h := range c.hosts {
+		c.later(time.Duration(i)*150*time.Second, func() {
+			if speaks(h) {
+				c.tell(h.node, "its kubelet's certificate expires")
+				c.silence(h)
+				h.expired = true
+			}
+		})
+	}
+}
+
 func speaks(h *host) bool   { return h.k.running }
 func isOff(h *host) bool    { return h.m.state() == fencing.Off }
-func isSilent(h *host) bool { return h.silent }
+func isSilent(h *host) bool { return h.silent && !h.expired }
 
 var machineDeeds = []deed{
 	{"loses its power", 8, speaks, func(c *chaos, h *host) { c.powerOff(h) }},
@@ -86,7 +110,11 @@ var machineDeeds = []deed{
 	{"its kubelet says that it is not Ready", 3, speaks, func(_ *chaos, h *host) { h.k.unwell = true }},
 	{"its kubelet is well again", 5, func(h *host) bool { return h.k.unwell }, func(_ *chaos, h *host) { h.k.unwell = false }},
 	{"runs on, and speaks again", 16, isSilent, func(c *chaos, h *host) { c.wake(h) }},
-	{"is switched on by a person", 16, isOff, func(c *chaos, h *host) { c.powerOn(h) }},
+	{"runs on, and its kubelet returns NotReady", 4, isSilent, func(c *chaos, h *host) {
+		h.k.unwell = true
+		c.wake(h)
+	}},
+	{"is switched on by a person", 16, func(h *host) bool { return isOff(h) && !h.expired }, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is reset by a person, as it does not speak", 4, isSilent, func(c *chaos, h *host) { c.powerOn(h) }},
 	{"is switched off by a person", 3, speaks, func(c *chaos, h *host) { c.powerOff(h) }},
 	{"a rack loses its power for a while", 1, nil, func(c *chaos, _ *host) {

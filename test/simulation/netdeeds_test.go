@@ -99,6 +99,8 @@ var clusterDeeds = []deed{
 	{"the mode is Observe", 1, nil, func(c *chaos, _ *host) { c.setMode("Observe") }},
 	{"the mode is Confirm", 2, nil, func(c *chaos, _ *host) { c.setMode("Confirm") }},
 	{"the mode is Fence", 4, nil, func(c *chaos, _ *host) { c.setMode("Fence") }},
+	{"the provider is renamed", 2, nil, func(c *chaos, _ *host) { c.swapName("bmcs", "idrac") }},
+	{"the nodes move to another group", 1, nil, func(c *chaos, _ *host) { c.swapName("name: workers", "name: storage") }},
 	{"the API server fails now and then", 4, nil, func(c *chaos, _ *host) {
 		until := c.inTime(3*time.Second, 40*time.Second)
 		c.setNet(func(n *network) { n.fails = until })
@@ -174,6 +176,9 @@ var controllerDeeds = []deed{
 			c.tell("", "%s goes on", p.name)
 			p.thaw()
 		})
+	}),
+	toOne("a controller is paused at one of its next calls", 3, func(c *chaos, p *process) {
+		p.pauseSoon(pause{at: 1 + c.random.IntN(15), lasts: c.between(3*time.Second, 100*time.Second), unaware: c.chance(50)})
 	}),
 	toOne("a controller's clock jumps", 2, func(c *chaos, p *process) {
 		skew := c.between(-10*time.Minute, 10*time.Minute)

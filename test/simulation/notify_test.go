@@ -84,6 +84,7 @@ func (c connection) Do(_ context.Context, q providers.Request) (providers.Answer
 	if c.p.isDead() {
 		return providers.Answer{}, errDead
 	}
+	c.p.w.checkReport(c.p, "to "+q.URL)
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.bodies = append(r.bodies, string(q.Body))

@@ -166,7 +166,7 @@ func (w *world) report(name string, k *kubelet) {
 		says = corev1.ConditionFalse
 	}
 	n := w.node(name)
-	if ready(n) == says && n.Status.NodeInfo.BootID == bootID(name, k.boots) {
+	if time.Now().Before(k.postsFrom) || ready(n) == says && n.Status.NodeInfo.BootID == bootID(name, k.boots) {
 		return
 	}
 	w.changeNode(name, func(n *corev1.Node) {

@@ -3,6 +3,7 @@ package simulation
 import (
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -15,7 +16,17 @@ var modeLine = regexp.MustCompile(`mode: \w+`)
 
 // setMode changes the configuration of all controllers, and of those to come.
 func (c *chaos) setMode(mode string) {
-	if next := modeLine.ReplaceAllString(c.config, "mode: "+mode); next != c.config {
+	c.reconfigure(modeLine.ReplaceAllString(c.config, "mode: "+mode))
+}
+
+// swapName replaces whichever of two names the configuration has with the other.
+func (c *chaos) swapName(a, b string) {
+	c.reconfigure(strings.NewReplacer(a, b, b, a).Replace(c.config))
+}
+
+// reconfigure reloads the configuration of all controllers.
+func (c *chaos) reconfigure(next string) {
+	if next != c.config {
 		c.config = next
 		for _, p := range c.living() {
 			p.reload(c.config)
@@ -96,12 +107,14 @@ var personDeeds = []deed{
 		if c.node(h.node) != nil {
 			c.remove(nodesResource, "", h.node)
 			c.remove(leasesResource, corev1.NamespaceNodeLease, h.node)
+			h.forgotten = true
 		}
 	}},
 	{"has its case deleted by a person", 3, func(h *host) bool { return h.seen.open }, func(c *chaos, h *host) {
 		if fc := c.newestCase(h.node); fc != nil {
 			c.remove(v1alpha1.FencingCases, "", fc.Name)
 			h.seen.provableSince = time.Time{} // its proof is forgotten
+			h.forgotten = true
 		}
 	}},
 }

@@ -81,6 +81,10 @@ type process struct {
 	last string
 	// frozen is closed when a process that stands still goes on.
 	frozen chan struct{}
+	// pause is the next one that is planned. resumes and unaware describe the last one that began.
+	pause   pause
+	resumes time.Time
+	unaware bool
 	// skew is by how many seconds its clock is wrong.
 	skew atomic.Int64
 }
@@ -128,7 +132,7 @@ func (w *world) start() *process {
 	election.Namespace, election.Identity = electionNamespace, p.name
 	p.ctl, err = controller.NewRunner(controller.Settings{
 		Notifier: p.notifier(client, zap.New(core)), Management: client.management(), Illness: fleet.Configured{Store: p.config}.Illness,
-		Client: client, Dynamic: client, Events: &recorder{w: w}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
+		Client: client, Dynamic: client, Events: &recorder{w: w, by: p}, OwnerEvents: ownerEvents{p}, Metrics: metrics, Log: zap.New(core),
 		Fleet:   orderedFleet{fleet.Configured{Store: p.config, Secrets: kube.NewSharedSecrets(kube.SecretReader{Client: client})}, w.oneByOne},
 		Workers: w.workers, MaxReadings: w.maxReadings, MaxPerNetwork: w.maxReadings, Election: election, Dumps: p.dumps, Now: p.now, Node: w.host, Tracer: w.tracer,
 	})
@@ -199,6 +203,9 @@ func (p *process) enter(c call) error {
 		if p.endAt > 0 && p.calls >= p.endAt && p.last == "" && c.writes() {
 			p.last = c.String()
 		}
+		if p.calls == p.pause.at {
+			p.beginPause()
+		}
 		if p.calls == p.endAt {
 			switch p.ending {
 			case killedBefore:
@@ -237,12 +244,22 @@ func (p *process) die() {
 }
 
 // ask carries out one call to the API server, unless something keeps it from that.
-func (p *process) ask(ctx context.Context, c call, serve func() (object, error)) (object, error) {
+func (p *process) ask(ctx context.Context, c call, store func() (object, error)) (object, error) {
+	if c.election() && c.verb == "update" && p.pausedUnaware(0) {
+		return c.object, nil
+	}
 	if err := p.goOn(ctx); err != nil {
 		return nil, err
 	}
 	if err := p.enter(c); err != nil {
 		return nil, err
+	}
+	serve := func() (object, error) {
+		o, err := store()
+		if err == nil {
+			p.w.checkWrite(p, c, o)
+		}
+		return o, err
 	}
 	if (c.election() && c.verb != "watch" && c.verb != "list" || c.resource == "nodes" && c.writes()) && !kube.Urgent(ctx) {
 		p.w.violate("S8: %s waits behind other calls", c)
@@ -252,12 +269,18 @@ func (p *process) ask(ctx context.Context, c call, serve func() (object, error))
 		p.w.checkCall(c, by)
 		return serve()
 	}
-	late := func() {
-		if _, err := serve(); err == nil {
+	late := func() (object, error) {
+		o, err := serve()
+		if err == nil {
 			p.w.checkLate(c, by)
 		}
+		return o, err
 	}
-	if err := p.travel(ctx, c, late); err != nil {
+	if !c.election() && p.isFrozen() { // It was paused at this call.
+		_ = p.goOn(ctx)
+		return late()
+	}
+	if err := p.travel(ctx, c, func() { _, _ = late() }); err != nil {
 		return nil, err
 	}
 	o, err := carryOut()
@@ -280,10 +303,17 @@ type event struct {
 }
 
 // recorder keeps Events.
-type recorder struct{ w *world }
+type recorder struct {
+	w *world
+	// by is the process whose Events they are, if they are to be checked.
+	by *process
+}
 
 // Event records one.
 func (r *recorder) Event(o runtime.Object, severity, reason, message string) {
+	if r.by != nil {
+		r.w.checkReport(r.by, reason)
+	}
 	e := event{severity: severity, reason: reason, message: message, at: time.Now()}
 	if ref, ok := o.(*corev1.ObjectReference); ok {
 		e.kind, e.name, e.uid = ref.Kind, ref.Name, string(ref.UID)

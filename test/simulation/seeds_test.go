@@ -133,6 +133,9 @@ func playSeed(w *world, seed uint64) *chaos {
 	w.config = strings.Replace(w.config, "every: 0s", "every: 2m", 1)
 	w.config += fmt.Sprintf("budget: {maxConcurrent: %d, maxUnhealthy: %d%%, cooldown: %ds}\n", c.truth.budget, c.truth.maxUnhealthy, c.random.IntN(60))
 	c.populate()
+	if seed%7 == 3 {
+		c.trickle()
+	}
 	defer func() {
 		if w.t.Failed() || len(w.violations) > 0 || *oneSeed >= 0 {
 			nodes := c.marked

@@ -18,7 +18,7 @@ func (p *process) freeze() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if p.frozen == nil && !p.dead {
-		p.frozen = make(chan struct{})
+		p.frozen, p.unaware = make(chan struct{}), false
 	}
 }
 
@@ -54,7 +54,7 @@ func (p *process) goOn(ctx context.Context) error {
 func (p *process) spare() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.endAt, p.ending, p.last = 0, killedBefore, ""
+	p.endAt, p.ending, p.last, p.pause = 0, killedBefore, "", pause{}
 }
 
 // endSoon ends the process at one of its next calls.

@@ -36,6 +36,9 @@ func (c *chaos) checkDistrust(v *caseView) {
 	if h == nil || fc == nil || fc.Status.Taint != nil && fc.Status.Taint.Provider == "" {
 		return // an adopted taint was set for what was said before the case
 	}
+	if h.unreported {
+		return
+	}
 	// What was read before the case was opened belongs to it, too.
 	if lied := h.m.lastLie(); lied.Before(fc.CreationTimestamp.Add(-2 * time.Minute)) {
 		why := ""

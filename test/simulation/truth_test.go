@@ -20,7 +20,7 @@ const (
 	// A machine that is off, and could be proved off all the time, is tainted: after
 	// Kubernetes' grace period (50 s) and the proof (30 s).
 	taintBound = 110 * time.Second
-	// Where other machines are off, too, a BMC that may have restarted has to say Off for two minutes.
+	// If the BMC has had trouble, or other machines are off too, it may have to report Off for two minutes.
 	outageBound = 3 * time.Minute
 	// A taint on a node that speaks again with its old boot ID is withdrawn.
 	withdrawBound = 45 * time.Second
@@ -76,6 +76,9 @@ type seen struct {
 	aloneSince time.Time
 	// deceived: the taint was set while the BMC lied.
 	deceived bool
+	// doubledSince is when the boot doubledBoot was tainted while it ran, until that was reported or the boot ended.
+	doubledSince time.Time
+	doubledBoot  int
 }
 
 // look holds the world against the rules, each second.
@@ -253,6 +256,7 @@ func (c *chaos) lookAtNode(h *host) {
 func (c *chaos) lookForHarm(h *host, n *corev1.Node) {
 	s := &h.seen
 	harm := s.ours && h.imageRuns() && n.Annotations[kube.BootIDAnnotation] == bootID(h.node, h.k.boots)
+	c.lookForDoubleWriter(h, harm)
 	if !harm {
 		s.deceived, s.wrongSince = false, time.Time{}
 		return
@@ -280,7 +284,8 @@ func (c *chaos) lookForService(h *host, n *corev1.Node) {
 	s.provableSince = since(s.provableSince, provable)
 	s.aloneSince = since(s.aloneSince, !slices.ContainsFunc(c.hosts, func(other *host) bool { return other != h && isOff(other) }))
 	bound := outageBound
-	if !s.aloneSince.IsZero() && !s.aloneSince.After(s.provableSince) {
+	untroubled := h.off.Sub(h.troubled) > 2*time.Minute
+	if untroubled && !s.aloneSince.IsZero() && !s.aloneSince.After(s.provableSince) {
 		bound = taintBound
 	}
 	if c.worked(s.provableSince, bound) {
@@ -334,6 +339,7 @@ func (c *chaos) paused(node string) bool {
 // leaves the control plane its majority (S3, S5, S7).
 func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	h := c.byNode[node]
+	c.checkTakenByUs(h)
 	if reached != h.m {
 		c.violateFor(node, "S3: the power-off reaches another machine")
 	}
@@ -347,7 +353,8 @@ func (c *chaos) checkPowerOffTruth(node string, reached *machine) {
 	for _, other := range c.hosts {
 		if n := c.node(other.node); n != nil && isMember(n) {
 			members++
-			if other != h && (other.k.running || time.Since(other.seen.silentSince) < silentBound) {
+			// One that stopped within this second has no silentSince yet.
+			if other != h && (other.k.running || other.seen.silentSince.IsZero() || time.Since(other.seen.silentSince) < silentBound) {
 				left++
 			}
 		}

@@ -133,6 +133,7 @@ type world struct {
 	stormSince     time.Time
 	stormPercent   int
 	asking, atOnce int
+	writers        writers
 	decodedCases   map[string]decodedCase
 }
 
@@ -146,9 +147,11 @@ type dueAt struct {
 type kubelet struct {
 	running bool
 	// unwell: it says that its node is not Ready.
-	unwell  bool
-	renewed time.Time
-	boots   int
+	unwell bool
+	// postsFrom is the earliest time at which it posts its node status. It renews its Lease before that too.
+	postsFrom time.Time
+	renewed   time.Time
+	boots     int
 }
 
 // TestMain takes client-go's errors out of the way. Its handlers slow repeated

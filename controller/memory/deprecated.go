@@ -6,8 +6,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Watched remembers what each source last said of the machines that are watched while
-// their nodes are well (fencing/powerwatch.go).
+// Watched remembers each source's newest reading for the power watch.
+//
+// Deprecated: Statements holds the same facts, and the controller uses only those.
 type Watched struct {
 	mu     sync.Mutex
 	byNode map[string]map[string]fencing.Watched // by provider
@@ -35,7 +36,7 @@ func (b *Watched) Note(node string, sources []fencing.Source) {
 		if b.byNode[node] == nil {
 			b.byNode[node] = map[string]fencing.Watched{}
 		}
-		b.byNode[node][s.Provider] = s.Watched.After(s.Reading)
+		b.byNode[node][s.Provider] = s.Watched.After(s.Reading) //nolint:staticcheck // both are deprecated
 	}
 }
 

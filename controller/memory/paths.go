@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"cmp"
 	"sync"
 	"time"
 
@@ -10,19 +11,20 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Statements keeps what providers said of the machines of nodes that were well, and of their restarts.
+// Statements holds the one record of each management path to each node's machine. The periodic check, the power watch,
+// the cases and the checks of neighbours all update and read it.
 type Statements struct {
 	mu     sync.Mutex
-	byNode map[string]map[string]Statement // by provider
-	// recall gives what earlier leaders have stored of a node's machine.
+	byNode map[string]map[string]Statement // by fencing.Source.PathKey
+	// recall returns what earlier leaders have stored of a node's machine.
 	recall func(node string) map[string]Statement
 }
 
-// Statement is what one provider last said of a machine, and what it tells of restarts.
+// Statement is the record of one management path, with what the path has shown about the machine's restarts and chassis.
 type Statement struct {
-	fencing.Heard
-	Starts fencing.Starts
-	// ChassisOn is since when the machine's chassis has been known to say On for ever (fencing.Source.ChassisOn).
+	fencing.Heard //nolint:staticcheck // the field's name is part of the API
+	Starts        fencing.Starts
+	// ChassisOn is since when the machine's chassis has been known to always report On (fencing.Source.ChassisOn).
 	ChassisOn time.Time
 }
 
@@ -30,11 +32,43 @@ func newStatements(recall func(node string) map[string]Statement) *Statements {
 	return &Statements{byNode: map[string]map[string]Statement{}, recall: recall}
 }
 
-// Get gives what a provider said of a node's machine.
-func (b *Statements) Get(node, provider string) Statement {
+// Get returns the record with the given fencing.Source.PathKey.
+func (b *Statements) Get(node, path string) Statement {
+	return b.Of(node, fencing.Source{Provider: path})
+}
+
+// Of returns the record of the source's path.
+func (b *Statements) Of(node string, s fencing.Source) Statement {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.of(node)[provider]
+	return find(b.of(node), s)
+}
+
+// find looks a record up by its path, or by the provider's name, under which earlier versions stored it.
+func find(known map[string]Statement, s fencing.Source) Statement {
+	if h, ok := known[s.PathKey()]; ok {
+		return h
+	}
+	return known[s.Provider]
+}
+
+// Update changes the record of the source's path.
+func (b *Statements) Update(node string, s fencing.Source, change func(*Statement)) {
+	b.Change(node, func(known map[string]Statement) {
+		h := find(known, s)
+		change(&h)
+		delete(known, s.Provider)
+		known[s.PathKey()] = h
+	})
+}
+
+// Resume takes over the contradictions that an earlier leader stored in an open case.
+func (b *Statements) Resume(c fencing.Case) {
+	for _, w := range c.Witnesses {
+		if !w.WrongSince.IsZero() {
+			b.Update(c.Node, fencing.Source{Provider: w.Provider, Path: w.Path}, func(h *Statement) { h.OffSince, h.Wrong = w.WrongSince, true })
+		}
+	}
 }
 
 // of gives what is known of a node's machine, for the one who holds the lock.
@@ -45,7 +79,7 @@ func (b *Statements) of(node string) map[string]Statement {
 	return b.recall(node)
 }
 
-// Doubted tells whether a provider called the node's machine off last.
+// Doubted reports whether any path has reported the node's machine as off, and not as on since.
 func (b *Statements) Doubted(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -73,50 +107,39 @@ func (b *Statements) Forget(node string) {
 	delete(b.byNode, node)
 }
 
-// Believe ends all doubts about the providers of a node: a person has looked.
+// Believe clears the contradictions of all paths to a node's machine, because an operator has restored trust.
 func (b *Statements) Believe(node string) {
+	b.updateAll(node, func(h *Statement) { h.OffSince, h.Wrong = time.Time{}, false })
+}
+
+func (b *Statements) updateAll(node string, change func(*Statement)) {
 	b.Change(node, func(known map[string]Statement) {
-		for provider, h := range known {
-			h.OffSince = time.Time{}
-			h.Wrong = false
-			known[provider] = h
+		for path, h := range known {
+			change(&h)
+			known[path] = h
 		}
 	})
 }
 
-// Started keeps how long a machine took to start.
+// Started records how long a machine took to start.
 func (b *Statements) Started(node string, sources []fencing.Source, took time.Duration) {
-	if took == 0 {
-		return
+	for _, s := range sources {
+		if took > 0 {
+			b.Update(node, s, func(h *Statement) { h.Starts.Took = max(h.Starts.Took, took) })
+		}
 	}
-	b.Change(node, func(known map[string]Statement) {
-		for _, s := range sources {
-			h := known[s.Provider]
-			h.Starts.Took = max(h.Starts.Took, took)
-			known[s.Provider] = h
-		}
-	})
 }
 
-// KnowChassis keeps whose chassis say On whatever the machine does.
-func (b *Statements) KnowChassis(node string, providers []string, now time.Time) {
-	b.Change(node, func(known map[string]Statement) {
-		for _, provider := range providers {
-			h := known[provider]
-			h.ChassisOn = now
-			known[provider] = h
-		}
-	})
+// KnowChassis records that the chassis always reports On by the given paths.
+func (b *Statements) KnowChassis(node string, paths []string, now time.Time) {
+	for _, path := range paths {
+		b.Update(node, fencing.Source{Provider: path}, func(h *Statement) { h.ChassisOn = now })
+	}
 }
 
-// BelieveChassis has the chassis of a machine believed again, which may be another one.
+// BelieveChassis forgets that a machine's chassis always reports On, because the machine may have been replaced.
 func (b *Statements) BelieveChassis(node string) {
-	b.Change(node, func(known map[string]Statement) {
-		for provider, h := range known {
-			h.ChassisOn = time.Time{}
-			known[provider] = h
-		}
-	})
+	b.updateAll(node, func(h *Statement) { h.ChassisOn = time.Time{} })
 }
 
 // Store adds to what is stored of a machine what the provider said of it.
@@ -168,7 +191,7 @@ func (b *Machines) statements(node, uid string) map[string]Statement {
 				h.Starts.Took = r.Longest.Duration
 			}
 		}
-		known[p.Provider] = h
+		known[cmp.Or(p.Path, p.Provider)] = h
 	}
 	return known
 }

@@ -1,0 +1,44 @@
+package controller
+
+import (
+	"context"
+	"fmt"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// withdrawnAnnotation is set on a Node and removed again, only to change the Node's resource version.
+const withdrawnAnnotation = "nodefence.io/out-of-service-withdrawn"
+
+// revokeTaint makes sure that a taint's patch cannot arrive after the case has stopped intending it (S4).
+//
+// The API server may still apply a patch that timed out, or that an earlier leader sent. The patch tests the Node's resource
+// version, so any change to the Node makes it fail.
+func (c *Controller) revokeTaint(ctx context.Context, seen *view, kase fencing.Case) error {
+	node := seen.Node.Name
+	if _, pending := c.pendingTaints.Load(node); !pending || kase.State == fencing.Tainting {
+		return nil
+	}
+	if seen.Node.Exists && !seen.Node.Taint.Present { // Otherwise the Node has changed already.
+		ctx, cancel := context.WithTimeout(kube.Urgently(ctx), kube.PatchDeadline)
+		defer cancel()
+		if err := term.Check(ctx); err != nil {
+			return err
+		}
+		for _, value := range []string{`"true"`, "null"} {
+			patch := fmt.Appendf(nil, `{"metadata":{"annotations":{%q:%s}}}`, withdrawnAnnotation, value)
+			_, err := c.kube.Client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: "nodefence"})
+			if err != nil && !apierrors.IsNotFound(err) {
+				return fmt.Errorf("revoke the withdrawn taint of node %s: %w", node, err)
+			}
+		}
+	}
+	c.pendingTaints.Delete(node)
+	return nil
+}

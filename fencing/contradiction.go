@@ -1,0 +1,98 @@
+package fencing
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"time"
+)
+
+// This file defines contradictions (S11). A reading or a proof is contradicted if it is incompatible with other evidence
+// about the machine. Evidence that is merely late contradicts nothing.
+
+// refutation describes the evidence against the proof that the taint rests on, or returns "".
+func (d *decider) refutation() string {
+	if d.c.State != Tainted && d.c.State != Recovering && d.c.State != Untainting {
+		return ""
+	}
+	for _, refutes := range d.c.proof().rules().refutedBy {
+		if why := refutes(d); why != "" {
+			return why
+		}
+	}
+	v := d.c.Verdict
+	stillOff := func(w Witness) bool { return w.Streak.Count > 0 && !w.Streak.Last.Before(v.Since.Add(d.p.Hold)) }
+	if v.Reason == ReasonProvidersDisagree && d.ourTaint() && slices.ContainsFunc(d.c.Witnesses, stillOff) {
+		return v.Message + ", and that has not ended: one of them is wrong"
+	}
+	return ""
+}
+
+// bootAlive describes heartbeats from the boot that the proof is about.
+func (d *decider) bootAlive() string {
+	n, boot := d.o.Node, d.c.boot()
+	switch {
+	case boot == "" || n.BootID != boot:
+	case n.Ready == ReadyTrue: // It was NotReady at the taint, and only its kubelet can change that.
+		return fmt.Sprintf("the node is Ready again with the boot ID that it had before (%s): its machine was never off", boot)
+	case alive(n, d.o.Lease, boot, cmp.Or(d.c.Taint.OffSince, d.c.Taint.AppliedAt), d.o.Now):
+		return fmt.Sprintf("the kubelet has renewed its Lease, and the node still has the boot ID that it had before (%s): its machine was never off", boot)
+	}
+	return ""
+}
+
+// resetLag is how long a BMC may report On before it reports the new reset time.
+const resetLag = time.Minute
+
+// plausible is the earliest credible reset time. BMCs without a clock report 1970 or their firmware's year, and never
+// change it.
+var plausible = time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
+
+// neverReset describes a provider that reports the machine as on, and as last reset before the proof began. A reset time
+// that has changed since the proof is a restart, whatever the provider's clock says.
+func (d *decider) neverReset() string {
+	if r, confirmed := d.c.confirmation(d.o); confirmed && r.Force {
+		return "" // An operator has overruled the providers.
+	}
+	t := &d.c.Taint
+	for i := range d.c.Witnesses {
+		w := &d.c.Witnesses[i]
+		e, _ := w.Newest()
+		reset := e.Hints.LastReset
+		if e.Power != On || e.Match != IdentityProved || !e.AskedAt.After(t.AppliedAt) ||
+			reset.Before(plausible) || !reset.Before(t.OffSince) || e.AskedAt.Sub(w.onSince()) < resetLag {
+			continue
+		}
+		unchanged := reset.Equal(t.LastReset)
+		if w.Provider != t.Provider {
+			unchanged = w.any(func(b *Evidence) bool { return b.AskedAt.Before(t.OffSince) && b.Hints.LastReset.Equal(reset) })
+		}
+		// With nothing to compare, only a reset long before counts: the BMC's clock may be off by its time zone.
+		comparable := w.any(func(b *Evidence) bool { return b.AskedAt.Before(t.OffSince) && !b.Hints.LastReset.IsZero() })
+		if unchanged || d.c.proof().rules().unverified && !comparable && reset.Before(t.OffSince.Add(-24*time.Hour)) {
+			return fmt.Sprintf("%s says that the machine is on and was last reset at %s, before it read Off", e.Driver, reset.UTC().Format(time.RFC3339))
+		}
+	}
+	return ""
+}
+
+// onSince returns when the first of the trailing On readings began.
+func (w *Witness) onSince() (since time.Time) {
+	for i := len(w.Readings) - 1; i >= 0 && w.Readings[i].Power == On; i-- {
+		since = w.Readings[i].AskedAt
+	}
+	return since
+}
+
+// distrust stops all action on the node until an operator restores trust (S11).
+func (d *decider) distrust(why string) {
+	reason := ReasonContradiction
+	if r, confirmed := d.c.granted(RequestConfirmOff); confirmed && d.c.unverified() {
+		reason, why = ReasonWordRefuted, r.words()+"; but "+why
+	}
+	d.c.State = Distrusted
+	d.c.endStreaks()
+	d.c.Verdict = Verdict{Kind: Contradicted, Reason: reason, Message: why, Since: d.o.Now}
+	d.note(Critical, ReasonContradiction, why)
+	d.hold(ReasonContradiction, why)
+}

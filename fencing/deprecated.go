@@ -1,0 +1,41 @@
+package fencing
+
+import "time"
+
+// Heard is the former name of PathRecord.
+//
+// Deprecated: use PathRecord.
+type Heard = PathRecord
+
+// After returns the newest reading's facts once r is known.
+//
+// Deprecated: use PathRecord.After.
+func (w Watched) After(r *Reading) Watched { return w.after(r) }
+
+// The two functions below serve callers and journals that predate LeaseFacts.Sent. Both leave a Lease that has it alone.
+
+// inferSent assumes a running kubelet if a renewal was first seen more than one and a half renewal periods after the Off.
+func (h PathRecord) inferSent(l LeaseFacts) LeaseFacts {
+	if l.Sent[0].IsZero() && l.SeenAt.Sub(h.OffSince) > l.LateAfter(0) {
+		for i := range l.Sent {
+			l.Sent[i] = l.SeenAt
+		}
+	}
+	return l
+}
+
+// inferSent counts the renewals during a run of Off readings, using Witness.LateRenewal.
+func (c *Case) inferSent(l LeaseFacts) LeaseFacts {
+	for i := range c.Witnesses {
+		switch w := &c.Witnesses[i]; {
+		case !l.Sent[0].IsZero(), w.Streak.Count == 0:
+			w.LateRenewal = time.Time{}
+		case w.LateRenewal.IsZero() && !l.RenewedAt.Equal(w.Streak.LeaseRenewedAt):
+			w.LateRenewal = l.RenewedAt
+		case !w.LateRenewal.IsZero() && !l.RenewedAt.Equal(w.LateRenewal):
+			l.Sent[0], l.Sent[1] = l.SeenAt, l.SeenAt
+			return l
+		}
+	}
+	return l
+}

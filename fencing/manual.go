@@ -1,0 +1,66 @@
+package fencing
+
+import (
+	"fmt"
+	"time"
+)
+
+// confirmation returns the manual confirmation that the machine is off, while it is valid: until it expires, or for as long
+// as the taint that rests on it stays. A Lease renewal ends it (S4).
+func (c Case) confirmation(o Observation) (Granted, bool) {
+	if r, counts := c.counted(RequestConfirmOff, o); counts || !c.unverified() {
+		return r, counts
+	}
+	r, vouched := c.granted(RequestConfirmOff)
+	return r, vouched && !r.Void && r.LeaseRenewedAt.Equal(o.Lease.RenewedAt)
+}
+
+// confirmedAt returns when the confirmation was granted.
+func (d *decider) confirmedAt() time.Time {
+	r, _ := d.c.confirmation(d.o)
+	return r.GrantedAt
+}
+
+// withConfirmation lets a manual confirmation replace a proof that no provider can give. It overrides a provider that
+// disagrees only if it is forced.
+func (c Case) withConfirmation(_ Policy, o Observation, v Verdict) Verdict {
+	r, vouched := c.confirmation(o)
+	if !vouched || v.Kind == VerdictOff || v.speaksAgainstOff() && !r.Force {
+		return v
+	}
+	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; the evidence alone: %s", r.words(), v.Message)}
+}
+
+// forced tells whether a person answers for the machine by force: the budget, the
+// quorum, other fencers and a cordon stand back, the API server's own knowledge of
+// the node does not (S4). Once the taint is on, there is nothing left to force.
+func (c Case) forced(o Observation) bool {
+	if c.State == Tainted {
+		return false
+	}
+	off, vouched := c.confirmation(o)
+	power, asked := c.counted(RequestPowerOff, o)
+	return vouched && off.Force || asked && power.Force
+}
+
+// modeNow is how far nodefence may go: as far as the policy says, or as far as a
+// person has asked for this one machine. Mode Observe gives way only to force.
+func (d *decider) modeNow() Mode {
+	mode := d.p.Mode
+	if r, asked := d.c.counted(RequestPowerOff, d.o); asked && (r.Force || mode != Observe) {
+		return Fence
+	}
+	if r, vouched := d.c.confirmation(d.o); vouched && r.Force {
+		return max(mode, Confirm)
+	}
+	return mode
+}
+
+// wanted tells whether a person wants the node dealt with although nothing on it has
+// to move.
+func (d *decider) wanted() bool {
+	_, off := d.c.confirmation(d.o)
+	_, power := d.c.counted(RequestPowerOff, d.o)
+	_, retire := d.retired()
+	return off || power || retire
+}

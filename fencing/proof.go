@@ -1,0 +1,141 @@
+package fencing
+
+import (
+	"slices"
+	"time"
+)
+
+// ProofKind says what a proof establishes, and how.
+type ProofKind uint8
+
+// The kinds of proof. Each may take the place of those before it.
+const (
+	// NoProof is the zero value.
+	NoProof ProofKind = iota
+	// ProofMachineOff means that a management path reported the machine as off for the whole proof window (S1).
+	ProofMachineOff
+	// ProofBootEnded means that a hardware watchdog has ended the boot. The machine may be on (S17).
+	ProofBootEnded
+	// ProofManual means that an operator confirmed that the machine is off.
+	ProofManual
+)
+
+var proofNames = [...]string{"", "MachineOff", "BootEnded", "Manual"}
+
+// String returns the kind's name.
+func (k ProofKind) String() string { return enumName(proofNames[:], uint8(k), "ProofKind") }
+
+// MarshalText returns the kind's name.
+func (k ProofKind) MarshalText() ([]byte, error) {
+	return enumMarshal(proofNames[:], uint8(k), "kind of proof")
+}
+
+// UnmarshalText accepts exactly the names that String returns.
+func (k *ProofKind) UnmarshalText(text []byte) error {
+	v, err := enumParse(proofNames[:], string(text), "kind of proof")
+	*k = ProofKind(v)
+	return err
+}
+
+// proofRules is everything in Decide that depends on the kind of proof. Check has its own implementation.
+type proofRules struct {
+	// reason is the reason of a verdict of Off that rests on this kind.
+	reason Reason
+	// judge returns the verdict, given the verdict of the kinds before this one.
+	judge func(Case, Policy, Observation, Verdict) Verdict
+	// since returns the time from which the boot is proved not to have run.
+	since func(*decider) time.Time
+	// refutedBy lists the evidence that shows the proof to have been wrong. Each function describes it, or returns "".
+	refutedBy []func(*decider) string
+	// obsolete reports whether the node has outlived the proof, so that the taint may be removed (S10).
+	obsolete func(*decider) bool
+	// permitsDeletion is set if the Node, and pods without a grace period, may be deleted on this proof (S15).
+	permitsDeletion bool
+	// unverified is set if no provider saw the boot end, so that a machine found on may never have been off.
+	unverified bool
+	// readiness reports whether a source could provide this proof if the node failed now.
+	readiness func(Policy, Source, Evidence, Access, *Observation) Readiness
+}
+
+func (k ProofKind) rules() proofRules {
+	//exhaustive:enforce
+	switch k {
+	case ProofMachineOff:
+		return proofRules{
+			reason: ReasonProvedOff, judge: Case.judgeSources, since: (*decider).offSince, readiness: powerReadiness,
+			refutedBy: []func(*decider) string{(*decider).bootAlive, (*decider).neverReset},
+			obsolete:  (*decider).newBoot, permitsDeletion: true,
+		}
+	case ProofBootEnded:
+		return proofRules{
+			reason: ReasonEnded, judge: Case.withWatchdog, since: (*decider).endedBy, readiness: watchdogReadiness,
+			refutedBy: []func(*decider) string{(*decider).bootAlive, (*decider).agentAlive},
+			obsolete:  (*decider).newBoot,
+		}
+	case ProofManual, NoProof:
+	}
+	return proofRules{
+		reason: ReasonConfirmedOff, judge: Case.withConfirmation, since: (*decider).confirmedAt,
+		refutedBy: []func(*decider) string{(*decider).bootAlive, (*decider).neverReset},
+		obsolete:  (*decider).newBoot, permitsDeletion: true, unverified: true,
+	}
+}
+
+// proofKinds lists the kinds in the order in which they are tried.
+var proofKinds = []ProofKind{ProofMachineOff, ProofBootEnded, ProofManual}
+
+// proof returns the kind of proof that the verdict rests on, or NoProof unless the verdict is Off.
+func (v Verdict) proof() ProofKind {
+	for _, k := range proofKinds {
+		if v.Kind == VerdictOff && v.Reason == k.rules().reason {
+			return k
+		}
+	}
+	return NoProof
+}
+
+// proves returns the kind of proof that the source can provide.
+func (s Source) proves() ProofKind {
+	if s.Watchdog {
+		return ProofBootEnded
+	}
+	return ProofMachineOff
+}
+
+// readsPower reports whether the source's readings contain a power state.
+func (s Source) readsPower() bool { return s.proves() == ProofMachineOff }
+
+// proof returns the kind of proof that the taint rests on. Earlier versions did not store it, and an adopted taint has none.
+// Without a provider's proof on record, a taint is treated like one that an operator confirmed.
+func (c *Case) proof() ProofKind {
+	switch w := c.Witness(c.Taint.Provider); {
+	case c.Taint.Proof != NoProof:
+		return c.Taint.Proof
+	case c.Taint.Provider == "":
+		return ProofManual
+	case w != nil && slices.ContainsFunc(w.Readings, func(e *Evidence) bool { return e.Watchdog.Bound > 0 }):
+		return ProofBootEnded
+	}
+	return ProofMachineOff
+}
+
+// unverified reports whether the taint is on the Node although no provider saw the boot end.
+func (c Case) unverified() bool { return c.Taint.on() && c.proof().rules().unverified }
+
+// recordProof stores what the taint rests on.
+func (d *decider) recordProof() {
+	t := &d.c.Taint
+	t.Provider, t.Proof = d.c.Verdict.Provider, d.c.Verdict.proof()
+	t.OffSince = t.Proof.rules().since(d)
+	if w := d.c.Witness(t.Provider); w != nil {
+		t.LastReset = w.Streak.LastReset
+	}
+}
+
+// offSince returns when the run of Off readings that decides the verdict began.
+func (d *decider) offSince() time.Time {
+	if w := d.c.Witness(d.c.Verdict.Provider); w != nil {
+		return w.Streak.First
+	}
+	return d.c.Taint.OffSince
+}

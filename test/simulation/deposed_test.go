@@ -1,0 +1,255 @@
+package simulation
+
+import (
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// pause freezes a process at one of its calls. If that is a call to the API server, it has passed all local checks, and is
+// sent when the process resumes.
+type pause struct {
+	at    int
+	lasts time.Duration
+	// unaware is set if the pause leaves no trace in the local clock, as with a suspended virtual machine. The process
+	// then believes that it has been renewing the leader's Lease all along.
+	unaware bool
+}
+
+// noticeBound is how long after resuming an unaware process may take to find out that it was deposed: one renewal period.
+const noticeBound = 4 * time.Second
+
+// pauseSoon plans a pause at one of the process's next calls.
+func (p *process) pauseSoon(next pause) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	next.at += p.calls
+	p.pause = next
+}
+
+// beginPause freezes the process. The caller holds its lock.
+func (p *process) beginPause() {
+	if p.frozen != nil {
+		return
+	}
+	p.frozen, p.resumes, p.unaware = make(chan struct{}), time.Now().Add(p.pause.lasts), p.pause.unaware
+	p.w.api.delayWatches(p.name, p.resumes)
+	time.AfterFunc(p.pause.lasts, p.thaw)
+}
+
+// pausedUnaware reports whether the process is frozen without knowing it, or resumed less than margin ago.
+func (p *process) pausedUnaware(margin time.Duration) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.unaware && (p.frozen != nil || margin > 0 && time.Since(p.resumes) < margin)
+}
+
+// writers records which leader last wrote each object.
+type writers struct {
+	// terms numbers the processes in the order in which they became the leader.
+	terms map[string]int
+	count int
+	last  map[types.UID]int
+}
+
+// checkWrite checks a write that the API server has accepted: it must not follow a later leader's write to the object (S8).
+func (w *world) checkWrite(p *process, c call, written object) {
+	guarded := c.resource == v1alpha1.FencingCases.Resource || c.resource == v1alpha1.FencingMachines.Resource || c.name == kube.StormLease
+	if !c.writes() || written == nil || !guarded && !c.election() {
+		return
+	}
+	leads := w.holder() == p.name
+	w.mu.Lock()
+	s := &w.writers
+	if s.terms == nil {
+		s.terms, s.last = map[string]int{}, map[types.UID]int{}
+	}
+	if leads && (s.count == 0 || s.terms[p.name] != s.count) {
+		s.count++
+		s.terms[p.name] = s.count
+	}
+	stale := guarded && s.terms[p.name] < s.last[written.GetUID()]
+	s.last[written.GetUID()] = s.terms[p.name]
+	w.mu.Unlock()
+	if stale {
+		w.violate("S8: the deposed %s has overwritten a later leader: %s", p.name, c)
+	}
+}
+
+// checkReport checks an Event or a notification: a process that can know that it was deposed sends none (S8).
+func (w *world) checkReport(p *process, what string) {
+	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.pausedUnaware(noticeBound) {
+		w.violate("S8: %s reports %s while %s leads", p.name, what, holder)
+	}
+}
+
+// A leader is paused at each of its calls in turn, and resumes after a successor has taken over. The world checks every
+// write and every report. The incident must end as if the first leader had died.
+func TestPauseAtEveryCall(t *testing.T) {
+	for name, road := range roads {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			config := surveyed(road.config) + channels
+			calls := callsOfLife(t, config, road.fail)
+			for i, c := range calls {
+				if testing.Short() && (!c.writes() || i%3 > 0) {
+					continue
+				}
+				for _, unaware := range []bool{false, true} {
+					t.Run(fmt.Sprintf("call %d, %s %s, unaware %t", i+1, c.verb, c.resource, unaware), func(t *testing.T) {
+						inWorld(t, func(w *world) {
+							w.config, w.told, w.everySecond = config, newReceiver(), w.deliverWatches
+							first := w.start()
+							first.pauseSoon(pause{at: i + 1, lasts: 80 * time.Second, unaware: unaware})
+							w.run(time.Second)
+							w.start()
+							w.wholeLife(road.fail)
+							w.run(90 * time.Second)
+							w.checkEnd(first)
+						})
+					})
+				}
+			}
+		})
+	}
+}
+
+// checkEnd checks that the incident left nothing behind, and that a deposed leader has exited.
+func (w *world) checkEnd(first *process) {
+	w.t.Helper()
+	if err := w.clean("node-1"); err != nil {
+		w.t.Error(err)
+	}
+	for _, fc := range w.cases() {
+		if fc.Status.State != "Closed" {
+			w.t.Errorf("case %s is %q", fc.Name, fc.Status.State)
+		}
+	}
+	if w.holder() != first.name && !first.ended() && !first.isFrozen() {
+		w.t.Errorf("%s was deposed and is still running", first.name)
+	}
+}
+
+// A leader sleeps through a storm. On waking it must neither take over its successor's cases nor end the storm.
+func TestDeposedLeaderLeavesAStormAlone(t *testing.T) {
+	for _, unaware := range []bool{false, true} {
+		t.Run(fmt.Sprintf("unaware %t", unaware), func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.config, w.told, w.everySecond = surveyed(fenceConfig)+channels, newReceiver(), w.deliverWatches
+				w.addNodes(6)
+				first := w.start()
+				w.run(time.Second)
+				second := w.start()
+				w.run(30 * time.Second)
+				first.pauseSoon(pause{at: 1, lasts: 2 * time.Minute, unaware: unaware})
+				w.hangAll(w.nodes[:4])
+				w.await(2*time.Minute, "taken over", func() bool { return w.holder() == second.name })
+				w.await(3*time.Minute, "resumed", func() bool { return !first.isFrozen() })
+				w.await(noticeBound+5*time.Second, "exited", first.ended)
+			})
+		})
+	}
+}
+
+// A taint's patch is delayed on its way. Meanwhile the BMC stops reporting Off, and the intent is withdrawn. The patch must
+// fail when it arrives, although nothing else has changed the Node.
+func TestWithdrawnTaintCannotArrive(t *testing.T) {
+	for name, leaderDies := range map[string]bool{"the same leader": false, "the next leader": true} {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				sent := make(chan struct{}, 100)
+				w.travelTime = func(c call) time.Duration {
+					if c.verb != "patch" || c.revokes() {
+						return time.Millisecond
+					}
+					sent <- struct{}{}
+					return 55 * time.Second
+				}
+				p := w.start()
+				w.run(30 * time.Second)
+				w.hang("node-1")
+				w.lie(0, "node-1")
+				w.await(2*time.Minute, "sent", func() bool { return len(sent) > 0 })
+				w.lie(time.Second, "node-1")
+				if leaderDies {
+					p.kill()
+					w.start()
+				}
+				if w.until(3*time.Minute, func() bool { return w.tainted("node-1") }) {
+					t.Errorf("the withdrawn taint arrived: %s", w.describe())
+				}
+				if n := w.node("node-1"); len(n.Annotations) != 1 {
+					t.Errorf("the Node is left with the annotations %v", n.Annotations)
+				}
+			})
+		})
+	}
+}
+
+// The leader's patch of the taint fails, so it tries again without storing anything. Meanwhile it is deposed, and its clock
+// shows nothing of that. Only the API server can stop it.
+func TestFinalCheckConfirmsTheLeadership(t *testing.T) {
+	inWorld(t, func(w *world) {
+		p := w.start()
+		w.run(30 * time.Second)
+		var deposed atomic.Bool
+		w.intercept(func(c call) error {
+			if c.verb == "patch" && !deposed.Load() {
+				return errTooBusy
+			}
+			if c.election() && c.verb == "update" && deposed.Load() {
+				time.Sleep(5 * time.Second) // The renewal that would reveal it is slow.
+			}
+			return nil
+		})
+		w.crash("node-1")
+		w.await(2*time.Minute, "intended", func() bool { return w.state("node-1") == "Tainting" })
+		w.deposeFor("another")
+		deposed.Store(true)
+		w.await(time.Minute, "exited", p.ended)
+		if w.taints > 0 {
+			t.Error("the deposed leader has tainted the node")
+		}
+	})
+}
+
+// deposeFor gives the leader's Lease to another process.
+func (w *world) deposeFor(holder string) {
+	o, err := w.api.get(leasesResource, electionNamespace, w.election.Name)
+	if err != nil {
+		w.t.Fatal(err)
+	}
+	l := ownCopy(o).(*coordinationv1.Lease)
+	l.Spec.HolderIdentity = &holder
+	w.update(leasesResource, l)
+}
+
+// An earlier leader's open case arrives after this leader has listed the cases. It is continued, not replaced.
+func TestLateCaseIsContinued(t *testing.T) {
+	inWorld(t, func(w *world) {
+		first := w.start()
+		w.run(30 * time.Second)
+		w.dead("node-1")
+		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") != "" })
+		first.kill()
+		stored := w.rawCases()[0]
+		opened := w.newestCase("node-1").Status.OpenedAt
+		w.remove(v1alpha1.FencingCases, "", stored.GetName())
+		w.once(func(c call) bool { return c.verb == "create" && c.name == stored.GetName() }, func() error {
+			_, err := w.api.create(v1alpha1.FencingCases, stored.DeepCopy())
+			return err
+		})
+		w.start()
+		w.run(3 * time.Minute)
+		if got := w.newestCase("node-1").Status.OpenedAt; !got.Equal(opened) {
+			t.Errorf("the case was opened at %s, and now says %s", opened, got)
+		}
+	})
+}

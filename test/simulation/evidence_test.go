@@ -1,0 +1,378 @@
+package simulation
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// surveyed enables the periodic check in a configuration.
+func surveyed(config string) string { return strings.Replace(config, "every: 0s", "every: 1m", 1) }
+
+// deliverWatches delivers the watch events whose delay is over.
+func (w *world) deliverWatches() {
+	for w.api.deliver() {
+		time.Sleep(time.Microsecond)
+	}
+}
+
+// pages counts the Events on a node that say that its workloads may be running twice.
+func (w *world) pages(node string) int {
+	return len(w.eventsOf("Node", node, string(fencing.ReasonContradiction))) + len(w.eventsOf("Node", node, string(fencing.ReasonWordDoubted)))
+}
+
+// forEach runs a simulation for each of the named variants.
+func forEach[V any](t *testing.T, variants map[string]V, run func(*world, V)) {
+	t.Helper()
+	for name, v := range variants {
+		t.Run(name, func(t *testing.T) {
+			inWorld(t, func(w *world) {
+				w.forgetful = true
+				run(w, v)
+			})
+		})
+	}
+}
+
+// Kubelets stop one after another, as when their certificates expire, while every machine stays healthy. The machines that
+// nodefence has powered off count against the limits, and a storm is raised (S6).
+func TestTrickleOfFailuresStopsAtTheLimit(t *testing.T) {
+	type variant struct {
+		nodes, zone, failing, limit int
+		between                     func(*world)
+	}
+	forEach(t, map[string]variant{
+		"in the cluster": {nodes: 5, failing: 4, limit: 2},
+		"in a zone":      {nodes: 12, zone: 4, failing: 4, limit: 2},
+		"with a new leader each time": {nodes: 5, failing: 4, limit: 2, between: func(w *world) {
+			w.processes[len(w.processes)-1].kill()
+			w.start()
+		}},
+		"with the cases deleted": {nodes: 5, failing: 4, limit: 2, between: func(w *world) {
+			for _, fc := range w.cases() {
+				w.remove(v1alpha1.FencingCases, "", fc.Name)
+			}
+		}},
+	}, func(w *world, v variant) {
+		w.config = fenceConfig
+		w.addGroups(v.nodes, v.zone, zoneLabel)
+		w.start()
+		w.run(30 * time.Second)
+		off := func() (n int) {
+			for _, node := range w.nodes {
+				n += w.machine(node).timesPoweredOff()
+			}
+			return n
+		}
+		for _, node := range w.nodes[:v.failing] {
+			w.hang(node)
+			w.run(7 * time.Minute)
+			if v.between != nil {
+				v.between(w)
+			}
+		}
+		if off() != v.limit || len(w.toldOfStorm(fencing.ReasonStorm)) == 0 {
+			w.t.Fatalf("%d machines were powered off, want %d; %d storm alerts", off(), v.limit, len(w.toldOfStorm(fencing.ReasonStorm)))
+		}
+		w.boot("node-1")
+		w.remove(nodesResource, "", "node-2")
+		w.boot("node-4")
+		w.await(12*time.Minute, "powering off again once the nodes are back or retired", func() bool { return off() > v.limit })
+	})
+}
+
+// Renewals that were sent before a power loss arrive after the BMC has reported it. They contradict nothing (S11).
+func TestLateRenewalsContradictNothing(t *testing.T) {
+	variants := map[string]int{}
+	for late := 1; late <= 4; late++ {
+		variants[fmt.Sprintf("%d late", late)] = late
+	}
+	forEach(t, variants, func(w *world, late int) {
+		w.config, w.everySecond = surveyed(baseConfig)+"  proof: {watch: 5s}\n  taint: {fast: true}\n", w.deliverWatches
+		w.run(2 * time.Second)
+		p := w.start()
+		w.run(38 * time.Second)
+		w.api.delayWatches(p.name, time.Now().Add(time.Duration(late)*leasePeriod))
+		w.run(time.Duration(late-1)*leasePeriod + time.Second)
+		w.crash("node-1")
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// wrongProofs are the ways in which a running node-1 comes to be tainted.
+var wrongProofs = map[string]func(*world){
+	"a BMC that still reports Off": func(w *world) { w.lie(0, "node-1") },
+	"a BMC that no longer responds": func(w *world) {
+		w.lie(0, "node-1")
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.mute("node-1")
+	},
+	"a manual confirmation": func(w *world) {
+		w.mute("node-1")
+		w.run(time.Minute)
+		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+	},
+}
+
+// Renewals from the boot that was proved to have ended refute the proof, whatever the Ready condition says (S11).
+func TestRenewalsFromTheSameBootRefuteAnyProof(t *testing.T) {
+	for ready, bound := range map[string]time.Duration{"True": 5 * time.Second, "False": 15 * time.Second, "Unknown": 65 * time.Second} {
+		t.Run("Ready "+ready, func(t *testing.T) {
+			forEach(t, wrongProofs, func(w *world, prove func(*world)) {
+				w.deceived = func(string) bool { return true }
+				w.start()
+				w.run(30 * time.Second)
+				w.hang("node-1")
+				prove(w)
+				w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+				w.run(time.Minute)
+				k := w.kubelets["node-1"]
+				k.running, k.unwell = true, ready == "False"
+				if ready == "Unknown" {
+					k.postsFrom = time.Now().Add(time.Hour)
+				}
+				w.await(bound, "refuted", func() bool { return w.pages("node-1") > 0 && !w.tainted("node-1") })
+			})
+		})
+	}
+}
+
+// A rebooted kubelet renews its Lease for a while before it reports its new boot ID. That refutes nothing.
+func TestRenewalsOfAnUnreportedBootRefuteNothing(t *testing.T) {
+	forEach(t, map[string]bool{"proved by the BMC": false, "confirmed manually": true}, func(w *world, manual bool) {
+		w.start()
+		w.run(30 * time.Second)
+		w.crash("node-1")
+		if manual {
+			wrongProofs["a manual confirmation"](w)
+		}
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.mute("node-1")
+		w.run(time.Minute)
+		w.boot("node-1")
+		w.kubelets["node-1"].postsFrom = time.Now().Add(45 * time.Second)
+		w.await(3*time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		if w.pages("node-1") > 0 {
+			w.t.Errorf("an ordinary reboot was taken for a contradiction: %s", w.describe())
+		}
+	})
+}
+
+// A provider fails in any way, and then reports a running machine as off for a minute (S1).
+func TestAnyFailureNeedsTheLongWindow(t *testing.T) {
+	kinds := map[string]fencing.FailureKind{}
+	for _, k := range []fencing.FailureKind{fencing.Busy, fencing.Failed, fencing.Malformed, fencing.Unauthorized, fencing.Untrusted, fencing.NotFound} {
+		kinds[k.String()] = k
+	}
+	forEach(t, kinds, func(w *world, kind fencing.FailureKind) {
+		w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		w.run(time.Minute)
+		w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{Kind: kind, Message: "the service is starting"} })
+		w.run(7 * time.Second)
+		w.lie(time.Minute, "node-1")
+		w.run(2 * time.Minute)
+		if w.taints > 0 {
+			w.t.Errorf("a running machine was tainted: %s", w.describe())
+		}
+	})
+}
+
+// One BMC is reached by two protocols. While it restarts, one of them fails and the other reports Off (S1).
+func TestRestartOnOnePathCountsForTheWholeBMC(t *testing.T) {
+	config := strings.Replace(baseConfig, "groups:", "- name: ipmi\n  driver: scripted\n  credentials:\n    secret: {namespace: nodefence, name: bmc}\ngroups:", 1) +
+		"  combine: Any\n  also:\n  - provider: ipmi\n    machine: {template: '{{ index .Annotations \"example.com/bmc\" }}:6230'}\n"
+	forEach(t, map[string]bool{"during the case": false, "before the case": true}, func(w *world, before bool) {
+		w.config = surveyed(config)
+		for _, node := range w.nodes {
+			w.machines[addressOf(node)+":6230"] = &machine{power: fencing.On, uuid: uuidOf(node), latency: 50 * time.Millisecond}
+		}
+		ipmi := w.machines[addressOf("node-1")+":6230"]
+		w.start()
+		w.run(2 * time.Minute)
+		if before {
+			ipmi.set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Busy} })
+			w.run(2 * time.Minute)
+			w.hang("node-1")
+			ipmi.set(func(m *machine) {
+				m.failure, m.says, m.saysUntil = fencing.Failure{}, fencing.Off, time.Now().Add(90*time.Second)
+			})
+			w.lie(90*time.Second, "node-1")
+		} else {
+			w.hang("node-1")
+			w.run(30 * time.Second)
+			ipmi.set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable} })
+			w.lie(90*time.Second, "node-1")
+		}
+		w.run(3 * time.Minute)
+		if w.taints > 0 {
+			w.t.Errorf("a running machine was tainted: %s", w.describe())
+		}
+	})
+}
+
+// A management server is verified against a healthy machine even if only one node fails (S6).
+func TestSharedServerIsVerifiedForASingleFailure(t *testing.T) {
+	type variant struct {
+		fail func(*world)
+		// within is how soon the node is tainted; zero for never.
+		within time.Duration
+	}
+	forEach(t, map[string]variant{
+		"a power loss is no slower": {func(w *world) { w.crash("node-1") }, 51 * time.Second},
+		"the server reports everything as off": {func(w *world) {
+			w.hang("node-1")
+			w.lie(0, w.nodes...)
+		}, 0},
+		"the first machines asked cannot be read": {func(w *world) {
+			w.mute(w.nodes[1:7]...)
+			w.crash("node-1")
+		}, time.Minute},
+		"no other machine can be read": {func(w *world) {
+			w.mute(w.nodes[1:]...)
+			w.crash("node-1")
+		}, 150 * time.Second},
+	}, func(w *world, v variant) {
+		w.config = managerConfig
+		w.addNodes(8)
+		w.start()
+		w.run(31 * time.Second)
+		v.fail(w)
+		if tainted := w.until(cmp.Or(v.within, 5*time.Minute), func() bool { return w.tainted("node-1") }); tainted != (v.within > 0) {
+			w.t.Errorf("tainted: %t; %s", tainted, w.describe())
+		}
+	})
+}
+
+// A path that has reported a running machine as off stays contradicted, however the configuration names it (S11).
+func TestContradictionStaysWithThePath(t *testing.T) {
+	rename := func(config string) string { return strings.ReplaceAll(config, "bmcs", "idrac") }
+	restart := func(w *world, p *process) {
+		p.kill()
+		w.config = rename(w.config)
+		w.start()
+	}
+	type variant struct {
+		notReady, duringCase bool
+		change               func(*world, *process)
+	}
+	forEach(t, map[string]variant{
+		"renamed":                           {change: func(w *world, p *process) { p.reload(rename(w.config)) }},
+		"renamed during the case":           {duringCase: true, change: func(w *world, p *process) { p.reload(rename(w.config)) }},
+		"renamed with a new leader":         {change: restart},
+		"the same during the case":          {duringCase: true, change: restart},
+		"found while the node was NotReady": {notReady: true, change: func(*world, *process) {}},
+		"the same with a new leader":        {notReady: true, change: restart},
+		"moved to another group": {change: func(w *world, p *process) {
+			p.reload(strings.Replace(rename(w.config), "name: workers", "name: storage", 1))
+		}},
+	}, func(w *world, v variant) {
+		w.config = surveyed(baseConfig)
+		p := w.start()
+		w.run(90 * time.Second)
+		w.kubelets["node-1"].unwell = v.notReady
+		w.run(20 * time.Second)
+		w.lie(0, "node-1")
+		w.run(4 * time.Minute)
+		w.hang("node-1")
+		if v.duringCase {
+			w.run(90 * time.Second)
+		}
+		v.change(w, p)
+		w.run(4 * time.Minute)
+		if w.taints > 0 || w.heldFor("node-1") != string(fencing.ReasonOffWhileReady) {
+			w.t.Errorf("%d taints: %s", w.taints, w.describe())
+		}
+	})
+}
+
+// A contradicted path is read again within a minute, so that it can prove a real failure once it has recovered.
+func TestContradictedPathIsReadAgainWithinAMinute(t *testing.T) {
+	forEach(t, map[string]func(*world, *process){
+		"while the node is Ready":    func(*world, *process) {},
+		"while the node is NotReady": func(w *world, _ *process) { w.kubelets["node-1"].unwell = true },
+		"after the node was unresponsive": func(w *world, _ *process) {
+			w.hang("node-1")
+			w.run(time.Minute)
+			w.kubelets["node-1"].running = true
+		},
+		"by the next leader": func(w *world, p *process) {
+			p.kill()
+			w.start()
+			w.run(30 * time.Second)
+		},
+		"without the periodic check": func(_ *world, p *process) { p.reload(baseConfig) },
+	}, func(w *world, change func(*world, *process)) {
+		w.config = surveying("15m")
+		w.lie(0, "node-1")
+		p := w.start()
+		w.run(3 * time.Minute)
+		change(w, p)
+		w.run(15 * time.Second)
+		w.lie(time.Second, "node-1")
+		w.run(61 * time.Second)
+		w.crash("node-1")
+		w.await(promisedAlone, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// A machine whose kubelet announced a shutdown gets twice powerOff.startWithin, even if its BMC reports no restart (S5).
+func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
+	forEach(t, map[string]bool{"seen by the leader": false, "seen only by the standby": true}, func(w *world, leaderDies bool) {
+		w.config = surveyed(fenceConfig)
+		m := w.machine("node-1")
+		m.set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-time.Hour) })
+		p := w.start()
+		w.run(2 * time.Minute)
+		m.set(func(m *machine) { m.resetAt = time.Now() }) // The BMC is seen to report a restart.
+		w.boot("node-1")
+		w.run(3 * time.Minute)
+		w.election.After = time.Minute // It becomes the leader only after Ready was set to Unknown.
+		w.start()
+		if w.run(time.Second); leaderDies {
+			p.kill()
+		}
+		w.hang("node-1")
+		w.announce("node-1")
+		poweredOff := func() bool { return m.timesPoweredOff() > 0 }
+		if w.until(9*time.Minute, poweredOff) {
+			w.t.Errorf("it was powered off while it shut down: %s", w.describe())
+		}
+		w.await(3*time.Minute, "powered off after the wait", poweredOff)
+	})
+}
+
+// After a manual confirmation the BMC responds again, and reports On. Only a machine that may never have been off pages.
+func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
+	type variant struct {
+		reportsReset bool
+		// resetAgo is the age of the last reset, and pagesAfter when the critical alert is due; zero for never.
+		resetAgo, pagesAfter time.Duration
+	}
+	forEach(t, map[string]variant{
+		"the BMC reports the start":        {reportsReset: true},
+		"the BMC reports no reset time":    {pagesAfter: 5 * time.Minute},
+		"the BMC reports an earlier reset": {reportsReset: true, resetAgo: time.Hour, pagesAfter: time.Minute},
+	}, func(w *world, v variant) {
+		w.start()
+		w.run(30 * time.Second)
+		w.dead("node-1")
+		w.run(time.Minute)
+		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		w.run(2 * time.Minute)
+		w.machine("node-1").set(func(m *machine) {
+			m.failure, m.power, m.tellsReset, m.resetAt = fencing.Failure{}, fencing.On, v.reportsReset, time.Now().Add(-v.resetAgo)
+		})
+		back := time.Now()
+		paged := w.until(8*time.Minute, func() bool { return w.pages("node-1") > 0 })
+		if after := time.Since(back); paged != (v.pagesAfter > 0) || paged && (after < v.pagesAfter || after > v.pagesAfter+40*time.Second) {
+			w.t.Errorf("paged: %t, after %s: %s", paged, after, w.describe())
+		}
+	})
+}
