@@ -23,9 +23,8 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	if before.NodeUID != string(n.UID) {
 		before = v1alpha1.FencingMachineStatus{} // another Node of the same name
 	}
-	s := v1alpha1.FencingMachineStatus{
-		NodeUID: string(n.UID), Group: a.Policy.Group, Mode: a.Policy.Mode.String(), Conditions: slices.Clone(before.Conditions),
-	}
+	s := v1alpha1.FencingMachineStatus{NodeUID: string(n.UID), Conditions: slices.Clone(before.Conditions)}
+	s.Group, s.Mode = groupAndMode(a)
 	for _, w := range a.Ways {
 		if w.Watchdog {
 			s.Watchdog = cover(f.byProvider[w.Provider])
@@ -52,6 +51,14 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	return s
 }
 
+// groupAndMode returns the values that a FencingMachine shows. Both are empty if no group selects the node.
+func groupAndMode(a fleet.Assignment) (group, mode string) {
+	if !a.Managed {
+		return "", ""
+	}
+	return a.Policy.Group, a.Policy.Mode.String()
+}
+
 // cover says whether a machine's watchdog could prove a failure now.
 func cover(f finding) string {
 	if !f.result.Ready() {
@@ -61,7 +68,8 @@ func cover(f finding) string {
 }
 
 // unsurveyed is what is known of a machine that is not read while its node is well.
-func unsurveyed(s v1alpha1.FencingMachineStatus) v1alpha1.FencingMachineStatus {
+func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.FencingMachineStatus {
+	s.Group, s.Mode = groupAndMode(a)
 	s.Conditions = slices.Clone(s.Conditions)
 	s.Watchdog = ""
 	apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionUnknown, Reason: "NotSurveyed",

@@ -151,10 +151,15 @@ func (s *Survey) enrol(now time.Time) {
 	s.changed = map[string]bool{}
 	for _, name := range names {
 		n := s.reporting(name)
-		_, enrolled := s.nodes[name]
+		k, enrolled := s.nodes[name]
 		switch {
 		case n != nil && !enrolled:
 			s.nodes[name] = &surveyed{due: now.Add(spread(name, now, s.first(n, len(all()))))}
+		case n != nil && s.outdated(n):
+			if due := now.Add(spread(name, now, s.first(n, len(all())))); due.Before(k.due) {
+				k.due = due
+			}
+			k.again = k.asking
 		case n == nil && enrolled:
 			delete(s.nodes, name)
 			s.forget(name)
@@ -186,18 +191,28 @@ const recheckAfter = machines.SurveyAgain - surveyTick
 // firstEach is how much time the first look at each machine adds to that at all of them.
 const firstEach = time.Second
 
-// first is the span within which a new node's machine is asked. One of which it is not known yet whether it could be fenced
-// waits for no whole period, where there are few: somebody has just installed nodefence, and wants to see what it sees.
+// first returns the period within which a node's machine is read. If its FencingMachine is missing or outdated, that is
+// less than the check interval: an operator has just installed or reconfigured nodefence and is waiting for the result.
 func (s *Survey) first(n *corev1.Node, nodes int) time.Duration {
 	if s.doubted(n.Name) {
 		return surveyTick
 	}
 	every := period(s.c.Fleet.Assign(n).Policy)
 	known, _ := s.c.Memory.Machines.Get(n.Name)
-	if c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable); c == nil || c.Status == metav1.ConditionUnknown {
+	if c := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable); c == nil || c.Status == metav1.ConditionUnknown || s.outdated(n) {
 		return min(every, time.Duration(nodes)*firstEach)
 	}
 	return every
+}
+
+// outdated reports whether the node's FencingMachine shows a group or mode that no longer applies.
+func (s *Survey) outdated(n *corev1.Node) bool {
+	known, stored := s.c.Memory.Machines.Get(n.Name)
+	if stored == nil {
+		return false
+	}
+	group, mode := groupAndMode(s.c.Fleet.Assign(n))
+	return known.Group != group || known.Mode != mode
 }
 
 // ask reads one machine, unless a case reads it already: then that is what counts. With news, the status is to be kept.
@@ -205,7 +220,7 @@ func (s *Survey) ask(ctx context.Context, n *corev1.Node) (status v1alpha1.Fenci
 	a := s.c.Assign(n, fencing.Case{})
 	kase, _ := s.c.Memory.Cases.Get(n.Name)
 	if a.Policy.SurveyEvery == 0 {
-		s.leave(ctx, n)
+		s.leave(ctx, n, a)
 	}
 	if kase.Open() || a.Policy.SurveyEvery == 0 {
 		if !kase.Open() && s.doubted(n.Name) {
@@ -278,10 +293,10 @@ func (s *Survey) askOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w
 
 // leave stops telling of a machine that is not surveyed any more. What was learned of
 // it stays.
-func (s *Survey) leave(ctx context.Context, n *corev1.Node) {
+func (s *Survey) leave(ctx context.Context, n *corev1.Node, a fleet.Assignment) {
 	s.forget(n.Name)
 	if known, stored := s.c.Memory.Machines.Get(n.Name); stored != nil {
-		s.c.Store.Note(ctx, n, unsurveyed(known))
+		s.c.Store.Note(ctx, n, unsurveyed(known, a))
 	}
 }
 

@@ -155,9 +155,9 @@ func plant(dir string, edits []edit) (undo func(), err error) {
 	return undo, nil
 }
 
-// lastTime gives, for each mutation, what has noticed it as docs/mutations.md has it: the suite, with that test alone.
+// lastTime returns, for each mutation, the test that caught it according to results.md.
 func lastTime(dir string) (map[string]suite, error) {
-	page, err := os.ReadFile(filepath.Join(dir, "docs", "mutations.md"))
+	page, err := os.ReadFile(filepath.Join(dir, "test", "mutations", "results.md"))
 	if err != nil {
 		return nil, err
 	}
@@ -244,7 +244,7 @@ func output(ctx context.Context, dir string, s suite) (failed string, out []byte
 
 // copyTree copies what the tests of the core and the controller need.
 func copyTree(to, from string) error {
-	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/peers", "test/search", "test/simulation"} {
+	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/mutations", "test/peers", "test/search", "test/simulation"} {
 		err := filepath.WalkDir(filepath.Join(from, part), func(path string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err

@@ -8,13 +8,13 @@ import (
 
 // TestNoMutationWaitsForTheNight: each rule of safety that is switched off is noticed by a test that `make test` runs.
 func TestNoMutationWaitsForTheNight(t *testing.T) {
-	page, err := os.ReadFile("../../docs/mutations.md")
+	page, err := os.ReadFile("../mutations/results.md")
 	if err != nil {
 		t.Fatal(err)
 	}
 	rows := regexp.MustCompile(`(?m)^\| (S\d+ \| .+?) \| .+? \((Test\w+).*\) \|$`).FindAllStringSubmatch(string(page), -1)
 	if len(rows) < 100 {
-		t.Fatalf("docs/mutations.md names only %d tests", len(rows))
+		t.Fatalf("results.md names only %d tests", len(rows))
 	}
 	nightly := regexp.MustCompile("^(" + longSimulations + ")$|" + measurements)
 	for _, row := range rows {

@@ -95,6 +95,47 @@ func TestMachinesAreLearned(t *testing.T) {
 	})
 }
 
+// TestMachinesShowTheCurrentMode checks that a configuration change reaches the FencingMachines without waiting for the
+// periodic check, and that it causes one write per machine.
+func TestMachinesShowTheCurrentMode(t *testing.T) {
+	for name, tt := range map[string]struct {
+		edits       []string
+		restart     bool
+		group, mode string
+	}{
+		"mode":                    {edits: []string{"mode: Confirm", "mode: Fence"}, group: "workers", mode: "Fence"},
+		"mode, with a new leader": {edits: []string{"mode: Confirm", "mode: Fence"}, restart: true, group: "workers", mode: "Fence"},
+		"group":                   {edits: []string{"name: workers", "name: storage"}, group: "storage", mode: "Confirm"},
+		"periodic check disabled": {edits: []string{"mode: Confirm", "mode: Observe", "15m", "0s"}, group: "workers", mode: "Observe"},
+		"no group":                {edits: []string{"pool: workers", "pool: other"}},
+	} {
+		t.Run(name, func(t *testing.T) {
+			learning(t, "Confirm", func(w *world, p *process) {
+				writes := w.machineWrites()
+				w.config = strings.NewReplacer(tt.edits...).Replace(w.config)
+				if tt.restart {
+					if err := p.stop(); err != nil {
+						t.Fatal(err)
+					}
+					w.start()
+				} else {
+					p.reload(w.config)
+				}
+				w.run(20 * time.Second)
+				for _, node := range w.nodes {
+					if s := w.learned(node).Status; s.Group != tt.group || s.Mode != tt.mode {
+						t.Errorf("%s shows group %q and mode %q, want %q and %q", node, s.Group, s.Mode, tt.group, tt.mode)
+					}
+				}
+				w.run(time.Hour)
+				if n := w.machineWrites() - writes; n != len(w.nodes) {
+					t.Errorf("%d writes for %d machines", n, len(w.nodes))
+				}
+			})
+		})
+	}
+}
+
 // TestLearnedSerialProves: the next leader knows a machine by what an earlier one has
 // learned, although its BMC tells no UUID any more (S3).
 func TestLearnedSerialProves(t *testing.T) {
