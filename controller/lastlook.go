@@ -131,6 +131,7 @@ func (c *Controller) liveLease(ctx context.Context, node string) (fencing.LeaseF
 	}
 	f := kube.LeaseFacts(l)
 	if f.Exists {
+		f.Direct = true
 		f.SeenAt = c.memory.Renewals.Observe(node, f, c.clock.Now())
 	}
 	return f, nil

@@ -12,11 +12,11 @@ type Heard = PathRecord
 // Deprecated: use PathRecord.After.
 func (w Watched) After(r *Reading) Watched { return w.after(r) }
 
-// The two functions below serve callers and journals that predate LeaseFacts.Sent. Both leave a Lease that has it alone.
+// The two functions below serve callers and journals that predate LeaseFacts.Sent. Both leave a tracked Lease alone.
 
 // inferSent assumes a running kubelet if a renewal was first seen more than one and a half renewal periods after the Off.
 func (h PathRecord) inferSent(l LeaseFacts) LeaseFacts {
-	if l.Sent[0].IsZero() && l.SeenAt.Sub(h.OffSince) > l.LateAfter(0) {
+	if !l.Tracked && l.SeenAt.Sub(h.OffSince) > l.LateAfter(0) {
 		for i := range l.Sent {
 			l.Sent[i] = l.SeenAt
 		}
@@ -28,7 +28,7 @@ func (h PathRecord) inferSent(l LeaseFacts) LeaseFacts {
 func (c *Case) inferSent(l LeaseFacts) LeaseFacts {
 	for i := range c.Witnesses {
 		switch w := &c.Witnesses[i]; {
-		case !l.Sent[0].IsZero(), w.Streak.Count == 0:
+		case l.Tracked, w.Streak.Count == 0:
 			w.LateRenewal = time.Time{}
 		case w.LateRenewal.IsZero() && !l.RenewedAt.Equal(w.Streak.LeaseRenewedAt):
 			w.LateRenewal = l.RenewedAt

@@ -17,26 +17,31 @@ const (
 	// maxWatchLag is the longest that a renewal is assumed to take to reach the controller. A larger apparent delay is a
 	// step of the kubelet's clock.
 	maxWatchLag = 2 * time.Minute
+	// maxCatchUp bounds how much later a renewal is dated than the kubelet's clock implies.
+	maxCatchUp = 1250 * time.Millisecond
 )
 
 // Next returns the facts after the controller has seen the Lease as read at now. It maintains SeenAt and Sent.
 func (l LeaseFacts) Next(read LeaseFacts, now time.Time) LeaseFacts {
-	read.SeenAt, read.Sent = l.SeenAt, l.Sent
+	read.SeenAt, read.Sent, read.Tracked = l.SeenAt, l.Sent, true
 	if l.SeenAt.IsZero() {
 		read.SeenAt = now // The first renewal seen may be of any age, so it is not recorded in Sent.
 		return read
 	}
 	step := read.RenewedAt.Sub(l.RenewedAt)
 	if step == 0 {
+		read.Direct = read.Direct && l.Direct
 		return read
 	}
 	// A stalled watch delivers old renewals late, so their spacing on the kubelet's clock dates them better than their
-	// arrival does. The extra eighth lets the estimate catch up with a slow clock.
-	sent := cmp.Or(l.Sent[0], l.SeenAt).Add(step).Add(step.Abs() / 8)
-	if sent.After(now) || now.Sub(sent) > maxWatchLag {
+	// arrival does. The estimate catches up with a slow clock, but only as time passes here: not during a burst.
+	sent := cmp.Or(l.Sent[0], l.SeenAt).Add(step).Add(min(now.Sub(l.SeenAt)/8, maxCatchUp))
+	// The watch delivers renewals in order. So an older time is a step of the kubelet's clock, unless a direct read is involved.
+	replayed := step < 0 && (l.Direct || read.Direct)
+	if sent.After(now) || now.Sub(sent) > maxWatchLag || step < 0 && !replayed {
 		sent = now
 	}
-	if step > 0 { // Otherwise the watch is replaying renewals that a direct read has overtaken.
+	if !replayed {
 		copy(read.Sent[1:], l.Sent[:])
 	}
 	read.SeenAt, read.Sent[0] = now, sent

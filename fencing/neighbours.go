@@ -92,7 +92,7 @@ const (
 // askNeighbours has the healthy neighbours read until the workloads have moved, because a fault that began with the silent
 // nodes' machines may reach the others later.
 func (d *decider) askNeighbours() {
-	proving := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting
+	proving := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting || d.c.State == Recovering
 	if !proving && (d.c.State != Tainted || d.c.unverified() || !d.c.Moving() && !d.deletionDue()) {
 		return
 	}

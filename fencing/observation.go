@@ -151,6 +151,10 @@ type LeaseFacts struct {
 	// Sent holds the latest times, by the controller's clock, at which the kubelet can have sent its last renewals, newest
 	// first. Next maintains it. A leader must clear the times from before its term, because the case has another clock's.
 	Sent [keptRenewals]time.Time `json:",omitzero"`
+	// Tracked is set by Next. It tells an empty Sent from one that the caller does not maintain.
+	Tracked bool `json:",omitzero"`
+	// Direct is set if this renewal was read from the API server, and the watch has not delivered it yet.
+	Direct bool `json:",omitzero"`
 	// Duration is how long the kubelet says that a renewal counts (its setting
 	// nodeLeaseDurationSeconds); zero where it does not say so.
 	Duration time.Duration

@@ -162,16 +162,15 @@ func (d *decider) stepRecovering() {
 //
 // If no provider saw the machine off, it may have been running all along, which is a critical alert (S11). But power
 // returning looks the same. A reset reported since the failure settles the question, and an older one confirms the doubt.
-// Without a reset time, the machine gets its time to boot before the warning becomes critical.
+// Without a usable reset time, the machine gets its time to boot before the warning becomes critical.
 func (d *decider) holdUntilBack() {
-	e, _ := d.c.Deciding()
-	reset := e.Hints.LastReset
-	if !d.c.unverified() || reset.After(d.c.OpenedAt) {
+	restarted, known := d.restarted()
+	if !d.c.unverified() || restarted {
 		d.holdForVerdict(d.p.MaxWait)
 		return
 	}
 	booted := d.c.Taint.RecoveringSince.Add(d.startWithin())
-	if !d.c.Verdict.Kind.alive() || reset.Before(plausible) && d.o.Now.Before(booted) {
+	if !d.c.Verdict.Kind.alive() || !known && d.o.Now.Before(booted) {
 		d.wake(booted)
 		d.holdForVerdict(d.p.PowerOffAfter)
 		return

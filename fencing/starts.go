@@ -72,6 +72,26 @@ func (k Starts) hang(e Evidence, bootID string) bool {
 	return k.Tells && k.BootID == bootID && e.Power == On && !e.Failed() && e.Hints.LastReset.Equal(k.Reset)
 }
 
+// restarted reports whether the machine was reset after its node failed, and whether its provider's reset time can tell.
+// The provider's clock may be wrong, so a change since the node was healthy counts for more than the time itself.
+func (d *decider) restarted() (restarted, known bool) {
+	e, _ := d.c.Deciding()
+	var before Starts
+	for _, s := range d.o.Sources {
+		if s.Provider == e.Provider {
+			before = s.Starts
+		}
+	}
+	switch reset := e.Hints.LastReset; {
+	case reset.Before(plausible), before.Unsteady:
+	case before.BootID != "" && before.BootID == d.c.boot():
+		return !reset.Equal(before.Reset), true
+	case reset.Before(e.AnsweredAt.Add(resetLag)):
+		return reset.After(d.c.OpenedAt), true
+	}
+	return false, false
+}
+
 // starting tells whether a machine says itself that its firmware is at work. What comes after that stays
 // so on some machines when all has long started (Redfish ComputerSystem.BootProgress.LastState, DSP0268).
 func (h Hints) starting() bool {

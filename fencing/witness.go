@@ -26,7 +26,7 @@ type Witness struct {
 	// certainly off; zero while it has not. ChassisOn is set once that has lasted.
 	ChassisOnSince time.Time
 	ChassisOn      bool
-	// LateRenewal is used only for an observation without LeaseFacts.Sent.
+	// LateRenewal is used only for an observation whose Lease is not tracked.
 	LateRenewal time.Time
 	// FirstOffAt is when the first reading was answered that was begun after our
 	// newest power-off had ended and said Off; zero while there is none. Only a

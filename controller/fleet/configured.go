@@ -40,7 +40,12 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	}
 	a := Assignment{Managed: true, Policy: group.Policy()}
 	for _, w := range group.Ways() {
-		a.Ways = append(a.Ways, f.way(w, view))
+		way := f.way(w, view)
+		// Two providers may reach one address by different means, such as two fence agents. Neither may vouch for the other.
+		if way.Path != "" && slices.ContainsFunc(a.Ways, func(other Way) bool { return other.Path == way.Path }) {
+			way.Path += " " + way.Provider
+		}
+		a.Ways = append(a.Ways, way)
 	}
 	return a
 }

@@ -72,9 +72,13 @@ func (w *Ward) treat(ctx context.Context, cached *corev1.Node, rules fencing.Ill
 	p.Node.Claims = append(p.Node.Claims, claims...)
 	w.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, w.Clock.Now(), w.Clock.Ours))
 	care := rules.Treat(p, *census)
-	switch care.Do {
-	case fencing.NoTreatment:
+	if care.Do == fencing.NoTreatment {
 		return care, nil
+	}
+	if err := w.Election.Confirm(ctx); err != nil {
+		return fencing.Care{}, err
+	}
+	switch care.Do {
 	case fencing.EvictPods:
 		return w.evict(ctx, n, care)
 	case fencing.SetCordon: // it takes its place whatever the answer is

@@ -27,10 +27,26 @@ const (
 type round struct {
 	begun time.Time
 	asked []string
-	// verified is set if one of the machines read On.
-	over, verified bool
+	// on lists those that read On, once the round is over.
+	on   []string
+	over bool
 	// last is the one before it, which counts until this one is over.
 	last *round
+}
+
+// next returns the healthy nodes to ask after this round, which is nil before the first. For a single failure, a few that
+// have answered are enough.
+func (r *round) next(healthy []string, off int) []string {
+	switch {
+	case off > 1:
+	case r == nil:
+		return someOf(healthy, neighboursForOne)
+	default:
+		if on := slices.DeleteFunc(slices.Clone(r.on), func(node string) bool { return !slices.Contains(healthy, node) }); len(on) > 0 {
+			return someOf(on, neighboursForOne)
+		}
+	}
+	return someOf(healthy, neighboursAtMost)
 }
 
 // Ask has the living neighbours of a node asked by a provider, each once, unless that is under way.
@@ -53,12 +69,8 @@ func (h *Neighbours) Ask(node, provider string) {
 	if last != nil {
 		last.last = nil
 	}
-	most := neighboursAtMost
-	if group.off <= 1 && (last == nil || last.verified) {
-		most = neighboursForOne
-	}
 	witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(other string) bool { return other == node })
-	r := &round{begun: h.c.Clock.Now(), asked: someOf(witnesses, most), last: last}
+	r := &round{begun: h.c.Clock.Now(), asked: last.next(witnesses, group.off), last: last}
 	h.rounds[name] = r
 	h.mu.Unlock()
 	h.c.Background(func(ctx context.Context) {
@@ -71,9 +83,9 @@ func (h *Neighbours) Ask(node, provider string) {
 			}
 		}
 		asking.Wait()
-		verified := slices.ContainsFunc(r.asked, func(other string) bool { return h.record(other, provider).Power == fencing.On })
+		on := slices.DeleteFunc(slices.Clone(r.asked), func(other string) bool { return h.record(other, provider).Power != fencing.On })
 		h.mu.Lock()
-		r.over, r.verified = true, verified
+		r.over, r.on = true, on
 		h.mu.Unlock()
 		h.c.Wake(node)
 	})

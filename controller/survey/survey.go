@@ -219,13 +219,11 @@ func (s *Survey) outdated(n *corev1.Node) bool {
 func (s *Survey) ask(ctx context.Context, n *corev1.Node) (status v1alpha1.FencingMachineStatus, news bool) {
 	a := s.c.Assign(n, fencing.Case{})
 	kase, _ := s.c.Memory.Cases.Get(n.Name)
-	if a.Policy.SurveyEvery == 0 {
-		s.leave(ctx, n, a)
+	if a.Policy.SurveyEvery == 0 && !s.leave(ctx, n, a, !kase.Open()) {
+		s.postpone(n.Name, surveyTick)
+		return status, false
 	}
 	if kase.Open() || a.Policy.SurveyEvery == 0 {
-		if !kase.Open() && s.doubted(n.Name) {
-			s.askAll(ctx, n, a)
-		}
 		s.next(n.Name, a.Policy)
 		return status, false
 	}
@@ -291,13 +289,26 @@ func (s *Survey) askOne(ctx context.Context, n *corev1.Node, p fencing.Policy, w
 	return f
 }
 
-// leave stops telling of a machine that is not surveyed any more. What was learned of
-// it stays.
-func (s *Survey) leave(ctx context.Context, n *corev1.Node, a fleet.Assignment) {
+// leave stops reporting on a machine whose periodic check is disabled. What was learned about it stays. A doubted path is
+// still read, and its contradiction is stored for the next leader until it ends (S11). It returns false if that reading
+// must be tried again.
+func (s *Survey) leave(ctx context.Context, n *corev1.Node, a fleet.Assignment, mayRead bool) (complete bool) {
 	s.forget(n.Name)
-	if known, stored := s.c.Memory.Machines.Get(n.Name); stored != nil {
+	known, stored := s.c.Memory.Machines.Get(n.Name)
+	contradicted := func() bool {
+		return slices.ContainsFunc(known.Providers, func(p v1alpha1.MachineProvider) bool { return p.WrongSince != nil })
+	}
+	if mayRead && a.Managed && (s.doubted(n.Name) || contradicted()) {
+		found, complete := s.askAll(ctx, n, a)
+		if !complete {
+			return false
+		}
+		known = machineStatus(n, a, found, known, s.c.Clock.Now())
+	}
+	if stored != nil || contradicted() {
 		s.c.Store.Note(ctx, n, unsurveyed(known, a))
 	}
+	return true
 }
 
 // forget takes back what was said of a machine that is not looked at any more.

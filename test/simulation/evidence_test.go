@@ -233,7 +233,7 @@ func TestSharedServerIsVerifiedForASingleFailure(t *testing.T) {
 		"the first machines asked cannot be read": {func(w *world) {
 			w.mute(w.nodes[1:7]...)
 			w.crash("node-1")
-		}, time.Minute},
+		}, 51 * time.Second},
 		"no other machine can be read": {func(w *world) {
 			w.mute(w.nodes[1:]...)
 			w.crash("node-1")
@@ -351,7 +351,8 @@ func TestAnnouncedShutdownGetsTheLongWait(t *testing.T) {
 // After a manual confirmation the BMC responds again, and reports On. Only a machine that may never have been off pages.
 func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 	type variant struct {
-		reportsReset bool
+		// surveyed is set if the periodic check has seen a reset time of a day ago.
+		reportsReset, surveyed bool
 		// resetAgo is the age of the last reset, and pagesAfter when the critical alert is due; zero for never.
 		resetAgo, pagesAfter time.Duration
 	}
@@ -359,7 +360,14 @@ func TestPowerReturnsAfterAManualConfirmation(t *testing.T) {
 		"the BMC reports the start":        {reportsReset: true},
 		"the BMC reports no reset time":    {pagesAfter: 5 * time.Minute},
 		"the BMC reports an earlier reset": {reportsReset: true, resetAgo: time.Hour, pagesAfter: time.Minute},
+		"the reset is in the future":       {reportsReset: true, resetAgo: -6 * time.Hour, pagesAfter: 5 * time.Minute},
+		"a slow clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: 6 * time.Hour},
+		"a fast clock reports a new reset": {reportsReset: true, surveyed: true, resetAgo: -6 * time.Hour},
 	}, func(w *world, v variant) {
+		if v.surveyed {
+			w.config = surveyed(w.config)
+			w.machine("node-1").set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(-24*time.Hour) })
+		}
 		w.start()
 		w.run(30 * time.Second)
 		w.dead("node-1")

@@ -1,0 +1,163 @@
+package simulation
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const powerWatch = "  proof: {watch: 5s}\n"
+
+// A standby's watch stalls, the machine dies, and the standby takes over. Its first renewal of the term arrives late.
+func TestLateRenewalAtTakeoverContradictsNothing(t *testing.T) {
+	type variant struct {
+		config string
+		stall  time.Duration
+	}
+	variants := map[string]variant{}
+	for stall := 40 * time.Second; stall <= 70*time.Second; stall += 15 * time.Second {
+		variants[stall.String()] = variant{baseConfig, stall}
+		variants[stall.String()+" with the power watch"] = variant{baseConfig + powerWatch, stall}
+	}
+	forEach(t, variants, func(w *world, v variant) {
+		w.config, w.everySecond = v.config, w.deliverWatches
+		first := w.start()
+		w.run(time.Second)
+		second := w.start()
+		w.run(39 * time.Second)
+		w.api.delayWatches(second.name, time.Now().Add(v.stall))
+		w.run(10 * time.Second)
+		w.crash("node-1")
+		if err := first.stop(); err != nil {
+			w.t.Fatal(err)
+		}
+		w.await(3*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// A watch that stalls for almost 2 minutes delivers many renewals at once, after the machine has died.
+func TestLongWatchStallContradictsNothing(t *testing.T) {
+	variants := map[string]time.Duration{}
+	for late := time.Duration(9); late <= 11; late++ {
+		variants[fmt.Sprintf("%d renewals", late)] = late * leasePeriod
+	}
+	forEach(t, variants, func(w *world, stall time.Duration) {
+		w.config, w.everySecond = surveyed(baseConfig)+powerWatch, w.deliverWatches
+		w.run(2 * time.Second)
+		p := w.start()
+		w.run(38 * time.Second)
+		w.api.delayWatches(p.name, time.Now().Add(stall+5*time.Second))
+		w.run(stall - leasePeriod + time.Second)
+		last := w.kubelets["node-1"].renewed
+		w.await(leasePeriod+time.Second, "renewed", func() bool { return !w.kubelets["node-1"].renewed.Equal(last) })
+		w.crash("node-1")
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		if n := w.pages("node-1"); n > 0 {
+			w.t.Errorf("%d critical alerts: %s", n, w.describe())
+		}
+	})
+}
+
+// A BMC reports a running machine as off, and then the node hangs. Whatever else happens, the node is not tainted (S11).
+func TestContradictionIsNotLost(t *testing.T) {
+	forEach(t, map[string]func(*world){
+		"another provider at the same address reports On": func(w *world) {
+			w.config = surveyed(strings.Replace(baseConfig, "groups:",
+				"- name: ipmi\n  driver: scripted\n  credentials:\n    secret: {namespace: nodefence, name: bmc}\ngroups:", 1)) +
+				"  combine: Any\n  also:\n  - provider: ipmi\n    machine: {template: '{{ index .Annotations \"example.com/bmc\" }}:623'}\n"
+			for _, node := range w.nodes {
+				w.machines[addressOf(node)+":623"] = &machine{power: fencing.On, uuid: uuidOf(node), latency: 50 * time.Millisecond}
+			}
+			w.start()
+			w.run(2 * time.Minute)
+			w.lie(0, "node-1")
+			w.run(5 * time.Minute)
+			w.hang("node-1")
+			w.machines[addressOf("node-1")+":623"].set(func(m *machine) { m.failure = fencing.Failure{Kind: fencing.Unreachable} })
+		},
+		"the leader changes, without the periodic check": func(w *world) {
+			w.config = baseConfig + powerWatch
+			p := w.start()
+			w.run(time.Minute)
+			w.lie(0, "node-1")
+			w.run(10 * time.Minute)
+			p.kill()
+			w.hang("node-1")
+			w.start()
+		},
+		"the kubelet's clock was set back": func(w *world) {
+			w.config = surveyed(baseConfig) + powerWatch
+			w.start()
+			w.run(time.Minute)
+			w.hang("node-1")
+			for i := range 9 {
+				w.renewLease("node-1", time.Now().Add(-100*time.Second))
+				w.kubelets["node-1"].renewed = time.Now()
+				if i == 2 {
+					w.lie(0, "node-1")
+				}
+				w.run(leasePeriod)
+			}
+		},
+	}, func(w *world, story func(*world)) {
+		w.deceived = func(string) bool { return true }
+		story(w)
+		w.run(6 * time.Minute)
+		if w.taints > 0 {
+			w.t.Errorf("a running machine was tainted: %s", w.describe())
+		}
+	})
+}
+
+// Without the periodic check, a stored contradiction still ends when the path reports On.
+func TestStoredContradictionEndsWithoutThePeriodicCheck(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = baseConfig + powerWatch
+		p := w.start()
+		w.run(time.Minute)
+		w.lie(3*time.Minute, "node-1")
+		w.run(5 * time.Minute)
+		p.kill()
+		w.crash("node-1")
+		w.start()
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+	})
+}
+
+// A wrong manual confirmation pages, even if the BMC's unchanged reset time is in the future (S11).
+func TestWrongConfirmationPagesWhateverTheBMCsClock(t *testing.T) {
+	forEach(t, map[string]string{"with the periodic check": surveyed(baseConfig), "without": baseConfig}, func(w *world, config string) {
+		w.config, w.deceived = config, func(string) bool { return true }
+		m := w.machine("node-1")
+		m.set(func(m *machine) { m.tellsReset, m.resetAt = true, time.Now().Add(6*time.Hour) })
+		w.start()
+		w.run(2 * time.Minute)
+		w.hang("node-1")
+		w.mute("node-1")
+		w.run(time.Minute)
+		w.ask(v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1"})
+		w.run(2 * time.Minute)
+		m.set(func(m *machine) { m.failure, m.hangs = fencing.Failure{}, false })
+		w.await(7*time.Minute, "a critical alert", func() bool { return w.pages("node-1") > 0 })
+	})
+}
+
+// A tainted machine behind a shared server is started, and stopped again before its kubelet reports. It is proved off again.
+func TestRelapseBehindASharedServer(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = managerConfig
+		w.start()
+		w.run(30 * time.Second)
+		w.crash("node-1")
+		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
+		w.run(time.Minute)
+		w.machine("node-1").set(func(m *machine) { m.power = fencing.On })
+		w.await(time.Minute, "recovering", func() bool { return w.state("node-1") == "Recovering" })
+		w.machine("node-1").set(func(m *machine) { m.power = fencing.Off })
+		w.await(3*time.Minute, "proved off again", func() bool { return w.state("node-1") == "Tainted" })
+	})
+}
