@@ -66,6 +66,7 @@ var everyNight = plan{{
 	{".", "-p 1 ./controller/... -run " + measurements},
 	{".", "./providers/watchdog/protocol -deep"},
 	{".", "./providers/watchdog/agent -run ^TestSeeds$ -seeds 200"},
+	{".", "./providers/watchdog/agent -run ^TestFaults$ -all-faults"},
 	{".", "-p 1 ./test/search ./test/controlplane ./test/impact ./test/watchdog"},
 }}
 

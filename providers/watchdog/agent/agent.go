@@ -1,8 +1,8 @@
 // Package agent runs on a node, and feeds its hardware watchdog for as long as package protocol permits.
 //
-// Five loops share one Agent: renew.go writes the Lease, keep.go alone touches the device, plea.go asks peers and answers
-// them, and look.go finds peers and inspects the machine. None waits for another, so that a slow disk or API server
-// starves no watchdog.
+// Six loops share one Agent: renew.go writes the Lease, keep.go alone touches the device, plea.go has one loop that asks
+// peers and one that answers them, excuse.go watches the peers that ask, and look.go finds peers and inspects the machine.
+// None waits for another, so a slow disk or API server does not delay a feed.
 package agent
 
 import (
@@ -81,10 +81,13 @@ type Agent struct {
 	order   protocol.Order
 	// why the watchdog is not to be relied on; empty while it is armed.
 	why string
-	// renewed is when the newest renewal was sent that was answered, troubled when one was last overdue, and refused when
-	// the API server last would not have one.
-	renewed, troubled, refused time.Duration
+	// renewed is when the last acknowledged renewal was sent, troubled when a renewal was last overdue, and reached when a
+	// request last ended in anything but errUnreachable.
+	renewed, troubled, reached time.Duration
 	rounds                     map[nonce]*round
+	// pleaders are the nodes that have asked for an excuse since the observer last ran.
+	pleaders []string
+	denied   denial
 }
 
 // memory is what the machine keeps for its agent.
@@ -121,7 +124,7 @@ func Run(ctx context.Context, s Settings) error {
 	defer loops.Wait()
 	defer stop()
 	answering.Go(a.answer)
-	for _, loop := range []func(context.Context){a.renew, a.plead, a.look} {
+	for _, loop := range []func(context.Context){a.renew, a.plead, a.observe, a.look} {
 		loops.Go(func() { loop(working) })
 	}
 	k.keep(ctx)

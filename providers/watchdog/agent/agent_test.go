@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-var seeds = flag.Int("seeds", 8, "how many lives TestSeeds draws")
+var seeds = flag.Int("seeds", 8, "how many random runs TestSeeds makes")
 
 func (m *machine) order(boot string, lasts time.Duration) {
 	text, _ := json.Marshal(protocol.Order{ID: fmt.Sprint(m.w.version), BootID: boot, Until: time.Now().Add(lasts)})
@@ -284,6 +284,10 @@ func TestSeeds(t *testing.T) {
 						m.kill, m.powerOff, m.boot, m.boot,
 						func() { m.side = r.IntN(3) },
 						func() { m.noAPI = !m.noAPI },
+						func() { m.noKubelet = !m.noKubelet },
+						func() {
+							w.oneServerOfThree([]outcome{{}, {lost: true}, {status: 500}, {delay: 7 * time.Second}}[r.IntN(4)])
+						},
 						func() { w.away = r.IntN(3) == 0 },
 						func() { w.loss, w.late = r.Float64()/3, time.Second<<r.IntN(6)/4 },
 						func() { w.loss, w.late = 0, 0 },

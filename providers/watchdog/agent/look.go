@@ -57,12 +57,16 @@ func (a *Agent) look(ctx context.Context) {
 		chosen, caution, err := a.choose(ctx)
 		if err != nil {
 			if !failed {
-				a.Log.Warn("no peers are chosen; it is tried again", "error", err)
+				a.Log.Warn("cannot choose peers; retrying", "error", err)
 			}
 			failed = true
 			continue
 		}
 		failed = false
+		err = a.discoverFallbacks(ctx)
+		if err != nil {
+			a.Log.Warn("cannot read the API servers' own addresses, so the fallback addresses are missing or out of date", "error", err)
+		}
 		peers = chosen
 		a.locked(func() { a.peers, a.caution, a.chosen = chosen, caution, true })
 		due = a.Machine.Uptime() + wait
@@ -84,11 +88,11 @@ func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []proto
 
 // choose finds peers among the agents that answer: a firewall between them shows now, and not in an outage.
 func (a *Agent) choose(ctx context.Context) (peers []protocol.Peer, caution string, _ error) {
-	var node struct{ Metadata metadata }
-	if err := a.API.call(ctx, http.MethodGet, "/api/v1/nodes/"+a.Node, nil, &node); err != nil {
+	node, err := a.readNode(ctx)
+	if err != nil {
 		return nil, "", err
 	}
-	a.locked(func() { a.node = node.Metadata })
+	a.locked(func() { a.node = node })
 	others, err := a.candidates(ctx)
 	if err != nil {
 		return nil, "", err
@@ -99,17 +103,23 @@ func (a *Agent) choose(ctx context.Context) (peers []protocol.Peer, caution stri
 	}
 	there := a.greet(ctx, all)
 	others = slices.DeleteFunc(others, func(s protocol.Statement) bool { return !slices.Contains(there, s.Self) })
-	peers, caution = protocol.Choose(a.Node, node.Metadata.Labels[a.DomainLabel], others)
+	peers, caution = protocol.Choose(a.Node, node.Labels[a.DomainLabel], others)
 	return peers, caution, nil
 }
 
-// candidates lists the smallest lot that has enough.
+func (a *Agent) readNode(ctx context.Context) (metadata, error) {
+	var node struct{ Metadata metadata }
+	err := a.call(ctx, http.MethodGet, "/api/v1/nodes/"+a.Node, nil, &node)
+	return node.Metadata, err
+}
+
+// candidates returns a sample of the other agents: the smallest lot that has enough of them.
 func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, err error) {
 	for label, lot := range lots(a.Node) {
 		var list struct{ Items []lease }
 		// From the API server's cache: etcd would have to give it all Leases.
 		path := fmt.Sprintf("%s?resourceVersion=0&labelSelector=%s", leases, url.QueryEscape(label+"="+lot))
-		if err := a.API.call(ctx, http.MethodGet, path, nil, &list); err != nil {
+		if err := a.call(ctx, http.MethodGet, path, nil, &list); err != nil {
 			return nil, err
 		}
 		others = others[:0]
@@ -118,7 +128,7 @@ func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, er
 			m := &list.Items[i].Metadata
 			s, err := protocol.Parse(m.Annotations[protocol.StatementKey])
 			if err == nil && s.Self.Node == m.Name && m.Name != a.Node {
-				others = append(others, protocol.Statement{Self: s.Self, Domain: s.Domain})
+				others = append(others, protocol.Statement{Self: s.Self, Domain: s.Domain, Sequence: s.Sequence, Armed: s.Armed})
 				domains[s.Domain] = true
 			}
 		}

@@ -19,7 +19,8 @@ import (
 // signature, which makes it as long as its answer: nobody gains by asking in another's name. An answer signs the whole
 // question.
 const (
-	// greeting asks whether the peer is there, plea for an excuse, and longPlea for one beyond patience.
+	// greeting asks whether the peer is there, and plea asks for an excuse. longPlea asks for one after the API server has been
+	// unreachable for longer than patience; only that can be denied.
 	greeting byte = iota + 1
 	plea
 	longPlea
@@ -31,11 +32,11 @@ const (
 
 type nonce [16]byte
 
-var nodeName = regexp.MustCompile(`^[-a-z0-9.]{1,253}$`)
+var nodeName = regexp.MustCompile(`^[a-z0-9][-a-z0-9.]{0,252}$`)
 
 const (
-	// patience is for how long an agent is excused by peers that reach the API server: it may have lost one of several, or
-	// be the last to find its way back after an outage. Safety does not hang on it.
+	// patience is how long an agent that cannot reach the API server is excused unconditionally: it may have lost one of
+	// several servers, or be the last to reconnect after an outage. The proof does not depend on it.
 	patience = time.Minute
 	// answerWithin is how long answers are waited for, and the time between pleas.
 	answerWithin = time.Second
@@ -56,7 +57,7 @@ func (a *Agent) plead(ctx context.Context) {
 		kind := plea
 		var peers []protocol.Peer
 		a.locked(func() {
-			if sent-max(a.renewed, a.refused) > patience {
+			if sent-a.reached > patience {
 				kind = longPlea
 			}
 			if sent-a.renewed > a.Interval+answerWithin {
@@ -110,11 +111,11 @@ func (a *Agent) answer() {
 	}
 }
 
-// grants tells whether to answer a question. An excuse is in the ledger before it leaves.
+// grants reports whether to answer a question. It records an excuse in the ledger before the answer is sent.
 func (a *Agent) grants(kind byte, node string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if kind == plea || kind == longPlea && a.Machine.Uptime()-a.troubled < patience {
+	if (kind == plea || kind == longPlea) && a.excuses(kind, node) {
 		a.ledger.Excuse(node)
 		return true
 	}

@@ -10,6 +10,7 @@ import (
 	"net/http"
 	"net/netip"
 	"path"
+	"reflect"
 	"runtime"
 	"strings"
 	"time"
@@ -114,7 +115,7 @@ func (p *process) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 func (p *process) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int, error) {
 	p.do(func() {
 		p.m.w.send(func() {
-			if to := p.m.w.machines[address.Port()-1]; to.agent != nil && to.side == p.m.side && len(to.agent.inbox) < cap(to.agent.inbox) {
+			if to := p.m.w.machines[address.Port()-1]; to.agent != nil && !p.m.w.noUDP && to.side == p.m.side && len(to.agent.inbox) < cap(to.agent.inbox) {
 				to.agent.inbox <- datagram{p.m.address, b}
 			}
 		})
@@ -122,20 +123,32 @@ func (p *process) WriteToUDPAddrPort(b []byte, address netip.AddrPort) (int, err
 	return len(b), nil
 }
 
-// RoundTrip carries a request out also when nobody waits for it any more.
+// RoundTrip carries a request out even if its sender has stopped waiting.
 func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 	w := p.m.w
 	answer := make(chan *http.Response, 1)
+	var fault outcome
 	p.do(func() {
-		if w.away || p.m.noAPI || p.m.side != 0 {
+		if w.fault != nil {
+			fault = w.fault(p.m, r)
+		}
+		if w.away || p.m.noAPI || p.m.side != 0 || fault.lost || fault.err != nil {
 			return
 		}
 		w.send(func() {
-			status, object := w.serve(p.m, r)
+			status, object := fault.status, any(nil)
+			if status == 0 {
+				status, object = w.serve(p.m, r)
+			}
 			body, _ := json.Marshal(object)
-			w.send(func() { answer <- &http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))} })
+			w.after(fault.delay, func() {
+				w.send(func() { answer <- &http.Response{StatusCode: status, Body: io.NopCloser(bytes.NewReader(body))} })
+			})
 		})
 	})
+	if fault.err != nil {
+		return nil, fault.err
+	}
 	select {
 	case resp := <-answer:
 		return resp, nil
@@ -144,13 +157,33 @@ func (p *process) RoundTrip(r *http.Request) (*http.Response, error) {
 	}
 }
 
+// outcome is what a fault does to one request. The zero value does nothing.
+type outcome struct {
+	// status is returned in place of serving the request, and err in place of any response.
+	status int
+	err    error
+	lost   bool
+	delay  time.Duration
+}
+
+// serve is an API server with OwnerReferencesPermissionEnforcement.
 func (w *world) serve(m *machine, r *http.Request) (int, any) {
-	stored, there := w.leases[m.name]
+	from := w.leases
+	if strings.HasPrefix(r.URL.Path, kubeletLeases) {
+		from = w.heartbeats
+	}
+	stored, there := from[path.Base(r.URL.Path)]
+	if r.Method == http.MethodPost {
+		stored = from[m.name]
+	}
 	switch {
 	case m.noToken:
 		return http.StatusUnauthorized, nil
+	case r.URL.Path == apiEndpoints:
+		return http.StatusOK, json.RawMessage(`{"ports": [{"port": 6443}],
+			"endpoints": [{"addresses": ["192.0.2.1"]}, {"addresses": ["192.0.2.2"]}, {"addresses": ["2001:db8::3"]}]}`)
 	case strings.Contains(r.URL.Path, "/nodes/"):
-		return http.StatusOK, lease{Metadata: metadata{Labels: map[string]string{"rack": m.rack}}}
+		return http.StatusOK, lease{Metadata: metadata{UID: "uid-" + m.name, Labels: map[string]string{"rack": m.rack}}}
 	case r.Method == http.MethodGet && path.Base(r.URL.Path) == "leases":
 		label, value, _ := strings.Cut(r.URL.Query().Get("labelSelector"), "=")
 		var list struct{ Items []lease }
@@ -169,6 +202,11 @@ func (w *world) serve(m *machine, r *http.Request) (int, any) {
 	if json.NewDecoder(r.Body).Decode(&l) != nil || l.Metadata.ResourceVersion != stored.Metadata.ResourceVersion {
 		return http.StatusConflict, nil
 	}
+	if there && !reflect.DeepEqual(l.Metadata.OwnerReferences, stored.Metadata.OwnerReferences) {
+		return http.StatusForbidden, nil
+	}
+	at, _ := time.Parse(time.RFC3339, l.Spec.RenewTime)
+	l.Spec.RenewTime = at.Add(m.skew).Format(time.RFC3339Nano)
 	return http.StatusOK, w.store(l)
 }
 

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// armedLabel is for people, and for the admission policy that keeps an armed agent's rights from being deleted.
+// armedLabel lets operators select the Leases of armed agents.
 const armedLabel = "nodefence.io/armed"
 
 // renew writes the Lease until ctx ends.
@@ -23,16 +23,16 @@ func (a *Agent) renew(ctx context.Context) {
 		next := time.After(a.Interval)
 		var err error
 		stored, err = a.renewOnce(ctx, stored)
-		if refuses(err) {
-			a.locked(func() { a.refused = a.Machine.Uptime() })
+		if err != nil && !errors.Is(err, errConflict) {
+			a.API.route.next()
 		}
 		switch {
 		case err == nil && failures > 1:
 			a.Log.Info("the Lease is renewed again")
 		case err != nil && failures == 0:
-			next = time.After(0) // mostly a person's order has changed it, or one API server of several is gone
+			next = time.After(0) // usually a test order has changed the Lease, or one API server of several has failed
 		case err != nil && failures%12 == 1:
-			a.Log.Warn("the Lease is not renewed", "error", err)
+			a.Log.Warn("cannot renew the Lease", "error", err)
 		}
 		failures++
 		if err == nil {
@@ -59,9 +59,10 @@ func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 	method, path := http.MethodPut, leases+"/"+a.Node
 	if stored == nil {
 		stored = &lease{}
-		switch err := a.API.call(ctx, http.MethodGet, path, nil, stored); {
+		switch err := a.call(ctx, http.MethodGet, path, nil, stored); {
 		case errors.Is(err, errNotFound):
 			method, path = http.MethodPost, leases
+			stored.Metadata.OwnerReferences = a.owners(ctx)
 		case err != nil:
 			return nil, err
 		case stored.Metadata.ResourceVersion == "":
@@ -74,7 +75,7 @@ func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 		return nil, err
 	}
 	var answer lease
-	if err := a.API.call(ctx, method, path, next, &answer); err != nil {
+	if err := a.call(ctx, method, path, next, &answer); err != nil {
 		return nil, err
 	}
 	m := answer.Metadata
@@ -86,6 +87,17 @@ func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 		a.renewed = sent
 	})
 	return &answer, nil
+}
+
+// owners returns the owner references of a new Lease, so that it is deleted with its Node. They are set only at creation:
+// with OwnerReferencesPermissionEnforcement, as on OpenShift, changing them takes the permission to delete. If the Node
+// cannot be read, the Lease gets no owner, because an agent must be able to disarm regardless.
+func (a *Agent) owners(ctx context.Context) []map[string]any {
+	node, err := a.readNode(ctx)
+	if err != nil || node.UID == "" {
+		return nil
+	}
+	return []map[string]any{{"apiVersion": "v1", "kind": "Node", "name": a.Node, "uid": node.UID}}
 }
 
 var errNoLease = errors.New("the answer is not the Lease as the agent wrote it: a proxy or a webhook is in the way")
@@ -108,13 +120,10 @@ func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error)
 
 	text, err := json.Marshal(s)
 	next = &lease{Metadata: metadata{
-		Name: a.Node, UID: stored.UID, ResourceVersion: stored.ResourceVersion,
+		Name: a.Node, UID: stored.UID, ResourceVersion: stored.ResourceVersion, OwnerReferences: stored.OwnerReferences,
 		Labels: map[string]string{armedLabel: strconv.FormatBool(s.Armed)}, Annotations: map[string]string{protocol.StatementKey: string(text)},
 	}}
 	maps.Insert(next.Metadata.Labels, lots(a.Node))
-	if a.node.UID != "" {
-		next.Metadata.OwnerReferences = []map[string]any{{"apiVersion": "v1", "kind": "Node", "name": a.Node, "uid": a.node.UID}}
-	}
 	next.Spec.HolderIdentity = a.Node
 	next.Spec.RenewTime = time.Now().UTC().Format("2006-01-02T15:04:05.000000Z")
 	return next, s.Armed, err

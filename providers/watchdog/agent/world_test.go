@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math/rand/v2"
+	"net/http"
 	"net/netip"
 	"sync"
 	"testing"
@@ -21,14 +22,20 @@ type world struct {
 	t  *testing.T
 	mu sync.Mutex
 	// chance is for the wires: they lose that share, and delay the rest by up to late.
-	chance   *rand.Rand
-	loss     float64
-	late     time.Duration
-	away     bool
-	leases   map[string]lease
-	version  int
-	machines []*machine
-	over     bool
+	chance *rand.Rand
+	loss   float64
+	late   time.Duration
+	away   bool
+	// noUDP drops all datagrams between the agents.
+	noUDP bool
+	// fault, if set, can replace the API server's response to a request; see faults_test.go.
+	fault func(*machine, *http.Request) outcome
+	// heartbeats are the kubelets' Leases.
+	heartbeats map[string]lease
+	leases     map[string]lease
+	version    int
+	machines   []*machine
+	over       bool
 }
 
 // machine is guarded by the world's lock.
@@ -41,6 +48,10 @@ type machine struct {
 	// side is its part of a divided network; the API server is in part 0. noAPI takes that alone from it.
 	side                     int
 	noAPI, noToken, noWayOut bool
+	// noKubelet stops the kubelet's heartbeats, as noAPI does. staysDown keeps the agent from starting after a reset.
+	noKubelet, staysDown bool
+	// skew is the error of the machine's wall clock.
+	skew time.Duration
 	// takes is how long its watchdog really does; zero for one that is ignored.
 	takes time.Duration
 	// stall is how long the next feed or note takes.
@@ -59,7 +70,7 @@ type machine struct {
 // play runs a story with machines in these racks, whose agents run and have not tested their watchdogs.
 func play(t *testing.T, racks string, story func(*world)) {
 	synctest.Test(t, func(t *testing.T) {
-		w := &world{t: t, leases: map[string]lease{}, chance: rand.New(rand.NewPCG(1, 1))}
+		w := &world{t: t, leases: map[string]lease{}, heartbeats: map[string]lease{}, chance: rand.New(rand.NewPCG(1, 1))}
 		for i, rack := range racks {
 			name := fmt.Sprintf("%c-%d", rack, i)
 			w.machines = append(w.machines, &machine{
@@ -91,6 +102,7 @@ func (w *world) pass(d time.Duration) {
 		time.Sleep(time.Second)
 		w.mu.Lock()
 		for _, m := range w.machines {
+			m.heartbeat()
 			m.prove()
 		}
 	}
@@ -103,6 +115,16 @@ func (w *world) sight(node string) *protocol.Sight {
 }
 
 func (m *machine) says() *protocol.Statement { return &m.w.sight(m.name).Statement }
+
+// heartbeat renews the kubelet's Lease every 10 seconds while the kubelet can reach the API server.
+func (m *machine) heartbeat() {
+	if time.Now().Unix()%10 != 0 || !m.runs() || m.noKubelet || m.noAPI || m.side != 0 || m.w.away {
+		return
+	}
+	var l lease
+	l.Spec.RenewTime = time.Now().Add(m.skew).UTC().Format(time.RFC3339)
+	m.w.heartbeats[m.name] = l
+}
 
 func (m *machine) prove() {
 	own := m.w.sight(m.name)
@@ -195,7 +217,9 @@ func (m *machine) feed() {
 		m.dog = m.w.after(m.takes, func() {
 			m.resets++
 			m.powerOff()
-			m.w.after(20*time.Second, m.boot)
+			if !m.staysDown {
+				m.w.after(20*time.Second, m.boot)
+			}
 		})
 	}
 }
