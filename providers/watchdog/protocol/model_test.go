@@ -8,18 +8,23 @@ import (
 	"testing"
 )
 
-// A model of one agent, its peers, the store and the prover, of which every state is visited. Whatever is sent may arrive at
-// any later time or never, to each receiver by itself: so every way to divide the network is among them, and every outage of
-// the API server. Peers excuse whenever they like. Time is in ticks of the prover's clock; a permit and the watchdog last
-// one each, and the machine's clocks may miss a tick, or make any number more.
+// This file is an exhaustive model of one agent, its peers, the store and the prover. Every message may reach each receiver
+// at any later time or never, which covers every network partition and every outage of the API server. Peers may grant or
+// deny any plea, which covers every policy for excusing: a fresh kubelet Lease, a storm, or an agent of an earlier version.
+// Time is in ticks of the prover's clock. A permit and the watchdog last one tick each. The machine's clocks may miss one
+// tick, or run ahead by any number.
 //
-// The numbers are this package's own. That the code does what the model does is tried in package agent.
+// The constants are this package's own. The tests of package agent check that the code behaves like the model.
 
 type rules struct {
 	// circles are the sets of peers that the agent may name, as bits.
 	circles []uint8
+	// retries lets a renewal fail with an error response or a timeout. The agent then retries through another API server,
+	// while the first server may still store the failed renewal.
+	retries bool
 	// Each of the others breaks one rule.
 	fewerTimeouts, noMargin, fewerWitnesses, fewerRenewals, fromTheAnswer, forgetsRun, disarmsAtOnce, opensAtOnce, oldPeersSuffice bool
+	errorPermits, errorMeansNotStored, unrecordedExcuse                                                                            bool
 }
 
 type statement struct {
@@ -51,6 +56,11 @@ type state struct {
 	feeding                bool
 	stage                  uint8
 	stored, sent, answered statement
+	// failed is a renewal that the agent has given up on and that can still be stored; the zero value for none. One is
+	// enough, because renewals that replace the same version exclude each other.
+	failed statement
+	// maybeArmed means that an armed renewal has failed since the last answer.
+	maybeArmed bool
 	// granted are the peers that have granted the plea.
 	granted uint8
 
@@ -100,16 +110,33 @@ type step func(name string, possible bool, do func(*state))
 
 func (r rules) agent(s state, may step) {
 	runs := !s.dead && !s.killed
-	free := !s.answered.armed && !s.sent.armed
+	free := !s.answered.armed && !s.sent.armed && !s.maybeArmed
 	for _, peers := range r.circles {
+		if s.sent.peers != s.answered.peers && peers != s.sent.peers {
+			continue // one change of peers at a time
+		}
 		for _, armed := range []bool{false, true} {
 			may("renewal is sent", runs && s.stage == idle && !(armed && s.stopped), func(s *state) { s.stage, s.sent, s.renewal = onItsWay, statement{armed, peers}, 1 })
 		}
 	}
-	may("renewal is stored", s.stage == onItsWay, func(s *state) { s.stage, s.stored = isStored, s.sent; s.forgetProof() })
+	may("renewal is stored", s.stage == onItsWay, func(s *state) { s.stage, s.stored, s.failed = isStored, s.sent, statement{}; s.forgetProof() })
 	may("renewal is answered", runs && s.stage == isStored, func(s *state) {
 		s.stage, s.answered, s.permit, s.renewal = idle, s.sent, max(s.permit, s.renewal, 2*one(r.fromTheAnswer)-1), none
+		s.maybeArmed = false
 	})
+	fail := func(s *state) {
+		if r.errorPermits {
+			s.permit = max(s.permit, s.renewal)
+		}
+		s.stage, s.renewal = idle, none
+		s.maybeArmed = s.maybeArmed || s.sent.armed
+		if r.errorMeansNotStored {
+			s.sent, s.maybeArmed = s.answered, false
+		}
+	}
+	may("renewal fails", r.retries && runs && s.stage != idle, fail)
+	may("renewal fails, but stays in flight", r.retries && runs && s.stage == onItsWay, func(s *state) { s.failed = s.sent; fail(s) })
+	may("failed renewal is stored", s.failed != statement{}, func(s *state) { s.stored, s.failed = s.failed, statement{}; s.forgetProof() })
 	may("agent pleads", runs, func(s *state) { s.plea, s.granted = 1, 0 })
 	enough := func(peers uint8) bool { return bits.OnesCount8(s.granted&peers) >= ToExcuse(bits.OnesCount8(peers)) }
 	may("agent is excused", runs && enough(s.answered.peers) && (enough(s.sent.peers) || r.oldPeersSuffice), func(s *state) { s.permit = max(s.permit, s.plea) })
@@ -121,7 +148,7 @@ func (r rules) agent(s state, may step) {
 		s.killed, s.dog, s.feeding, s.permit, s.plea, s.renewal = true, 1, false, none, none, none
 	})
 	may("next agent says disarmed, and opens the device", s.killed, func(s *state) {
-		s.stored.armed = false
+		s.stored.armed, s.failed, s.maybeArmed = false, statement{}, false
 		s.killed, s.dog, s.stage, s.sent, s.answered = false, 1, idle, s.stored, s.stored
 		s.forgetProof()
 	})
@@ -139,6 +166,7 @@ func (r rules) peers(s state, may step) {
 				s.excused |= peer
 			}
 		})
+		may("peer excuses for a fresh kubelet Lease, without its ledger", r.unrecordedExcuse && !s.dead && s.plea >= 0, func(s *state) { s.granted |= peer })
 		may("peer restarts", watched, func(s *state) {
 			s.excused |= peer // another Run
 			if r.forgetsRun {
@@ -210,17 +238,21 @@ func (r rules) search() (story []string, states, proofs int) {
 var (
 	deep = flag.Bool("deep", false, "search the models with millions of states, too")
 
+	onePeer  = []uint8{0b1}
 	twoPeers = []uint8{0b11}
 	changing = []uint8{0b011, 0b110}
 )
 
 func TestModel(t *testing.T) {
-	settings := map[string][]uint8{"two peers": twoPeers}
+	settings := map[string]rules{"two peers": {circles: twoPeers}, "one peer, with retries": {circles: onePeer, retries: true}}
 	if *deep {
-		settings["three peers"], settings["peers that change"] = []uint8{0b111}, changing
+		settings["three peers"] = rules{circles: []uint8{0b111}}
+		settings["peers that change"] = rules{circles: changing}
+		settings["two peers, with retries"] = rules{circles: twoPeers, retries: true}
+		settings["one peer that changes, with retries"] = rules{circles: []uint8{0b01, 0b10}, retries: true}
 	}
-	for name, circles := range settings {
-		story, states, proofs := rules{circles: circles}.search()
+	for name, r := range settings {
+		story, states, proofs := r.search()
 		t.Logf("%s: %d states, %d with a proof", name, states, proofs)
 		if story != nil || proofs == 0 {
 			t.Errorf("%s: %d proofs, and a machine that runs is called ended by: %s", name, proofs, strings.Join(story, "; "))
@@ -240,6 +272,9 @@ func TestModelNeedsEachRule(t *testing.T) {
 		"disarmed before the answer":      {circles: twoPeers, disarmsAtOnce: true},
 		"opened before a renewal":         {circles: twoPeers, opensAtOnce: true},
 		"the old peers excuse alone":      {circles: changing, oldPeersSuffice: true},
+		"an error response is a permit":   {circles: onePeer, retries: true, errorPermits: true},
+		"an error means not stored":       {circles: onePeer, retries: true, errorMeansNotStored: true},
+		"an excuse is not recorded":       {circles: onePeer, unrecordedExcuse: true},
 	} {
 		story, _, _ := r.search()
 		t.Logf("%s: %s", name, strings.Join(story, "; "))
