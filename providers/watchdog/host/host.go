@@ -4,6 +4,7 @@ package host
 import (
 	"cmp"
 	"crypto/sha256"
+	"errors"
 	"fmt"
 	"io"
 	"io/fs"
@@ -48,15 +49,37 @@ type Facts struct {
 // Inspect looks at the machine.
 func (l *Linux) Inspect() Facts {
 	f := Facts{
-		BootID: l.read("proc/sys/kernel/random/boot_id"), SystemUUID: l.read("sys/class/dmi/id/product_uuid"),
+		BootID: l.read("proc/sys/kernel/random/boot_id"), SystemUUID: l.systemUUID(),
 		Device: l.Device, Timeout: l.Timeout, Virtual: l.virtual(), Settings: l.settings(),
 	}
 	if f.BootID == "" || f.SystemUUID == "" {
 		f.Obstacle = "the machine's boot ID or system UUID cannot be read below " + l.Root + ": the agent needs the host's files, as root"
 		return f
 	}
-	f.Obstacle = cmp.Or(l.deviceObstacle(), l.systemdObstacle(), l.sleepObstacle(), l.storageObstacle())
+	f.Obstacle = cmp.Or(l.deviceObstacle(), l.rebootObstacle(), l.systemdObstacle(), l.sleepObstacle(), l.storageObstacle())
 	return f
+}
+
+const dmiUUID = "sys/class/dmi/id/product_uuid"
+
+// systemUUID returns what the kubelet reports as the Node's system UUID: the first of these files that exists, as in
+// cAdvisor's GetSystemUUID. Boards that boot from a device tree have no DMI.
+func (l *Linux) systemUUID() string {
+	for _, name := range []string{dmiUUID, "proc/device-tree/system-id", "proc/device-tree/vm,uuid", "etc/machine-id"} {
+		if l.exists(name) {
+			return strings.TrimSpace(strings.TrimRight(l.read(name), "\x00"))
+		}
+	}
+	return ""
+}
+
+// exists reports whether the machine has a file, even one that cannot be read.
+func (l *Linux) exists(name string) bool {
+	f, err := l.open(name)
+	if err == nil {
+		_ = f.Close() // nothing was written
+	}
+	return !errors.Is(err, fs.ErrNotExist)
 }
 
 // read gives the text of a file of the machine, or nothing.
@@ -97,14 +120,17 @@ func (l *Linux) glob(pattern string) []string {
 var (
 	hypervisorFlag = regexp.MustCompile(`(?m)^flags\s*:.*\bhypervisor\b`)
 	// Only x86 has that flag, and a hypervisor can hide it.
-	hypervisors = regexp.MustCompile(`(?i)\b(qemu|kvm|bochs|vmware|virtualbox|innotek|xen|parallels|bhyve|openstack|kubevirt|ovirt|ahv|virtual|virtualization|hypervisor|amazon ec2|google compute engine|alibaba cloud)\b`)
+	hypervisors = regexp.MustCompile(`(?i)\b(qemu|kvm|bochs|vmware|virtualbox|innotek|xen|parallels|bhyve|openstack|kubevirt|ovirt|ahv|virtual|virtualization|hypervisor|amazon ec2|google compute engine|alibaba cloud|dummy-virt|riscv-virtio)\b`)
 )
 
 func (l *Linux) virtual() string {
 	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // the first processor of hundreds
 		return "its processor says so"
 	}
-	for _, name := range []string{"sys/class/dmi/id/sys_vendor", "sys/class/dmi/id/product_name", "sys/hypervisor/type", "proc/device-tree/hypervisor/compatible"} {
+	for _, name := range []string{
+		"sys/class/dmi/id/sys_vendor", "sys/class/dmi/id/product_name", "sys/hypervisor/type", "proc/device-tree/hypervisor/compatible",
+		"proc/device-tree/compatible", "proc/device-tree/model", // a guest without DMI
+	} {
 		if found := hypervisors.FindString(l.read(name)); found != "" {
 			return found
 		}
@@ -142,6 +168,13 @@ func (l *Linux) settings() string {
 			}
 		}
 	}
+	if !l.exists(dmiUUID) {
+		// A disk image that is copied to another board keeps its machine ID, but the serial number differs.
+		fmt.Fprintln(sum, l.systemUUID())
+		for _, name := range []string{"model", "serial-number", "chosen/u-boot,version", "chosen/bootloader/version"} {
+			fmt.Fprintf(sum, "%s %q\n", name, l.read("proc/device-tree/"+name))
+		}
+	}
 	return fmt.Sprintf("%.12x", sum.Sum(nil))
 }
 
@@ -154,4 +187,15 @@ func (l *Linux) deviceObstacle() string {
 		return "the watchdog cannot be stopped, so each upgrade of the agent would reset the machine: load its driver with nowayout=0"
 	}
 	return protocol.Unreliable(l.read(l.class() + "identity"))
+}
+
+// rebootObstacle checks that the watchdog keeps running during reboot(2). By default, the kernel lets drivers such as
+// iTCO_wdt and wdat_wdt stop it first, and sysfs does not show which do. A forced reboot that then hangs in a driver leaves
+// the workloads running with an armed Lease and no timer.
+func (l *Linux) rebootObstacle() string {
+	const parameters = "sys/module/watchdog/parameters"
+	if !l.exists(parameters) || l.read(parameters+"/stop_on_reboot") == "0" {
+		return ""
+	}
+	return "the kernel may stop the watchdog during a reboot that then hangs: boot with watchdog.stop_on_reboot=0 (Linux 5.7 or later), then test the watchdog"
 }

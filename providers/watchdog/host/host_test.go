@@ -13,11 +13,12 @@ import (
 type files map[string]string
 
 const (
-	mounts  = "proc/1/mountinfo"
-	dropIn  = "etc/systemd/system.conf.d/nodefence.conf"
-	iscsi   = "devices/platform/host3/session1/target3:0:0/3:0:0:1/block/sdb"
-	podUID  = "0b7f6a52-52d4-4c8e-9a3e-3f1d5c2b7a10"
-	podHash = "5c1e0a7d9b3f4e2a8c6d1f0b7a9e3c45"
+	mounts       = "proc/1/mountinfo"
+	dropIn       = "etc/systemd/system.conf.d/nodefence.conf"
+	iscsi        = "devices/platform/host3/session1/target3:0:0/3:0:0:1/block/sdb"
+	stopOnReboot = "sys/module/watchdog/parameters/stop_on_reboot"
+	podUID       = "0b7f6a52-52d4-4c8e-9a3e-3f1d5c2b7a10"
+	podHash      = "5c1e0a7d9b3f4e2a8c6d1f0b7a9e3c45"
 )
 
 func machine(t *testing.T, changes files) *Linux {
@@ -26,6 +27,7 @@ func machine(t *testing.T, changes files) *Linux {
 		"proc/cpuinfo": "flags\t\t: fpu vmx\n", "proc/1/comm": "systemd\n", "sys/power/state": "freeze mem disk\n", "etc/systemd/system/sleep.target": "→/dev/null",
 		"etc/systemd/system.conf": "[Manager]\n#RuntimeWatchdogSec=30\n", dropIn: "[Manager]\nRebootWatchdogSec = off\n",
 		mounts: "25 1 8:1 / / rw shared:1 - ext4 /dev/sda1 rw\n", "sys/class/watchdog/watchdog0/identity": "iTCO_wdt\n",
+		stopOnReboot:            "0\n",
 		"sys/" + iscsi + "/dev": "8:16", "sys/dev/block/8:16": "→../../" + iscsi, "sys/class/block/sdb": "→../../" + iscsi,
 	}
 	maps.Copy(all, changes)
@@ -59,6 +61,9 @@ func TestObstacles(t *testing.T) {
 		{"there is no", files{"dev/watchdog": "-"}},
 		{"softdog", files{"sys/class/watchdog/watchdog0/identity": "Software Watchdog\n"}},
 		{"nowayout", files{"sys/class/watchdog/watchdog0/nowayout": "1\n"}},
+		{"stop_on_reboot=0", files{stopOnReboot: "-1\n"}},
+		{"stop_on_reboot=0", files{stopOnReboot: "1\n"}},
+		{"Linux 5.7", files{stopOnReboot: "-"}},
 
 		{"RebootWatchdogSec", files{dropIn: "-"}},
 		{"RebootWatchdogSec", files{dropIn: "RebootWatchdogSec=off\n"}},
@@ -100,6 +105,7 @@ func TestObstacles(t *testing.T) {
 func TestVirtual(t *testing.T) {
 	for _, has := range []files{
 		nil, {"proc/cpuinfo": "flags\t\t: fpu hypervisor\n"}, {"sys/class/dmi/id/sys_vendor": "QEMU\n"}, {"sys/class/dmi/id/product_name": "Virtual Machine\n"},
+		{"proc/device-tree/compatible": "linux,dummy-virt\x00"}, {"proc/device-tree/model": "Apple Virtualization Generic Platform\x00"},
 		{"sys/hypervisor/type": "xen\n"}, {"sys/firmware/dmi/entries/0-0/raw": "\x00\x18" + strings.Repeat("\x00", 17) + "\x1c\x00"},
 	} {
 		if got := machine(t, has).Inspect().Virtual; (got == "") != (has == nil) {
@@ -114,7 +120,7 @@ func TestSettings(t *testing.T) {
 		"proc/sys/kernel/osrelease": true, "proc/cmdline": true, "sys/class/dmi/id/bios_version": true, "sys/class/dmi/id/product_uuid": true,
 		"sys/class/watchdog/watchdog0/device/driver/module/parameters/turn_SMI_watchdog_clear_off": true,
 		"sys/class/firmware-attributes/dell-wmi-sysman/attributes/OsWatchdogTimer/current_value":   true,
-		"proc/sys/kernel/random/boot_id": false,
+		"proc/sys/kernel/random/boot_id": false, "etc/machine-id": false, "proc/device-tree/model": false,
 	} {
 		if changed := machine(t, files{file: "new"}).Inspect().Settings != first; changed != counts {
 			t.Errorf("%s asks for a new test: %t", file, changed)

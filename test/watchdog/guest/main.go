@@ -80,7 +80,7 @@ func setUp() {
 	for module := range strings.SplitSeq(os.Getenv("MODULES"), ",") {
 		image, err := os.ReadFile("/" + module + ".ko")
 		must(err)
-		must(unix.InitModule(image, ""))
+		must(unix.InitModule(image, map[string]string{"watchdog": "stop_on_reboot=0"}[module]))
 	}
 	mount("disk", "/disk", "9p", "trans=virtio")
 	connect("eth0", "192.0.2.15")
