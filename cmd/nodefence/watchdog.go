@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -96,19 +97,40 @@ type agentStatus struct {
 	Statement    protocol.Statement `json:"statement"`
 }
 
-func statusOfAgent(l *coordinationv1.Lease, now time.Time) agentStatus {
-	s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
-	status := agentStatus{Node: l.Name, Statement: s, Why: providers.CleanRaw(s.Uncovered(true))}
-	if status.Why == "" {
-		status.BoundSeconds = s.Bound().Seconds()
-		status.Why = providers.CleanRaw(s.Caution)
+// statusOfAgents returns the status of each Lease. Only an agent whose failure could be proved now has a bound.
+func statusOfAgents(leases []coordinationv1.Lease, now time.Time) []agentStatus {
+	all := make([]agentStatus, len(leases))
+	renewals := map[string]protocol.Renewal{}
+	for i := range leases {
+		l, a := &leases[i], &all[i]
+		s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
+		*a = agentStatus{Node: l.Name, Statement: s}
+		switch {
+		case err != nil:
+			a.Why = err.Error()
+		case l.Spec.RenewTime == nil:
+			a.Why = "the Lease has no renewal time"
+		default:
+			renewals[l.Name] = protocol.Renewal{Statement: &a.Statement, At: l.Spec.RenewTime.Time}
+		}
 	}
-	if err != nil {
-		status.Why = err.Error()
-	} else if at := l.Spec.RenewTime; at != nil && now.Sub(at.Time) > 2*s.Limit.Duration() {
-		status.Why = strings.TrimSuffix("silent since "+at.UTC().Format(time.RFC3339)+"; "+status.Why, "; ")
+	for i := range all {
+		a := &all[i]
+		r, valid := renewals[a.Node]
+		if !valid {
+			continue
+		}
+		why := a.Statement.Uncovered(true)
+		if now.Sub(r.At) > 2*a.Statement.Limit.Duration() {
+			why = strings.TrimSuffix("no renewal since "+r.At.UTC().Format(time.RFC3339)+"; "+why, "; ")
+		}
+		why = cmp.Or(why, r.Unwitnessed(renewals))
+		if why == "" {
+			a.BoundSeconds = a.Statement.Bound().Seconds()
+		}
+		a.Why = providers.CleanRaw(cmp.Or(why, a.Statement.Caution))
 	}
-	return status
+	return all
 }
 
 func newWatchdogStatusCommand() *cobra.Command {
@@ -131,10 +153,7 @@ func newWatchdogStatusCommand() *cobra.Command {
 			if err != nil {
 				return fmt.Errorf("list the agents' Leases: %w", err)
 			}
-			all := make([]agentStatus, len(leases.Items))
-			for i := range all {
-				all[i] = statusOfAgent(&leases.Items[i], time.Now())
-			}
+			all := statusOfAgents(leases.Items, time.Now())
 			return f.show(cmd.OutOrStdout(), agentsPage(all), all)
 		},
 	}

@@ -31,8 +31,8 @@ type options struct {
 // Driver reads the Leases of agents. A new one begins every proof anew.
 type Driver struct {
 	options
-	front   providers.Front
-	clients *kubeapi.Clients
+	front providers.Front
+	lease LeaseReader
 
 	mu sync.Mutex
 	// proofs are those that no reading has at present. old ones were not read since turned, and are dropped at the next turn.
@@ -49,7 +49,24 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Driver{clients: clients, front: providers.Front{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
+	return NewWithReader(s, func(ctx context.Context, creds providers.Credentials, node string) (*coordinationv1.Lease, error) {
+		c, err := clients.Get(creds)
+		if err != nil {
+			return nil, err
+		}
+		var l coordinationv1.Lease
+		// A request without a resource version bypasses every cache.
+		return &l, c.Get(ctx, coordinationv1.SchemeGroupVersion.WithResource("leases"), protocol.Namespace, node, &l)
+	})
+}
+
+// LeaseReader returns the Lease of a node's agent from the API server's store, never from a cache. Its errors are those of
+// kubeapi.Explain.
+type LeaseReader func(ctx context.Context, creds providers.Credentials, node string) (*coordinationv1.Lease, error)
+
+// NewWithReader returns a driver that reads Leases through the given function, such as that of a simulation.
+func NewWithReader(s providers.Settings, lease LeaseReader) (providers.Driver, error) {
+	d := &Driver{lease: lease, front: providers.Front{Provider: s.Name, Driver: "watchdog", Now: s.Now, Address: checkName}}
 	if err := providers.DecodeOptions(s.Options, &d.options); err != nil {
 		return nil, err
 	}
@@ -101,13 +118,9 @@ func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 }
 
 func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Reading) error {
-	c, err := d.clients.Get(m.Credentials)
-	if err != nil {
-		return err
-	}
 	proof := d.take(m.Address)
 	defer d.putBack(m.Address, proof)
-	own, renewed, err := look(ctx, c, m.Address)
+	own, renewed, err := d.look(ctx, m.Credentials, m.Address)
 	if err != nil {
 		return err
 	}
@@ -118,32 +131,43 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 		r.Watchdog.Uncovered = providers.CleanRaw(why)
 		return nil
 	}
+	first := !proof.Watches(own)
 	proof.See(own)
 	peers := proof.Wanted()
 	sights := make([]*protocol.Sight, len(peers))
+	times := make([]time.Time, len(peers))
 	var reading sync.WaitGroup
 	for i, p := range peers {
-		reading.Go(func() { sights[i], _, _ = look(ctx, c, p.Node) }) // one that cannot be read bears no witness
+		reading.Go(func() { sights[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // a peer that cannot be read is no witness
 	}
 	reading.Wait()
+	renewals := map[string]protocol.Renewal{}
 	for i, sight := range sights {
 		if sight != nil {
 			proof.Hear(peers[i], sight)
+			renewals[peers[i].Node] = protocol.Renewal{Statement: &sight.Statement, At: times[i]}
 		}
+	}
+	// Only the first reading of a renewal reads all peers. Later readings belong to a proof, which no forecast may block.
+	if first {
+		r.Watchdog.Uncovered = providers.CleanRaw(protocol.Renewal{Statement: s, At: renewed}.Unwitnessed(renewals))
+	}
+	if r.Watchdog.Uncovered != "" {
+		return nil
 	}
 	r.Watchdog.Bound, r.Watchdog.Silent, r.Watchdog.EndedBy = s.Bound(), proof.Silent(), proof.EndedBy()
 	r.Raw = proof.String()
 	return nil
 }
 
-// look reads an agent's Lease from the API server's store: a call without a resource version passes every cache by.
-func look(ctx context.Context, c *kubeapi.Client, node string) (_ *protocol.Sight, renewed time.Time, _ error) {
+// look reads and validates an agent's Lease.
+func (d *Driver) look(ctx context.Context, creds providers.Credentials, node string) (_ *protocol.Sight, renewed time.Time, _ error) {
 	if err := checkName(node); err != nil {
 		return nil, renewed, err
 	}
-	asked := c.Now()
-	var l coordinationv1.Lease
-	if err := c.Get(ctx, coordinationv1.SchemeGroupVersion.WithResource("leases"), protocol.Namespace, node, &l); err != nil {
+	asked := d.front.Now()
+	l, err := d.lease(ctx, creds, node)
+	if err != nil {
 		return nil, renewed, err
 	}
 	s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
@@ -153,7 +177,7 @@ func look(ctx context.Context, c *kubeapi.Client, node string) (_ *protocol.Sigh
 	if err != nil {
 		return nil, renewed, providers.Problemf(fencing.Malformed, "Lease %s/%s: %v", protocol.Namespace, node, err)
 	}
-	return &protocol.Sight{AskedAt: asked, AnsweredAt: c.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
+	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.front.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
 // take gives a node's proof to one reading. Another at the same time begins its own, which costs time at worst.

@@ -25,6 +25,8 @@ type answer struct {
 	protocol.Statement
 	second  int64
 	version string
+	// behind is how much earlier than the others this agent has renewed.
+	behind  time.Duration
 	instead http.HandlerFunc
 }
 
@@ -47,8 +49,8 @@ func readAll(t *testing.T, options string, change func(*answer)) (r fencing.Read
 			return
 		}
 		text, _ := json.Marshal(a.Statement)
-		fmt.Fprintf(w, `{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"uid":"u","resourceVersion":%q,"annotations":{%q:%q}},"spec":{"renewTime":"2026-01-01T00:00:00.000000Z"}}`,
-			a.version, protocol.StatementKey, text)
+		fmt.Fprintf(w, `{"apiVersion":"coordination.k8s.io/v1","kind":"Lease","metadata":{"uid":"u","resourceVersion":%q,"annotations":{%q:%q}},"spec":{"renewTime":%q}}`,
+			a.version, protocol.StatementKey, text, time.Unix(1e9, 0).Add(-a.behind).UTC().Format("2006-01-02T15:04:05.000000Z"))
 	}))
 	defer server.Close()
 	ca := base64.StdEncoding.EncodeToString(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}))
@@ -85,6 +87,10 @@ func TestRead(t *testing.T) {
 		}
 	}
 	virtual := func(a *answer) { a.Virtual = "QEMU" }
+	renewing := func(change func(*answer)) func(*answer) {
+		return func(a *answer) { a.version = fmt.Sprint(a.second); change(a) }
+	}
+	behind := func(a *answer) { a.behind = time.Minute }
 	missing := func(a *answer) { a.instead = http.NotFound }
 	hangs := func(a *answer) { a.instead = func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() } }
 	dies := func(a *answer) {
@@ -97,19 +103,23 @@ func TestRead(t *testing.T) {
 		change  func(*answer)
 		want    string
 	}{
-		"silent":                    {"", func(*answer) {}, "60 Ended"},
-		"it renews":                 {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
-		"disarmed at last":          {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
-		"virtual":                   {"", virtual, "120 Uncovered"},
-		"virtual, for tests":        {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
-		"no Lease":                  {"", of("x", 60, 120, missing), "120 Uncovered"},
-		"none of a peer":            {"", of("a", 0, 120, missing), "120 Armed"},
-		"a peer's name is a path":   {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
-		"another node's":            {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
-		"no resource version":       {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
-		"later rules":               {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
-		"the server dies half-way":  {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
-		"it hangs at the last look": {"", of("x", 60, 60, hangs), "65 Ended"},
+		"silent":                      {"", func(*answer) {}, "60 Ended"},
+		"it renews":                   {"", func(a *answer) { a.version = fmt.Sprint(a.second) }, "120 Armed"},
+		"a peer has stopped renewing": {"", renewing(of("a", 0, 120, behind)), "120 Uncovered"},
+		"a peer has no Lease":         {"", renewing(of("a", 0, 120, missing)), "120 Uncovered"},
+		"a peer has another key":      {"", renewing(of("a", 0, 120, func(a *answer) { a.Self.Key = "new" })), "120 Uncovered"},
+		"a peer's clock is behind":    {"", of("a", 0, 120, behind), "60 Ended"},
+		"disarmed at last":            {"", of("x", 60, 120, func(a *answer) { a.Armed = false }), "120 Uncovered"},
+		"virtual":                     {"", virtual, "120 Uncovered"},
+		"virtual, for tests":          {`{"allowVirtualForTests":true}`, virtual, "60 Ended"},
+		"no Lease":                    {"", of("x", 60, 120, missing), "120 Uncovered"},
+		"none of a peer":              {"", of("a", 0, 120, missing), "120 Armed"},
+		"a peer's name is a path":     {"", func(a *answer) { a.Peers[0].Node = "../b" }, "120 Armed"},
+		"another node's":              {"", func(a *answer) { a.Self.Node = "a" }, "120 Unknown Malformed"},
+		"no resource version":         {"", func(a *answer) { a.version = "" }, "120 Unknown Malformed"},
+		"later rules":                 {"", func(a *answer) { a.Version++ }, "120 Unknown Malformed"},
+		"the server dies half-way":    {"", of("x", 60, 120, dies), "120 Unknown Malformed"},
+		"it hangs at the last look":   {"", of("x", 60, 60, hangs), "65 Ended"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -54,12 +54,17 @@ const Renewals = 2
 
 // See takes in the node's own Lease, whose statement must not be Uncovered. One that has changed begins the proof anew.
 func (p *Proof) See(s *Sight) {
-	if s.UID != p.last.UID || s.ResourceVersion != p.last.ResourceVersion {
+	if !p.Watches(s) {
 		*p = Proof{silent: span{from: s.AnsweredAt}, peers: map[string]*testimony{}}
 	}
 	p.last = *s
 	p.silent.to = s.AskedAt
 	p.conclude()
+}
+
+// Watches reports whether the proof has already seen this version of the node's Lease.
+func (p *Proof) Watches(s *Sight) bool {
+	return s.UID == p.last.UID && s.ResourceVersion == p.last.ResourceVersion
 }
 
 // Wanted gives the peers whose Leases are worth reading now: until a span has begun, and from its end on.
