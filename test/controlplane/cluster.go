@@ -167,7 +167,8 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 		"--etcd-servers", fmt.Sprintf("http://127.0.0.1:%d", c.etcdPort), "--secure-port", fmt.Sprint(c.apiPort),
 		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--allow-privileged", "--cert-dir", filepath.Join(c.Dir, "pki"),
 		"--service-account-key-file", key, "--service-account-signing-key-file", key, "--service-account-issuer", "https://kubernetes.default.svc",
-		"--token-auth-file", filepath.Join(c.Dir, "tokens.csv"), "--authorization-mode", "Node,RBAC", "--enable-admission-plugins", "NodeRestriction",
+		"--token-auth-file", filepath.Join(c.Dir, "tokens.csv"), "--authorization-mode", "Node,RBAC",
+		"--enable-admission-plugins", "NodeRestriction,OwnerReferencesPermissionEnforcement", // the second is on in OpenShift
 		"--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none")
 	if err != nil {
 		return err
@@ -193,7 +194,7 @@ func (c *Cluster) StopAPIServer() { c.apiServer.Stop(10 * time.Second) }
 
 func (c *Cluster) startControllers(ctx context.Context) error {
 	manager := []string{"--kubeconfig", c.kubeconfig, "--leader-elect=false", "--bind-address", "127.0.0.1", "--secure-port", "0",
-		"--use-service-account-credentials=false", "--service-account-private-key-file", filepath.Join(c.Dir, "sa.key"), "--cert-dir", filepath.Join(c.Dir, "pki-kcm")}
+		"--use-service-account-credentials", "--service-account-private-key-file", filepath.Join(c.Dir, "sa.key"), "--cert-dir", filepath.Join(c.Dir, "pki-kcm")}
 	if d := c.options.NodeMonitorGracePeriod; d > 0 {
 		manager = append(manager, "--node-monitor-grace-period", d.String())
 	}
