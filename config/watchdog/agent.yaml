@@ -1,9 +1,13 @@
-# The agent of the driver watchdog (docs/providers/watchdog.md). It arms no watchdog that nobody has tested.
-# Kubernetes 1.30 or later.
+# The agent of the watchdog driver (docs/providers/watchdog.md). It arms a watchdog only after that has passed a test.
+# Requires Kubernetes 1.30 or later.
+#
+# An agent needs the first four objects to disarm. Helm does not wait for pods to exit, so it must keep these objects.
 apiVersion: v1
 kind: Namespace
 metadata:
   name: nodefence-watchdog
+  annotations:
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
     pod-security.kubernetes.io/enforce: privileged
@@ -13,6 +17,8 @@ kind: ServiceAccount
 metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
+  annotations:
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
 ---
@@ -21,6 +27,8 @@ kind: Role
 metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
+  annotations:
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
 rules:
@@ -39,6 +47,8 @@ kind: RoleBinding
 metadata:
   name: nodefence-agent
   namespace: nodefence-watchdog
+  annotations:
+    helm.sh/resource-policy: keep
   labels:
     app.kubernetes.io/name: nodefence-agent
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}
@@ -50,9 +60,14 @@ kind: ClusterRole
 metadata:
   name: nodefence-agent
 rules:
-# To learn its failure domain, and to have its Lease go with its Node.
+# To learn its failure domain, and to make its Node the owner of its Lease.
 - apiGroups: [""]
   resources: [nodes]
+  verbs: [get]
+# To reach the API servers directly when the Service "kubernetes" does not work.
+- apiGroups: [discovery.k8s.io]
+  resources: [endpointslices]
+  resourceNames: [kubernetes]
   verbs: [get]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -60,6 +75,26 @@ kind: ClusterRoleBinding
 metadata:
   name: nodefence-agent
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: nodefence-agent}
+subjects:
+- {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: nodefence-agent
+  namespace: kube-node-lease
+rules:
+# To see whether a peer's kubelet still sends heartbeats.
+- apiGroups: [coordination.k8s.io]
+  resources: [leases]
+  verbs: [get]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: nodefence-agent
+  namespace: kube-node-lease
+roleRef: {apiGroup: rbac.authorization.k8s.io, kind: Role, name: nodefence-agent}
 subjects:
 - {kind: ServiceAccount, name: nodefence-agent, namespace: nodefence-watchdog}
 ---
@@ -86,8 +121,9 @@ spec:
       enableServiceLinks: false
       # Peers must reach each other while the pods' network has no API server.
       hostNetwork: true
-      # It ends within two seconds. Without the API server it may not disarm, and to kill it then resets the machine.
-      terminationGracePeriodSeconds: 86400
+      # One year. The agent normally exits within two seconds. It cannot disarm while it cannot write its Lease, and
+      # killing it then resets the machine.
+      terminationGracePeriodSeconds: 31536000
       nodeSelector:
         kubernetes.io/os: linux
       affinity:
@@ -153,7 +189,7 @@ spec:
       verbs: [get, create, update]
       namespaces: [nodefence-watchdog]
 ---
-# Whoever takes over one node speaks for no other.
+# A compromised node cannot write another node's Lease.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -183,14 +219,17 @@ spec:
   policyName: nodefence-agent-own-lease
   validationActions: [Deny]
 ---
-# An agent that has lost its rights cannot say that it disarms: to delete all of this at once would reset machines.
-# This stands last, so that kubectl deletes it last.
+# An agent that has lost its permissions cannot disarm, so they must outlast its pod. This policy comes last, so that
+# kubectl deletes it last.
+#
+# The parameters are Pods, not Leases, because the API server watches Pods for its own purposes. It stops watching any
+# other built-in kind when the last policy that uses it is deleted, and does not resume (kubernetes/kubernetes#130887).
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
   name: nodefence-agent-disarm-first
 spec:
-  paramKind: {apiVersion: coordination.k8s.io/v1, kind: Lease}
+  paramKind: {apiVersion: v1, kind: Pod}
   matchConstraints:
     objectSelector:
       matchLabels:
@@ -203,8 +242,8 @@ spec:
   validations:
   - expression: "false"
     messageExpression: >-
-      'the watchdog of ' + params.metadata.name + ' is armed: delete the DaemonSet nodefence-agent first, and wait
-      until its pods are gone; of a node that is dead, delete the Lease'
+      'the watchdog of the pod ' + params.metadata.name + ' may be armed: delete the DaemonSet nodefence-agent first, and
+      wait until its pods are gone; force-delete a pod only if its machine is off'
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -217,5 +256,5 @@ spec:
     namespace: nodefence-watchdog
     selector:
       matchLabels:
-        nodefence.io/armed: "true"
+        app.kubernetes.io/name: nodefence-agent
     parameterNotFoundAction: Allow

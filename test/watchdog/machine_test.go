@@ -25,11 +25,12 @@ type machine struct {
 	name, uuid, disk string
 	number           int
 	timer            timer
-	// uplink leads to the API server, and port is its place at the switch between the machines.
-	uplink *controlplane.Network
-	port   net.Conn
-	card   *os.File
-	cutOff atomic.Bool
+	// uplink leads to the API server's own address, which the kubelet uses. service stands for the Service "kubernetes".
+	// port is the machine's port on the switch between the machines.
+	uplink, service *controlplane.Network
+	port            net.Conn
+	card            *os.File
+	cutOff          atomic.Bool
 
 	powerOff func()
 	mu       sync.Mutex
@@ -98,7 +99,17 @@ func (m *machine) receive(frame []byte) {
 
 func (m *machine) cut(off bool) {
 	m.cutOff.Store(off)
+	m.cutFromAPIServer(off)
+}
+
+func (m *machine) cutFromAPIServer(off bool) {
 	m.uplink.Cut(off)
+	m.service.Cut(off)
+}
+
+// forward returns QEMU's option that connects an address inside the machine to a network.
+func (m *machine) forward(address string, to *controlplane.Network) string {
+	return ",guestfwd=tcp:" + address + "-cmd:" + m.image.guest + " " + strings.TrimPrefix(to.URL(), "https://")
 }
 
 func (m *machine) powerOn() {
@@ -124,7 +135,7 @@ func (m *machine) live(ctx context.Context) bool {
 		// On a busy host Linux gets the rate of those clocks wrong that it has to measure.
 		"-append", fmt.Sprintf("console=ttyS0 quiet no_timer_check tsc=unstable nolapic_timer cryptomgr.notests NODE=%s ADDRESS=198.51.100.%d MODULES=%s", m.name, m.number, always+m.timer.modules),
 		"-virtfs", "local,mount_tag=disk,security_model=none,path="+m.disk,
-		"-netdev", "user,id=up,restrict=on,net=192.0.2.0/24,guestfwd=tcp:192.0.2.100:443-cmd:"+m.image.guest+" "+strings.TrimPrefix(m.uplink.URL(), "https://"),
+		"-netdev", "user,id=up,restrict=on,net=192.0.2.0/24"+m.forward("192.0.2.100:443", m.service)+m.forward("192.0.2.101:6443", m.uplink),
 		"-device", "virtio-net-pci,romfile=,netdev=up",
 		"-netdev", "socket,id=peers,fd=3", "-device", fmt.Sprintf("virtio-net-pci,romfile=,netdev=peers,mac=02:00:00:00:00:%02x", m.number))...)
 	qemu.ExtraFiles = []*os.File{m.card}

@@ -34,23 +34,54 @@ func named(name string) *coordinationv1.Lease {
 	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"nodefence.io/armed": "true"}}}
 }
 
-// TestRemoval: whoever deletes everything at once leaves an armed agent what it needs to disarm.
+// TestRemoval checks that deleting everything at once leaves a running agent the permissions to disarm, and that this
+// still holds after the agent was removed and installed again.
 func TestRemoval(t *testing.T) {
 	r := newRoom(t)
-	leases := r.agentOf("n1")
-	l, err := leases.Create(t.Context(), named("n1"), metav1.CreateOptions{})
-	must(t, err)
-	r.await("the namespace is kept", func() bool {
-		_, out := r.shell("kubectl delete namespace nodefence-watchdog --dry-run=server")
-		return strings.Contains(out, "n1 is armed")
-	})
+	pods := r.Cluster.Admin.CoreV1().Pods(protocol.Namespace)
 	const remove = "nodefence watchdog manifests | kubectl delete --ignore-not-found -f -"
-	r.want(1, "n1 is armed", remove)
-	r.want(0, "Active", "kubectl get -n nodefence-watchdog namespace/nodefence-watchdog serviceaccount/nodefence-agent role/nodefence-agent rolebinding/nodefence-agent")
-	l.Labels = nil
-	_, err = leases.Update(t.Context(), l, metav1.UpdateOptions{})
-	must(t, err)
-	r.await("all is removed", func() bool { status, _ := r.shell(remove); return status == 0 })
+	for _, node := range []string{"first", "second"} {
+		leases := r.agentOf(node)
+		l, err := leases.Create(t.Context(), named(node), metav1.CreateOptions{})
+		must(t, err)
+		// The pod has an owner, so that the DaemonSet does not adopt it. Like an agent that has yet to disarm, it outlasts
+		// the DaemonSet.
+		n, err := r.Cluster.Admin.CoreV1().Nodes().Get(t.Context(), node, metav1.GetOptions{})
+		must(t, err)
+		_, err = pods.Create(t.Context(), &corev1.Pod{
+			ObjectMeta: metav1.ObjectMeta{
+				Name: node, Labels: map[string]string{"app.kubernetes.io/name": "nodefence-agent"},
+				OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: node, UID: n.UID, Controller: new(true)}},
+			},
+			Spec: corev1.PodSpec{ServiceAccountName: "nodefence-agent", NodeName: node, Containers: []corev1.Container{{Name: "agent", Image: "none"}}},
+		}, metav1.CreateOptions{})
+		must(t, err)
+		refusal := node + " may be armed"
+		r.await("the namespace is protected", func() bool {
+			_, out := r.shell("kubectl delete namespace nodefence-watchdog --dry-run=server")
+			return strings.Contains(out, refusal)
+		})
+		r.want(1, refusal, remove)
+		r.want(0, "Active", "kubectl get -n nodefence-watchdog namespace/nodefence-watchdog serviceaccount/nodefence-agent role/nodefence-agent rolebinding/nodefence-agent")
+		l.Labels = nil
+		_, err = leases.Update(t.Context(), l, metav1.UpdateOptions{})
+		must(t, err)
+
+		// The refused attempt has deleted the policy. Restore it, and remove everything in the documented order.
+		r.install()
+		r.await("the namespace is protected again", func() bool {
+			_, out := r.shell("kubectl delete namespace nodefence-watchdog --dry-run=server")
+			return strings.Contains(out, refusal)
+		})
+		r.want(0, "deleted", "kubectl delete daemonset nodefence-agent -n nodefence-watchdog --cascade=foreground")
+		must(t, pods.Delete(t.Context(), node, *metav1.NewDeleteOptions(0)))
+		r.await("the namespace can be deleted", func() bool {
+			status, _ := r.shell("kubectl delete namespace nodefence-watchdog --dry-run=server")
+			return status == 0
+		})
+		r.want(0, "deleted", remove)
+		r.install()
+	}
 }
 
 // BenchmarkRenewal gives the processor time of API server and etcd for a renewal as long as that of an agent with eight peers,

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	authenticationv1 "k8s.io/api/authentication/v1"
+	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/client-go/rest"
@@ -39,9 +40,13 @@ func newRoom(t testing.TB) *room {
 	must(t, err)
 	t.Cleanup(w.Close)
 	r := &room{World: w, t: t}
+	r.install()
+	return r
+}
+
+func (r *room) install() {
 	// The lab's kubelets run no containers, and would make the pod's directory on the machine that tests.
 	r.want(0, "daemonset.apps/nodefence-agent created", "nodefence watchdog manifests | sed 's|io/os: linux|io/os: none|' | kubectl apply -f -")
-	return r
 }
 
 // shell runs a command line as the cluster's administrator.
@@ -92,11 +97,20 @@ func withMachines(t *testing.T, timers [6]timer) *room {
 	r.image = buildImage(t)
 	admin := rest.CopyConfig(r.Cluster.RESTConfig())
 	must(t, rest.LoadTLSFiles(admin))
+	// An API server does not publish a loopback address. This is the one at which the machines reach it.
+	_, err := r.Cluster.Admin.DiscoveryV1().EndpointSlices(metav1.NamespaceDefault).Create(t.Context(), &discoveryv1.EndpointSlice{
+		ObjectMeta: metav1.ObjectMeta{Name: "kubernetes"}, AddressType: discoveryv1.AddressTypeIPv4,
+		Endpoints: []discoveryv1.Endpoint{{Addresses: []string{"192.0.2.101"}}}, Ports: []discoveryv1.EndpointPort{{Port: ptr.To[int32](6443)}},
+	}, metav1.CreateOptions{})
+	must(t, err)
 	for i, name := range []string{"a-1", "a-2", "b-1", "b-2", "c-1", "c-2"} {
 		uplink, err := r.Cluster.NewNetwork()
 		must(t, err)
 		t.Cleanup(uplink.Close)
-		m := &machine{room: r, name: name, uuid: lab.NewUUID().String(), disk: t.TempDir(), number: i + 1, timer: timers[i], uplink: uplink, ran: map[string]time.Time{}}
+		service, err := r.Cluster.NewNetwork()
+		must(t, err)
+		t.Cleanup(service.Close)
+		m := &machine{room: r, name: name, uuid: lab.NewUUID().String(), disk: t.TempDir(), number: i + 1, timer: timers[i], uplink: uplink, service: service, ran: map[string]time.Time{}}
 		must(t, os.WriteFile(filepath.Join(m.disk, "ca.crt"), admin.CAData, 0o600))
 		r.machines = append(r.machines, m)
 	}

@@ -17,8 +17,11 @@ func TestMachines(t *testing.T) {
 	r := withMachines(t, [6]timer{exact, exact, oldKind, slow, exact, ignored})
 	controller := r.startController()
 	r.tested()
+	r.ownedByNodes()
 	r.rackWithoutPower(r.machines[:2])
 	r.rackCutOff(r.machines[2:4])
+	r.unharmed("The Service kubernetes breaks on every node", r.serviceBroken)
+	r.onlyPeersReachable(r.machines[4])
 	r.unharmed("An agent is upgraded, and another is killed and started again", func() {
 		upgraded, killed := r.machines[2], r.machines[4]
 		upgraded.tell("terminate")
@@ -94,6 +97,12 @@ func (r *room) tested() {
 	}
 }
 
+func (r *room) ownedByNodes() {
+	for _, m := range r.machines {
+		r.want(0, string(m.node().UID), "kubectl get lease -n nodefence-watchdog -o jsonpath={.metadata.ownerReferences} "+m.name)
+	}
+}
+
 // released has a rack fail on which StatefulSets run, sees them run elsewhere, and gives how long the last taint took.
 func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 	r.well()
@@ -142,6 +151,28 @@ func (r *room) rackCutOff(rack []*machine) {
 	for _, m := range rack {
 		m.cut(false)
 	}
+}
+
+// serviceBroken checks that all agents keep renewing through the API server's own address.
+func (r *room) serviceBroken() {
+	before := map[*machine]uint64{}
+	for _, m := range r.machines {
+		m.service.Cut(true)
+		before[m] = m.says().Sequence
+	}
+	for _, m := range r.machines {
+		r.await(m.name+" renews without the Service", func() bool { return m.says().Sequence >= before[m]+4 })
+	}
+	for _, m := range r.machines {
+		m.service.Cut(false)
+	}
+}
+
+// onlyPeersReachable succeeds only if the peers can read the kubelet's Lease: until then they excuse the machine.
+func (r *room) onlyPeersReachable(m *machine) {
+	r.Timeline.Title("One machine loses the API server, but not its peers", "They excuse it until its kubelet's Lease has expired.")
+	r.released([]*machine{m}, func(m *machine) { m.cutFromAPIServer(true) })
+	m.cutFromAPIServer(false)
 }
 
 func (r *room) unharmed(title string, do func()) {
