@@ -44,6 +44,12 @@ detectors: false
 kdump:
   enabled: false
   port: 7410
+# Run the watchdog agent on every node, in the namespace nodefence-watchdog (docs/providers/watchdog.md).
+# It uses image and imagePullSecrets; those Secrets must also exist in that namespace.
+watchdog:
+  enabled: false
+  # More arguments of nodefence-agent, such as --domain-label=example.com/rack.
+  extraArgs: []
 
 # Measured: docs/performance.md. No limits: it needs most when most has failed.
 resources:

@@ -9,7 +9,7 @@ import (
 
 // TestLint is `helm lint`.
 func TestLint(t *testing.T) {
-	found := lint.RunAll(chartDir, map[string]any{"retire": true, "fast": true, "alerts": true, "kdump": map[string]any{"enabled": true}}, "nodefence")
+	found := lint.RunAll(chartDir, map[string]any{"retire": true, "fast": true, "alerts": true, "watchdog": map[string]any{"enabled": true}, "kdump": map[string]any{"enabled": true}}, "nodefence")
 	for _, m := range found.Messages {
 		if m.Severity > support.InfoSev {
 			t.Error(m)

@@ -78,6 +78,8 @@ func TestValuesAreRefused(t *testing.T) {
 		"volumeMounts: [{name: a, mountPath: /etc/nodefence}]": "/volumeMounts/0/mountPath",
 		"podLabels: {app.kubernetes.io/name: a}":               "invalid propertyName",
 		"secrets: []":                                          "/secrets",
+		"watchdog: true":                                       "/watchdog",
+		"watchdog: {extraArgs: [timeout]}":                     "/watchdog/extraArgs/0",
 		"alerts: 1":                                            "/alerts",
 		"retire: please":                                       "/retire",
 		"kdump: {enabled: true, port: 0}":                      "/kdump/port",
