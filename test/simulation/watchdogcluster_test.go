@@ -1,0 +1,200 @@
+package simulation
+
+import (
+	"context"
+	"fmt"
+	"net/netip"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/kubeapi"
+	"github.com/nodefence/nodefence/providers/watchdog"
+	"github.com/nodefence/nodefence/providers/watchdog/protocol"
+)
+
+// watchdogCluster is a world of six machines in three racks. Each has a BMC, a hardware watchdog and the real agent. Two
+// controllers use the real watchdog driver as the BMCs' fallback. The world fails the test if a node is tainted while the
+// boot that it last reported is running.
+type watchdogCluster struct {
+	*world
+	// hostsMu guards hosts against the agents' goroutines.
+	hostsMu sync.Mutex
+	hosts   []*watchdogHost
+}
+
+// watchdogLink is the state of a machine's network.
+type watchdogLink int
+
+const (
+	connected watchdogLink = iota
+	// agentWithoutAPI: the agent cannot reach the API server, but the kubelet can.
+	agentWithoutAPI
+	// nodeWithoutAPI: neither can, but the agent reaches its peers.
+	nodeWithoutAPI
+	isolated
+)
+
+type watchdogHost struct {
+	c       *watchdogCluster
+	node    string
+	address netip.AddrPort
+	link    watchdogLink
+	disk    []byte
+	// boot is the kubelet's boot count, and upAt is when that boot starts its kubelet and agent.
+	boot int
+	upAt time.Time
+	// hung means that the kernel hangs until the next boot.
+	hung  bool
+	agent *agentProcess
+	// firesAt is zero while the watchdog is stopped.
+	firesAt time.Time
+	resets  int
+}
+
+// rebootTakes is longer than a proof, so that a machine that was reset can be tainted before it returns.
+const rebootTakes = 3 * time.Minute
+
+func withWatchdogs(t *testing.T, configuration string, story func(*watchdogCluster)) {
+	inWorld(t, func(w *world) {
+		w.config = configuration
+		w.forgetful = true
+		w.addNodes(6)
+		c := &watchdogCluster{world: w}
+		for i, node := range w.nodes {
+			w.label(node, corev1.LabelTopologyZone, fmt.Sprint("rack-", i/2))
+			c.hosts = append(c.hosts, &watchdogHost{c: c, node: node, address: netip.AddrPortFrom(netip.IPv6Loopback(), uint16(i+1)), disk: []byte(testedWatchdog)})
+		}
+		defer c.each(c.hosts, func(h *watchdogHost) { h.agent = nil })
+		w.everySecond = func() { c.each(c.hosts, (*watchdogHost).tick) }
+		c.startController()
+		c.startController()
+		w.run(time.Minute)
+		c.each(c.hosts, func(h *watchdogHost) {
+			if h.firesAt.IsZero() {
+				w.t.Fatalf("the watchdog of %s is not armed", h.node)
+			}
+		})
+		story(c)
+	})
+}
+
+func (c *watchdogCluster) each(hosts []*watchdogHost, do func(*watchdogHost)) {
+	c.hostsMu.Lock()
+	defer c.hostsMu.Unlock()
+	for _, h := range hosts {
+		do(h)
+	}
+}
+
+// tick advances a machine by one second.
+func (h *watchdogHost) tick() {
+	k := h.c.kubelets[h.node]
+	powered := h.c.machine(h.node).state() != fencing.Off
+	now := time.Now()
+	switch {
+	case !powered:
+		h.agent, h.firesAt = nil, time.Time{}
+	case h.boot != k.boots:
+		h.beginBoot(k.boots, now)
+	case !h.firesAt.IsZero() && !now.Before(h.firesAt):
+		h.resets++
+		k.boots++
+		h.beginBoot(k.boots, now.Add(rebootTakes))
+	}
+	up := powered && !h.hung && !now.Before(h.upAt)
+	k.running = up && h.link < nodeWithoutAPI
+	if k.running && h.agent == nil { // a kubelet needs the API server to start a pod
+		h.startAgent()
+	}
+}
+
+func (h *watchdogHost) beginBoot(boot int, upAt time.Time) {
+	h.boot, h.upAt = boot, upAt
+	h.agent, h.firesAt, h.hung = nil, time.Time{}, false
+}
+
+func (h *watchdogHost) hangKernel() { h.agent, h.hung = nil, true }
+
+func (h *watchdogHost) setBMC(reachable bool) {
+	h.c.machine(h.node).set(func(m *machine) {
+		m.failure = fencing.Failure{}
+		if !reachable {
+			m.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route to the BMC"}
+		}
+	})
+}
+
+// losePower turns off the machine and its BMC.
+func (h *watchdogHost) losePower() {
+	h.c.crash(h.node)
+	h.setBMC(false)
+}
+
+func (h *watchdogHost) repair() {
+	h.link = connected
+	h.setBMC(true)
+	if h.hung || h.c.machine(h.node).state() == fencing.Off {
+		h.c.boot(h.node)
+	}
+}
+
+// startController starts a controller whose watchdog driver reads Leases through that controller's connection.
+func (c *watchdogCluster) startController() {
+	p := c.start()
+	read := func(ctx context.Context, _ providers.Credentials, node string) (*coordinationv1.Lease, error) {
+		o, err := p.ask(ctx, call{verb: "get", resource: "leases", namespace: protocol.Namespace, name: node}, func() (object, error) {
+			return c.api.get(leasesResource, protocol.Namespace, node)
+		})
+		l, _ := o.(*coordinationv1.Lease)
+		return l, kubeapi.Explain("Lease "+node, err)
+	}
+	text := strings.NewReplacer(
+		"providers:\n", "providers:\n- {name: watchdog, driver: watchdog}\n", "  provider: bmcs\n", "  provider: bmcs\n  also: [{provider: watchdog}]\n",
+		"every: 0s", "every: 1m",
+	).Replace(c.config)
+	parsed, err := config.Parse([]byte(text), providers.Registry{
+		driverName: func(providers.Settings) (providers.Driver, error) { return scriptedDriver{p}, nil },
+		"watchdog": func(s providers.Settings) (providers.Driver, error) {
+			s.Now = p.now
+			return watchdog.NewWithReader(s, read)
+		},
+	})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	p.config.Set(parsed)
+	p.ctl.Requeue()
+}
+
+// killLeader kills the leader and starts a replacement.
+func (c *watchdogCluster) killLeader() {
+	for _, p := range c.processes {
+		if p.name == c.holder() && !p.isDead() {
+			p.kill()
+			c.startController()
+			return
+		}
+	}
+}
+
+// want checks, for each machine in order, how often it was reset and powered off, and whether its node is tainted (1).
+func (c *watchdogCluster) want(resets, powerOffs, tainted string) {
+	c.t.Helper()
+	var got [3]string
+	c.each(c.hosts, func(h *watchdogHost) {
+		got[0] += fmt.Sprint(h.resets)
+		got[1] += fmt.Sprint(c.machine(h.node).timesPoweredOff())
+		got[2] += map[bool]string{false: "0", true: "1"}[c.tainted(h.node)]
+	})
+	if want := [3]string{resets, powerOffs, tainted}; got != want {
+		c.t.Errorf("resets, power-offs and taints are %v, want %v\n%s", got, want, c.describe())
+	}
+}
