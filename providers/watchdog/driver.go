@@ -28,7 +28,7 @@ type options struct {
 	AllowVirtualForTests bool `json:"allowVirtualForTests"`
 }
 
-// Driver reads the Leases of agents. A new one begins every proof anew.
+// Driver reads the Leases of agents. A new one restarts every proof.
 type Driver struct {
 	options
 	front providers.Front
@@ -180,7 +180,7 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.front.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
-// take gives a node's proof to one reading. Another at the same time begins its own, which costs time at worst.
+// take returns a node's proof to one reading. Another at the same time begins its own, which costs time at worst.
 func (d *Driver) take(node string) *protocol.Proof {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -109,7 +109,7 @@ type suite struct {
 var suites = []suite{
 	{"scenarios and tables", []string{"./fencing", "-skip", "TestRandom|TestDrawn"}},
 	{"random stories of one node", []string{"./fencing", "-run", "TestRandom|TestDrawn"}},
-	{"agents and their proof", []string{"./providers/watchdog/protocol", "./providers/watchdog/agent"}},
+	{"agents and their proof", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
 	{"the controller in virtual time", []string{"./controller", "./controller/memory", "./test/simulation", "-short", "-skip", "TestSeeds"}},
 	{"seeds", []string{"./test/simulation", "-run", "TestSeeds", "-seeds", "40"}},
 }

@@ -23,7 +23,7 @@ import (
 
 // Machine is the computer that the agent runs on; host.Linux is the real one.
 type Machine interface {
-	// Uptime goes on while the machine sleeps.
+	// Uptime keeps counting while the machine sleeps.
 	Uptime() time.Duration
 	Inspect() host.Facts
 	// Open starts the watchdog, or takes over one that runs.
@@ -101,7 +101,7 @@ type memory struct {
 	Slack time.Duration `json:"slackNanoseconds,omitempty"`
 }
 
-// Run works until ctx has ended and the watchdog is stopped. That takes an answer of the API server, so it goes on for as
+// Run works until ctx has ended and the watchdog is stopped. That takes an answer of the API server, so it continues for as
 // long as there is none. It closes the socket.
 func Run(ctx context.Context, s Settings) error {
 	var answering, loops sync.WaitGroup
@@ -138,7 +138,7 @@ func (a *Agent) locked(do func()) {
 	do()
 }
 
-// pause waits, and tells whether to go on.
+// pause waits, and reports whether to continue.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -17,7 +17,7 @@ import (
 const (
 	// lookEvery is how often the machine is inspected and the peers are greeted.
 	lookEvery = 10 * time.Second
-	// chooseSeldom is how often peers are chosen anew although all answer, and chooseAlone while there are too few. At first
+	// chooseSeldom is how often peers are chosen again although all answer, and chooseAlone while there are too few. At first
 	// it is more often: other agents are only starting.
 	chooseSeldom = 15 * time.Minute
 	chooseAlone  = time.Minute
@@ -77,7 +77,7 @@ func (a *Agent) look(ctx context.Context) {
 	}
 }
 
-// greet gives those that answer, at the second try at the latest.
+// greet returns those that answer, at the second try at the latest.
 func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []protocol.Peer) {
 	for try := 0; try < 2 && len(there) < len(peers); try++ {
 		missing := slices.DeleteFunc(slices.Clone(peers), func(p protocol.Peer) bool { return slices.Contains(there, p) })

@@ -82,7 +82,7 @@ func (l *Linux) exists(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// read gives the text of a file of the machine, or nothing.
+// read returns the text of a file of the machine, or nothing.
 func (l *Linux) read(name string) string {
 	return l.readUpTo(name, 1<<20)
 }
@@ -111,7 +111,7 @@ func (l *Linux) open(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// glob gives the names of files of the machine, sorted.
+// glob returns the names of files of the machine, sorted.
 func (l *Linux) glob(pattern string) []string {
 	names, _ := fs.Glob(os.DirFS(l.Root), pattern)
 	return names
@@ -144,7 +144,7 @@ func (l *Linux) virtual() string {
 	return ""
 }
 
-// class is where sysfs tells of the device. Drivers of the old kind have no such place.
+// class is where sysfs describes the device. Drivers of the old kind have no such place.
 func (l *Linux) class() string {
 	name := filepath.Base(l.Device)
 	if name == "watchdog" {
@@ -182,7 +182,7 @@ func (l *Linux) deviceObstacle() string {
 	_, err := os.Stat(l.Device)
 	switch {
 	case err != nil:
-		return "there is no " + l.Device + ": load the driver of the machine's watchdog, and start the agent anew"
+		return "there is no " + l.Device + ": load the driver of the machine's watchdog, and restart the agent"
 	case l.read(l.class()+"nowayout") == "1":
 		return "the watchdog cannot be stopped, so each upgrade of the agent would reset the machine: load its driver with nowayout=0"
 	}

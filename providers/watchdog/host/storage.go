@@ -98,7 +98,7 @@ func (l *Linux) onRemoteDisk(number, source string) bool {
 // deepest bounds how many devices may lie on each other: encryption on LVM on RAID on multipath.
 const deepest = 8
 
-// remote tells whether a block device in sysfs, or one that it is made of, lies outside the machine.
+// remote reports whether a block device in sysfs, or one that it is made of, lies outside the machine.
 func remote(device string, depth int) bool {
 	place, err := filepath.EvalSymlinks(device)
 	if err != nil || depth == 0 {

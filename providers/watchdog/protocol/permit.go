@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// Permit is the agent's half of the rule: what it may do with its watchdog. Times are those of a clock that goes on
+// Permit is the agent's half of the rule: what it may do with its watchdog. Times are those of a clock that keeps counting
 // while the machine sleeps. Without more than its Limit it permits nothing.
 //
 // Statements are sent one at a time, and each replaces exactly the one before: so once one is answered, no earlier one
@@ -20,7 +20,7 @@ type Permit struct {
 	disarmed bool
 }
 
-// Peers gives those that the next statement may name: the wanted ones, unless an earlier change is still in doubt.
+// Peers returns those that the next statement may name: the wanted ones, unless an earlier change is still in doubt.
 func (p *Permit) Peers(wanted []Peer) []Peer {
 	if slices.Equal(p.sent, p.answered) {
 		return wanted
@@ -41,7 +41,7 @@ func (p *Permit) Answered(armed bool, sent time.Duration) {
 	p.until = max(p.until, sent+p.Limit)
 }
 
-// Asks gives whom to ask for an excuse.
+// Asks returns whom to ask for an excuse.
 func (p *Permit) Asks() []Peer {
 	all := slices.Clone(p.answered)
 	for _, peer := range p.sent {
@@ -52,7 +52,7 @@ func (p *Permit) Asks() []Peer {
 	return all
 }
 
-// Excused takes in who has granted one plea, and tells whether these are enough: by each statement that may be stored.
+// Excused takes in who has granted one plea, and reports whether these are enough: by each statement that may be stored.
 func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 	enough := func(peers []Peer) bool {
 		granted := slices.DeleteFunc(slices.Clone(peers), func(peer Peer) bool { return !slices.Contains(by, peer) })
@@ -65,9 +65,9 @@ func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 	return true
 }
 
-// MayFeed tells whether the watchdog may be fed now.
+// MayFeed reports whether the watchdog may be fed now.
 func (p *Permit) MayFeed(now time.Duration) bool { return now < p.until }
 
-// Free tells whether nobody can rely on the watchdog. Only then it may be stopped, or opened: that feeds it, and with
+// Free reports whether nobody can rely on the watchdog. Only then it may be stopped, or opened: that feeds it, and with
 // whatever timeout it had.
 func (p *Permit) Free() bool { return p.disarmed }

@@ -33,7 +33,7 @@ func (s span) covers(from time.Time, length time.Duration) bool {
 type testimony struct {
 	span
 	entry entry
-	// waiting are sights after which the peer has yet to speak, oldest first.
+	// waiting are sights after which the peer has yet to renew, oldest first.
 	waiting []moment
 }
 
@@ -52,7 +52,7 @@ type moment struct {
 // its way for any time; the second replaces the first, so its agent knew that to be stored.
 const Renewals = 2
 
-// See takes in the node's own Lease, whose statement must not be Uncovered. One that has changed begins the proof anew.
+// See takes in the node's own Lease, whose statement must not be Uncovered. One that has changed restarts the proof.
 func (p *Proof) See(s *Sight) {
 	if !p.Watches(s) {
 		*p = Proof{silent: span{from: s.AnsweredAt}, peers: map[string]*testimony{}}
@@ -67,7 +67,7 @@ func (p *Proof) Watches(s *Sight) bool {
 	return s.UID == p.last.UID && s.ResourceVersion == p.last.ResourceVersion
 }
 
-// Wanted gives the peers whose Leases are worth reading now: until a span has begun, and from its end on.
+// Wanted returns the peers whose Leases are worth reading now: until a span has begun, and from its end on.
 func (p *Proof) Wanted() (peers []Peer) {
 	for _, peer := range p.last.Statement.Peers {
 		t := p.peers[peer.Node]

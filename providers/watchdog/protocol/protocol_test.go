@@ -187,3 +187,30 @@ func TestChoose(t *testing.T) {
 		}
 	}
 }
+
+// TestUnwitnessed has four peers, of which a proof needs three.
+func TestUnwitnessed(t *testing.T) {
+	s := armed()
+	s.Peers = peers("a", "b", "c", "d")
+	own := Renewal{&s, time.Unix(1000, 0)}
+	for name, spoil := range map[string]func(map[string]Renewal, string){
+		"no Lease":    func(all map[string]Renewal, node string) { delete(all, node) },
+		"another key": func(all map[string]Renewal, node string) { all[node].Statement.Self.Key = "new" },
+		"an old renewal": func(all map[string]Renewal, node string) {
+			all[node] = Renewal{all[node].Statement, own.At.Add(-s.Bound() - time.Second)}
+		},
+	} {
+		all := map[string]Renewal{}
+		for _, p := range s.Peers {
+			all[p.Node] = Renewal{&Statement{Self: p}, own.At.Add(-s.Bound())}
+		}
+		spoil(all, "a")
+		if got := own.Unwitnessed(all); got != "" {
+			t.Errorf("%s, one peer: %s", name, got)
+		}
+		spoil(all, "c")
+		if got := own.Unwitnessed(all); !strings.HasSuffix(got, ": a, c") {
+			t.Errorf("%s, two peers: %q", name, got)
+		}
+	}
+}

@@ -60,7 +60,7 @@ type Statement struct {
 // Seconds is a span as people can read it in a Lease.
 type Seconds float64
 
-// Duration gives the span.
+// Duration returns the span.
 func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * float64(time.Second)) }
 
 func (s Seconds) plausible() bool { return s > 0 && float64(s) <= Longest.Seconds() }
@@ -83,11 +83,11 @@ type Test struct {
 	Identity string `json:"identity,omitempty"`
 	// ResetWithin is the time from the last feed to the reset, rounded up; zero unless the test has passed.
 	ResetWithin Seconds `json:"resetWithinSeconds,omitempty"`
-	// Failure says why it has not; empty while it goes on.
+	// Failure says why it has not; empty while it runs.
 	Failure string `json:"failure,omitempty"`
 }
 
-// Over tells whether the test has passed or failed.
+// Over reports whether the test has passed or failed.
 func (t Test) Over() bool { return t.ResetWithin > 0 || t.Failure != "" }
 
 // Parse reads a statement. One of another Version is an error.
