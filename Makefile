@@ -46,7 +46,7 @@ nightly: ## Run the rest: longer stories and simulations, a browser, QEMU, deepe
 	@$(GO) run ./test/runtests -nightly
 
 .PHONY: watchdog
-watchdog: ## Run the agent on six machines under QEMU, with their watchdogs (about 15 minutes)
+watchdog: ## Run the agent on six machines under QEMU, with their watchdogs (about 20 minutes)
 	@command -v qemu-system-x86_64 >/dev/null || { echo "make watchdog: NOT RUN: QEMU is missing (Debian: qemu-system-x86)" >&2; exit 1; }
 	$(GO) test ./test/watchdog -v -count 1 -timeout 60m
 
