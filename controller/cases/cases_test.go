@@ -41,7 +41,7 @@ func TestList(t *testing.T) {
 		t.Errorf("%v, %v, %v", all, unreadable, err)
 	}
 	r, _ = readerAt(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
-	if _, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource); err == nil || !strings.Contains(err.Error(), "no list") {
+	if _, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource); err == nil || !strings.Contains(err.Error(), "not a list") {
 		t.Errorf("what is no list is taken for an empty one: %v", err)
 	}
 }

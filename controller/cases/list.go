@@ -23,7 +23,7 @@ func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all
 			var broken []error
 			p, broken, err = readEach[T](body)
 			if err != nil {
-				return "", fmt.Errorf("list %s: the API server's answer is no list: %w", resource, err)
+				return "", fmt.Errorf("list %s: the API server's response is not a list: %w", resource, err)
 			}
 			unreadable = append(unreadable, broken...)
 		}

@@ -30,13 +30,13 @@ func NewReader(cluster *rest.Config) (*Reader, error) {
 	cfg.ContentType = runtime.ContentTypeJSON
 	api, err := rest.RESTClientFor(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("client for cases: %w", err)
+		return nil, fmt.Errorf("create a client for cases: %w", err)
 	}
 	return &Reader{api}, nil
 }
 
 // errUnreadable is the cause when a case is there, and a later version has written it, or somebody has broken it.
-var errUnreadable = errors.New("it cannot be read")
+var errUnreadable = errors.New("the object cannot be decoded")
 
 // Get reads one case whole.
 func (r *Reader) Get(ctx context.Context, name string) (*v1alpha1.FencingCase, error) {

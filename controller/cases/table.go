@@ -82,7 +82,7 @@ func (r *Reader) table(ctx context.Context, l listing) ([]Row, error) {
 	err := r.eachPart(ctx, l, func(body []byte) (string, error) {
 		var t table
 		if err := json.Unmarshal(body, &t); err != nil || t.Kind != "Table" {
-			return "", fmt.Errorf("list %s: the API server's answer is no table (%s %s): %w", l.resource, t.APIVersion, t.Kind, err)
+			return "", fmt.Errorf("list %s: the API server's response is not a table (%s %s): %w", l.resource, t.APIVersion, t.Kind, err)
 		}
 		all = append(all, readTable(&t)...)
 		if len(all) >= mostRows {

@@ -47,22 +47,22 @@ func (c Cause) leaves() bool { return c != StaticPod && c != StaysOnNode }
 
 // texts say what each cause means, with its detail, and what an owner can change.
 var texts = map[Cause]struct{ means, remedy string }{
-	LocalDisk:       {"its volume %s is a disk of that node", "Keep copies on other nodes by running more replicas, or use storage that another node can attach."},
-	VolumeZone:      {"its volume %s, and no other node there is left", "Run replicas in other zones, or use storage that is copied between zones."},
-	NodeAffinity:    {"its node selector or affinity allows no other node%s", "Let more nodes have those labels, or make the rule a preference."},
-	Taints:          {"the other nodes that it may use have taints that it does not tolerate, or are cordoned%s", "Tolerate the taints of a second node, or have one made free of them."},
-	HostPort:        {"its port of the node is taken on every other one%s", "Use a Service in place of hostPort or hostNetwork."},
-	PodAffinity:     {"it must run beside pods that run nowhere else%s", "Make the pod affinity a preference."},
-	PodAntiAffinity: {"on every other node are pods that it must keep apart from%s", "Make the pod anti-affinity a preference, or have a node more than replicas."},
-	TopologySpread:  {"its topology spread constraint allows no other node: the lost one goes on to count as empty%s", "Set nodeTaintsPolicy: Honor, a greater maxSkew, or whenUnsatisfiable: ScheduleAnyway."},
-	Room:            {"no other node that it may use has room for %s", "Request no more than it uses, give it a higher priority, or have a node added."},
-	BarePod:         {"nothing runs it anew%s", "Let a Deployment, StatefulSet or Job run it."},
-	StaticPod:       {"the node's own kubelet runs it%s", "Run one more on another node."},
-	StaysOnNode:     {"it tolerates the taint that would let it go%s", "Name the taints that it has to tolerate, in place of all."},
-	AllTogether:     {"all its pods run there%s", "Run at least two, on different nodes (topologySpreadConstraints)."},
-	Majority:        {"if it needs a majority, it has none: %s", "Spread its pods, so that no loss takes half of them."},
-	Displaced:       {"pods with a higher priority take its room on another node%s", "Give it a priority of its own, or have a node added."},
-	Budget:          {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A budget cannot forbid a loss of power."},
+	LocalDisk:       {"its volume %s is a local disk of the failed node", "Run more replicas to keep copies on other nodes, or use storage that another node can attach."},
+	VolumeZone:      {"its volume %s, where no other node remains", "Run replicas in other zones, or use storage that is replicated across zones."},
+	NodeAffinity:    {"its node selector or affinity matches no other node%s", "Add the labels to more nodes, or make the rule preferred instead of required."},
+	Taints:          {"all other eligible nodes are cordoned or have taints that it does not tolerate%s", "Tolerate the taints of a second node, or remove the taints from that node."},
+	HostPort:        {"its host port is in use on every other node%s", "Use a Service instead of hostPort or hostNetwork."},
+	PodAffinity:     {"its pod affinity requires pods that run on no other node%s", "Make the pod affinity preferred instead of required."},
+	PodAntiAffinity: {"its pod anti-affinity excludes every other node%s", "Make the pod anti-affinity preferred instead of required, or keep one more node than there are replicas."},
+	TopologySpread:  {"its topology spread constraint allows no other node, because the failed node still counts as empty%s", "Set nodeTaintsPolicy: Honor, a larger maxSkew, or whenUnsatisfiable: ScheduleAnyway."},
+	Room:            {"no other eligible node has capacity for %s", "Reduce its resource requests to what it uses, raise its priority, or add a node."},
+	BarePod:         {"no controller recreates it%s", "Manage the pod with a Deployment, StatefulSet or Job."},
+	StaticPod:       {"it is a static pod of the failed node%s", "Run another instance on a different node."},
+	StaysOnNode:     {"it tolerates the out-of-service taint, so it is not evicted%s", "Tolerate only the taints that it needs, instead of all taints."},
+	AllTogether:     {"it loses all its pods at the same time%s", "Run at least 2 replicas on different nodes (topologySpreadConstraints)."},
+	Majority:        {"if it needs a quorum, it loses it: %s pods remain", "Spread its pods so that no single failure stops half of them."},
+	Displaced:       {"higher-priority pods preempt it on another node%s", "Give it a higher priority, or add a node."},
+	Budget:          {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A PodDisruptionBudget cannot prevent a power loss."},
 }
 
 // Reason is a cause with its words.

@@ -156,7 +156,7 @@ func (s *Snapshot) breakBudgets(hits hits) {
 	for _, h := range hits {
 		covers(h, func(b *budget) {
 			if left := max(0, b.healthy-lost[b]); left < b.desired {
-				h.reasons = append(h.reasons, Reason{Cause: Budget, Pods: lost[b], detail: fmt.Sprintf("%s wants %d healthy pods, and has %d", b.name, b.desired, left)})
+				h.reasons = append(h.reasons, Reason{Cause: Budget, Pods: lost[b], detail: fmt.Sprintf("%s requires %d healthy pods but would have %d", b.name, b.desired, left)})
 			}
 		})
 	}

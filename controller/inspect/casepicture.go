@@ -22,7 +22,7 @@ const readEvery = time.Minute
 // workloads. It has nothing that was not written down. Now is the end of what goes on.
 func Picture(fc *v1alpha1.FencingCase, now time.Time) picture.Picture {
 	s := &fc.Status
-	p := picture.Picture{Title: "What happened to " + fc.Spec.NodeName}
+	p := picture.Picture{Title: "Timeline of " + fc.Spec.NodeName}
 	end := when(s.ClosedAt)
 	if !closed(fc) {
 		end = now.UTC()
@@ -83,9 +83,9 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 	lane := picture.Lane{Title: fc.Spec.NodeName}
 	var changes []change
 	if s.Early {
-		changes = append(changes, change{when(s.OpenedAt), "still reports", picture.Plain})
+		changes = append(changes, change{when(s.OpenedAt), "sending heartbeats", picture.Plain})
 	} else {
-		changes = append(changes, change{beginOf(s), "silent", picture.Lost})
+		changes = append(changes, change{beginOf(s), "unresponsive", picture.Lost})
 	}
 	add := func(at time.Time, says string, tone picture.Tone) {
 		if !at.IsZero() {
@@ -95,17 +95,17 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 	for _, e := range s.Timeline {
 		switch fencing.Reason(e.Why()) {
 		case fencing.ReasonNodeNotReady, fencing.ReasonRelapsed:
-			add(e.At.UTC(), "not Ready", picture.Lost)
+			add(e.At.UTC(), "NotReady", picture.Lost)
 		case fencing.ReasonNodeReady:
 			add(e.At.UTC(), "Ready", picture.Well)
 		case fencing.ReasonClosedRecovered, fencing.ReasonClosedRestarted, fencing.ReasonOutlived:
-			lane.Marks = []picture.Mark{{At: e.At.UTC(), Says: "back", Tone: picture.Well}}
+			lane.Marks = []picture.Mark{{At: e.At.UTC(), Says: "recovered", Tone: picture.Well}}
 		}
 	}
-	add(when(s.NotReadySince), "not Ready", picture.Lost)
+	add(when(s.NotReadySince), "NotReady", picture.Lost)
 	add(when(s.ReadySince), "Ready", picture.Well)
 	for i := range decisions {
-		add(decisions[i].Case.NotReadySince, "not Ready", picture.Lost)
+		add(decisions[i].Case.NotReadySince, "NotReady", picture.Lost)
 		add(decisions[i].Case.ReadySince, "Ready", picture.Well)
 	}
 	lane.Spans = spans(noticed(changes), end)
@@ -120,7 +120,7 @@ func noticed(changes []change) []change {
 	slices.SortStableFunc(changes, func(a, b change) int { return a.at.Compare(b.at) })
 	lost := false
 	return slices.DeleteFunc(changes, func(c change) bool {
-		lost = lost || c.says == "not Ready"
+		lost = lost || c.says == "NotReady"
 		return c.tone == picture.Well && !lost
 	})
 }
@@ -134,7 +134,7 @@ func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, e
 		w := &s.Witnesses[i]
 		readings := slices.Concat(earlier[w.Provider], w.Readings)
 		slices.SortStableFunc(readings, func(a, b v1alpha1.Reading) int { return a.AskedAt.Compare(b.AskedAt.Time) })
-		lane := picture.Lane{Title: w.Provider + " says"}
+		lane := picture.Lane{Title: w.Provider + " reports"}
 		for k := range readings {
 			at := readings[k].AskedAt.UTC()
 			if at.After(end) {
@@ -142,7 +142,7 @@ func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, e
 			}
 			says, tone := said(&readings[k])
 			if says == saysOff && w.WrongSince != nil && !at.Before(w.WrongSince.UTC()) {
-				says = "Off, not believed"
+				says = "Off (not trusted)"
 				tone = picture.Unclear
 			}
 			last := len(lane.Spans) - 1
@@ -190,15 +190,15 @@ func said(r *v1alpha1.Reading) (string, picture.Tone) {
 	case r.Failure != nil:
 		return unanswered(r.Failure.Kind), picture.Unclear
 	case r.Identity == "Mismatch":
-		return "another machine", picture.Unclear
+		return "wrong machine", picture.Unclear
 	case r.Watchdog != nil && r.Watchdog.EndedBy != nil:
 		return r.Said(), picture.Off
 	case r.ChassisOn:
-		return "Off, but its chassis On", picture.Unclear
+		return "Off, but chassis On", picture.Unclear
 	case r.Conflict != "":
-		return "disagrees with itself", picture.Unclear
+		return "inconsistent", picture.Unclear
 	case r.Power == "Off" && r.Identity != "Proved":
-		return "Off, but which machine?", picture.Unclear
+		return "Off, identity unproved", picture.Unclear
 	case r.Power == "Off":
 		return saysOff, picture.Off
 	case r.Power == "On":
@@ -210,20 +210,38 @@ func said(r *v1alpha1.Reading) (string, picture.Tone) {
 func unanswered(kind string) string {
 	switch kind {
 	case "Unreachable", "TimedOut":
-		return "no answer"
+		return "no response"
 	}
-	return "no answer: " + kind
+	return "failed: " + kind
 }
 
 // proofBy says what a provider's proof is of. Without a provider it is a person's word.
 func proofBy(s *v1alpha1.FencingCaseStatus, provider string) string {
 	if provider == "" {
-		return "confirmed off"
+		return confirmedOff
 	}
 	if slices.Contains(s.WatchdogProviders(), provider) {
-		return "proved ended"
+		return provedEnded
 	}
-	return "proved off"
+	return provedOff
+}
+
+// The values of Outage.Proof, which are part of its stable JSON form.
+const (
+	provedOff    = "proved off"
+	provedEnded  = "proved ended"
+	confirmedOff = "confirmed off"
+)
+
+// proofLabel returns the words that describe a proof to users. They complete the phrase "the machine was".
+func proofLabel(proof string) string {
+	switch proof {
+	case provedEnded:
+		return "stopped by its watchdog"
+	case confirmedOff:
+		return "manually confirmed off"
+	}
+	return proof
 }
 
 // deedsLane is what nodefence did, and what kept it from going on.
@@ -237,25 +255,25 @@ func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.
 	}
 	add(s.OpenedAt, "case opened", picture.Plain)
 	for _, g := range s.Requests {
-		add(g.GrantedAt, g.RequestedBy+" asked for "+g.Action, picture.Plain)
+		add(g.GrantedAt, g.RequestedBy+" requested "+g.Action, picture.Plain)
 	}
 	if p := s.PowerOff; p != nil {
-		add(p.EndedAt, commanded("powered off", p.Failure), picture.Plain)
+		add(p.EndedAt, commanded("off", p.Failure), picture.Plain)
 	}
 	if v := s.Verdict; v != nil && v.Reason == string(fencing.ReasonProvedOff) && (s.Taint == nil || s.Taint.IntendedAt == nil) {
-		add(v.Since, proofBy(s, v.Provider), picture.Off)
+		add(v.Since, proofLabel(proofBy(s, v.Provider)), picture.Off)
 	}
 	if t := s.Taint; t != nil {
 		if t.Provider != "" { // else a person has said so
-			add(t.IntendedAt, proofBy(s, t.Provider), picture.Off)
+			add(t.IntendedAt, proofLabel(proofBy(s, t.Provider)), picture.Off)
 		}
 		add(t.AppliedAt, "tainted", picture.Off)
-		add(t.EvacuatedAt, "workloads gone", picture.Plain)
+		add(t.EvacuatedAt, "evacuated", picture.Plain)
 		add(t.WithdrawnAt, "taint withdrawn", picture.Waits)
-		add(t.RemovedAt, "untainted", picture.Well)
+		add(t.RemovedAt, "taint removed", picture.Well)
 	}
 	if p := s.PowerOn; p != nil {
-		add(p.EndedAt, commanded("powered on", p.Failure), picture.Plain)
+		add(p.EndedAt, commanded("on", p.Failure), picture.Plain)
 	}
 	add(s.ClosedAt, "case closed", picture.Plain)
 	slices.SortStableFunc(lane.Marks, func(a, b picture.Mark) int { return a.At.Compare(b.At) })
@@ -264,9 +282,9 @@ func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.
 
 func commanded(what string, f *v1alpha1.Failure) string {
 	if f != nil {
-		return "not " + what + ": " + f.Kind
+		return "power-" + what + " failed: " + f.Kind
 	}
-	return what
+	return "powered " + what
 }
 
 // holds are the times in which the case could not go on, each with its reason.

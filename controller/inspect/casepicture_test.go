@@ -151,7 +151,7 @@ func checkPicture(t *testing.T, story string, fc *v1alpha1.FencingCase, now time
 func checkOff(t *testing.T, story string, fc *v1alpha1.FencingCase, lane string, s picture.Span) {
 	t.Helper()
 	for _, w := range fc.Status.Witnesses {
-		if w.Provider+" says" != lane {
+		if w.Provider+" reports" != lane {
 			continue
 		}
 		for _, r := range w.Readings {

@@ -29,11 +29,11 @@ func ComingOf(fc *v1alpha1.FencingCase) Coming {
 		if v := fc.Status.Verdict; v != nil && fc.Status.State == fencing.Suspected.String() {
 			switch {
 			case v.Why() == string(fencing.ReasonNotEnded):
-				c.What = "once its watchdog must have fired, its workloads are let go"
+				c.What = "nodefence will taint the node once the watchdog is certain to have fired"
 			case v.Reason == string(fencing.ReasonOffNotProved):
-				c.What = "its machine reads Off; once that is proved, its workloads are let go"
+				c.What = "the machine is reported as off; nodefence will taint the node once that is proved"
 			case v.Kind == fencing.Running.String() && p.Mode == fencing.Fence:
-				c.What = "its machine runs and does not report; it will be powered off"
+				c.What = "the machine is on but the node is unresponsive, so nodefence will power it off"
 			}
 		}
 	}

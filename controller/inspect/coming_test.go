@@ -11,12 +11,12 @@ import (
 // TestComing: people are told what nodefence does next and by when, as the story then goes on.
 func TestComing(t *testing.T) {
 	for name, tt := range map[string]struct{ story, what, by string }{
-		"being proved":     {"machine loses-power\nrun 20s", "reads Off; once that is proved", "12:00:50"},
-		"in the fast lane": {"policy fast=true\nmachine loses-power\nrun 20s", "reads Off; once that is proved", "12:00:45"},
-		"to be attacked":   {"policy mode=Fence\nkubelet stops\nrun 60s", "will be powered off", "12:01:50"},
-		"tainted":          {"machine loses-power\nrun 51s", "Kubernetes moves its workloads", "12:01:10"},
+		"being proved":     {"machine loses-power\nrun 20s", "will taint the node once that is proved", "12:00:50"},
+		"in the fast lane": {"policy fast=true\nmachine loses-power\nrun 20s", "will taint the node once that is proved", "12:00:45"},
+		"to be attacked":   {"policy mode=Fence\nkubelet stops\nrun 60s", "will power it off", "12:01:50"},
+		"tainted":          {"machine loses-power\nrun 51s", "Kubernetes is failing over", "12:01:10"},
 		"held":             {"kubelet stops\nrun 3m", "Repair it or power it off", "00:00:00"},
-		"it cannot say":    {"bmc fails=Unreachable\nmachine loses-power\nrun 51s", "its machine is being read", "00:00:00"},
+		"it cannot say":    {"bmc fails=Unreachable\nmachine loses-power\nrun 51s", "is querying the machine", "00:00:00"},
 	} {
 		c := inspect.ComingOf(night.Play(t, "node-1", tt.story))
 		if by := c.By.Format("15:04:05"); !strings.Contains(c.What, tt.what) || by != tt.by {

@@ -3,6 +3,7 @@ package inspect
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,6 +28,8 @@ type Explanation struct {
 	// IfItFailed says what would happen if the node failed now.
 	IfItFailed []string `json:"ifItFailed"`
 	picture    picture.Picture
+	// obsolete is true if the case closed without a taint. The page then shows the outcome instead of the last verdict's rules.
+	obsolete bool
 }
 
 // Rule is what a rule of safety said.
@@ -45,18 +48,18 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 	node, exists := c.node(name)
 	fc := c.newest(name)
 	if !exists && fc == nil {
-		return e, fmt.Errorf("there is no node %q, and no case of one is kept: kubectl get nodes and nodefence history have the names", name)
+		return e, fmt.Errorf("there is no node %q and no stored case for it; list the names with kubectl get nodes or nodefence history", name)
 	}
 	if fc != nil {
 		e.Case, e.Answer = fc.Name, answer(fc)
 		e.picture = Picture(fc, c.Now)
 		e.addRules(fc)
 	} else {
-		e.Answer = []string{"It was not fenced: no case of it is kept, so it was not silent lately."}
+		e.Answer = []string{"The node is not fenced. nodefence has no stored case for it."}
 	}
 	switch {
 	case !exists:
-		e.Answer = append(e.Answer, "There is no Node of that name now.")
+		e.Answer = append(e.Answer, "The Node object no longer exists.")
 	case fc == nil || closed(fc):
 		e.IfItFailed = ifItFailed(node, c.machine(name))
 	}
@@ -65,43 +68,53 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 
 func answer(fc *v1alpha1.FencingCase) []string {
 	s := &fc.Status
-	fenced := s.Taint != nil && s.Taint.AppliedAt != nil
+	fenced := s.Taint != nil && s.Taint.AppliedAt != nil && s.Taint.RemovedAt == nil
 	switch {
 	case closed(fc):
-		return []string{fmt.Sprintf("Its last case is closed since %s: %s.", stamp(when(s.ClosedAt)), outcome(fc))}
-	case fenced:
-		why := "its machine was " + proofBy(s, s.Taint.Provider)
-		if s.Taint.Provider == "" {
-			why = "a person had vouched that its machine is off"
+		return []string{
+			fmt.Sprintf("The node's last case closed at %s UTC. Outcome: %s.", stamp(when(s.ClosedAt)), outcome(fc)),
+			"For the full timeline, run: nodefence report " + fc.Name,
 		}
-		return []string{"It is fenced: tainted at " + clock(s.Taint.AppliedAt) + ", after " + why + ".", "Next: " + next(fc) + "."}
+	case fenced:
+		return []string{"The node is fenced. " + taintOrigin(s), "Next: " + next(fc) + "."}
 	case s.Hold != nil:
-		return []string{fmt.Sprintf("It is not fenced: the case is held since %s for %s: %s.", clock(s.Hold.Since), s.Hold.Why(), s.Hold.Message),
+		return []string{fmt.Sprintf("The node is not fenced. Its case has been held (blocked) since %s with reason %s: %s.", clock(s.Hold.Since), s.Hold.Why(), strings.TrimSuffix(s.Hold.Message, ".")),
 			s.Hold.Remedy}
 	case s.Verdict != nil:
-		return []string{fmt.Sprintf("It is not fenced yet: %s.", s.Verdict.Message)}
+		return []string{fmt.Sprintf("The node is not fenced yet: %s.", s.Verdict.Message)}
 	}
-	return []string{"Its case has just begun."}
+	return []string{"The node's case has just been opened."}
+}
+
+// taintOrigin returns a sentence that says when and why the node was tainted.
+func taintOrigin(s *v1alpha1.FencingCaseStatus) string {
+	t := s.Taint
+	if t.IntendedAt == nil {
+		return "It already had nodefence's taint, which this case adopted."
+	}
+	return "nodefence tainted it at " + clock(t.AppliedAt) + ", after its machine was " + proofLabel(proofBy(s, t.Provider)) + "."
 }
 
 func clock(t *metav1.MicroTime) string {
 	if t == nil {
-		return "a time that is not known"
+		return "an unknown time"
 	}
-	return t.UTC().Format("15:04:05")
+	return t.UTC().Format("15:04:05") + " UTC"
 }
 
-// addRules shows the decision that set the taint, or else the last one of a silent node.
+// addRules adds the rules of the decision that applied the taint, or else of the last decision that could have applied it.
+// The rules guard the taint, so they do not apply to a decision in any later state.
 func (e *Explanation) addRules(fc *v1alpha1.FencingCase) {
 	decisions, err := journal.Read(fc.Status.ZippedJournal)
 	if err != nil {
-		e.Answer = append(e.Answer, "What each rule said cannot be shown: "+err.Error())
+		e.Answer = append(e.Answer, "The safety rules cannot be shown: "+err.Error())
 	}
 	at := -1
+	tainted := false
 	for i, d := range decisions {
 		taints := slices.Contains(d.Outcome.Actions, fencing.ActionTaint.String())
-		if taints || at < 0 || !slices.Contains(decisions[at].Outcome.Actions, fencing.ActionTaint.String()) && d.Outcome.State != fencing.Closed {
-			at = i
+		if taints || !tainted && slices.Contains(beforeTaint, d.Outcome.State) {
+			at, tainted = i, taints
 		}
 	}
 	if at < 0 {
@@ -109,16 +122,20 @@ func (e *Explanation) addRules(fc *v1alpha1.FencingCase) {
 	}
 	d := decisions[at]
 	e.At = &d.Observation.Now
+	e.obsolete = closed(fc) && !tainted
 	for _, f := range fencing.Explain(d.Policy, d.Decide().Case, d.Observation) {
 		e.Rules = append(e.Rules, Rule(f))
 	}
 }
 
+// beforeTaint lists the states in which a case can still lead to a taint.
+var beforeTaint = []fencing.CaseState{fencing.Suspected, fencing.PoweringOffMachine, fencing.Tainting}
+
 // does says what each mode has done when a node falls silent.
 var does = map[string][]string{
-	"Observe": {"Its machine would be read, and people told what is found. Mode Observe changes nothing."},
-	"Confirm": {"Its machine would be read, and the node tainted once it is proved off.", "A machine that hangs but has power would be left on, and people told: mode Confirm powers none off."},
-	"Fence":   {"Its machine would be read, and powered off if it hangs.", "The node would be tainted once the machine is proved off."},
+	"Observe": {"nodefence would query the machine and notify you of the result. In Observe mode, it neither taints nor powers off."},
+	"Confirm": {"nodefence would query the machine, and taint the node once the machine is proved off.", "If the machine hung but stayed on, nodefence would only notify you, because Confirm mode never powers off by itself."},
+	"Fence":   {"nodefence would query the machine, and power it off if it hung.", "nodefence would taint the node once the machine is proved off."},
 }
 
 // ifItFailed says what would happen if a node failed now that is well.
@@ -126,15 +143,15 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	f := fenceable(m)
 	switch {
 	case n.Paused != "":
-		return []string{"Nothing would be done: the node is left alone (" + n.Paused + ")."}
+		return []string{"nodefence would take no action, because the node is paused (" + n.Paused + ")."}
 	case f.Status == metav1.ConditionFalse:
-		return []string{"Its machine could not be proved off, so people would be told, and nothing be done: " + f.Message}
+		return []string{"nodefence could not prove the machine off, so it would only notify you: " + f.Message}
 	case m.Status.Mode == "":
-		return []string{"It is not known: nodefence has not looked at its machine. nodefence check shows whether a group selects the node."}
+		return []string{"Unknown, because nodefence has not checked the machine. To see whether a group selects the node, run nodefence check."}
 	}
 	steps := slices.Clone(does[m.Status.Mode])
 	if f.Status != metav1.ConditionTrue {
-		steps = append(steps, "Whether its machine can be read is not known: it is not surveyed.")
+		steps = append(steps, "The periodic check does not cover this machine, so it is unknown whether nodefence can query it.")
 	}
 	return steps
 }
@@ -142,8 +159,8 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 // Page gives the explanation for people.
 func (e Explanation) Page() Page {
 	page := Page{{Title: "Node " + e.Node, Picture: e.picture, Text: e.Answer}}
-	if len(e.Rules) > 0 {
-		p := Part{Title: "What each rule said at " + e.At.UTC().Format("2006-01-02 15:04:05"), Head: []string{"rule", "asks that", "holds", "evidence"}}
+	if len(e.Rules) > 0 && !e.obsolete {
+		p := Part{Title: "Safety rules for the taint, as of " + e.At.UTC().Format("2006-01-02 15:04:05") + " UTC", Head: []string{"rule", "requirement", "met", "evidence"}}
 		for _, r := range e.Rules {
 			row := Row{Cells: []string{r.Rule, r.Name, "yes", r.Evidence}, Tone: Good}
 			if !r.Holds {
@@ -155,7 +172,7 @@ func (e Explanation) Page() Page {
 		page = append(page, p)
 	}
 	if len(e.IfItFailed) > 0 {
-		page = append(page, Part{Title: "If it failed now", Text: e.IfItFailed})
+		page = append(page, Part{Title: "If the node failed now", Text: e.IfItFailed})
 	}
 	return page
 }

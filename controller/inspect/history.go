@@ -2,6 +2,7 @@ package inspect
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
@@ -52,33 +53,46 @@ func outcome(fc *v1alpha1.FencingCase) string {
 	s := &fc.Status
 	text := ""
 	if s.PowerOff != nil && s.PowerOff.Attempts > 0 {
-		text = "powered off; "
+		text = "power-off attempted; "
 	}
 	if t := s.Taint; t != nil && t.AppliedAt != nil {
 		text += "tainted after " + between(s.OpenedAt, t.AppliedAt)
 		if t.EvacuatedAt != nil {
-			return text + ", its workloads had left after " + between(s.OpenedAt, t.EvacuatedAt)
+			text += ", evacuated after " + between(s.OpenedAt, t.EvacuatedAt)
+		}
+		if closed(fc) && len(s.Timeline) > 0 {
+			text += "; " + lastEvent(s)
 		}
 		return text
 	}
 	if len(s.Timeline) == 0 {
-		return text + "not known"
+		return text + "unknown"
 	}
+	return text + "not tainted: " + lastEvent(s)
+}
+
+// lastEvent returns the newest timeline entry as a clause. In a closed case, that entry is the reason for closing it.
+func lastEvent(s *v1alpha1.FencingCaseStatus) string {
 	last := s.Timeline[len(s.Timeline)-1]
-	if words, known := fencing.Reason(last.Why()).Text(); known {
-		return text + "not tainted: " + words.Sentence
+	words, known := fencing.Reason(last.Why()).Text()
+	if !known {
+		return last.Message
 	}
-	return text + "not tainted: " + last.Message
+	clause := strings.TrimSuffix(words.Sentence, ".")
+	if first, rest, _ := strings.Cut(clause, " "); first == "The" || first == "A" || first == "An" {
+		return strings.ToLower(first) + " " + rest
+	}
+	return clause
 }
 
 // HistoryPage gives closed cases for people.
 func HistoryPage(past []Past) Page {
-	p := Part{Head: []string{"node", "opened", "lasted", "outcome", "case"}}
+	p := Part{Head: []string{"node", "opened (UTC)", "duration", "outcome", "case"}}
 	for _, h := range past {
 		p.Rows = append(p.Rows, Row{Cells: []string{h.Node, stamp(h.OpenedAt), h.Lasted, h.Outcome, h.Name}})
 	}
 	if len(past) == 0 {
-		p.Text = []string{"No closed case is kept that fits."}
+		p.Text = []string{"No closed cases found."}
 	}
 	return Page{p}
 }

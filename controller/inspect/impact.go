@@ -16,10 +16,10 @@ var fates = []struct {
 	impact.Outcome
 	title string
 }{
-	{impact.Gone, "Down until the power is back"},
-	{impact.Interrupted, "Down until they run elsewhere"},
-	{impact.Fewer, "With fewer pods until the power is back"},
-	{impact.Moves, "With fewer pods until these run elsewhere"},
+	{impact.Gone, "Down until power is restored"},
+	{impact.Interrupted, "Down until rescheduled"},
+	{impact.Fewer, "Fewer pods until power is restored"},
+	{impact.Moves, "Fewer pods until rescheduled"},
 }
 
 // ImpactPage gives a loss for people.
@@ -28,9 +28,9 @@ func ImpactPage(l impact.Loss) Page {
 		return Page{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
 	page := Page{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), counted(len(l.Workloads), "workload"), counted(l.Pods, "pod"))}}}
-	remedies := Part{Title: "What their owners can change"}
+	remedies := Part{Title: "Recommendations for workload owners"}
 	for _, f := range fates {
-		p := Part{Title: f.title, Head: []string{"workload", "pods", "down for", "why"}}
+		p := Part{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
 		for i := range l.Workloads {
 			w := &l.Workloads[i]
 			if w.Outcome != f.Outcome {
@@ -62,7 +62,7 @@ func reasons(w *impact.Workload) string {
 	for _, r := range w.Reasons {
 		text := string(r.Cause) + ": " + r.Message
 		if r.Pods < w.Lost {
-			text += fmt.Sprintf(" (%d of them)", r.Pods)
+			text += fmt.Sprintf(" (%s)", counted(r.Pods, "pod"))
 		}
 		if r.Estimated {
 			text += " (estimated)"
@@ -86,7 +86,7 @@ func downFor(w *impact.Workload) string {
 	case w.Down == nil:
 		return "-"
 	case w.Down.Seconds == 0:
-		return "not known"
+		return "unknown"
 	}
 	return "about " + duration.HumanDuration(time.Duration(w.Down.Seconds)*time.Second)
 }
@@ -109,20 +109,20 @@ func basis(r impact.Recovery) string {
 	took := duration.HumanDuration(time.Duration(r.Seconds) * time.Second)
 	switch r.Basis {
 	case impact.Measured:
-		return fmt.Sprintf("%s is the median of %s of this cluster.", took, counted(r.Cases, "case"))
+		return fmt.Sprintf("%s is the median downtime of %s in this cluster.", took, counted(r.Cases, "case"))
 	case impact.Policy:
-		return took + " follows from the policy of their nodes' group. The time that they take to start comes on top."
+		return took + " is calculated from the policy of the nodes' group. It excludes the time that the pods take to start."
 	case impact.Kubernetes:
-		return took + " is what Kubernetes takes by itself: nodefence lets nothing go from these nodes."
+		return took + " is the time that Kubernetes takes on its own, because nodefence would not fence these nodes."
 	case impact.Person:
-		return "Not known: nodefence lets nothing go from these nodes, and Kubernetes waits until somebody says that the machine is off."
+		return "Unknown downtime: nodefence would not fence these nodes, so Kubernetes waits until an operator confirms that the machine is off."
 	}
-	return took + " is what was measured with the default settings (docs/performance.md)."
+	return took + " is the expected time with the default settings (see docs/performance.md)."
 }
 
 // EachPage gives the losses of many nodes for people, those of which something is down.
 func EachPage(losses []impact.Loss) Page {
-	p := Part{Title: "If one of them lost its power now", Head: []string{"node", "down until it is back", "down for a while", "fewer pods", "worst hit"}}
+	p := Part{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
 	for _, l := range losses {
 		gone := l.Count(impact.Gone)
@@ -143,7 +143,7 @@ func EachPage(losses []impact.Loss) Page {
 		page = append(page, p)
 	}
 	if harmless > 0 {
-		page = append(page, Part{Text: []string{fmt.Sprintf("Of %s the loss stops no workload: pods that it takes run elsewhere after a while.", counted(harmless, "node"))}})
+		page = append(page, Part{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", counted(harmless, "node"))}})
 	}
 	return page
 }
@@ -165,11 +165,11 @@ func ifLost(names []string) string {
 	const most = 5
 	switch n := len(names); {
 	case n == 1:
-		return "If " + names[0] + " lost its power now"
+		return "If " + names[0] + " lost power now"
 	case n > most:
-		return fmt.Sprintf("If %s and %d other nodes lost their power now", strings.Join(names[:most], ", "), n-most)
+		return fmt.Sprintf("If %s and %d other nodes lost power now", strings.Join(names[:most], ", "), n-most)
 	default:
-		return fmt.Sprintf("If %s and %s lost their power now", strings.Join(names[:n-1], ", "), names[n-1])
+		return fmt.Sprintf("If %s and %s lost power now", strings.Join(names[:n-1], ", "), names[n-1])
 	}
 }
 

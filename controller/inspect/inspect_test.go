@@ -5,8 +5,10 @@ import (
 	"flag"
 	"os"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -14,6 +16,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/inspect/night"
+	"github.com/nodefence/nodefence/fencing/journal"
 )
 
 var update = flag.Bool("update", false, "write the golden files anew")
@@ -126,7 +129,7 @@ func TestNothing(t *testing.T) {
 // TestChannelsUnknown: who may not see whether notifications arrive is told so, and is not told that they do.
 func TestChannelsUnknown(t *testing.T) {
 	s := inspect.Cluster{Now: night.Now, NoOutages: "you may not list the Lease"}.Status()
-	if out := s.Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Not known whether they arrive: you may not list the Lease") {
+	if out := s.Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
 		t.Errorf("nothing says so:\n%s", out)
 	}
 }
@@ -134,7 +137,7 @@ func TestChannelsUnknown(t *testing.T) {
 // TestNobodyWatches: nodes that are lost without a case are no good news.
 func TestNobodyWatches(t *testing.T) {
 	c := inspect.Cluster{Now: night.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
-	if out := c.Status().Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is not Ready. Does nodefence run") {
+	if out := c.Status().Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
 		t.Errorf("nothing warns of it:\n%s", out)
 	}
 }
@@ -144,7 +147,7 @@ func TestSilentBeforeSurvey(t *testing.T) {
 	fc := &v1alpha1.FencingCase{Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1"}}
 	fc.Status = v1alpha1.FencingCaseStatus{State: "Suspected", Group: "workers", Verdict: &v1alpha1.Verdict{Kind: "Off"}}
 	s := inspect.Cluster{Nodes: []inspect.Node{{Name: "node-1"}}, Cases: []*v1alpha1.FencingCase{fc}}.Status()
-	if s.Groups[0].Name != "workers" || !strings.Contains(s.OpenCases[0].Next, "the taint follows once the node is not Ready") {
+	if s.Groups[0].Name != "workers" || !strings.Contains(s.OpenCases[0].Next, "will taint the node once it is NotReady") {
 		t.Errorf("%+v", s)
 	}
 }
@@ -199,6 +202,66 @@ func TestForeignObjects(t *testing.T) {
 					t.Errorf("%s, %s: the trap works:\n%s", name, which, out)
 				}
 			}
+		}
+	}
+}
+
+// TestClosedCaseShowsOutcome checks that explain describes how a closed case ended, and not its last verdict.
+func TestClosedCaseShowsOutcome(t *testing.T) {
+	c := night.Cluster(t)
+	for node, want := range map[string]string{"node-1": "Outcome: tainted after 35s, evacuated after 42s; the node", "node-4": "Outcome: not tainted: the node"} {
+		e, err := c.Explain(node)
+		if err != nil {
+			t.Fatal(err)
+		}
+		out := e.Page().Text(inspect.Style{Width: 1000})
+		if !strings.Contains(out, want) || strings.Contains(out, "..") || strings.Contains(out, " NO ") {
+			t.Errorf("%s: want %q and no unmet rule:\n%s", node, want, out)
+		}
+	}
+}
+
+// TestExplainAfterTheTaint checks that a removed taint is not reported as a fence, and that the taint's rules are not
+// evaluated for decisions that could not have applied it.
+func TestExplainAfterTheTaint(t *testing.T) {
+	fc := night.Play(t, "node-1", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m")
+	c := inspect.Cluster{Now: night.Now, Cases: []*v1alpha1.FencingCase{fc}}
+	if e, err := c.Explain("node-1"); err != nil || !strings.HasPrefix(e.Answer[0], "The node is not fenced") {
+		t.Errorf("a node whose taint was removed: %q, %v", e.Answer, err)
+	}
+	decisions, err := journal.Read(fc.Status.ZippedJournal)
+	if err != nil {
+		t.Fatal(err)
+	}
+	fc.Status.ZippedJournal, err = journal.Append(nil, decisions[len(decisions)-1])
+	if err != nil {
+		t.Fatal(err)
+	}
+	if e, err := c.Explain("node-1"); err != nil || len(e.Rules) > 0 {
+		t.Errorf("rules for a decision in state %s: %+v, %v", fc.Status.State, e.Rules, err)
+	}
+}
+
+// TestExplainAdoptedTaint checks that an adopted taint is not attributed to a manual confirmation.
+func TestExplainAdoptedTaint(t *testing.T) {
+	fc := night.Play(t, "node-1", "machine loses-power\nrun 2m")
+	fc.Status.Taint = &v1alpha1.Taint{AppliedAt: fc.Status.Taint.AppliedAt}
+	e, err := inspect.Cluster{Now: night.Now, Cases: []*v1alpha1.FencingCase{fc}}.Explain("node-1")
+	if err != nil || !strings.Contains(e.Answer[0], "adopted") {
+		t.Errorf("%q, %v", e.Answer, err)
+	}
+}
+
+// TestNoNegativeDurations checks the views when the reader's clock is behind the controller's.
+func TestNoNegativeDurations(t *testing.T) {
+	c := night.Cluster(t)
+	c.Now = c.Now.Add(-time.Hour)
+	negative := regexp.MustCompile(`\s-\d[\d.]*(ms|s|m|h)|<invalid>`)
+	pages, _ := views(c)
+	pages["status"] = c.Status().Page(c.Now)
+	for name, page := range pages {
+		if out := page.Text(inspect.Style{Width: width}); negative.MatchString(out) {
+			t.Errorf("%s has a negative duration:\n%s", name, out)
 		}
 	}
 }

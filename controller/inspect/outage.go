@@ -56,7 +56,7 @@ type Step struct {
 func (o Outage) Workload() string { return strings.ToLower(o.Kind) + "/" + o.Name }
 
 // proof allows for the page of an earlier version, which does not tell.
-func (o Outage) proof() string { return cmp.Or(o.Proof, "proved off") }
+func (o Outage) proof() string { return proofLabel(cmp.Or(o.Proof, provedOff)) }
 
 // Lasted is how long it was down; empty where that is not known.
 func (o Outage) Lasted(now time.Time) string {
@@ -161,15 +161,15 @@ func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 	s := &fc.Status
 	switch {
 	case w.Kind == "Pod" && w.ReleasedAt != nil:
-		return "somebody to start it: nothing else does"
+		return "you to recreate it, because no controller manages it"
 	case closed(fc) || w.ReleasedAt != nil:
 		return "its pods to run again"
 	case s.Taint != nil && s.Taint.AppliedAt != nil:
-		return "Kubernetes to let go of its pods"
+		return "Kubernetes to delete its old pods"
 	case s.Hold != nil && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
-		return "those who run the cluster: " + fc.Spec.NodeName + " is off, and not given up yet"
+		return "a cluster operator: " + fc.Spec.NodeName + " is off but not tainted yet"
 	case s.Hold != nil:
-		return "those who run the cluster: " + fc.Spec.NodeName + " is not proved off"
+		return "a cluster operator: " + fc.Spec.NodeName + " is not proved off"
 	}
 	return "proof that " + fc.Spec.NodeName + " is off"
 }

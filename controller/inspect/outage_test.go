@@ -47,7 +47,7 @@ func TestOutages(t *testing.T) {
 	style := inspect.Style{Width: 120}
 	golden(t, "outages.txt", o.StatusPage().Text(style)+"\n---\n"+o.HistoryPage().Text(style)+"\n---\n"+o.Only(inspect.OutageFilter{Case: fc.Name}).ReportPage().Text(style))
 	r := inspect.ReportOf(fc).Page().Text(style)
-	for _, want := range []string{"What became of the workloads", "bank statefulset/ledger", "waits for Kubernetes to let go of its pods"} {
+	for _, want := range []string{"Workloads:", "bank statefulset/ledger", "waiting for Kubernetes to delete its old pods"} {
 		if !strings.Contains(r, want) {
 			t.Errorf("the report does not say %q:\n%s", want, r)
 		}
@@ -103,7 +103,7 @@ func TestOutageFilter(t *testing.T) {
 
 // A machine that its watchdog has reset may run again, and a person's word is no proof.
 func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
-	for provider, want := range map[string]string{"bmc": "proved off", "dog": "proved ended", "": "confirmed off"} {
+	for provider, want := range map[string]string{"bmc": "proved off", "dog": "stopped by its watchdog", "": "manually confirmed off"} {
 		fc := lost()
 		fc.Status.Taint.Provider = provider
 		fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}}}

@@ -1,6 +1,7 @@
 package inspect
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -11,31 +12,31 @@ const latest = 5
 
 // StatusPage says what is down now, and what was lately.
 func (o Outages) StatusPage() Page {
-	down := Part{Title: "Down in " + o.Namespace + " because a node was lost", Head: []string{"workload", "pods", "for", "node", "waits for"}}
+	down := Part{Title: "Workloads in " + o.Namespace + " that are down after a node failure", Head: []string{"workload", "pods", "downtime", "node", "waiting for"}}
 	for _, w := range o.Down {
 		down.Rows = append(down.Rows, Row{Tone: Alarming, Cells: []string{w.Workload(), fmt.Sprint(w.PodsTotal), w.Lasted(o.AsOf), w.Node, dash(w.WaitsFor)}})
 	}
 	if len(down.Rows) == 0 {
-		down.Text = []string{"Nothing."}
+		down.Text = []string{"None."}
 	}
 	page := Page{down}
 	if len(o.Over) > 0 {
-		page = append(page, o.list("Over in "+o.Namespace, o.Over[:min(len(o.Over), latest)]))
+		page = append(page, o.list("Recent outages in "+o.Namespace, o.Over[:min(len(o.Over), latest)]))
 	}
 	return o.withUnread(page)
 }
 
 // HistoryPage lists the outages with where the time went: those that last, and then the newest.
 func (o Outages) HistoryPage() Page {
-	p := o.list("Down in "+o.Namespace+" because a node was lost", slices.Concat(o.Down, o.Over))
+	p := o.list("Outages in "+o.Namespace+" caused by node failures", slices.Concat(o.Down, o.Over))
 	if len(p.Rows) == 0 {
-		p.Text = []string{"No outage is kept that fits."}
+		p.Text = []string{"No outages found."}
 	}
 	return o.withUnread(Page{p})
 }
 
 func (o Outages) list(title string, all []Outage) Part {
-	p := Part{Title: title, Head: []string{"workload", "at", "for", "node", "where the time went", "case"}}
+	p := Part{Title: title, Head: []string{"workload", "start (UTC)", "downtime", "node", "time per step", "case"}}
 	for _, w := range all {
 		row := Row{Cells: []string{w.Workload(), stamp(w.DownSince), dash(w.Lasted(o.AsOf)), w.Node, w.Went(), w.Case}}
 		if w.Down {
@@ -49,23 +50,26 @@ func (o Outages) list(title string, all []Outage) Part {
 
 func (o Outages) withUnread(p Page) Page {
 	if o.Unread > 0 {
-		p = append(p, Part{Text: []string{fmt.Sprintf("Not shown: what %d more lost nodes did here.", o.Unread)}})
+		p = append(p, Part{Text: []string{"Not shown: outages from " + counted(o.Unread, "more node failure") + "."}})
 	}
 	return p
 }
+
+// stepLabels has the displayed names of the steps whose stable JSON names would mislead a reader.
+var stepLabels = map[string]string{"noticed": "detected", "released": "pods deleted"}
 
 // Went says where the time went in a line.
 func (o Outage) Went() string {
 	words := make([]string, 0, len(o.Steps))
 	for _, s := range o.Steps {
-		words = append(words, s.What+" "+s.Took)
+		words = append(words, cmp.Or(stepLabels[s.What], s.What)+" "+s.Took)
 	}
 	return dash(strings.Join(words, ", "))
 }
 
 // ReportPage tells of each outage from its beginning.
 func (o Outages) ReportPage() Page {
-	page := Page{{Title: "What happened in " + o.Namespace, Picture: o.Picture(), Text: []string{"All times are UTC."}}}
+	page := Page{{Title: "Outages in " + o.Namespace, Picture: o.Picture(), Text: []string{"All times are UTC."}}}
 	for _, all := range [][]Outage{o.Down, o.Over} {
 		for _, w := range all {
 			page = append(page, w.part(o))
@@ -75,11 +79,11 @@ func (o Outages) ReportPage() Page {
 }
 
 func (o Outage) part(in Outages) Part {
-	p := Part{Title: fmt.Sprintf("%s, %s", o.Workload(), stamp(o.DownSince)), Text: []string{o.Says()}, Head: []string{"at", "after", "what"}}
+	p := Part{Title: fmt.Sprintf("%s, %s", o.Workload(), stamp(o.DownSince)), Text: []string{o.Says()}, Head: []string{"time", "elapsed", "event"}}
 	if o.Down {
 		p.Text = append(p.Text, fmt.Sprintf("It has been down for %s.", o.Lasted(in.AsOf)))
 	}
-	p.Rows = append(p.Rows, Row{Cells: []string{second(o.DownSince), "0s", o.Node + " fell silent"}})
+	p.Rows = append(p.Rows, Row{Cells: []string{second(o.DownSince), "0s", o.Node + " became unresponsive"}})
 	for _, s := range o.Steps {
 		p.Rows = append(p.Rows, Row{Cells: []string{second(s.At), age(s.At, o.DownSince), o.Means(s)}})
 	}
@@ -90,15 +94,15 @@ func (o Outage) part(in Outages) Part {
 func (o Outage) Means(s Step) string {
 	switch s.What {
 	case "noticed":
-		return "nodefence noticed it"
+		return "nodefence detected the failure"
 	case "proved":
 		return o.Node + " was " + o.proof()
 	case "released":
-		return "Kubernetes let go of its pods there"
+		return "Kubernetes deleted the old pods"
 	case "detached":
-		return "everything had left " + o.Node
+		return o.Node + " was evacuated (pods deleted, volumes detached)"
 	case "started":
-		return "as many pods ran again"
+		return "all affected pods were running again"
 	}
 	return s.What
 }
@@ -109,14 +113,14 @@ func (o Outage) Says() string {
 	if o.Kind == "Pod" {
 		pods = "It"
 	}
-	text := fmt.Sprintf("%s ran on %s, which fell silent.", pods, o.Node)
+	text := fmt.Sprintf("%s ran on %s, which became unresponsive.", pods, o.Node)
 	switch {
 	case o.Down:
-		return text + " Waits for: " + dash(o.WaitsFor) + "."
+		return text + " Waiting for: " + dash(o.WaitsFor) + "."
 	case o.RunsSince == nil:
-		return text + " When as many ran again was not written down."
+		return text + " The recovery time was not recorded."
 	case len(o.RunsOn) > 0:
-		return text + " As many run again on " + strings.Join(o.RunsOn, ", ") + "."
+		return text + " The workload is running again on " + strings.Join(o.RunsOn, ", ") + "."
 	}
-	return text + " As many run again."
+	return text + " The workload is running again."
 }

@@ -16,7 +16,7 @@ const mostDrawn = 8
 // their nodes.
 func (o Outages) Picture() picture.Picture {
 	all := slices.Concat(o.Down, o.Over)
-	p := picture.Picture{Title: "What happened in " + o.Namespace}
+	p := picture.Picture{Title: "Outages in " + o.Namespace}
 	if len(o.Down) > 0 {
 		p.Now = o.AsOf
 	}
@@ -33,7 +33,7 @@ func (o Outages) Picture() picture.Picture {
 
 // lostNodeLane is what owners are told of a node.
 func lostNodeLane(w Outage) picture.Lane {
-	lane := picture.Lane{Title: w.Node, Marks: []picture.Mark{{At: w.DownSince, Says: "silent", Tone: picture.Lost}}}
+	lane := picture.Lane{Title: w.Node, Marks: []picture.Mark{{At: w.DownSince, Says: "unresponsive", Tone: picture.Lost}}}
 	for _, s := range w.Steps {
 		if s.What == "proved" {
 			lane.Marks = append(lane.Marks, picture.Mark{At: s.At, Says: w.proof(), Tone: picture.Off})

@@ -40,10 +40,10 @@ func Replay(name string, decisions []journal.Decision) []Replayed {
 
 // ReplayPage gives them for people: what is now as it was has its outcome once.
 func ReplayPage(all []Replayed) Page {
-	p := Part{Head: []string{"no", "at", "was", "is now"}}
+	p := Part{Head: []string{"#", "time", "recorded", "replayed"}}
 	differ := 0
 	for _, r := range all {
-		row := Row{Cells: []string{fmt.Sprint(r.Number), second(r.At), r.Was, "the same"}}
+		row := Row{Cells: []string{fmt.Sprint(r.Number), second(r.At), r.Was, "unchanged"}}
 		if !r.Same {
 			differ++
 			row.Cells[3] = r.now()
@@ -51,9 +51,9 @@ func ReplayPage(all []Replayed) Page {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	summary := fmt.Sprintf("%d decisions, all as they were.", len(all))
+	summary := fmt.Sprintf("%s replayed, none changed.", counted(len(all), "decision"))
 	if differ > 0 {
-		summary = fmt.Sprintf("%d of %d decisions are others now.", differ, len(all))
+		summary = fmt.Sprintf("%d of %d decisions would now differ.", differ, len(all))
 	}
 	return Page{p, {Text: []string{summary}}}
 }
@@ -61,7 +61,7 @@ func ReplayPage(all []Replayed) Page {
 // ReplayAllPage gives the decisions of many cases for people: of each case the first one that
 // is another now, because what followed would have followed from it. Some cases were left out.
 func ReplayAllPage(all []Replayed, leftOut int) Page {
-	p := Part{Head: []string{"case", "at", "was", "is now"}}
+	p := Part{Head: []string{"case", "time", "recorded", "replayed"}}
 	cases := map[string]bool{}
 	differs := map[string]bool{}
 	for _, r := range all {
@@ -71,9 +71,9 @@ func ReplayAllPage(all []Replayed, leftOut int) Page {
 			p.Rows = append(p.Rows, Row{Cells: []string{r.Case, r.At.UTC().Format("2006-01-02 15:04:05"), r.Was, r.now()}, Tone: Alarming})
 		}
 	}
-	text := []string{fmt.Sprintf("Cases that go another way now: %d of %d.", len(differs), len(cases))}
+	text := []string{fmt.Sprintf("Cases that would now differ: %d of %d.", len(differs), len(cases))}
 	if leftOut > 0 {
-		text = append(text, fmt.Sprintf("Left out, because nothing can be replayed of them or the configuration lacks their group: %d.", leftOut))
+		text = append(text, fmt.Sprintf("Cases skipped because they have no decisions to replay or their group is not in the configuration: %d.", leftOut))
 	}
 	if len(p.Rows) == 0 {
 		return Page{{Text: text}}

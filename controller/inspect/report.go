@@ -97,16 +97,20 @@ func phases(s *v1alpha1.FencingCaseStatus) []Phase {
 			all = append(all, Phase{What: what, At: at, After: age(at, when(s.OpenedAt))})
 		}
 	}
-	add("the node was silent", when(s.OpenedAt))
+	add("the case was opened", when(s.OpenedAt))
 	if p := s.PowerOff; p != nil {
-		add("the machine was powered off", when(p.EndedAt))
+		what := "the machine was powered off"
+		if p.Failure != nil {
+			what = "the power-off failed"
+		}
+		add(what, when(p.EndedAt))
 	}
 	if t := s.Taint; t != nil {
-		add("off was proved", when(t.IntendedAt))
+		add("the machine was "+proofLabel(proofBy(s, t.Provider)), when(t.IntendedAt))
 		add("the node was tainted", when(t.AppliedAt))
-		add("its workloads had left", when(t.EvacuatedAt))
-		add("the taint was withdrawn before it was seen", when(t.WithdrawnAt))
-		add("the taint was gone", when(t.RemovedAt))
+		add("the node was evacuated", when(t.EvacuatedAt))
+		add("the taint was withdrawn before it appeared on the Node", when(t.WithdrawnAt))
+		add("the taint was removed", when(t.RemovedAt))
 	}
 	add("the case was closed", when(s.ClosedAt))
 	slices.SortStableFunc(all, func(a, b Phase) int { return a.At.Compare(b.At) })
@@ -116,7 +120,7 @@ func phases(s *v1alpha1.FencingCaseStatus) []Phase {
 func deeds(s *v1alpha1.FencingCaseStatus) []Deed {
 	all := []Deed{}
 	for _, g := range s.Requests {
-		all = append(all, Deed{At: when(g.GrantedAt), By: g.RequestedBy, What: "asked for " + g.Action, Why: g.Reason})
+		all = append(all, Deed{At: when(g.GrantedAt), By: g.RequestedBy, What: "requested " + g.Action, Why: g.Reason})
 	}
 	add := func(what string, at time.Time, why string) {
 		if !at.IsZero() {
@@ -124,14 +128,14 @@ func deeds(s *v1alpha1.FencingCaseStatus) []Deed {
 		}
 	}
 	if p := s.PowerOff; p != nil {
-		add(fmt.Sprintf("powered the machine off by %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
+		add(fmt.Sprintf("powered the machine off through %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
 	}
 	if p := s.PowerOn; p != nil {
-		add(fmt.Sprintf("powered the machine on by %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
+		add(fmt.Sprintf("powered the machine on through %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
 	}
 	if t := s.Taint; t != nil {
-		add("tainted the node", when(t.IntendedAt), "proof by "+cmp.Or(t.Provider, "a person's word"))
-		add("took the taint off", when(t.UntaintIntendedAt), "")
+		add("tainted the node", when(t.IntendedAt), "proof by "+cmp.Or(t.Provider, "manual confirmation"))
+		add("removed the taint", when(t.UntaintIntendedAt), "")
 	}
 	slices.SortStableFunc(all, func(a, b Deed) int { return a.At.Compare(b.At) })
 	return all
@@ -148,7 +152,7 @@ func failure(f *v1alpha1.Failure) string {
 func (r *Report) addPolicies(stored []byte) {
 	decisions, err := journal.Read(stored)
 	if err != nil {
-		r.Problem = "the configuration in force cannot be shown: " + err.Error()
+		r.Problem = "the configuration in effect cannot be shown: " + err.Error()
 	}
 	for _, d := range decisions {
 		in := PolicyInForce{From: d.Observation.Now, Policy: map[string]string{}}

@@ -12,9 +12,9 @@ import (
 // Page gives the report for people.
 func (r Report) Page() Page {
 	head := Part{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
-		fmt.Sprintf("Case %s is %s: %s.", r.Case, r.State, r.Outcome), "All times are UTC."}}
+		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome), "All times are UTC."}}
 	if r.Summary {
-		head.Text = append(head.Text, "Only a summary is kept of this case.")
+		head.Text = append(head.Text, "This case is old, so only a summary is stored.")
 	}
 	if r.Problem != "" {
 		head.Text = append(head.Text, r.Problem)
@@ -29,7 +29,7 @@ func (r Report) Page() Page {
 }
 
 func (r Report) phasesPart() Part {
-	p := Part{Title: "How long it took", Head: []string{"after", "at", "what"}}
+	p := Part{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
 		p.Rows = append(p.Rows, Row{Cells: []string{h.After, second(h.At), h.What}})
 	}
@@ -37,7 +37,7 @@ func (r Report) phasesPart() Part {
 }
 
 func (r Report) timelinePart() Part {
-	p := Part{Title: "What happened", Head: []string{"at", "reason", "what"}}
+	p := Part{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
 		row := Row{Cells: []string{second(e.At.Time), e.Why(), e.Message}}
 		if e.Severity != "Info" {
@@ -49,7 +49,7 @@ func (r Report) timelinePart() Part {
 }
 
 func (r Report) workloadsPart() Part {
-	p := Part{Title: "What became of the workloads", Head: []string{"workload", "pods", "down at", "ran again at", "where the time went"}}
+	p := Part{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "time per step"}}
 	for _, w := range r.Workloads {
 		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), second(w.DownSince), "-", w.Went()}}
 		switch {
@@ -57,7 +57,7 @@ func (r Report) workloadsPart() Part {
 			row.Cells[3] = second(*w.RunsSince)
 		case w.Down:
 			row.Tone = Alarming
-			row.Cells[3] = "waits for " + w.WaitsFor
+			row.Cells[3] = "waiting for " + w.WaitsFor
 		}
 		p.Rows = append(p.Rows, row)
 	}
@@ -66,7 +66,7 @@ func (r Report) workloadsPart() Part {
 
 // evidencePart has one line for readings that say the same one after the other.
 func (r Report) evidencePart() Part {
-	p := Part{Title: "What the machine said", Head: []string{"from", "to", "times", "provider", "power", "identity", "answer"}}
+	p := Part{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
 	for i := range r.Evidence {
 		e := &r.Evidence[i]
@@ -88,7 +88,7 @@ func (r Report) evidencePart() Part {
 }
 
 func (r Report) deedsPart() Part {
-	p := Part{Title: "Who did what", Head: []string{"at", "who", "what", "why"}}
+	p := Part{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Deeds {
 		p.Rows = append(p.Rows, Row{Cells: []string{second(d.At), d.By, d.What, d.Why}})
 	}
@@ -96,20 +96,20 @@ func (r Report) deedsPart() Part {
 }
 
 func disruptionPart(d *v1alpha1.Disruption) Part {
-	p := Part{Title: "What it hit"}
+	p := Part{Title: "Disruption"}
 	if d == nil {
 		return p
 	}
-	p.Text = []string{fmt.Sprintf("Pods that had to leave: %d; that stayed: %d. Volumes to detach: %d.", total(d.Pods), total(d.Staying), total(d.Volumes))}
+	p.Text = []string{fmt.Sprintf("Pods to evict: %d. Pods that tolerate the taint: %d. Volumes to detach: %d.", total(d.Pods), total(d.Staying), total(d.Volumes))}
 	if d.Problem != "" {
 		p.Text = append(p.Text, d.Problem)
 	}
-	p.Head = []string{"what", "pods", "disruption budget"}
+	p.Head = []string{"object", "pods", "disruptions allowed"}
 	for _, o := range d.Controllers {
 		p.Rows = append(p.Rows, Row{Cells: []string{o.Kind + " " + o.Name, fmt.Sprint(o.Pods), ""}})
 	}
 	for _, b := range d.Budgets {
-		row := Row{Cells: []string{"PodDisruptionBudget " + b.Name, fmt.Sprint(b.Pods), fmt.Sprintf("allowed %d before, %d now", b.AllowedBefore, b.AllowedNow)}}
+		row := Row{Cells: []string{"PodDisruptionBudget " + b.Name, fmt.Sprint(b.Pods), fmt.Sprintf("%d before, %d now", b.AllowedBefore, b.AllowedNow)}}
 		if b.AllowedNow <= 0 {
 			row.Tone = Alarming
 		}
@@ -123,7 +123,7 @@ func (r Report) policyParts() Page {
 	var page Page
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		p := Part{Title: "Configuration in force from " + second(in.From), Head: []string{"field", "value"}}
+		p := Part{Title: "Configuration in effect from " + second(in.From), Head: []string{"field", "value"}}
 		names := slices.Sorted(maps.Keys(in.Policy))
 		for name := range before {
 			if _, still := in.Policy[name]; !still {

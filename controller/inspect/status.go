@@ -138,9 +138,9 @@ func openCase(fc *v1alpha1.FencingCase) OpenCase {
 
 // comes says what follows each state by itself.
 var comes = map[string]string{
-	"Suspected": "its machine is being read", "PoweringOff": "the machine is being powered off; proof that it is off follows",
-	"Tainting": "the taint is about to be set", "Recovering": "the taint goes when the node is stable and nothing needs it",
-	"Untainting": "the taint is about to be removed",
+	"Suspected": "nodefence is querying the machine", "PoweringOff": "nodefence is powering the machine off and will then prove that it is off",
+	"Tainting": "nodefence is applying the taint", "Recovering": "nodefence will remove the taint once the node is stable and its old pods and volumes are gone",
+	"Untainting": "nodefence is removing the taint",
 }
 
 // next says what a person can do about a case, or what comes next.
@@ -152,11 +152,11 @@ func next(fc *v1alpha1.FencingCase) string {
 	case s.State == "Distrusted":
 		return fencing.ReasonContradiction.Remedy(fc.Spec.NodeName)
 	case s.State == "Suspected" && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
-		return "its machine is " + proofBy(s, s.Verdict.Provider) + "; the taint follows once the node is not Ready"
+		return "the machine was " + proofLabel(proofBy(s, s.Verdict.Provider)) + "; nodefence will taint the node once it is NotReady"
 	case s.State == "Tainted" && s.Taint != nil && s.Taint.EvacuatedAt != nil:
-		return "its workloads have left; repair the machine, and the taint goes when the node is back"
+		return "the node is evacuated; repair the machine, and nodefence will remove the taint when the node recovers"
 	case s.State == "Tainted":
-		return "Kubernetes moves its workloads"
+		return "Kubernetes is failing over the node's workloads"
 	}
 	return comes[s.State]
 }
@@ -168,7 +168,7 @@ func firstSentence(s string) string {
 
 // Page gives the status for people.
 func (s Status) Page(now time.Time) Page {
-	groups := Part{Title: "Nodes", Head: []string{"group", "mode", "nodes", "ready", "fenceable", "not fenceable", "not known"}}
+	groups := Part{Title: "Nodes", Head: []string{"group", "mode", "nodes", "ready", "fenceable", "not fenceable", "unknown"}}
 	for _, g := range s.Groups {
 		tone := Good
 		if g.Ready < g.Nodes || g.NotFenceable > 0 {
@@ -180,7 +180,7 @@ func (s Status) Page(now time.Time) Page {
 	if len(groups.Rows) == 0 {
 		groups.Text = []string{"The cluster has no nodes."}
 	}
-	cases := Part{Title: "Open cases", Head: []string{"node", "state", "verdict", "held for", "age", "next"}}
+	cases := Part{Title: "Open cases", Head: []string{"node", "state", "verdict", "held", "age", "next step"}}
 	for _, c := range s.OpenCases {
 		tone := Plain
 		if c.Held != "" {
@@ -193,14 +193,14 @@ func (s Status) Page(now time.Time) Page {
 	}
 	page := Page{groups, cases}
 	if len(s.NotFenceable) > 0 {
-		p := Part{Title: "Could not be fenced if they failed now", Head: []string{"node", "reason", "since", "why"}}
+		p := Part{Title: "Nodes that could not be fenced if they failed now", Head: []string{"node", "reason", "age", "message"}}
 		for _, n := range s.NotFenceable {
 			p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{n.Node, n.Reason, age(now, n.Since), firstSentence(n.Message)}})
 		}
 		page = append(page, p)
 	}
 	if len(s.Paused) > 0 {
-		p := Part{Title: "Left alone", Head: []string{"node", "why"}}
+		p := Part{Title: "Paused nodes", Head: []string{"node", "reason"}}
 		for _, n := range s.Paused {
 			p.Rows = append(p.Rows, Row{Cells: []string{n.Node, n.Why}})
 		}
@@ -212,14 +212,14 @@ func (s Status) Page(now time.Time) Page {
 // channels says which notifications do not arrive, if any.
 func (s Status) channels(now time.Time) Page {
 	if s.ChannelsUnknown != "" {
-		return Page{{Title: "Notifications", Text: []string{"Not known whether they arrive: " + s.ChannelsUnknown}}}
+		return Page{{Title: "Notifications", Text: []string{"Delivery status is unknown: " + s.ChannelsUnknown}}}
 	}
 	if len(s.Channels) == 0 {
 		return nil
 	}
-	p := Part{Title: "Notifications that do not arrive", Head: []string{"channel", "since", "answer", "next"}}
+	p := Part{Title: "Failing notification channels", Head: []string{"channel", "age", "error", "next step"}}
 	for _, o := range s.Channels {
-		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{o.Channel, age(now, o.Since), o.Answer, o.Remedy + " Then: nodefence notify test " + o.Channel}})
+		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{o.Channel, age(now, o.Since), o.Answer, o.Remedy + " Then run: nodefence notify test " + o.Channel}})
 	}
 	return Page{p}
 }
@@ -234,9 +234,9 @@ func (s Status) noCase() string {
 	case 0:
 		return "None: every node is Ready."
 	case 1:
-		return "None, although 1 node is not Ready. Does nodefence run, and does a group select the node?"
+		return "None, although 1 node is NotReady. Check that nodefence is running and that a group selects the node."
 	}
-	return fmt.Sprintf("None, although %d nodes are not Ready. Does nodefence run, and does a group select them?", lost)
+	return fmt.Sprintf("None, although %d nodes are NotReady. Check that nodefence is running and that a group selects them.", lost)
 }
 
 func dash(s string) string { return cmp.Or(s, "-") }

@@ -41,6 +41,20 @@ var conditions = []Condition{InCase, Silent, NotFenceable, NotSurveyed, Fenceabl
 // Class is the condition's name in the style sheet.
 func (c Condition) Class() string { return strings.ReplaceAll(string(c), " ", "-") }
 
+// label returns the condition as the pages display it. The value itself is part of URLs and does not change.
+func (c Condition) label() string {
+	switch c {
+	case InCase:
+		return "with an open case"
+	case Silent:
+		return "unresponsive"
+	case NotSurveyed:
+		return "not checked"
+	default:
+		return string(c)
+	}
+}
+
 // nodeView is a node with what is known of its machine and its case.
 type nodeView struct {
 	Node
@@ -104,8 +118,9 @@ func weaknesses(nodes []nodeView, needs []need) []weakness {
 			text.Sentence = cmp.Or(text.Sentence, n.Reason)
 			text.Remedy, _, _ = strings.Cut(text.Remedy, ". ") // the rest is for nodes that are silent
 			if slices.ContainsFunc(needs, func(above need) bool { return above.reason == n.Reason }) {
-				text = fencing.Text{Sentence: n.Reason + ", as above"}
+				text = fencing.Text{Sentence: n.Reason + " (explained above)"}
 			}
+			text.Remedy = strings.TrimSuffix(text.Remedy, ".") // the template adds the full stop
 			all = append(all, weakness{Text: text})
 		}
 		if len(all[i].Nodes) == mostNamed {

@@ -99,7 +99,7 @@ func newFrame(r *http.Request) frame {
 }
 
 // errNoPage is the cause when there is nothing to show.
-var errNoPage = errors.New("there is no such page")
+var errNoPage = errors.New("page not found")
 
 // seen fills a page from a look at the whole fleet.
 func (p *pages) seen(fill func(*http.Request, *look) (title string, page any, err error)) func(*http.Request, *frame) error {
@@ -124,14 +124,14 @@ func (p *pages) serve(name string, fill func(*http.Request, *frame) error) http.
 		if err != nil {
 			status = p.refuse(r.Context(), err)
 			template = templates["problem"]
-			f.Title = "Nothing to show"
+			f.Title = "Page not available"
 			f.Live = status == http.StatusBadGateway && f.Live
 			f.Page = status
 		}
 		var whole bytes.Buffer
 		if err := template.ExecuteTemplate(&whole, "frame", f); err != nil {
-			p.log.Error("a page could not be made", zap.String("page", name), zap.Error(err))
-			http.Error(w, "the page could not be made; nodefence's log says why", http.StatusInternalServerError)
+			p.log.Error("cannot render a page", zap.String("page", name), zap.Error(err))
+			http.Error(w, "cannot render the page; see the nodefence log for the cause", http.StatusInternalServerError)
 			return
 		}
 		h := w.Header()
@@ -152,7 +152,7 @@ func (p *pages) refuse(ctx context.Context, err error) int {
 		return http.StatusNotFound
 	}
 	if ctx.Err() == nil {
-		p.log.Warn("a page cannot be shown", zap.Error(err))
+		p.log.Warn("cannot read the data for a page", zap.Error(err))
 	}
 	return http.StatusBadGateway
 }
@@ -230,5 +230,5 @@ func (p *pages) fencingCase(r *http.Request, l *look) (title string, page any, e
 			return "", nil, err
 		}
 	}
-	return "Case of " + fc.Spec.NodeName, l.view(fc), nil
+	return "Case for " + fc.Spec.NodeName, l.view(fc), nil
 }

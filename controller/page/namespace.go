@@ -39,7 +39,7 @@ func (p *pages) namespace(r *http.Request, f *frame) error {
 	o, err := p.source.namespace(r.Context(), f.Namespace)
 	f.At = o.AsOf
 	f.Page = namespacePage{o, draw(inspect.Outages{Namespace: o.Namespace, AsOf: o.AsOf, Down: o.Down}.Picture())}
-	f.Title = f.Namespace + ": nothing is down"
+	f.Title = f.Namespace + ": no workloads down"
 	if n := len(o.Down); n > 0 {
 		f.Title = f.Namespace + ": " + counted(n, "workload") + " down"
 	}
@@ -50,17 +50,17 @@ func (p *pages) namespace(r *http.Request, f *frame) error {
 func (p *pages) serveOutages(w http.ResponseWriter, r *http.Request) {
 	name := NamespaceOf(r.URL.Path)
 	if name == "" {
-		http.Error(w, "no namespace has such a name", http.StatusNotFound)
+		http.Error(w, "invalid namespace name", http.StatusNotFound)
 		return
 	}
 	o, err := p.source.namespace(r.Context(), name)
 	if err != nil {
-		http.Error(w, "the API server cannot be asked now; nodefence's log says why", p.refuse(r.Context(), err))
+		http.Error(w, "cannot query the API server; see the nodefence log for the cause", p.refuse(r.Context(), err))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.Header().Set("Cache-Control", "no-store")
 	if err := json.NewEncoder(w).Encode(o); err != nil {
-		p.log.Debug("a reader has hung up", zap.Error(err))
+		p.log.Debug("the client closed the connection", zap.Error(err))
 	}
 }

@@ -41,7 +41,7 @@ func TestNamespace(t *testing.T) {
 	if status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	contains(t, body, "<title>shop: 1 workload down", "statefulset/db", "node-1", "statefulset/web", "90s", `href="/namespaces/shop/style.css"`, `aria-label="What happened in shop. node-1: silent at`)
+	contains(t, body, "<title>shop: 1 workload down", "statefulset/db", "node-1", "statefulset/web", "90s", `href="/namespaces/shop/style.css"`, `aria-label="Outages in shop. node-1: unresponsive at`)
 	_, data := s.get(t, "/namespaces/shop/outages")
 	for where, text := range map[string]string{"page": body, "JSON": data} {
 		for _, others := range []string{"bank", "ledger", secret, "bmc", "/fleet", "Unreachable", "no route"} {
@@ -57,7 +57,7 @@ func TestNamespace(t *testing.T) {
 	if status, _ := s.get(t, "/namespaces/shop/style.css"); status != http.StatusOK {
 		t.Errorf("the style sheet has status %d", status)
 	}
-	if _, body := s.get(t, "/namespaces/quiet"); !strings.Contains(body, "Nothing that runs in quiet is down") {
+	if _, body := s.get(t, "/namespaces/quiet"); !strings.Contains(body, "No workload in quiet is down") {
 		t.Error(body)
 	}
 }

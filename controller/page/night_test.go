@@ -58,11 +58,11 @@ func inOrder(t *testing.T, body string, wanted ...string) {
 // TestNight: first comes what needs a person, with its command and the workloads that are down for it, then what can wait.
 func TestNight(t *testing.T) {
 	_, body := nightSite(t).get(t, "/fleet")
-	inOrder(t, body, "<h1>3 nodes need you</h1>", "4 workloads are down", "What needs you",
+	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
 		"The machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
 		"provider cannot be reached", "node-3", "shop statefulset/db-of-node-3", `<code class="command">nodefence confirm-off node-3 --reason WHY</code>`,
-		"Workloads do not start elsewhere", "shop statefulset/db-of-node-6", "node-6", "waits for a place on a node", `<code class="command">kubectl -n shop describe statefulset/db-of-node-6</code>`,
-		"What can wait until the day", "repair the machine", "node-2", "If these nodes failed now", "node-9", "What is well", "Latest decisions", "node-1")
+		"Workloads that have not restarted", "shop statefulset/db-of-node-6", "node-6", "waiting for a place on a node", `<code class="command">kubectl -n shop describe statefulset/db-of-node-6</code>`,
+		"Can wait until working hours", "repair the machine", "node-2", "If these nodes failed now", "node-9", "Node health", "Recently closed cases", "node-1")
 	if strings.Contains(body, "db-of-node-2") {
 		t.Error("a workload that runs again is said to be down")
 	}
@@ -75,9 +75,9 @@ func TestFreed(t *testing.T) {
 		closed bool
 		want   []string
 	}{
-		"at once":                  {time.Minute, false, []string{"What nodefence does by itself", "node-1", "its workloads start now", "Down: <strong>shop statefulset/db"}},
-		"not for long":             {time.Hour, false, []string{"<h1>1 workload does not start elsewhere", "shop statefulset/db", "What can wait", "node-1"}},
-		"the node is back at once": {time.Minute, true, []string{"What nodefence does by itself", "node-1", "Down: <strong>shop statefulset/db"}},
+		"at once":                  {time.Minute, false, []string{"In progress", "node-1", "its workloads are starting", "Down: <strong>shop statefulset/db"}},
+		"not for long":             {time.Hour, false, []string{"<h1>1 workload has not restarted", "shop statefulset/db", "Can wait", "node-1"}},
+		"the node is back at once": {time.Minute, true, []string{"In progress", "node-1", "Down: <strong>shop statefulset/db"}},
 	} {
 		fc := night.Play(t, "node-1", "machine loses-power\nrun 2m")
 		left := fc.Status.Taint.EvacuatedAt
@@ -105,13 +105,13 @@ func TestFreed(t *testing.T) {
 func TestHeadline(t *testing.T) {
 	works := triage{Works: []trouble{{}, {}}}
 	for want, f := range map[string]fleetPage{
-		"Nothing needs you now":               {triage: triage{Rests: []chore{{}}}},
-		"nodefence is at work on 2 nodes":     {triage: works},
-		"Notifications do not arrive":         {triage: works, Outages: []message.Outage{{}}},
-		"1 node silent, without a case":       {Silent: 1},
-		"1 workload does not start elsewhere": {triage: triage{Works: works.Works, Stranded: []stranded{{}}}, Silent: 1},
-		"1 node needs you":                    {triage: triage{Needs: []need{{Nodes: []trouble{{}}}}, Stranded: []stranded{{}}}},
-		"Many nodes are silent at once":       {Storm: true, MoreNeeds: links{Names: []string{"a"}}},
+		"No action needed now":                  {triage: triage{Rests: []chore{{}}}},
+		"nodefence is handling 2 nodes":         {triage: works},
+		"Notifications are failing":             {triage: works, Outages: []message.Outage{{}}},
+		"1 node unresponsive with no open case": {Silent: 1},
+		"1 workload has not restarted":          {triage: triage{Works: works.Works, Stranded: []stranded{{}}}, Silent: 1},
+		"1 node needs attention":                {triage: triage{Needs: []need{{Nodes: []trouble{{}}}}, Stranded: []stranded{{}}}},
+		"Storm: many nodes are unresponsive":    {Storm: true, MoreNeeds: links{Names: []string{"a"}}},
 	} {
 		if got := f.headline(); got != want {
 			t.Errorf("%q, and not %q", got, want)
@@ -144,8 +144,8 @@ func TestCasePicture(t *testing.T) {
 	c.Status.Witnesses[0].Provider = `<script>"`
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
 	_, body := s.get(t, "/fleet/cases/"+c.Name)
-	inOrder(t, body, "<h1>Case of node-1</h1>", "<figure", `<svg `, `role="img"`, "no answer", "</figure>", "What you can do", "What happened")
-	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script") || !strings.Contains(body, "&lt;script&gt;&#34; says") {
+	inOrder(t, body, "<h1>Case for node-1</h1>", "<figure", `<svg `, `role="img"`, "no response", "</figure>", "What to do", "Timeline (newest first)")
+	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script") || !strings.Contains(body, "&lt;script&gt;&#34; reports") {
 		t.Errorf("the picture is not as it should be:\n%s", body)
 	}
 }
@@ -157,7 +157,7 @@ func TestNext(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	for _, path := range []string{"/fleet", "/fleet/cases/" + fc.Name} {
 		_, body := s.get(t, path)
-		inOrder(t, body, "its machine reads Off; once that is proved, its workloads are let go", "12:00:50")
+		inOrder(t, body, "the machine is reported as off; nodefence will taint the node once that is proved", "12:00:50")
 	}
 }
 
@@ -192,5 +192,17 @@ func TestOneCommand(t *testing.T) {
 	}
 	if r := remedyOf("Napping", "node-3", "Wake it: nodefence wake node-3"); r.Command != "" || r.Before == "" {
 		t.Errorf("what a later version has stored is taken for a command of this one: %+v", r)
+	}
+}
+
+// TestClosedCase checks that the page of a closed case shows its outcome instead of its last verdict.
+func TestClosedCase(t *testing.T) {
+	fc := night.Play(t, "node-1", night.Stories["node-1"])
+	fc.ResourceVersion = "1"
+	_, body := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}}).get(t, "/fleet/cases/"+fc.Name)
+	inOrder(t, body, "Outcome:", "tainted after 35s", "Timeline (newest first)")
+	head, _, _ := strings.Cut(body, "Timeline (newest first)")
+	if strings.Contains(head, "verdict:") || strings.Contains(head, html.EscapeString(fc.Status.Verdict.Message)) {
+		t.Errorf("the page shows the last verdict:\n%s", head)
 	}
 }

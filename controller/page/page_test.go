@@ -38,8 +38,8 @@ func TestFleet(t *testing.T) {
 	if status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	contains(t, body, "<title>1 node needs you", "2 nodes are silent, and no case is open for them", "3 of 6 nodes report: 1 not fenceable, 1 not surveyed, 1 fenceable.",
-		`<a href="/fleet/cases/node-1-0123456789">node-1</a>`, `<code class="command">nodefence confirm-off node-1 --reason WHY</code>`, "Failure domains", "In none", "If these nodes failed now",
+	contains(t, body, "<title>1 node needs attention", "2 nodes are unresponsive, and no case is open for them", "3 of 6 nodes healthy: 1 not fenceable, 1 not checked, 1 fenceable.",
+		`<a href="/fleet/cases/node-1-0123456789">node-1</a>`, `<code class="command">nodefence confirm-off node-1 --reason WHY</code>`, "Failure domains", "No failure domain", "If these nodes failed now",
 		`<meta http-equiv="refresh"`, `href="/fleet?still=1"`)
 	if _, body := s.get(t, "/fleet?still"); strings.Contains(body, "http-equiv") {
 		t.Error("a page that is to be still renews itself")
@@ -53,14 +53,14 @@ func TestBrokenCase(t *testing.T) {
 	if status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	contains(t, body, "<title>2 nodes need you", "Repair the path", "More nodes need you", "node-2-0123456789")
+	contains(t, body, "<title>2 nodes need attention", "Repair the path", "More nodes need attention", "node-2-0123456789")
 }
 
 // TestOutages: a channel that fails is on the first page, with what to do, and nothing that a service says becomes markup.
 func TestOutages(t *testing.T) {
 	at := time.Date(2026, 1, 1, 2, 10, 0, 0, time.UTC)
 	api := &apiServer{}
-	if _, body := newSite(t, api).get(t, "/fleet"); strings.Contains(body, "Notifications") || !strings.Contains(body, "Nothing needs you now") {
+	if _, body := newSite(t, api).get(t, "/fleet"); strings.Contains(body, "Notifications") || !strings.Contains(body, "No action needed now") {
 		t.Error("the page speaks of notifications that arrive")
 	}
 	api.outages = []message.Outage{
@@ -68,7 +68,7 @@ func TestOutages(t *testing.T) {
 		{Channel: "mail", Partly: true, Since: at, Tried: at, Answer: "code 550", Remedy: "Look for it."},
 	}
 	_, body := newSite(t, api).get(t, "/fleet")
-	contains(t, body, "<title>Notifications do not arrive", "oncall", "02:10:00", "Nobody is reached.", "status 403 &lt;script&gt;", "3 messages wait", "Look at the Secret.",
+	contains(t, body, "<title>Notifications are failing", "oncall", "02:10:00", "Nobody is reached.", "status 403 &lt;script&gt;", "3 messages are queued", "Look at the Secret.",
 		"nodefence notify test oncall", "Not everybody is reached")
 }
 
@@ -77,9 +77,9 @@ func TestNobodyLeads(t *testing.T) {
 	silent := wellNode("node-1", "")
 	silent.Ready = fencing.ReadyUnknown
 	_, body := newSite(t, &apiServer{}, silent).get(t, "/fleet")
-	contains(t, body, "1 node is silent, and no case is open for it", "while no replica of nodefence leads")
+	contains(t, body, "1 node is unresponsive, and no case is open for it", "nodefence may have no leader")
 	_, body = newSite(t, &apiServer{}, wellNode("node-1", "")).get(t, "/fleet")
-	contains(t, body, "Nothing needs you now", "1 of 1 node report")
+	contains(t, body, "No action needed now", "1 of 1 node healthy")
 }
 
 func TestNodesAreFound(t *testing.T) {
@@ -115,7 +115,7 @@ func TestCase(t *testing.T) {
 	if status != http.StatusOK || strings.Contains(body, "<script") {
 		t.Errorf("status %d, and what a BMC says is taken for a part of the page: %s", status, body)
 	}
-	contains(t, body, "Case of node-1", "The machine&#39;s provider cannot be reached.", "Warning: ", "no route", "nodefence report "+c.Name)
+	contains(t, body, "Case for node-1", "The machine&#39;s provider cannot be reached.", "Warning: ", "no route", "nodefence report "+c.Name)
 	for _, path := range []string{"/fleet/cases/none", "/fleet/cases/..%2f..%2fsecrets", "/fleet/none"} {
 		if status, _ := s.get(t, path); status != http.StatusNotFound {
 			t.Errorf("%s: status %d", path, status)
@@ -166,7 +166,7 @@ func TestLargeOutage(t *testing.T) {
 	if took := time.Since(begin); status != http.StatusOK || len(body) > 64<<10 || took > lookDeadline {
 		t.Errorf("status %d, %d bytes after %s", status, len(body), took)
 	}
-	contains(t, body, "5000 nodes need you", "More nodes need you", "and 4880 others")
+	contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
 }
 
 // TestAPIServerFails: whoever looks is told that there is nothing to show, and no more.
@@ -189,13 +189,13 @@ func TestAPIServerFails(t *testing.T) {
 			s := newSite(t, &apiServer{misbehave: misbehave}, wellNode("node-1", ""))
 			status, body := s.get(t, "/fleet")
 			if name == "half a table" {
-				contains(t, body, "1 not surveyed")
+				contains(t, body, "1 not checked")
 				return
 			}
 			if status != http.StatusBadGateway || strings.Contains(body, inside) {
 				t.Errorf("status %d: %s", status, body)
 			}
-			if s.logs.FilterMessage("a page cannot be shown").Len() != 1 {
+			if s.logs.FilterMessage("cannot read the data for a page").Len() != 1 {
 				t.Errorf("the log says %v", s.logs.All())
 			}
 		})

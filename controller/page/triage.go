@@ -98,7 +98,7 @@ func sortOut(l *look) triage {
 		h := fc.Status.Hold
 		switch {
 		case free && len(down) > 0:
-			tr.Next = inspect.Coming{What: "its workloads start now"}
+			tr.Next = inspect.Coming{What: "its workloads are starting"}
 			t.Works = append(t.Works, tr)
 		case !row.Open():
 		case free:

@@ -69,36 +69,36 @@ func (f *fleetPage) headline() string {
 	}
 	switch {
 	case f.Storm:
-		return "Many nodes are silent at once"
+		return "Storm: many nodes are unresponsive"
 	case needed == 1:
-		return "1 node needs you"
+		return "1 node needs attention"
 	case needed > 0:
-		return counted(needed, "node") + " need you"
+		return counted(needed, "node") + " need attention"
 	case len(f.Stranded) == 1:
-		return "1 workload does not start elsewhere"
+		return "1 workload has not restarted"
 	case len(f.Stranded) > 0:
-		return counted(len(f.Stranded)+f.MoreStranded, "workload") + " do not start elsewhere"
+		return counted(len(f.Stranded)+f.MoreStranded, "workload") + " have not restarted"
 	case f.Silent > 0:
-		return counted(f.Silent, "node") + " silent, without a case"
+		return counted(f.Silent, "node") + " unresponsive with no open case"
 	case len(f.Outages) > 0:
-		return "Notifications do not arrive"
+		return "Notifications are failing"
 	case len(f.Works)+f.MoreOpen.count() > 0:
-		return "nodefence is at work on " + counted(len(f.Works)+f.MoreOpen.count(), "node")
+		return "nodefence is handling " + counted(len(f.Works)+f.MoreOpen.count(), "node")
 	}
-	return "Nothing needs you now"
+	return "No action needed now"
 }
 
 // Well says in a sentence how the nodes are that report.
 func (f *fleetPage) Well() string {
 	parts := partsOf(f.Heard)
 	if len(f.Heard) == f.Nodes && len(parts) == 1 && parts[0].Condition == Fenceable {
-		return fmt.Sprintf("All %s report, and their machines could be fenced.", counted(f.Nodes, "node"))
+		return fmt.Sprintf("All nodes (%d) are healthy and could be fenced if they failed.", f.Nodes)
 	}
 	words := make([]string, 0, len(parts))
 	for _, p := range parts {
-		words = append(words, fmt.Sprintf("%d %s", p.Count, p.Condition))
+		words = append(words, fmt.Sprintf("%d %s", p.Count, p.Condition.label()))
 	}
-	return strings.TrimSuffix(fmt.Sprintf("%d of %s report: %s", len(f.Heard), counted(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
+	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Heard), counted(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
 }
 
 // past gives the closed cases that were read in full, each in a line.
@@ -164,12 +164,18 @@ type caseView struct {
 	Next inspect.Coming
 	// At is when it was looked at.
 	At time.Time
+	// Outcome says how a closed case ended. The page shows it instead of the last verdict.
+	Outcome string
 	pictures
 }
 
 func newCaseView(fc *v1alpha1.FencingCase, now time.Time) caseView {
 	v := caseView{FencingCase: fc, Timeline: timeline(fc), At: now, pictures: draw(inspect.Picture(fc, now))}
-	if fc.Status.Hold == nil && fc.Status.State != fencing.Closed.String() {
+	if fc.Status.State == fencing.Closed.String() {
+		v.Outcome = inspect.Cluster{Cases: []*v1alpha1.FencingCase{fc}}.History(inspect.Filter{})[0].Outcome
+		return v
+	}
+	if fc.Status.Hold == nil {
 		v.Next = inspect.ComingOf(fc)
 	}
 	if fc.Status.Verdict != nil {

@@ -25,7 +25,7 @@ func (l *look) readLeader(ctx context.Context, node string) error {
 		return nil // nobody leads, or it is not to be known
 	}
 	if err != nil {
-		return fmt.Errorf("read who leads: %w", err)
+		return fmt.Errorf("read the leader election Lease: %w", err)
 	}
 	pods, err := l.Client.CoreV1().Pods(l.Namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {

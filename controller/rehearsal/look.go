@@ -104,9 +104,9 @@ func (s Stage) Look(ctx context.Context, node string) (Seen, error) {
 	a := l.asker.Assign(n, fencing.Case{})
 	switch {
 	case !a.Managed:
-		return l.seen, fmt.Errorf("no group of the configuration selects node %s, so nodefence would leave it alone: add a group, or let the selector of one match its labels", node)
+		return l.seen, fmt.Errorf("no group of the configuration selects node %s, so nodefence would ignore it; add a group, or change a group's selector to match the node's labels", node)
 	case a.Problem != "":
-		return l.seen, fmt.Errorf("nothing could be done about node %s: %s", node, a.Problem)
+		return l.seen, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
 	}
 	if err := l.ask(ctx, n, a); err != nil {
 		return l.seen, err
@@ -127,10 +127,10 @@ func bounded(ctx context.Context, ask func(context.Context) error) error {
 func (l *look) noSuchNode(name string) error {
 	for _, other := range l.kube.Nodes.GetStore().ListKeys() {
 		if strings.EqualFold(other, name) {
-			return fmt.Errorf("there is no node %q; there is %q", name, other)
+			return fmt.Errorf("there is no node %q; did you mean %q?", name, other)
 		}
 	}
-	return fmt.Errorf("there is no node %q: kubectl get nodes has their names", name)
+	return fmt.Errorf("there is no node %q; list the names with kubectl get nodes", name)
 }
 
 // readCluster takes in what the controller would know of all nodes.
@@ -194,19 +194,19 @@ func (l *look) readCases(ctx context.Context) error {
 func (l *look) speaks(n *corev1.Node) error {
 	facts := kube.NodeFacts(n)
 	lease := l.memory.Renewals.Get(n.Name)
-	const instead = "; there is nothing left to rehearse, and nodefence explain %s says what is done about it"
+	const instead = "; only a healthy node can be rehearsed, so run nodefence explain %s to see its current state"
 	kase, busy := l.open[n.Name]
 	switch {
 	case facts.Ready != fencing.ReadyTrue:
-		return fmt.Errorf("node %s has failed already: its Ready condition is %s"+instead, n.Name, facts.Ready, n.Name)
+		return fmt.Errorf("node %s has already failed: its Ready condition is %s"+instead, n.Name, facts.Ready, n.Name)
 	case facts.Taint.Present:
-		return fmt.Errorf("node %s carries the out-of-service taint"+instead, n.Name, n.Name)
+		return fmt.Errorf("node %s has the out-of-service taint"+instead, n.Name, n.Name)
 	case busy:
-		return fmt.Errorf("node %s is back, and its last case is open still (%s, %s)"+instead, n.Name, kase.Name, kase.State, n.Name)
+		return fmt.Errorf("node %s has recovered, but its last case is still open (%s, %s)"+instead, n.Name, kase.Name, kase.State, n.Name)
 	case !lease.Exists:
-		return fmt.Errorf("node %s has no Lease in the namespace %s: without it, it cannot be seen whether its kubelet is alive, and nothing is done about it", n.Name, corev1.NamespaceNodeLease)
+		return fmt.Errorf("node %s has no Lease in the namespace %s, so nodefence cannot see its kubelet's heartbeats and would not fence it", n.Name, corev1.NamespaceNodeLease)
 	case lease.Late(l.clock.Now(), fencing.LateAfter):
-		return fmt.Errorf("node %s is silent already: its Lease was last renewed at %s"+instead, n.Name, lease.RenewedAt.Format(time.RFC3339), n.Name)
+		return fmt.Errorf("node %s is already unresponsive: its Lease was last renewed at %s"+instead, n.Name, lease.RenewedAt.Format(time.RFC3339), n.Name)
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (l *look) awaitRenewal(ctx context.Context, node string) error {
 			return nil
 		}
 		if before.Late(now, max(fencing.LateAfter, l.seen.Policy.SuspectAfter)) {
-			return fmt.Errorf("node %s has just fallen silent: its Lease was not renewed within %s", node, now.Sub(before.SeenAt).Round(time.Second))
+			return fmt.Errorf("node %s has just become unresponsive: its Lease was not renewed within %s", node, now.Sub(before.SeenAt).Round(time.Second))
 		}
 	}
 }

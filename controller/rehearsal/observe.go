@@ -20,7 +20,7 @@ func (l *look) observe(ctx context.Context, n *corev1.Node, a fleet.Assignment) 
 	l.countInAction(&o.Cluster)
 	pauses, err := requests.Pauses(ctx, l.Dynamic)
 	if err != nil && !apierrors.IsNotFound(err) {
-		return fmt.Errorf("read who has paused nodes: %w", err)
+		return fmt.Errorf("read the pause requests: %w", err)
 	}
 	o.Node.Paused = requests.PausedBy(n, pauses, a.Policy.Group, o.Now)
 	claims, err := l.kube.LiveClaims(ctx, n.Name)
@@ -30,7 +30,7 @@ func (l *look) observe(ctx context.Context, n *corev1.Node, a fleet.Assignment) 
 	o.Node.Claims = append(o.Node.Claims, claims...)
 	o.Workloads = l.kube.Workloads(ctx, n.Name, fencing.NoExecute)
 	if !o.Workloads.Known {
-		return fmt.Errorf("it is not known what runs on node %s", n.Name)
+		return fmt.Errorf("cannot list the workloads on node %s", n.Name)
 	}
 	if err := l.addVolumes(ctx, &o); err != nil {
 		return err

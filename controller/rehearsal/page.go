@@ -9,12 +9,12 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-var titles = map[Failure]string{PowerLoss: "If its machine lost its power now", Hang: "If it hung, and its machine stayed on"}
+var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
 
 // Page gives the rehearsal for people.
 func (r *Rehearsal) Page() inspect.Page {
 	page := inspect.Page{{Text: r.summary()}}
-	warnings := inspect.Part{Title: "But"}
+	warnings := inspect.Part{Title: "Warnings"}
 	for _, w := range r.Warnings {
 		warnings.Rows = append(warnings.Rows, inspect.Row{Cells: []string{"-", w}, Tone: inspect.Alarming})
 	}
@@ -35,7 +35,7 @@ func (r *Rehearsal) Page() inspect.Page {
 		page = append(page, inspect.ImpactPage(*r.Loss)...)
 	}
 	page = append(page, r.real())
-	assumed := inspect.Part{Title: "What was assumed"}
+	assumed := inspect.Part{Title: "Assumptions"}
 	for _, a := range r.Assumed {
 		assumed.Rows = append(assumed.Rows, inspect.Row{Cells: []string{"-", a}})
 	}
@@ -46,32 +46,32 @@ func (r *Rehearsal) Page() inspect.Page {
 func (r *Rehearsal) summary() []string {
 	text := []string{fmt.Sprintf("Node %s, group %s, mode %s. Nothing was changed.", r.Node, r.Group, r.Mode)}
 	if r.Mode != r.Played {
-		text = append(text, fmt.Sprintf("Mode %s only reports. This is what would be done in mode %s:", r.Mode, r.Played))
+		text = append(text, fmt.Sprintf("%s mode only reports, so this rehearsal shows what nodefence would do in %s mode.", r.Mode, r.Played))
 	}
 	power := &r.Stories[0]
 	hang := &r.Stories[1]
 	if !power.Released {
-		return append(text, "After a loss of power its workloads would stay where they are, and people would be told: "+lower(power.Held.Sentence))
+		return append(text, "After a power loss, the node's workloads would not fail over, and nodefence would notify you. "+power.Held.Sentence)
 	}
-	free := fmt.Sprintf("Its workloads are free to start elsewhere %s after a loss of power, at the latest", stamp(power.ReleasedAfter))
+	free := fmt.Sprintf("The node's workloads could start elsewhere at most %s (min:s) after a power loss", stamp(power.ReleasedAfter))
 	switch {
 	case hang.Released:
 		free += fmt.Sprintf(", and %s after a hang.", stamp(hang.ReleasedAfter))
 	case r.Good:
 		free += "."
 	default:
-		free += "; but if it hangs they stay where they are: " + lower(hang.Held.Sentence)
+		free += ". After a hang, they would not fail over. " + hang.Held.Sentence
 	}
 	text = append(text, free)
 	if r.Loss != nil && r.Loss.Count(impact.Gone)+r.Loss.Count(impact.Fewer) > 0 {
-		text = append(text, "Not all of them find a place there.")
+		text = append(text, "Some of the pods could not run on any other node.")
 	}
 	return text
 }
 
 // doubts are what is to be mended before the node fails.
 func (r *Rehearsal) doubts() inspect.Part {
-	p := inspect.Part{Title: "To be mended before it fails"}
+	p := inspect.Part{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{m.Provider, m.Message + ". " + m.Reason.Mend(r.Node)}, Tone: inspect.Alarming})
@@ -98,7 +98,7 @@ func (s *Story) part(said map[fencing.Reason]bool) inspect.Part {
 		return p
 	}
 	said[s.Held.Reason] = true
-	add(inspect.Plain, "why", s.Held.Message)
+	add(inspect.Plain, "cause", s.Held.Message)
 	add(inspect.Plain, "to do", s.Held.Remedy)
 	if s.Held.Detach != "" {
 		add(inspect.Plain, "note", s.Held.Detach)
@@ -109,7 +109,7 @@ func (s *Story) part(said map[fencing.Reason]bool) inspect.Part {
 // real is what was really seen.
 func (r *Rehearsal) real() inspect.Part {
 	o := &r.seen.Observation
-	p := inspect.Part{Title: "What was really seen"}
+	p := inspect.Part{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{what, fmt.Sprintf(format, args...)}})
 	}
@@ -117,12 +117,12 @@ func (r *Rehearsal) real() inspect.Part {
 	for i := range r.Machine {
 		add(r.Machine[i].Provider, "%s", r.Machine[i].said())
 	}
-	add("workloads", "%s and %s that would have to leave", counted(len(o.Workloads.Leaving), "pod"), counted(len(o.Workloads.Attachments), "volume"))
+	add("workloads", "%s and %s would have to leave the node", counted(len(o.Workloads.Leaving), "pod"), counted(len(o.Workloads.Attachments), "volume"))
 	if r.seen.GraceKnown {
-		add("Kubernetes", "calls a silent node not Ready after %s", r.seen.GracePeriod)
+		add("Kubernetes", "marks an unresponsive node NotReady after %s", r.seen.GracePeriod)
 	}
 	if silent := o.Cluster.NotReady + o.Cluster.Late; silent > 0 {
-		add("cluster", "%d of its %d nodes silent now", silent, o.Cluster.Nodes)
+		add("cluster", "%d of %d nodes currently unresponsive", silent, o.Cluster.Nodes)
 	}
 	if d := o.Cluster.Domain; d.Name != "" {
 		add("failure domain", "%s, with %s", d.Name, counted(d.Nodes, "node"))
@@ -133,17 +133,17 @@ func (r *Rehearsal) real() inspect.Part {
 // said is one provider's answer in words.
 func (m *Machine) said() string {
 	if m.Readings == 0 {
-		return "not asked"
+		return "not queried"
 	}
-	parts := []string{fmt.Sprintf("%s at %s: %d of %d readings worked", m.Driver, m.Address, m.Readings-m.Failed, m.Readings)}
+	parts := []string{fmt.Sprintf("%s at %s: %d of %d readings succeeded", m.Driver, m.Address, m.Readings-m.Failed, m.Readings)}
 	if m.Power != "" {
-		parts = append(parts, fmt.Sprintf("power %s, identity %s, %d ms at most", m.Power, lower(m.Identity), m.Milliseconds))
+		parts = append(parts, fmt.Sprintf("power %s, identity %s, slowest response %d ms", m.Power, lower(m.Identity), m.Milliseconds))
 	}
 	if m.PowerOff != "" {
 		parts = append(parts, "power-off "+lower(m.PowerOff))
 	}
 	if m.TrustedUntil != nil {
-		parts = append(parts, "certificate until "+m.TrustedUntil.UTC().Format("2006-01-02"))
+		parts = append(parts, "certificate valid until "+m.TrustedUntil.UTC().Format("2006-01-02"))
 	}
 	return strings.Join(parts, "; ")
 }

@@ -72,7 +72,7 @@ func Of(seen Seen) (*Rehearsal, error) {
 		r.Machine = append(r.Machine, w.machine(p))
 	}
 	if seen.LeaderAlone {
-		r.Warnings = append(r.Warnings, "The only nodefence runs on this very node, and does nothing until Kubernetes has started it elsewhere. Run a second replica, on another node.")
+		r.Warnings = append(r.Warnings, "The only nodefence replica runs on this node. If the node fails, nothing is fenced until Kubernetes restarts that replica elsewhere. Run a second replica on another node.")
 	}
 	return r, nil
 }
@@ -118,27 +118,27 @@ func (w *Way) machine(p fencing.Policy) Machine {
 // assumed says what was not seen.
 func (s *Seen) assumed() []string {
 	all := []string{
-		"The nodefence that leads has this configuration.",
-		"The kubelet has just renewed its Lease when the machine fails. That is the longest case; mostly it is a few seconds less.",
-		"The machine's provider goes on to answer as it did, and says Off as soon as the machine is off. A BMC that loses its power with the machine does neither.",
-		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within %d s more.", int(s.podsLeave().Seconds()), int(detachedAfter.Seconds())),
+		"The nodefence leader uses this configuration.",
+		"The machine fails just after the kubelet renews its Lease. This is the worst case, and failover is usually a few seconds faster.",
+		"The provider keeps responding as it did in this rehearsal, and reports Off as soon as the machine is off. A BMC that loses power together with its machine does neither.",
+		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within another %d s.", int(s.podsLeave().Seconds()), int(detachedAfter.Seconds())),
 	}
 	if !s.GraceKnown {
-		all = append(all, fmt.Sprintf("Kubernetes calls a silent node not Ready after %s, as this version does unless kube-controller-manager is told otherwise (--grace-period).", s.GracePeriod))
+		all = append(all, fmt.Sprintf("Kubernetes marks an unresponsive node NotReady after %s, the default of this version. If your kube-controller-manager uses another value, pass it with --grace-period.", s.GracePeriod))
 	}
 	if s.Observation.Workloads.NothingToMove() {
-		all = append(all, "A pod with a volume runs on the node: now there is nothing that would have to leave, and nothing would be done.")
+		all = append(all, "A pod with a volume runs on the node. At present the node has nothing to fail over, so nodefence would take no action.")
 	}
 	for _, w := range s.Ways {
 		if w.Access.OfChassis && !w.ChassisOn {
-			all = append(all, w.Provider+": the machine's chassis goes on to say On when the machine is off, as those of its maker are known to.")
+			all = append(all, w.Provider+": the chassis still reports On when the machine is off, which is known behaviour for this vendor.")
 		}
 		if w.NeedsPowerOff(s.policy()) && w.Access.PowerOff == fencing.PermissionUnknown {
-			all = append(all, w.Provider+": the account may power the machine off. It cannot be asked without doing it.")
+			all = append(all, w.Provider+": the account has permission to power the machine off. This cannot be verified without powering it off.")
 		}
 	}
 	if s.Unlearned != "" {
-		all = append(all, "Nothing was learned of the machine before: "+s.Unlearned)
+		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+s.Unlearned)
 	}
 	return all
 }

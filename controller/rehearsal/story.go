@@ -26,7 +26,7 @@ const (
 
 var (
 	commands = map[Failure]string{PowerLoss: "machine loses-power", Hang: "kubelet stops"}
-	begins   = map[Failure]string{PowerLoss: "the machine loses its power", Hang: "the machine hangs: it stays on, and its kubelet is silent"}
+	begins   = map[Failure]string{PowerLoss: "the machine loses power", Hang: "the machine hangs: it stays on, but its kubelet stops sending heartbeats"}
 )
 
 // What Kubernetes does with its default settings (docs/performance.md): its pod garbage collector runs every 20 s. In the fast
@@ -92,7 +92,7 @@ func (s *Seen) given() (string, error) {
 		o.Workloads.Attachments = append(o.Workloads.Attachments, assumedVolume)
 		o.Workloads.Volumes = append(o.Workloads.Volumes, fencing.Volume{Name: assumedVolume, Users: []fencing.VolumeUser{{Pod: assumedPod, Running: true, Tolerates: 5 * time.Minute}}})
 	}
-	return scenario.Given("What nodefence rehearse "+o.Node.Name+" has seen, and what would follow if the node failed now.", journal.Input{Policy: s.policy(), Observation: atMidnight(o)})
+	return scenario.Given("The state that nodefence rehearse "+o.Node.Name+" observed, and what would happen if the node failed now.", journal.Input{Policy: s.policy(), Observation: atMidnight(o)})
 }
 
 // short leaves out the raw answers of machines that are on: in a story they are off.
@@ -122,7 +122,7 @@ func (s *Seen) begin(f Failure) string {
 			fmt.Fprintf(&b, "also %s chassis=On\n", w.Provider)
 		}
 		if w.NeedsPowerOff(s.policy()) && w.Access.PowerOff == fencing.Denied {
-			fmt.Fprintf(&b, "poweroff %s fails=%s why=%s\n", w.Provider, fencing.Forbidden, strings.Join(strings.Fields("the account may not: "+w.Access.Account), "_"))
+			fmt.Fprintf(&b, "poweroff %s fails=%s why=%s\n", w.Provider, fencing.Forbidden, strings.Join(strings.Fields("the account lacks permission: "+w.Access.Account), "_"))
 		}
 	}
 	fmt.Fprintln(&b, commands[f])
@@ -146,7 +146,7 @@ func (s *Seen) play(f Failure) (Story, error) {
 	}
 	w := scenario.New()
 	if _, err := w.Exec(given + s.begin(f)); err != nil {
-		return Story{}, fmt.Errorf("play the story: %w", err)
+		return Story{}, fmt.Errorf("run the scenario: %w", err)
 	}
 	t := &teller{seen: s, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
 	t.add("Failure", "%s", begins[f])
@@ -154,7 +154,7 @@ func (s *Seen) play(f Failure) (Story, error) {
 	w.Pass(s.longest(), t.see)
 	t.end()
 	t.story.picture = inspect.Picture(&t.kase, t.before.Now)
-	t.story.picture.Now, t.story.picture.Clock = time.Time{}, "after"
+	t.story.picture.Now, t.story.picture.Clock = time.Time{}, "elapsed"
 	return t.story, nil
 }
 

@@ -45,32 +45,32 @@ func (t *teller) see(f scenario.Facts) (over bool) {
 	t.before = f
 	c := &f.Case
 	if old.Down && !f.Down {
-		t.add("Leads", "the nodefence that led was lost with the node; from now on another one leads")
+		t.add("Leads", "another nodefence replica becomes the leader, because the previous leader ran on this node")
 	}
 	if old.Case.State == fencing.NoCase && c.Open() {
-		t.add("Suspected", "the node has not renewed its Lease in time: nodefence asks its machine")
+		t.add("Suspected", "the node's Lease is overdue, so nodefence starts querying the machine")
 	}
 	if old.Power == fencing.On && f.Power == fencing.Off {
 		t.add("Off", "the machine is off")
 	}
 	if old.Node.Ready != f.Node.Ready {
-		t.add("NotReady", "the node is called not Ready")
+		t.add("NotReady", "the node is marked NotReady")
 	}
 	if off := fencing.VerdictOff; old.Case.Verdict.Kind != off && c.Verdict.Kind == off {
 		proved := "the machine is proved off"
 		if c.Verdict.Reason == fencing.ReasonEnded {
-			proved = "the watchdog is proved to have ended all that ran on the machine"
+			proved = "the watchdog is proved to have stopped everything on the machine"
 		}
 		t.add("Proved", "%s", proved)
 	}
 	if po := c.PowerOff; po.Attempts > 0 && !po.IntendedAt.Equal(old.Case.PowerOff.IntendedAt) {
-		t.add("PowerOff", "nodefence powers the machine off, by %s", po.Provider)
+		t.add("PowerOff", "nodefence powers the machine off through %s", po.Provider)
 	}
 	if !old.Node.Taint.Present && f.Node.Taint.Present {
-		t.add("Tainted", "the node is tainted: Kubernetes lets its workloads go")
+		t.add("Tainted", "nodefence taints the node, and Kubernetes starts to fail over its workloads")
 	}
 	if old.Case.Hold.Reason != c.Hold.Reason && c.Held() {
-		t.add("Held", "held, and people are told: %s", sentence(c.Hold.Reason))
+		t.add("Held", "the case is held (blocked), and nodefence notifies you: %s", sentence(c.Hold.Reason))
 	}
 	if old.Case.Taint.EvacuatedAt.IsZero() && !c.Taint.EvacuatedAt.IsZero() {
 		t.add("Released", "%s", t.left())
@@ -108,7 +108,7 @@ func (t *teller) detach() string {
 	if d.At.IsZero() {
 		return d.Message
 	}
-	return fmt.Sprintf("Kubernetes detaches volume %s by itself after %s, whatever the machine does", d.Volume, stamp(int(d.At.Sub(t.began).Seconds())))
+	return fmt.Sprintf("Kubernetes force-detaches volume %s after %s, even if the machine is still running", d.Volume, stamp(int(d.At.Sub(t.began).Seconds())))
 }
 
 // most is how many pods are named.
@@ -118,7 +118,7 @@ const most = 3
 func (t *teller) left() string {
 	w := &t.seen.Observation.Workloads
 	if w.NothingToMove() {
-		return "whatever had to leave the node has left, and may start elsewhere"
+		return "the node is evacuated, and its workloads can start elsewhere"
 	}
 	var users []string
 	for _, v := range w.Volumes {
@@ -132,11 +132,11 @@ func (t *teller) left() string {
 	rest := len(w.Leaving) - len(named)
 	switch {
 	case len(named) == 0:
-		return counted(rest, "pod") + " have left, and may start elsewhere"
+		return "the node is evacuated: " + counted(rest, "pod") + " can start elsewhere"
 	case rest == 0:
-		return strings.Join(named, ", ") + " and the volumes have left, and may start elsewhere"
+		return "the node is evacuated and its volumes are detached: " + strings.Join(named, ", ") + " can start elsewhere"
 	}
-	return fmt.Sprintf("%s, %s and the volumes have left, and may start elsewhere", strings.Join(named, ", "), counted(rest, "other pod"))
+	return fmt.Sprintf("the node is evacuated and its volumes are detached: %s and %s can start elsewhere", strings.Join(named, ", "), counted(rest, "other pod"))
 }
 
 func counted(n int, noun string) string {

@@ -21,11 +21,11 @@ func SelfSigned(host string) (GetCertificate, error) {
 	const longerThanAnyProcess = 10 * 365 * 24 * time.Hour
 	crt, key, err := cert.GenerateSelfSignedCertKeyWithOptions(cert.SelfSignedCertKeyOptions{Host: host, MaxAge: longerThanAnyProcess})
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate for %s: %w", host, err)
+		return nil, fmt.Errorf("generate a certificate for %s: %w", host, err)
 	}
 	pair, err := tls.X509KeyPair(crt, key)
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate for %s: %w", host, err)
+		return nil, fmt.Errorf("generate a certificate for %s: %w", host, err)
 	}
 	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &pair, nil }, nil
 }
@@ -65,7 +65,7 @@ func (f *files) current(now time.Time) *tls.Certificate {
 	err := f.load(now)
 	if err != nil && err.Error() != f.refused {
 		f.refused = err.Error()
-		f.log.Error("the changed certificate is refused; the old one stays in use", zap.Error(err))
+		f.log.Error("cannot load the changed certificate; still using the previous one", zap.Error(err))
 	}
 	return f.inUse
 }
@@ -74,7 +74,7 @@ func (f *files) load(now time.Time) error {
 	f.read = now
 	pair, err := textfile.KeyPair(f.certificate, f.key)
 	if err != nil {
-		return fmt.Errorf("use the certificate %s with the key %s: %w", f.certificate, f.key, err)
+		return fmt.Errorf("load the certificate %s with the key %s: %w", f.certificate, f.key, err)
 	}
 	f.inUse = &pair
 	f.refused = ""

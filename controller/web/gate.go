@@ -45,7 +45,7 @@ func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	if status == http.StatusUnauthorized {
 		// A browser asks its user for the second.
-		w.Header()["Www-Authenticate"] = []string{"Bearer", `Basic realm="nodefence: any name, and a token of the cluster as the password", charset="UTF-8"`}
+		w.Header()["Www-Authenticate"] = []string{"Bearer", `Basic realm="nodefence: enter any user name, and a Kubernetes token as the password", charset="UTF-8"`}
 	}
 	if status != http.StatusOK {
 		http.Error(w, why, status)
@@ -71,31 +71,31 @@ func toLoopback(host string) bool {
 // judge says whether a request goes on to the pages, and if not, why.
 func (g *Gate) judge(r *http.Request, open bool) (status int, why string) {
 	if r.ContentLength != 0 {
-		return http.StatusRequestEntityTooLarge, "no page takes a body"
+		return http.StatusRequestEntityTooLarge, "requests must not have a body"
 	}
 	if r.Method != http.MethodGet && r.Method != http.MethodHead {
-		return http.StatusMethodNotAllowed, "pages can only be read"
+		return http.StatusMethodNotAllowed, "only GET and HEAD are allowed"
 	}
 	if open {
 		return http.StatusOK, ""
 	}
 	token := bearer(r)
 	if token == "" {
-		return http.StatusUnauthorized, "a bearer token is needed"
+		return http.StatusUnauthorized, "a bearer token is required"
 	}
 	answer, err := g.review(r, token)
 	switch answer {
 	case Permitted:
 		return http.StatusOK, ""
 	case Forbidden:
-		return http.StatusForbidden, "the API server does not permit it"
+		return http.StatusForbidden, "the token's user does not have permission to view this page"
 	case Unknown:
-		return http.StatusUnauthorized, "the API server does not know the token"
+		return http.StatusUnauthorized, "the API server rejected the token; it may be invalid or expired"
 	}
 	if r.Context().Err() == nil { // nobody hung up
 		g.complain(err)
 	}
-	return http.StatusServiceUnavailable, "the API server cannot be asked who may see this"
+	return http.StatusServiceUnavailable, "cannot verify your access with the API server; try again, or check the nodefence log"
 }
 
 func (g *Gate) review(r *http.Request, token string) (Answer, error) {
@@ -114,7 +114,7 @@ func (g *Gate) complain(err error) {
 	defer g.mu.Unlock()
 	if time.Since(g.complained) > time.Minute {
 		g.complained = time.Now()
-		g.Log.Warn("a page was refused because it is not known who may see it", zap.Error(err))
+		g.Log.Warn("refused a request because its access could not be verified", zap.Error(err))
 	}
 }
 

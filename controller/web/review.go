@@ -101,15 +101,15 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	cfg.RateLimiter = nil // Review has the limit: who is beyond it does not wait
 	client, err := rest.HTTPClientFor(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("client for reviews: %w", err)
+		return nil, fmt.Errorf("create a client for reviews: %w", err)
 	}
 	authentication, err := typedauthenticationv1.NewForConfigAndClient(cfg, client)
 	if err != nil {
-		return nil, fmt.Errorf("client for token reviews: %w", err)
+		return nil, fmt.Errorf("create a client for token reviews: %w", err)
 	}
 	authorization, err := typedauthorizationv1.NewForConfigAndClient(cfg, client)
 	if err != nil {
-		return nil, fmt.Errorf("client for access reviews: %w", err)
+		return nil, fmt.Errorf("create a client for access reviews: %w", err)
 	}
 	return &Reviewer{
 		tokens: authentication.TokenReviews(), access: authorization.SubjectAccessReviews(),
@@ -135,7 +135,7 @@ func (r *Reviewer) review(ctx context.Context, token string, q question) (Answer
 		return Permitted, nil
 	}
 	if !r.limit.TryAccept() {
-		return NotAsked, fmt.Errorf("more than %d tokens a second are to be reviewed", reviewsPerSecond)
+		return NotAsked, fmt.Errorf("rate limit exceeded: more than %d token reviews per second", reviewsPerSecond)
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.deadline)
 	defer cancel()
@@ -163,11 +163,11 @@ func (r *Reviewer) whose(ctx context.Context, token string) (*authenticationv1.U
 	review, err := r.tokens.Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("ask the API server whose token it is: %w", inOurWords(ctx, err))
+		return nil, fmt.Errorf("review the token: %w", inOurWords(ctx, err))
 	case !review.Status.Authenticated:
 		return nil, nil
 	case review.Status.User.Username == "":
-		return nil, errors.New("ask the API server whose token it is: it knows the token but names no user")
+		return nil, errors.New("review the token: the API server authenticated it but returned no user name")
 	}
 	return &review.Status.User, nil
 }
@@ -177,12 +177,12 @@ func (r *Reviewer) may(ctx context.Context, user *authenticationv1.UserInfo, q q
 	asked := q.about(user)
 	review, err := r.access.Create(ctx, &authorizationv1.SubjectAccessReview{Spec: asked}, metav1.CreateOptions{})
 	if err != nil {
-		return false, fmt.Errorf("ask the API server who may %s: %w", q, inOurWords(ctx, err))
+		return false, fmt.Errorf("review the permission to %s: %w", q, inOurWords(ctx, err))
 	}
 	// The API server repeats the question. An answer to another one is none.
 	about := review.Spec
 	if about.User != asked.User || !reflect.DeepEqual(about.NonResourceAttributes, asked.NonResourceAttributes) || !reflect.DeepEqual(about.ResourceAttributes, asked.ResourceAttributes) {
-		return false, fmt.Errorf("ask the API server who may %s: it answers another question", q)
+		return false, fmt.Errorf("review the permission to %s: the API server's response is for a different request", q)
 	}
 	return review.Status.Allowed && !review.Status.Denied, nil
 }
@@ -196,14 +196,14 @@ func inOurWords(ctx context.Context, err error) error {
 	)
 	switch {
 	case ctx.Err() != nil || errors.Is(err, context.DeadlineExceeded):
-		return errors.New("it did not answer in time")
+		return errors.New("the API server did not respond in time")
 	case apierrors.IsForbidden(err):
-		return errors.New("nodefence may not ask: apply config/rbac/rbac.yaml")
+		return errors.New("nodefence lacks permission to create reviews; apply config/rbac/rbac.yaml")
 	case errors.As(err, &status) && status.Status().Code != 0:
 		code := int(status.Status().Code)
-		return fmt.Errorf("it answers with status %d %s", code, http.StatusText(code))
+		return fmt.Errorf("the API server responded with status %d %s", code, http.StatusText(code))
 	case errors.As(err, &dial):
 		return dial
 	}
-	return errors.New("its answer cannot be read")
+	return errors.New("the API server's response cannot be decoded")
 }

@@ -46,7 +46,7 @@ type Options struct {
 // Listen opens the address. The site answers once it is served.
 func Listen(ctx context.Context, o Options) (*Site, error) {
 	if (o.CertFile == "") != (o.KeyFile == "") {
-		return nil, errors.New("a certificate needs its key, and a key its certificate: give both files or none")
+		return nil, errors.New("the TLS certificate and key must be set together; specify both files or neither")
 	}
 	reviewer, err := NewReviewer(o.Cluster)
 	if err != nil {
@@ -80,7 +80,7 @@ func Listen(ctx context.Context, o Options) (*Site, error) {
 func selfSignedForHost() (GetCertificate, error) {
 	host, err := os.Hostname()
 	if err != nil {
-		return nil, fmt.Errorf("make a certificate: %w", err)
+		return nil, fmt.Errorf("generate a certificate: %w", err)
 	}
 	return SelfSigned(host)
 }
@@ -93,7 +93,7 @@ func ListenProfiles(ctx context.Context, address string, log *zap.Logger) (*Site
 		return nil, err
 	}
 	if !a.IP.IsLoopback() {
-		return nil, fmt.Errorf("%s is not a loopback address: use 127.0.0.1, and kubectl port-forward from elsewhere", address)
+		return nil, fmt.Errorf("%s is not a loopback address: listen on 127.0.0.1 and use kubectl port-forward for remote access", address)
 	}
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /debug/pprof/", pprof.Index)

@@ -53,18 +53,18 @@ func TestPages(t *testing.T) {
 	for _, s := range screens {
 		t.Run(s.name, func(t *testing.T) {
 			b := open(ctx, t, chromium, s)
-			b.await(t, w.PageURL(), "13 of 15 nodes report: 12 not fenceable, 1 fenceable.") // the survey takes its time
+			b.await(t, w.PageURL(), "13 of 15 nodes healthy: 12 not fenceable, 1 fenceable.") // the survey takes its time
 			for _, p := range []struct {
 				name, path string
 				want       []string
 				drawn      bool
 			}{
-				{"fleet", "", []string{"1 node needs you", "What needs you", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "What can wait", "node-1", "What is well"}, false},
-				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What you can do", "nodefence confirm-off node-2 --reason WHY", "What happened"}, true},
-				{"moved", "/cases/" + moved.Name, []string{"Case of node-1", "proved off", "runs on node-3", "What happened"}, true},
+				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "Node health"}, false},
+				{"case", "/cases/" + held.Name, []string{"Case for node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
+				{"moved", "/cases/" + moved.Name, []string{"Case for node-1", "proved off", "runs on node-3", "Timeline (newest first)"}, true},
 				{"nodes", "/nodes?condition=in+a+case", []string{"2 nodes found", "node-1", "node-2"}, false},
 				{"namespace", "/../namespaces/default", []string{"default: 1 workload down", "statefulset/queue", "node-2", "Down since"}, true},
-				{"no-page", "/cases/none", []string{"There is no such page"}, false},
+				{"no-page", "/cases/none", []string{"Page not found"}, false},
 			} {
 				t.Run(p.name, func(t *testing.T) {
 					text := b.visit(t, w.PageURL()+p.path)

@@ -57,8 +57,8 @@ func Play(t testing.TB, node, story string) *v1alpha1.FencingCase {
 func Cluster(t testing.TB) inspect.Cluster {
 	t.Helper()
 	c := inspect.Cluster{Now: Now, Outages: []message.Outage{{
-		Channel: "oncall", Since: Now.Add(-25 * time.Minute), Tried: Now.Add(-time.Minute), Answer: "it answers with status 403 (Forbidden)", Waiting: 3,
-		Remedy: "Look at the address and the key in the Secret nodefence/pager: the service may have new ones.",
+		Channel: "oncall", Since: Now.Add(-25 * time.Minute), Tried: Now.Add(-time.Minute), Answer: "HTTP status 403 (Forbidden)", Waiting: 3,
+		Remedy: "Check the address and the key in the Secret nodefence/pager.",
 	}}}
 	for _, node := range []string{"node-1", "node-2", "node-3", "node-4", "node-5", "node-6", "node-7"} {
 		fc := Play(t, node, Stories[node])
