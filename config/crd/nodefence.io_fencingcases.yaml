@@ -26,10 +26,10 @@ spec:
     - jsonPath: .status.state
       name: State
       type: string
-    - jsonPath: .status.verdict.kind
+    - jsonPath: .status.conditions[?(@.type=="Closed")].reason
       name: Verdict
       type: string
-    - jsonPath: .status.verdict.reason
+    - jsonPath: .status.conditions[?(@.type=="Proved")].reason
       name: Reason
       type: string
     - jsonPath: .status.hold.reason
@@ -86,14 +86,21 @@ spec:
       name: Version
       priority: 1
       type: string
+    - jsonPath: .status.verdict.kind
+      name: Verdict-Kind
+      priority: 1
+      type: string
+    - jsonPath: .status.verdict.reason
+      name: Verdict-Reason
+      priority: 1
+      type: string
     name: v1alpha1
     schema:
       openAPIV3Schema:
         description: |-
-          FencingCase is one incident of one node: why nodefence suspects its machine,
-          what the machine said, what was concluded and done, and why nothing was done.
-          It is written by nodefence alone. Deleting the case of a distrusted provider is
-          how a person says that the provider may be believed again.
+          FencingCase records one incident on one node: why nodefence suspects the machine, what its providers reported, what
+          nodefence concluded and did, and what blocked it. Only nodefence writes cases. Deleting a case in state Distrusted
+          tells nodefence to trust the provider again.
         properties:
           apiVersion:
             description: |-
@@ -113,10 +120,10 @@ spec:
           metadata:
             type: object
           spec:
-            description: Which incident this is. It does not change.
+            description: Identifies the incident. Immutable.
             properties:
               bootID:
-                description: Boot ID that the node had when it fell silent.
+                description: The node's boot ID when it became unresponsive.
                 type: string
               nodeName:
                 description: Name of the Node.
@@ -124,8 +131,8 @@ spec:
                 minLength: 1
                 type: string
               nodeUID:
-                description: UID of the Node, so that another Node of the same name
-                  is another matter.
+                description: UID of the Node. A new Node with the same name gets its
+                  own case.
                 minLength: 1
                 type: string
             required:
@@ -136,16 +143,18 @@ spec:
             - message: a case is about one incident of one node for good
               rule: self == oldSelf
           status:
-            description: Where the case stands, and everything that led there.
+            description: Current state of the case, with its evidence and history.
             properties:
               closedAt:
-                description: When the case ended.
+                description: When the case was closed.
                 format: date-time
                 type: string
               conditions:
                 description: |-
-                  Proved: the machine is proved off. Held: the case may not go on. Tainted:
-                  the node carries the case's taint. Evacuated: nothing that had to leave is left.
+                  Proved is true if the verdict is Off. Its reason is the verdict's reason or, in a closed case, the reason for
+                  closing. Held is true if the case is blocked. Tainted is true while the node has this case's taint. Evacuated is
+                  true once all pods and volumes that had to leave the node are gone. Closed is true if the case has ended. Its reason
+                  is the verdict while the case is open, and then the outcome: Fenced or NotFenced.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -205,59 +214,62 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               deletionIntendedAt:
-                description: When the deletion of the Node was first decided and stored.
+                description: When nodefence first recorded its decision to delete
+                  the Node.
                 format: date-time
                 type: string
               detach:
-                description: When Kubernetes will detach volumes by itself, without
-                  proof that the machine is off.
+                description: When Kubernetes will force-detach volumes without proof
+                  that the machine is off.
                 properties:
                   alertedAt:
-                    description: When people were told ahead of it.
+                    description: When nodefence sent the advance alert.
                     format: date-time
                     type: string
                   at:
-                    description: The earliest moment; absent while Kubernetes waits
-                      for somebody.
+                    description: Earliest time of the detach. Absent while Kubernetes
+                      is waiting for manual action.
                     format: date-time
                     type: string
                   message:
-                    description: Why then, or what Kubernetes waits for.
+                    description: Explanation of that time, or of what Kubernetes is
+                      waiting for.
                     type: string
                   unusedSince:
-                    description: Since when there has been an attached volume that
-                      no pod needs.
+                    description: Time since which a volume that no pod needs has been
+                      attached to the node.
                     format: date-time
                     type: string
                   volume:
-                    description: What is detached then.
+                    description: Volume that will be detached at that time.
                     type: string
                 type: object
               disruption:
-                description: What the loss of the node hits, as it was when the node
-                  was not Ready.
+                description: Pods, volumes and PodDisruptionBudgets that the failure
+                  affects, recorded when the node became NotReady.
                 properties:
                   budgets:
-                    description: PodDisruptionBudgets that cover them, those without
-                      room first.
+                    description: PodDisruptionBudgets that cover those pods. Budgets
+                      that allow no disruptions come first.
                     items:
                       description: DisruptionBudget is a PodDisruptionBudget that
-                        covers pods of the node.
+                        covers pods on the node.
                       properties:
                         allowedBefore:
-                          description: How many disruptions it allowed when the case
-                            was opened.
+                          description: Number of disruptions that it allowed when
+                            the case was opened.
                           format: int32
                           type: integer
                         allowedNow:
-                          description: How many it was last seen to allow.
+                          description: Number of disruptions that it allowed when
+                            nodefence last checked.
                           format: int32
                           type: integer
                         name:
-                          description: Namespace and name.
+                          description: Namespace and name of the PodDisruptionBudget.
                           type: string
                         pods:
-                          description: How many of the node's pods it covers.
+                          description: Number of pods on the node that it covers.
                           format: int32
                           type: integer
                       required:
@@ -270,23 +282,26 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   budgetsTotal:
+                    description: Total number of those PodDisruptionBudgets.
                     format: int32
                     type: integer
                   controllers:
-                    description: What runs the pods that have to leave, StatefulSets
+                    description: Controllers of the pods that must leave, StatefulSets
                       first.
                     items:
-                      description: PodController runs pods of the node.
+                      description: PodController is the controller of some pods on
+                        the node.
                       properties:
                         kind:
-                          description: StatefulSet, Deployment, Job, …; Pod for one
-                            that nothing runs anew.
+                          description: Kind of the controller, such as StatefulSet,
+                            Deployment or Job. Pod means a pod that no controller
+                            recreates.
                           type: string
                         name:
-                          description: Namespace and name.
+                          description: Namespace and name of the controller.
                           type: string
                         pods:
-                          description: How many of the node's pods it runs.
+                          description: Number of its pods on the node.
                           format: int32
                           type: integer
                       required:
@@ -298,22 +313,25 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   controllersTotal:
+                    description: Total number of those controllers.
                     format: int32
                     type: integer
                   drains:
-                    description: Other nodes whose drain waits because pods of this
-                      one use up a budget.
+                    description: Other nodes whose drain is blocked because this node's
+                      pods use up a PodDisruptionBudget.
                     items:
-                      description: WaitingDrain is a cordoned node that a PodDisruptionBudget
-                        without room keeps from being emptied.
+                      description: WaitingDrain is a cordoned node that cannot be
+                        drained because a PodDisruptionBudget allows no disruptions.
                       properties:
                         budget:
                           description: Namespace and name of the PodDisruptionBudget.
                           type: string
                         node:
+                          description: Name of the cordoned node.
                           type: string
                         pods:
-                          description: How many pods of that node it covers.
+                          description: Number of pods on the cordoned node that the
+                            PodDisruptionBudget covers.
                           format: int32
                           type: integer
                       required:
@@ -325,53 +343,60 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   pods:
-                    description: Pods that have to leave.
+                    description: Pods that must leave the node.
                     properties:
                       names:
+                        description: First names of the list.
                         items:
                           type: string
                         maxItems: 32
                         type: array
                         x-kubernetes-list-type: atomic
                       total:
+                        description: Length of the full list.
                         format: int32
                         type: integer
                     required:
                     - total
                     type: object
                   problem:
-                    description: What could not be read.
+                    description: What nodefence could not read, if the snapshot is
+                      incomplete.
                     type: string
                   recordedAt:
-                    description: When it was taken.
+                    description: When this snapshot was taken.
                     format: date-time
                     type: string
                   staying:
-                    description: 'Pods that tolerate the taint: they stay, and so
-                      do their volumes.'
+                    description: Pods that tolerate the taint. They stay on the node,
+                      and so do their volumes.
                     properties:
                       names:
+                        description: First names of the list.
                         items:
                           type: string
                         maxItems: 32
                         type: array
                         x-kubernetes-list-type: atomic
                       total:
+                        description: Length of the full list.
                         format: int32
                         type: integer
                     required:
                     - total
                     type: object
                   volumes:
-                    description: Attached volumes that have to leave.
+                    description: Volumes that must be detached from the node.
                     properties:
                       names:
+                        description: First names of the list.
                         items:
                           type: string
                         maxItems: 32
                         type: array
                         x-kubernetes-list-type: atomic
                       total:
+                        description: Length of the full list.
                         format: int32
                         type: integer
                     required:
@@ -379,80 +404,85 @@ spec:
                     type: object
                 type: object
               early:
-                description: 'Set while the node is still heard of: the power watch
-                  has seen its machine go off.'
+                description: True if the power watch saw the machine go off before
+                  the node's heartbeats were overdue.
                 type: boolean
               group:
-                description: Group of the configuration whose policy is in force.
+                description: Name of the configuration group whose policy applies.
                 type: string
               hold:
-                description: Why the case may not go on; absent when it may.
+                description: Why the case is held (blocked). Absent if the case is
+                  not held.
                 properties:
                   alertedAt:
-                    description: When people were last told.
+                    description: When nodefence last sent an alert about the hold.
                     format: date-time
                     type: string
                   aloneSince:
-                    description: Since when the others of that outage are back. After
-                      a minute the case has an alert of its own.
+                    description: When the other nodes of that outage recovered. The
+                      case gets its own alert 1 minute later.
                     format: date-time
                     type: string
                   exactReason:
-                    description: 'The reason itself, where an earlier version does
-                      not know it: reason is then the nearest that it knows.'
+                    description: |-
+                      Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+                      that they know.
                     type: string
                   message:
+                    description: Human-readable details of what blocks the case.
                     type: string
                   reason:
-                    description: Reason in one word; docs/reasons.md explains each.
+                    description: Machine-readable reason. See docs/reasons.md for
+                      each value.
                     type: string
                   remedy:
-                    description: What a person can do.
+                    description: What an operator can do to unblock the case.
                     type: string
                   shared:
-                    description: Set when that was by the one alert of an outage,
-                      and not by one of the case's own.
+                    description: True if that alert covered an outage of several nodes
+                      instead of this case alone.
                     type: boolean
                   since:
+                    description: When the hold began.
                     format: date-time
                     type: string
                 required:
                 - reason
                 type: object
               leaseRenewedAt:
-                description: The Lease's renewal time when the case was opened.
+                description: Renewal time of the node's Lease when the case was opened.
                 format: date-time
                 type: string
               namespaces:
-                description: The namespaces of the listed ones, with a comma between
-                  two.
+                description: Comma-separated namespaces of the listed workloads.
                 maxLength: 4096
                 type: string
               notReadySince:
-                description: Since when the node has not been Ready without a break,
+                description: Time since which the node has been continuously NotReady,
                   by the controller's clock.
                 format: date-time
                 type: string
               openedAt:
-                description: When the first doubt arose.
+                description: When the case was opened.
                 format: date-time
                 type: string
               powerOff:
-                description: What was done to the machine's power.
+                description: Attempts by nodefence to power the machine off.
                 properties:
                   attempts:
-                    description: How many attempts by that provider.
+                    description: Number of attempts through that provider.
                     format: int32
                     type: integer
                   endedAt:
-                    description: When the newest attempt ended.
+                    description: When the latest attempt ended.
                     format: date-time
                     type: string
                   failure:
-                    description: Why the newest attempt was not accepted; absent when
-                      it was.
+                    description: Why the latest attempt failed. Absent if the provider
+                      accepted the command.
                     properties:
                       kind:
+                        description: Category of the failure.
                         enum:
                         - Unreachable
                         - TimedOut
@@ -468,40 +498,43 @@ spec:
                         - Failed
                         type: string
                       message:
+                        description: Human-readable error.
                         type: string
                       retryAfter:
-                        description: How long the provider asked to be left alone.
+                        description: How long the provider asked nodefence to wait
+                          before retrying.
                         type: string
                     required:
                     - kind
                     type: object
                   intendedAt:
-                    description: When the newest attempt was decided and stored, before
-                      it was sent.
+                    description: When nodefence recorded the latest attempt, before
+                      sending the command.
                     format: date-time
                     type: string
                   provider:
-                    description: By which provider.
+                    description: Provider that was used.
                     type: string
                 required:
                 - attempts
                 type: object
               powerOn:
-                description: What was done to start the machine again.
+                description: Attempts by nodefence to power the machine on again.
                 properties:
                   attempts:
-                    description: How many attempts by that provider.
+                    description: Number of attempts through that provider.
                     format: int32
                     type: integer
                   endedAt:
-                    description: When the newest attempt ended.
+                    description: When the latest attempt ended.
                     format: date-time
                     type: string
                   failure:
-                    description: Why the newest attempt was not accepted; absent when
-                      it was.
+                    description: Why the latest attempt failed. Absent if the provider
+                      accepted the command.
                     properties:
                       kind:
+                        description: Category of the failure.
                         enum:
                         - Unreachable
                         - TimedOut
@@ -517,36 +550,40 @@ spec:
                         - Failed
                         type: string
                       message:
+                        description: Human-readable error.
                         type: string
                       retryAfter:
-                        description: How long the provider asked to be left alone.
+                        description: How long the provider asked nodefence to wait
+                          before retrying.
                         type: string
                     required:
                     - kind
                     type: object
                   intendedAt:
-                    description: When the newest attempt was decided and stored, before
-                      it was sent.
+                    description: When nodefence recorded the latest attempt, before
+                      sending the command.
                     format: date-time
                     type: string
                   provider:
-                    description: By which provider.
+                    description: Provider that was used.
                     type: string
                 required:
                 - attempts
                 type: object
               readySince:
-                description: Since when the node has been Ready without a break, by
-                  the controller's clock.
+                description: Time since which the node has been continuously Ready,
+                  by the controller's clock.
                 format: date-time
                 type: string
               requests:
-                description: What persons were granted, oldest first.
+                description: FencingRequests that nodefence granted for this case,
+                  oldest first.
                 items:
-                  description: GrantedRequest is a FencingRequest that the case has
-                    taken up.
+                  description: GrantedRequest is a FencingRequest that nodefence granted
+                    for a case.
                   properties:
                     action:
+                      description: Requested action.
                       enum:
                       - ConfirmOff
                       - PowerOff
@@ -555,38 +592,42 @@ spec:
                       - Retire
                       type: string
                     force:
+                      description: True if the request was forced.
                       type: boolean
                     grantedAt:
-                      description: When it was granted.
+                      description: When the request was granted.
                       format: date-time
                       type: string
                     leaseRenewedAt:
-                      description: The Lease's renewal time then. A later one makes
-                        it void.
+                      description: Renewal time of the node's Lease when the request
+                        was granted. A later renewal voids the request.
                       format: date-time
                       type: string
                     name:
+                      description: Name of the FencingRequest.
                       type: string
                     nodeUID:
+                      description: UID of the Node that the request is for.
                       type: string
                     provider:
+                      description: Provider to trust again. Only for the Trust action.
                       type: string
                     reason:
-                      description: Why, in their words.
+                      description: The user's reason for the request.
                       type: string
                     requestedAt:
-                      description: When it was asked.
+                      description: When the request was made.
                       format: date-time
                       type: string
                     requestedBy:
-                      description: Who asked.
+                      description: User who made the request.
                       type: string
                     uid:
-                      description: UID and name of the FencingRequest.
+                      description: UID of the FencingRequest.
                       type: string
                     void:
-                      description: Set once the world is not any more as the person
-                        saw it.
+                      description: True if the request no longer applies, because
+                        the situation has changed since the user made it.
                       type: boolean
                   required:
                   - action
@@ -598,21 +639,21 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               restartedAt:
-                description: When the machine was last seen to have restarted since
-                  the node fell silent.
+                description: When nodefence last saw that the machine had restarted
+                  since the node became unresponsive.
                 format: date-time
                 type: string
               shutdownAnnouncedAt:
-                description: When the kubelet was seen to announce a graceful shutdown.
+                description: When nodefence saw the kubelet announce a graceful shutdown.
                 format: date-time
                 type: string
               speaksSince:
-                description: Since when the kubelet of the tainted node has spoken
-                  from a new boot, without being Ready.
+                description: Time since which the tainted node's kubelet has been
+                  sending heartbeats from a new boot without being Ready.
                 format: date-time
                 type: string
               state:
-                description: Where the case stands.
+                description: Stage that the case has reached.
                 enum:
                 - Suspected
                 - PoweringOff
@@ -624,93 +665,105 @@ spec:
                 - Closed
                 type: string
               summarizedAt:
-                description: When the case was cut to a summary, long after it was
-                  closed.
+                description: When nodefence reduced the old, closed case to a summary.
                 format: date-time
                 type: string
               taint:
-                description: What was done to the node's out-of-service taint.
+                description: History of the node's out-of-service taint.
                 properties:
                   appliedAt:
-                    description: When it was first seen on the Node.
+                    description: When nodefence first saw the taint on the Node.
                     format: date-time
                     type: string
                   bootID:
-                    description: Boot ID of a node that fell silent again while its
-                      taint was on.
+                    description: The node's boot ID, if the node became unresponsive
+                      again while it was tainted.
                     type: string
                   effect:
-                    description: The taint's effect; NoExecute when absent.
+                    description: Effect of the taint. NoExecute if absent.
                     enum:
                     - NoExecute
                     - NoSchedule
                     type: string
                   evacuatedAt:
-                    description: When everything that had to leave had left.
+                    description: When all pods and volumes that had to leave the node
+                      were gone.
                     format: date-time
                     type: string
                   intendedAt:
-                    description: When the taint was decided and stored, before it
-                      was set.
+                    description: When nodefence recorded its decision to apply the
+                      taint, before applying it.
                     format: date-time
                     type: string
                   lastReset:
-                    description: The machine's last reset time in the proof.
+                    description: The machine's last reset time, as reported during
+                      the proof.
                     format: date-time
                     type: string
                   offSince:
-                    description: When the first reading of the proof was answered.
+                    description: When the response to the first reading of the proof
+                      arrived.
                     format: date-time
                     type: string
                   proof:
-                    description: 'The kind of proof: MachineOff, BootEnded or Manual.
-                      Absent for an adopted taint, and in cases of earlier versions.'
+                    description: |-
+                      Kind of proof: MachineOff, BootEnded or Manual. Absent for an adopted taint and in cases written by earlier
+                      versions.
                     type: string
                   provider:
-                    description: Whose readings proved Off.
+                    description: Provider whose readings proved the machine off.
                     type: string
                   recoveringSince:
-                    description: When the machine or the node was last found to be
-                      back.
+                    description: When nodefence last found that the machine or the
+                      node had come back.
                     format: date-time
                     type: string
                   removedAt:
-                    description: When it was first seen to be gone.
+                    description: When nodefence first saw that the taint had been
+                      removed.
                     format: date-time
                     type: string
                   stuckAt:
-                    description: When people were first told that something does not
-                      leave.
+                    description: When nodefence first alerted that a pod or volume
+                      is stuck on the node.
                     format: date-time
                     type: string
                   untaintIntendedAt:
-                    description: When its removal was decided and stored.
+                    description: When nodefence recorded its decision to remove the
+                      taint.
                     format: date-time
                     type: string
                   withdrawnAt:
                     description: |-
-                      When the intent was given up before the taint was seen on the Node. For a minute the
-                      patch may arrive yet, and the case keeps its place in the budget.
+                      When nodefence withdrew that decision, before the taint appeared on the Node. The patch may still arrive within 1
+                      minute, so the case counts against the budget until then.
                     format: date-time
                     type: string
                 type: object
               timeline:
-                description: 'What happened, oldest first: the first entry and the
-                  newest ones.'
+                description: Events of the case, oldest first. A long timeline keeps
+                  only the first entry and the newest entries.
                 items:
-                  description: TimelineEntry is one line of what happened.
+                  description: TimelineEntry is one event in a case.
                   properties:
                     at:
+                      description: When the event happened.
                       format: date-time
                       type: string
                     exactReason:
-                      description: As that of a hold.
+                      description: |-
+                        Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+                        that they know.
                       type: string
                     message:
+                      description: Human-readable description of the event.
                       type: string
                     reason:
+                      description: Machine-readable reason. See docs/reasons.md for
+                        each value.
                       type: string
                     severity:
+                      description: Severity of the event.
                       enum:
                       - Info
                       - Warning
@@ -725,13 +778,18 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               verdict:
-                description: What the evidence says of the machine.
+                description: |-
+                  What nodefence concludes about the machine from the evidence. A closed case keeps its last verdict, which does not
+                  describe the machine's current state.
                 properties:
                   exactReason:
-                    description: 'The reason itself, where an earlier version does
-                      not know it: reason is then the nearest that it knows.'
+                    description: |-
+                      Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+                      that they know.
                     type: string
                   kind:
+                    description: State of the machine according to the evidence. See
+                      docs/cases.md for each value.
                     enum:
                     - Unverifiable
                     - Running
@@ -742,117 +800,125 @@ spec:
                     - Contradicted
                     type: string
                   message:
-                    description: Reason in a sentence, with the evidence.
+                    description: Human-readable explanation, including the evidence.
                     type: string
                   provider:
-                    description: On whose words it rests.
+                    description: Provider whose readings the verdict is based on.
                     type: string
                   reason:
-                    description: Reason in one word; docs/reasons.md explains each.
+                    description: Machine-readable reason. See docs/reasons.md for
+                      each value.
                     type: string
                   since:
-                    description: Since when kind and reason have been so.
+                    description: When the kind or the reason last changed.
                     format: date-time
                     type: string
                 required:
                 - kind
                 type: object
               waitingSince:
-                description: Since when the case has waited for a verdict that lasts,
-                  while it is not held.
+                description: Time since which the case has been waiting for a stable
+                  verdict. Absent while the case is held.
                 format: date-time
                 type: string
               watchdogs:
-                description: 'Of a summary, which has no readings: the providers that
-                  were watchdogs.'
+                description: Names of the providers that were watchdogs. Set only
+                  in a summary, which has no readings.
                 items:
                   type: string
                 type: array
                 x-kubernetes-list-type: atomic
               witnesses:
-                description: What each provider has said of the machine.
+                description: Reading history of each provider.
                 items:
-                  description: Witness is what one provider has said of the machine.
+                  description: Witness is one provider's reading history for the machine.
                   properties:
                     awakeSince:
-                      description: Since when the provider has been running without
-                        a break, as far as the present leader knows.
+                      description: Time since which the provider has been running
+                        continuously, as far as the current leader knows.
                       format: date-time
                       type: string
                     awayAt:
                       description: When the path, or another path to the same BMC,
-                        last failed or restarted; absent once it has reported On.
+                        last failed or restarted. Cleared when the path reports On.
                       format: date-time
                       type: string
                     chassisOn:
-                      description: 'That has lasted: the chassis says On for ever.'
+                      description: True once that has lasted long enough to conclude
+                        that the chassis always reports On.
                       type: boolean
                     chassisOnSince:
-                      description: Since when the machine's chassis has said On to
-                        the present leader although the machine is certainly off.
+                      description: Time since which the current leader has seen the
+                        chassis report On while the machine is certainly off.
                       format: date-time
                       type: string
                     firstOffAt:
-                      description: When the first reading after our newest power-off
-                        said Off.
+                      description: Time of the first Off reading after nodefence's
+                        latest power-off.
                       format: date-time
                       type: string
                     lateRenewal:
-                      description: The first renewal of the node's Lease that was
-                        seen while the provider called the machine off.
+                      description: First renewal of the node's Lease that nodefence
+                        saw while the provider reported the machine as off.
                       format: date-time
                       type: string
                     offBootID:
                       description: The node's boot ID at offSince.
                       type: string
                     offSince:
-                      description: When the path first reported Off in the boot offBootID;
-                        absent once it has reported On.
+                      description: When the path first reported Off during the boot
+                        offBootID. Cleared when the path reports On.
                       format: date-time
                       type: string
                     path:
-                      description: Driver and normalised address. The history follows
-                        them if the provider is renamed.
+                      description: 'Management path: the driver and the normalised
+                        address. The history follows the path if the provider is renamed.'
                       type: string
                     provider:
                       description: Name of the provider in the configuration.
                       maxLength: 63
                       type: string
                     readings:
-                      description: The newest readings, the one that began the streak
-                        among them.
+                      description: Latest readings, including the reading that started
+                        the streak.
                       items:
-                        description: Reading is one observation of the machine by
-                          one provider.
+                        description: Reading is the result of querying one provider
+                          once about the machine.
                         properties:
                           address:
+                            description: Address that was queried.
                             type: string
                           answeredAt:
+                            description: When the response arrived.
                             format: date-time
                             type: string
                           askedAt:
+                            description: When the query was sent.
                             format: date-time
                             type: string
                           awake:
-                            description: For how long the provider itself had been
-                              running.
+                            description: Uptime of the provider itself.
                             type: string
                           bootProgress:
+                            description: Reported boot progress.
                             type: string
                           chassisOn:
-                            description: All that disagrees with an Off is a chassis
-                              that says On.
+                            description: True if the only conflict with an Off reading
+                              is a chassis that reports On.
                             type: boolean
                           conflict:
-                            description: Which second witness disagrees.
+                            description: Describes a second source, such as the chassis
+                              power state, that disagrees with the reported power
+                              state.
                             type: string
                           driver:
+                            description: Driver of the provider.
                             type: string
                           failure:
-                            description: Failure is why a provider could not do what
-                              it was asked to.
+                            description: Why the query failed. Absent if it succeeded.
                             properties:
                               kind:
+                                description: Category of the failure.
                                 enum:
                                 - Unreachable
                                 - TimedOut
@@ -868,30 +934,35 @@ spec:
                                 - Failed
                                 type: string
                               message:
+                                description: Human-readable error.
                                 type: string
                               retryAfter:
-                                description: How long the provider asked to be left
-                                  alone.
+                                description: How long the provider asked nodefence
+                                  to wait before retrying.
                                 type: string
                             required:
                             - kind
                             type: object
                           identity:
-                            description: 'How that compares with the Node: Unproved,
-                              Proved or Mismatch.'
+                            description: 'Whether those identifiers match the Node:
+                              Unproved, Proved or Mismatch.'
                             enum:
                             - Unproved
                             - Proved
                             - Mismatch
                             type: string
                           identityReason:
+                            description: Explanation of the identity result.
                             type: string
                           instanceID:
+                            description: Instance ID that the machine reported.
                             type: string
                           lastReset:
+                            description: Reported time of the machine's last reset.
                             format: date-time
                             type: string
                           power:
+                            description: Reported power state.
                             enum:
                             - Unknown
                             - "On"
@@ -901,43 +972,48 @@ spec:
                             - Suspended
                             type: string
                           provider:
+                            description: Name of the provider in the configuration.
                             type: string
                           raw:
-                            description: The part of the answer that counted.
+                            description: Relevant part of the provider's response.
                             type: string
                           restorePolicy:
+                            description: What the machine does when power is restored.
                             type: string
                           serial:
+                            description: Serial number that the machine reported.
                             type: string
                           uuid:
-                            description: What the machine says of itself.
+                            description: UUID that the machine reported.
                             type: string
                           watchdog:
-                            description: What the driver watchdog has read; power
-                              is Unknown then.
+                            description: What the watchdog driver read. If this is
+                              set, power is Unknown.
                             properties:
                               bootID:
-                                description: The boot in which the agent last renewed
-                                  its Lease.
+                                description: ID of the boot in which the agent last
+                                  renewed its Lease.
                                 type: string
                               bound:
-                                description: For how long that boot can outlive the
-                                  agent's last permit to feed.
+                                description: Longest time that the boot can continue
+                                  after the agent was last permitted to feed the watchdog.
                                 type: string
                               endedBy:
-                                description: When the boot had ended at the latest;
-                                  absent while that is not proved.
+                                description: Time by which the boot had certainly
+                                  ended. Absent until that is proved.
                                 format: date-time
                                 type: string
                               renewedAt:
-                                description: When it did, by the machine's clock.
+                                description: When the agent last renewed its Lease,
+                                  by the machine's clock.
                                 format: date-time
                                 type: string
                               silent:
-                                description: For how long no renewal was seen.
+                                description: How long nodefence has seen no renewal.
                                 type: string
                               uncovered:
-                                description: Why the machine's watchdog proves nothing.
+                                description: Why the machine's watchdog cannot provide
+                                  proof.
                                 type: string
                             type: object
                         required:
@@ -950,45 +1026,48 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     refusals:
-                      description: How many readings in a row had their credentials
-                        refused.
+                      description: Number of consecutive readings for which the provider
+                        rejected the credentials.
                       format: int32
                       type: integer
                     streak:
-                      description: The unbroken run of Off readings.
+                      description: Current series of consecutive Off readings.
                       properties:
                         count:
+                          description: Number of readings in the series.
                           format: int32
                           minimum: 1
                           type: integer
                         countedFrom:
                           description: |-
-                            When the first answer to the present leader was complete: the span is measured from there, by
-                            one clock.
+                            When the current leader received its first response. The proof window is measured from this time, so that only one
+                            clock is involved.
                           format: date-time
                           type: string
                         first:
-                          description: When the first answer was complete.
+                          description: When the first response arrived.
                           format: date-time
                           type: string
                         last:
-                          description: When the newest answer was asked for.
+                          description: When the latest query was sent.
                           format: date-time
                           type: string
                         lastAnswered:
-                          description: When the newest answer was complete.
+                          description: When the latest response arrived.
                           format: date-time
                           type: string
                         lastReset:
-                          description: The machine's last reset time when the run
+                          description: The machine's last reset time when the series
                             began.
                           format: date-time
                           type: string
                         leaseRenewedAt:
-                          description: The Lease's renewal time when the run began.
+                          description: Renewal time of the node's Lease when the series
+                            began.
                           format: date-time
                           type: string
                         provider:
+                          description: Name of the provider in the configuration.
                           type: string
                       required:
                       - count
@@ -999,8 +1078,8 @@ spec:
                       type: object
                     wrongSince:
                       description: |-
-                        Since when the provider has called the machine off although it ran; absent once it has called it on
-                        again. Until then its word proves nothing.
+                        When the path was contradicted by reporting a running machine as off. Its Off readings prove nothing until it
+                        reports On again, which clears this field.
                       format: date-time
                       type: string
                   required:
@@ -1012,84 +1091,93 @@ spec:
                 - provider
                 x-kubernetes-list-type: map
               workloads:
-                description: The workloads that ran on the node, and what became of
-                  them, StatefulSets first.
+                description: Workloads that ran on the node and their recovery, StatefulSets
+                  first.
                 items:
-                  description: WorkloadOutage is what the loss of the node means for
-                    one workload, for those who own it. It names no machine.
+                  description: |-
+                    WorkloadOutage describes how the node failure affects one workload. It is meant for workload owners and contains no
+                    details of the machine.
                   properties:
                     claims:
-                      description: How many volumes they claim.
+                      description: Number of volumes that those pods claim.
                       format: int32
                       type: integer
                     downSince:
-                      description: 'Since when they have not worked: the node fell
-                        silent.'
+                      description: When the pods went down, which is when the node
+                        became unresponsive.
                       format: date-time
                       type: string
                     kind:
-                      description: StatefulSet, Deployment, Job, …; Pod for one that
-                        nothing runs anew.
+                      description: Kind of the workload, such as StatefulSet, Deployment
+                        or Job. Pod means a pod that no controller recreates.
                       type: string
                     name:
+                      description: Name of the workload.
                       maxLength: 253
                       type: string
                     namespace:
+                      description: Namespace of the workload.
                       maxLength: 63
                       type: string
                     pods:
-                      description: Its pods that ran on the node, by name.
+                      description: Names of its pods that ran on the node.
                       properties:
                         names:
+                          description: First names of the list.
                           items:
                             type: string
                           maxItems: 32
                           type: array
                           x-kubernetes-list-type: atomic
                         total:
+                          description: Length of the full list.
                           format: int32
                           type: integer
                       required:
                       - total
                       type: object
                     ranElsewhere:
-                      description: How many more ran on other nodes then.
+                      description: Number of its pods that were running on other nodes
+                        at the time.
                       format: int32
                       type: integer
                     releasedAt:
-                      description: When the API server had let go of them, so that
-                        others could take their place.
+                      description: When the pods were gone from the API server, so
+                        that replacements could start.
                       format: date-time
                       type: string
                     runsOn:
-                      description: The nodes on which it runs.
+                      description: Nodes on which the workload runs.
                       properties:
                         names:
+                          description: First names of the list.
                           items:
                             type: string
                           maxItems: 32
                           type: array
                           x-kubernetes-list-type: atomic
                         total:
+                          description: Length of the full list.
                           format: int32
                           type: integer
                       required:
                       - total
                       type: object
                     runsSince:
-                      description: When as many ran elsewhere, or on the node again.
+                      description: When the same number of pods was running again,
+                        on other nodes or on the recovered node.
                       format: date-time
                       type: string
                     stays:
-                      description: 'Set when they tolerate the out-of-service taint:
-                        they wait for their node.'
+                      description: True if those pods tolerate the out-of-service
+                        taint, so that they wait for the node to recover.
                       type: boolean
                     uid:
-                      description: The workload's own, where its pods tell it.
+                      description: UID of the workload, if its pods reference it.
                       type: string
                     waitsFor:
-                      description: 'What those wait for that do not run yet, in a
-                        few words: the scheduler''s, or ours.'
+                      description: What the pods that are not running yet are waiting
+                        for, according to the scheduler or nodefence.
                       maxLength: 512
                       type: string
                   required:
@@ -1102,14 +1190,14 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               workloadsTotal:
-                description: 'How many there are: the list keeps the first ones.'
+                description: Total number of affected workloads. The workloads list
+                  may be truncated.
                 format: int32
                 type: integer
               zippedJournal:
                 description: |-
-                  What the decisions were made from that said something: policy, case and observation,
-                  for nodefence replay. JSON, one decision a line, compressed by gzip. The name puts it
-                  at the end of what kubectl describe prints.
+                  Inputs (policy, case and observation) of each decision that had an effect, for nodefence replay. The format is
+                  gzip-compressed JSON with one decision per line.
                 format: byte
                 maxLength: 131072
                 type: string

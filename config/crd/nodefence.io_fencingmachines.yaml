@@ -55,11 +55,10 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          FencingMachine is what nodefence knows of the machine of one Node, whose name it
-          has: by which identifiers it is known again, and whether it could be fenced if the
-          node failed now. It is written by nodefence alone, and only when something changes.
-          Deleting it is how a person says that the machine, or a part of it, was replaced:
-          nodefence then learns anew.
+          FencingMachine records what nodefence knows about the machine behind the Node of the same name: the identifiers that
+          it uses to recognise the machine, and whether it could fence the node if the node failed now. Only nodefence writes
+          this object, and only when something changes. Delete it after you replace the machine or one of its parts, so that
+          nodefence learns the identifiers again.
         properties:
           apiVersion:
             description: |-
@@ -79,11 +78,11 @@ spec:
           metadata:
             type: object
           status:
-            description: What is known of the machine.
+            description: What nodefence knows about the machine.
             properties:
               conditions:
-                description: 'Fenceable: the machine could be fenced if its node failed
-                  now.'
+                description: Fenceable is true if nodefence could fence the node if
+                  it failed now.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -144,61 +143,66 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               group:
-                description: Group of the configuration that the node belongs to.
+                description: Name of the configuration group that the node belongs
+                  to.
                 maxLength: 63
                 type: string
               mode:
-                description: What the group's mode permits.
+                description: |-
+                  Mode of the group. Observe only reports. Confirm taints automatically, but does not power off by itself. Fence also
+                  powers off.
                 enum:
                 - Observe
                 - Confirm
                 - Fence
                 type: string
               nodeUID:
-                description: UID of the Node. What was learned of another Node of
-                  the same name does not count.
+                description: UID of the Node. nodefence ignores what it learned about
+                  an earlier Node with the same name.
                 maxLength: 64
                 type: string
               providers:
-                description: What is known by each provider.
+                description: What nodefence has learned through each provider.
                 items:
-                  description: MachineProvider is what is known of a machine by one
-                    provider.
+                  description: MachineProvider is what nodefence has learned about
+                    a machine through one provider.
                   properties:
                     address:
-                      description: Where the machine was asked last.
+                      description: Address at which nodefence last queried the machine.
                       maxLength: 2048
                       type: string
                     chassisOnSince:
                       description: |-
-                        Since when the machine's chassis has been known to say On whatever the machine does: it did so while the
-                        machine was certainly off. Its On is no doubt about an Off any more.
+                        When nodefence learned that the chassis always reports On, because it did so while the machine was certainly off.
+                        From then on, the chassis power state does not invalidate an Off reading.
                       format: date-time
                       type: string
                     instanceID:
+                      description: Instance ID that the machine reported while its
+                        identity was proved to match the Node.
                       maxLength: 128
                       type: string
                     learnedAt:
-                      description: Since when all of these have been known.
+                      description: When the identifiers last changed.
                       format: date-time
                       type: string
                     path:
-                      description: Driver and normalised address. The record follows
-                        them if the provider is renamed.
+                      description: 'Management path: the driver and the normalised
+                        address. The record follows the path if the provider is renamed.'
                       maxLength: 2200
                       type: string
                     powerOff:
                       description: |-
-                        Whether the account may power the machine off; absent when it need not, or the
-                        provider does not say.
+                        Whether the account has permission to power the machine off. Absent if the permission is not needed or the provider
+                        does not report it.
                       enum:
                       - Permitted
                       - Denied
                       type: string
                     provedAt:
                       description: |-
-                        When the machine was last proved to be the Node's, as of the newest change of
-                        this object: it is not written anew while all stays as it is.
+                        When the machine's identity was last proved to match the Node, as of the latest update of this object. nodefence
+                        does not update the object only to refresh this time.
                       format: date-time
                       type: string
                     provider:
@@ -206,44 +210,49 @@ spec:
                       maxLength: 63
                       type: string
                     restarts:
-                      description: What the provider has told of the machine's restarts.
+                      description: What the provider has reported about the machine's
+                        restarts.
                       properties:
                         bootID:
-                          description: The Node's boot in which it was asked last.
+                          description: The Node's boot ID when nodefence last queried
+                            the provider.
                           maxLength: 128
                           type: string
                         lastReset:
-                          description: The last reset that it told of in that boot,
-                            by its own clock.
+                          description: Last reset time that the provider reported
+                            during that boot, by the provider's clock.
                           format: date-time
                           type: string
                         longest:
-                          description: The longest that a start was seen to take,
-                            from the reset until the Node was back.
+                          description: Longest observed boot time, from the reset
+                            until the Node was back.
                           type: string
                         told:
-                          description: It was seen to tell of a restart.
+                          description: True if nodefence has seen the provider report
+                            a restart.
                           type: boolean
                         unsteady:
-                          description: The time that it tells changes without a restart,
-                            too, so that it proves nothing.
+                          description: True if the reported reset time also changes
+                            without a restart, so that it proves nothing.
                           type: boolean
                       type: object
                     restorePolicy:
-                      description: What the machine does when power returns; absent
-                        when the provider does not say.
+                      description: What the machine does when power is restored. Absent
+                        if the provider does not report it.
                       enum:
                       - AlwaysOff
                       - AlwaysOn
                       - LastState
                       type: string
                     serial:
+                      description: Serial number that the machine reported while its
+                        identity was proved to match the Node.
                       maxLength: 128
                       type: string
                     strangers:
                       description: |-
-                        Systems at the same address that are other machines, as far as they could be read: one that cannot be read later
-                        is not taken for this machine.
+                        Systems at the same address that nodefence has identified as other machines. If one of them later becomes
+                        unreadable, nodefence does not mistake it for this machine.
                       items:
                         maxLength: 256
                         type: string
@@ -251,19 +260,19 @@ spec:
                       type: array
                       x-kubernetes-list-type: set
                     trustedUntil:
-                      description: When the first certificate expires that the trust
-                        in the provider rests on.
+                      description: Earliest expiry time of the certificates that nodefence
+                        relies on to trust the provider.
                       format: date-time
                       type: string
                     uuid:
-                      description: What the machine told of itself while it was proved
-                        to be the Node's.
+                      description: UUID that the machine reported while its identity
+                        was proved to match the Node.
                       maxLength: 128
                       type: string
                     wrongSince:
                       description: |-
-                        Since when the provider has called the machine off although it ran; absent once it has called it on
-                        again. Until then its word proves nothing.
+                        When the path was contradicted by reporting a running machine as off. Its Off readings prove nothing until it
+                        reports On again, which clears this field.
                       format: date-time
                       type: string
                   required:
@@ -276,8 +285,9 @@ spec:
                 - provider
                 x-kubernetes-list-type: map
               watchdog:
-                description: 'Whether the machine''s watchdog covers it: with which
-                  bound, or why not. Absent where the group has no such provider.'
+                description: |-
+                  Whether a watchdog covers the machine, with the time bound if it does or the reason if it does not. Absent if the
+                  group has no watchdog provider.
                 maxLength: 1024
                 type: string
             type: object

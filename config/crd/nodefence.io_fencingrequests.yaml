@@ -49,10 +49,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          FencingRequest is what a person asks of nodefence: that they vouch for a machine to be
-          off, that a machine be powered off, that nodes be left alone. It never changes once it
-          is made, so that the API server's audit log has who said what; nodefence answers in the
-          status. The nodefence command makes them.
+          FencingRequest is an operator's request to nodefence, for example to confirm that a machine is off, to power a
+          machine off, or to pause fencing. Its spec is immutable, so the API server's audit log shows who requested what.
+          nodefence responds in the status. The nodefence command creates these requests for you.
         properties:
           apiVersion:
             description: |-
@@ -72,15 +71,14 @@ spec:
           metadata:
             type: object
           spec:
-            description: What is asked. It does not change.
+            description: The request. Immutable.
             properties:
               action:
                 description: |-
-                  What is asked. ConfirmOff: the person vouches that the machine is off. PowerOff:
-                  power the machine off now. Release: take nodefence's taint off the node. Trust:
-                  believe a provider again that was wrong. Retire: the machine will not come back;
-                  delete the Node once that is safe. Pause: leave the node, the group, or without
-                  both all nodes alone until a time.
+                  Requested action. ConfirmOff confirms manually that the machine is off. PowerOff powers the machine off now. Release
+                  removes nodefence's taint from the node. Trust trusts a provider again after a false reading. Retire declares that
+                  the machine will not come back, so that nodefence deletes the Node once that is safe. Pause suspends fencing until
+                  the given time, for the node, for the group, or for all nodes if neither is set.
                 enum:
                 - ConfirmOff
                 - PowerOff
@@ -91,18 +89,21 @@ spec:
                 type: string
               force:
                 description: |-
-                  Override the budget, the quorum, other fencers and what a provider says. What the
-                  API server itself knows of the node is never overridden.
+                  For ConfirmOff and PowerOff: act even in Observe mode or on a cordoned node that the group leaves alone, and ignore
+                  the power-off budget, storms, etcd quorum, other fencers' claims and a provider that reports the machine as on or
+                  restarting. It never overrides evidence from the API server that the node is alive. For Release: remove the taint
+                  even if the node is not Ready.
                 type: boolean
               group:
-                description: Group of the configuration; action Pause only.
+                description: Name of the configuration group to pause. Only for the
+                  Pause action.
                 maxLength: 63
                 minLength: 1
                 type: string
               leaseRenewedAt:
                 description: |-
-                  Newest renewal of the node's Lease that the person saw. A later one means that the
-                  machine has run since: the request is refused.
+                  Latest renewal time of the node's Lease that the requester saw. A later renewal means that the machine has run since
+                  then, so nodefence refuses the request.
                 format: date-time
                 type: string
               nodeName:
@@ -111,29 +112,29 @@ spec:
                 minLength: 1
                 type: string
               nodeUID:
-                description: UID of the Node that the person saw, so that another
-                  one of its name is not meant.
+                description: UID of the Node that the requester saw. It prevents the
+                  request from applying to a new Node with the same name.
                 maxLength: 253
                 type: string
               provider:
-                description: Provider to trust again; action Trust only. Without it
-                  all of the node's.
+                description: Provider to trust again. Only for the Trust action. Defaults
+                  to all providers of the node.
                 maxLength: 63
                 type: string
               reason:
-                description: Why, in the person's words.
+                description: Why you are making the request, as free text.
                 maxLength: 500
                 minLength: 1
                 type: string
               requestedBy:
                 description: |-
-                  Who asks: the name by which the API server knows them. The admission policy in
-                  config/rbac/requests.yaml refuses any other.
+                  User name of the requester, as the API server knows it. The admission policy in config/rbac/requests.yaml rejects
+                  any other name.
                 maxLength: 253
                 minLength: 1
                 type: string
               until:
-                description: When the pause ends; action Pause only.
+                description: When the pause ends. Only for the Pause action.
                 format: date-time
                 type: string
             required:
@@ -152,20 +153,20 @@ spec:
             - message: nodeName and group exclude each other
               rule: '!has(self.nodeName) || !has(self.group)'
           status:
-            description: What became of it.
+            description: The response from nodefence.
             properties:
               answer:
-                description: Granted or Refused; empty while nodefence has not answered.
+                description: Granted or Refused. Empty until nodefence responds.
                 enum:
                 - Granted
                 - Refused
                 type: string
               answeredAt:
-                description: When it was answered.
+                description: When nodefence responded.
                 format: date-time
                 type: string
               message:
-                description: What happens now, or why not.
+                description: What happens next, or why the request was refused.
                 maxLength: 2000
                 type: string
             type: object

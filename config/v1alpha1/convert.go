@@ -153,7 +153,7 @@ func (r *reader) text(path string, into interface{ UnmarshalText([]byte) error }
 func (r *reader) reason(path, s string) fencing.Reason {
 	reason := fencing.Reason(s)
 	if _, known := reason.Text(); !known && s != "" {
-		r.fail(path, fmt.Errorf("%q is no reason that nodefence knows", s))
+		r.fail(path, fmt.Errorf("unknown reason %q", s))
 	}
 	return reason
 }

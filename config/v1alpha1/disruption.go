@@ -6,82 +6,87 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Disruption is what the loss of a node hits. Each list has its first items only; its
-// total is counted.
+// Disruption describes what a node failure affects. Long lists are truncated, and their totals are recorded
+// separately.
 type Disruption struct {
-	// When it was taken.
+	// When this snapshot was taken.
 	// +optional
 	RecordedAt *metav1.MicroTime `json:"recordedAt,omitempty"`
-	// Pods that have to leave.
+	// Pods that must leave the node.
 	// +optional
 	Pods *Names `json:"pods,omitempty"`
-	// Pods that tolerate the taint: they stay, and so do their volumes.
+	// Pods that tolerate the taint. They stay on the node, and so do their volumes.
 	// +optional
 	Staying *Names `json:"staying,omitempty"`
-	// Attached volumes that have to leave.
+	// Volumes that must be detached from the node.
 	// +optional
 	Volumes *Names `json:"volumes,omitempty"`
-	// What runs the pods that have to leave, StatefulSets first.
+	// Controllers of the pods that must leave, StatefulSets first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Controllers []PodController `json:"controllers,omitempty"`
+	// Total number of those controllers.
 	// +optional
 	ControllersTotal int32 `json:"controllersTotal,omitempty"`
-	// PodDisruptionBudgets that cover them, those without room first.
+	// PodDisruptionBudgets that cover those pods. Budgets that allow no disruptions come first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Budgets []DisruptionBudget `json:"budgets,omitempty"`
+	// Total number of those PodDisruptionBudgets.
 	// +optional
 	BudgetsTotal int32 `json:"budgetsTotal,omitempty"`
-	// Other nodes whose drain waits because pods of this one use up a budget.
+	// Other nodes whose drain is blocked because this node's pods use up a PodDisruptionBudget.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Drains []WaitingDrain `json:"drains,omitempty"`
-	// What could not be read.
+	// What nodefence could not read, if the snapshot is incomplete.
 	// +optional
 	Problem string `json:"problem,omitempty"`
 }
 
-// Names are the first of a list, and how long it is.
+// Names is a list of names that may be truncated, with its full length.
 type Names struct {
+	// Length of the full list.
 	Total int32 `json:"total"`
+	// First names of the list.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Names []string `json:"names,omitempty"`
 }
 
-// PodController runs pods of the node.
+// PodController is the controller of some pods on the node.
 type PodController struct {
-	// StatefulSet, Deployment, Job, …; Pod for one that nothing runs anew.
+	// Kind of the controller, such as StatefulSet, Deployment or Job. Pod means a pod that no controller recreates.
 	Kind string `json:"kind"`
-	// Namespace and name.
+	// Namespace and name of the controller.
 	Name string `json:"name"`
-	// How many of the node's pods it runs.
+	// Number of its pods on the node.
 	Pods int32 `json:"pods"`
 }
 
-// DisruptionBudget is a PodDisruptionBudget that covers pods of the node.
+// DisruptionBudget is a PodDisruptionBudget that covers pods on the node.
 type DisruptionBudget struct {
-	// Namespace and name.
+	// Namespace and name of the PodDisruptionBudget.
 	Name string `json:"name"`
-	// How many of the node's pods it covers.
+	// Number of pods on the node that it covers.
 	Pods int32 `json:"pods"`
-	// How many disruptions it allowed when the case was opened.
+	// Number of disruptions that it allowed when the case was opened.
 	AllowedBefore int32 `json:"allowedBefore"`
-	// How many it was last seen to allow.
+	// Number of disruptions that it allowed when nodefence last checked.
 	AllowedNow int32 `json:"allowedNow"`
 }
 
-// WaitingDrain is a cordoned node that a PodDisruptionBudget without room keeps from being emptied.
+// WaitingDrain is a cordoned node that cannot be drained because a PodDisruptionBudget allows no disruptions.
 type WaitingDrain struct {
+	// Name of the cordoned node.
 	Node string `json:"node"`
 	// Namespace and name of the PodDisruptionBudget.
 	Budget string `json:"budget"`
-	// How many pods of that node it covers.
+	// Number of pods on the cordoned node that the PodDisruptionBudget covers.
 	Pods int32 `json:"pods"`
 }
 

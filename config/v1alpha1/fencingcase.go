@@ -4,10 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// FencingCase is one incident of one node: why nodefence suspects its machine,
-// what the machine said, what was concluded and done, and why nothing was done.
-// It is written by nodefence alone. Deleting the case of a distrusted provider is
-// how a person says that the provider may be believed again.
+// FencingCase records one incident on one node: why nodefence suspects the machine, what its providers reported, what
+// nodefence concluded and did, and what blocked it. Only nodefence writes cases. Deleting a case in state Distrusted
+// tells nodefence to trust the provider again.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -16,8 +15,8 @@ import (
 // +kubebuilder:selectablefield:JSONPath=`.status.state`
 // +kubebuilder:printcolumn:name="Node",type=string,JSONPath=`.spec.nodeName`
 // +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.state`
-// +kubebuilder:printcolumn:name="Verdict",type=string,JSONPath=`.status.verdict.kind`
-// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.verdict.reason`
+// +kubebuilder:printcolumn:name="Verdict",type=string,JSONPath=`.status.conditions[?(@.type=="Closed")].reason`
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Proved")].reason`
 // +kubebuilder:printcolumn:name="Held",type=string,JSONPath=`.status.hold.reason`
 // +kubebuilder:printcolumn:name="Since",type=date,JSONPath=`.status.openedAt`
 // +kubebuilder:printcolumn:name="Detach",type=string,priority=1,JSONPath=`.status.detach.at`
@@ -32,13 +31,15 @@ import (
 // +kubebuilder:printcolumn:name="Closed-At",type=string,priority=1,JSONPath=`.status.closedAt`
 // +kubebuilder:printcolumn:name="Last",type=string,priority=1,JSONPath=`.status.timeline[-1:]['exactReason','reason']`
 // +kubebuilder:printcolumn:name="Version",type=string,priority=1,JSONPath=`.metadata.resourceVersion`
+// +kubebuilder:printcolumn:name="Verdict-Kind",type=string,priority=1,JSONPath=`.status.verdict.kind`
+// +kubebuilder:printcolumn:name="Verdict-Reason",type=string,priority=1,JSONPath=`.status.verdict.reason`
 type FencingCase struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// Which incident this is. It does not change.
+	// Identifies the incident. Immutable.
 	Spec FencingCaseSpec `json:"spec"`
-	// Where the case stands, and everything that led there.
+	// Current state of the case, with its evidence and history.
 	// +optional
 	Status FencingCaseStatus `json:"status,omitempty"`
 }
@@ -52,7 +53,7 @@ type FencingCaseList struct {
 	Items           []FencingCase `json:"items"`
 }
 
-// FencingCaseSpec says which node's incident this is.
+// FencingCaseSpec identifies the node and the boot that a case is about.
 //
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a case is about one incident of one node for good"
 type FencingCaseSpec struct {
@@ -60,120 +61,122 @@ type FencingCaseSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	NodeName string `json:"nodeName"`
-	// UID of the Node, so that another Node of the same name is another matter.
+	// UID of the Node. A new Node with the same name gets its own case.
 	// +kubebuilder:validation:MinLength=1
 	NodeUID string `json:"nodeUID"`
-	// Boot ID that the node had when it fell silent.
+	// The node's boot ID when it became unresponsive.
 	// +optional
 	BootID string `json:"bootID,omitempty"`
 }
 
-// FencingCaseStatus is where a case stands.
+// FencingCaseStatus is the current state of a case.
 type FencingCaseStatus struct {
-	// Where the case stands.
+	// Stage that the case has reached.
 	// +kubebuilder:validation:Enum=Suspected;PoweringOff;Tainting;Tainted;Recovering;Untainting;Distrusted;Closed
 	// +optional
 	State string `json:"state,omitempty"`
-	// Set while the node is still heard of: the power watch has seen its machine go off.
+	// True if the power watch saw the machine go off before the node's heartbeats were overdue.
 	// +optional
 	Early bool `json:"early,omitempty"`
-	// Group of the configuration whose policy is in force.
+	// Name of the configuration group whose policy applies.
 	// +optional
 	Group string `json:"group,omitempty"`
-	// When the first doubt arose.
+	// When the case was opened.
 	// +optional
 	OpenedAt *metav1.MicroTime `json:"openedAt,omitempty"`
-	// When the case ended.
+	// When the case was closed.
 	// +optional
 	ClosedAt *metav1.MicroTime `json:"closedAt,omitempty"`
-	// The Lease's renewal time when the case was opened.
+	// Renewal time of the node's Lease when the case was opened.
 	// +optional
 	LeaseRenewedAt *metav1.MicroTime `json:"leaseRenewedAt,omitempty"`
-	// Since when the node has not been Ready without a break, by the controller's clock.
+	// Time since which the node has been continuously NotReady, by the controller's clock.
 	// +optional
 	NotReadySince *metav1.MicroTime `json:"notReadySince,omitempty"`
-	// Since when the node has been Ready without a break, by the controller's clock.
+	// Time since which the node has been continuously Ready, by the controller's clock.
 	// +optional
 	ReadySince *metav1.MicroTime `json:"readySince,omitempty"`
-	// Since when the kubelet of the tainted node has spoken from a new boot, without being Ready.
+	// Time since which the tainted node's kubelet has been sending heartbeats from a new boot without being Ready.
 	// +optional
 	SpeaksSince *metav1.MicroTime `json:"speaksSince,omitempty"`
-	// When the kubelet was seen to announce a graceful shutdown.
+	// When nodefence saw the kubelet announce a graceful shutdown.
 	// +optional
 	ShutdownAnnouncedAt *metav1.MicroTime `json:"shutdownAnnouncedAt,omitempty"`
-	// When the machine was last seen to have restarted since the node fell silent.
+	// When nodefence last saw that the machine had restarted since the node became unresponsive.
 	// +optional
 	RestartedAt *metav1.MicroTime `json:"restartedAt,omitempty"`
-	// What the evidence says of the machine.
+	// What nodefence concludes about the machine from the evidence. A closed case keeps its last verdict, which does not
+	// describe the machine's current state.
 	// +optional
 	Verdict *Verdict `json:"verdict,omitempty"`
-	// Why the case may not go on; absent when it may.
+	// Why the case is held (blocked). Absent if the case is not held.
 	// +optional
 	Hold *Hold `json:"hold,omitempty"`
-	// Since when the case has waited for a verdict that lasts, while it is not held.
+	// Time since which the case has been waiting for a stable verdict. Absent while the case is held.
 	// +optional
 	WaitingSince *metav1.MicroTime `json:"waitingSince,omitempty"`
-	// What each provider has said of the machine.
+	// Reading history of each provider.
 	// +optional
 	// +listType=map
 	// +listMapKey=provider
 	// +kubebuilder:validation:MaxItems=8
 	Witnesses []Witness `json:"witnesses,omitempty"`
-	// What was done to the machine's power.
+	// Attempts by nodefence to power the machine off.
 	// +optional
 	PowerOff *PowerOff `json:"powerOff,omitempty"`
-	// What was done to start the machine again.
+	// Attempts by nodefence to power the machine on again.
 	// +optional
 	PowerOn *PowerOff `json:"powerOn,omitempty"`
-	// What was done to the node's out-of-service taint.
+	// History of the node's out-of-service taint.
 	// +optional
 	Taint *Taint `json:"taint,omitempty"`
-	// What persons were granted, oldest first.
+	// FencingRequests that nodefence granted for this case, oldest first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=16
 	Requests []GrantedRequest `json:"requests,omitempty"`
-	// When the deletion of the Node was first decided and stored.
+	// When nodefence first recorded its decision to delete the Node.
 	// +optional
 	DeletionIntendedAt *metav1.MicroTime `json:"deletionIntendedAt,omitempty"`
-	// When Kubernetes will detach volumes by itself, without proof that the machine is off.
+	// When Kubernetes will force-detach volumes without proof that the machine is off.
 	// +optional
 	Detach *Detach `json:"detach,omitempty"`
-	// What the loss of the node hits, as it was when the node was not Ready.
+	// Pods, volumes and PodDisruptionBudgets that the failure affects, recorded when the node became NotReady.
 	// +optional
 	Disruption *Disruption `json:"disruption,omitempty"`
-	// The workloads that ran on the node, and what became of them, StatefulSets first.
+	// Workloads that ran on the node and their recovery, StatefulSets first.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=64
 	Workloads []WorkloadOutage `json:"workloads,omitempty"`
-	// How many there are: the list keeps the first ones.
+	// Total number of affected workloads. The workloads list may be truncated.
 	// +optional
 	WorkloadsTotal int32 `json:"workloadsTotal,omitempty"`
-	// The namespaces of the listed ones, with a comma between two.
+	// Comma-separated namespaces of the listed workloads.
 	// +optional
 	// +kubebuilder:validation:MaxLength=4096
 	Namespaces string `json:"namespaces,omitempty"`
-	// What happened, oldest first: the first entry and the newest ones.
+	// Events of the case, oldest first. A long timeline keeps only the first entry and the newest entries.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100
 	Timeline []TimelineEntry `json:"timeline,omitempty"`
-	// What the decisions were made from that said something: policy, case and observation,
-	// for nodefence replay. JSON, one decision a line, compressed by gzip. The name puts it
-	// at the end of what kubectl describe prints.
+	// Inputs (policy, case and observation) of each decision that had an effect, for nodefence replay. The format is
+	// gzip-compressed JSON with one decision per line.
 	// +optional
 	// +kubebuilder:validation:MaxLength=131072
 	ZippedJournal []byte `json:"zippedJournal,omitempty"`
-	// When the case was cut to a summary, long after it was closed.
+	// When nodefence reduced the old, closed case to a summary.
 	// +optional
 	SummarizedAt *metav1.MicroTime `json:"summarizedAt,omitempty"`
-	// Of a summary, which has no readings: the providers that were watchdogs.
+	// Names of the providers that were watchdogs. Set only in a summary, which has no readings.
 	// +optional
 	// +listType=atomic
 	Watchdogs []string `json:"watchdogs,omitempty"`
-	// Proved: the machine is proved off. Held: the case may not go on. Tainted:
-	// the node carries the case's taint. Evacuated: nothing that had to leave is left.
+	// Proved is true if the verdict is Off. Its reason is the verdict's reason or, in a closed case, the reason for
+	// closing. Held is true if the case is blocked. Tainted is true while the node has this case's taint. Evacuated is
+	// true once all pods and volumes that had to leave the node are gone. Closed is true if the case has ended. Its reason
+	// is the verdict while the case is open, and then the outcome: Fenced or NotFenced.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -182,177 +185,193 @@ type FencingCaseStatus struct {
 
 // Verdict is a conclusion about a machine.
 type Verdict struct {
+	// State of the machine according to the evidence. See docs/cases.md for each value.
 	// +kubebuilder:validation:Enum=Unverifiable;Running;Rebooting;"Off";Suspended;Misidentified;Contradicted
 	Kind string `json:"kind"`
-	// Reason in one word; docs/reasons.md explains each.
+	// Machine-readable reason. See docs/reasons.md for each value.
 	// +optional
 	Reason string `json:"reason,omitempty"`
-	// The reason itself, where an earlier version does not know it: reason is then the nearest that it knows.
+	// Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+	// that they know.
 	// +optional
 	ExactReason string `json:"exactReason,omitempty"`
-	// Reason in a sentence, with the evidence.
+	// Human-readable explanation, including the evidence.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// On whose words it rests.
+	// Provider whose readings the verdict is based on.
 	// +optional
 	Provider string `json:"provider,omitempty"`
-	// Since when kind and reason have been so.
+	// When the kind or the reason last changed.
 	// +optional
 	Since *metav1.MicroTime `json:"since,omitempty"`
 }
 
-// Hold says why a case may not go on.
+// Hold describes why a case is held (blocked).
 type Hold struct {
-	// Reason in one word; docs/reasons.md explains each.
+	// Machine-readable reason. See docs/reasons.md for each value.
 	Reason string `json:"reason"`
-	// The reason itself, where an earlier version does not know it: reason is then the nearest that it knows.
+	// Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+	// that they know.
 	// +optional
 	ExactReason string `json:"exactReason,omitempty"`
+	// Human-readable details of what blocks the case.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// What a person can do.
+	// What an operator can do to unblock the case.
 	// +optional
 	Remedy string `json:"remedy,omitempty"`
+	// When the hold began.
 	// +optional
 	Since *metav1.MicroTime `json:"since,omitempty"`
-	// When people were last told.
+	// When nodefence last sent an alert about the hold.
 	// +optional
 	AlertedAt *metav1.MicroTime `json:"alertedAt,omitempty"`
-	// Set when that was by the one alert of an outage, and not by one of the case's own.
+	// True if that alert covered an outage of several nodes instead of this case alone.
 	// +optional
 	Shared bool `json:"shared,omitempty"`
-	// Since when the others of that outage are back. After a minute the case has an alert of its own.
+	// When the other nodes of that outage recovered. The case gets its own alert 1 minute later.
 	// +optional
 	AloneSince *metav1.MicroTime `json:"aloneSince,omitempty"`
 }
 
-// PowerOff is what was done to the machine's power, off or on.
+// PowerOff records attempts to power a machine off or on.
 type PowerOff struct {
-	// By which provider.
+	// Provider that was used.
 	// +optional
 	Provider string `json:"provider,omitempty"`
-	// How many attempts by that provider.
+	// Number of attempts through that provider.
 	Attempts int32 `json:"attempts"`
-	// When the newest attempt was decided and stored, before it was sent.
+	// When nodefence recorded the latest attempt, before sending the command.
 	// +optional
 	IntendedAt *metav1.MicroTime `json:"intendedAt,omitempty"`
-	// When the newest attempt ended.
+	// When the latest attempt ended.
 	// +optional
 	EndedAt *metav1.MicroTime `json:"endedAt,omitempty"`
-	// Why the newest attempt was not accepted; absent when it was.
+	// Why the latest attempt failed. Absent if the provider accepted the command.
 	// +optional
 	Failure *Failure `json:"failure,omitempty"`
 }
 
-// Taint is what was done to the node's out-of-service taint.
+// Taint records the history of the node's out-of-service taint.
 type Taint struct {
-	// Whose readings proved Off.
+	// Provider whose readings proved the machine off.
 	// +optional
 	Provider string `json:"provider,omitempty"`
-	// The kind of proof: MachineOff, BootEnded or Manual. Absent for an adopted taint, and in cases of earlier versions.
+	// Kind of proof: MachineOff, BootEnded or Manual. Absent for an adopted taint and in cases written by earlier
+	// versions.
 	// +optional
 	Proof string `json:"proof,omitempty"`
-	// Boot ID of a node that fell silent again while its taint was on.
+	// The node's boot ID, if the node became unresponsive again while it was tainted.
 	// +optional
 	BootID string `json:"bootID,omitempty"`
-	// When the first reading of the proof was answered.
+	// When the response to the first reading of the proof arrived.
 	// +optional
 	OffSince *metav1.MicroTime `json:"offSince,omitempty"`
-	// The machine's last reset time in the proof.
+	// The machine's last reset time, as reported during the proof.
 	// +optional
 	LastReset *metav1.MicroTime `json:"lastReset,omitempty"`
-	// The taint's effect; NoExecute when absent.
+	// Effect of the taint. NoExecute if absent.
 	// +kubebuilder:validation:Enum=NoExecute;NoSchedule
 	// +optional
 	Effect string `json:"effect,omitempty"`
-	// When the taint was decided and stored, before it was set.
+	// When nodefence recorded its decision to apply the taint, before applying it.
 	// +optional
 	IntendedAt *metav1.MicroTime `json:"intendedAt,omitempty"`
-	// When the intent was given up before the taint was seen on the Node. For a minute the
-	// patch may arrive yet, and the case keeps its place in the budget.
+	// When nodefence withdrew that decision, before the taint appeared on the Node. The patch may still arrive within 1
+	// minute, so the case counts against the budget until then.
 	// +optional
 	WithdrawnAt *metav1.MicroTime `json:"withdrawnAt,omitempty"`
-	// When it was first seen on the Node.
+	// When nodefence first saw the taint on the Node.
 	// +optional
 	AppliedAt *metav1.MicroTime `json:"appliedAt,omitempty"`
-	// When everything that had to leave had left.
+	// When all pods and volumes that had to leave the node were gone.
 	// +optional
 	EvacuatedAt *metav1.MicroTime `json:"evacuatedAt,omitempty"`
-	// When people were first told that something does not leave.
+	// When nodefence first alerted that a pod or volume is stuck on the node.
 	// +optional
 	StuckAt *metav1.MicroTime `json:"stuckAt,omitempty"`
-	// When the machine or the node was last found to be back.
+	// When nodefence last found that the machine or the node had come back.
 	// +optional
 	RecoveringSince *metav1.MicroTime `json:"recoveringSince,omitempty"`
-	// When its removal was decided and stored.
+	// When nodefence recorded its decision to remove the taint.
 	// +optional
 	UntaintIntendedAt *metav1.MicroTime `json:"untaintIntendedAt,omitempty"`
-	// When it was first seen to be gone.
+	// When nodefence first saw that the taint had been removed.
 	// +optional
 	RemovedAt *metav1.MicroTime `json:"removedAt,omitempty"`
 }
 
-// Detach is when Kubernetes will detach volumes by itself: not before the machine is
-// off, but when its time has run out.
+// Detach predicts when Kubernetes will force-detach volumes. Kubernetes does so after a timeout, even if the machine
+// is still running.
 type Detach struct {
-	// The earliest moment; absent while Kubernetes waits for somebody.
+	// Earliest time of the detach. Absent while Kubernetes is waiting for manual action.
 	// +optional
 	At *metav1.MicroTime `json:"at,omitempty"`
-	// What is detached then.
+	// Volume that will be detached at that time.
 	// +optional
 	Volume string `json:"volume,omitempty"`
-	// Why then, or what Kubernetes waits for.
+	// Explanation of that time, or of what Kubernetes is waiting for.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// Since when there has been an attached volume that no pod needs.
+	// Time since which a volume that no pod needs has been attached to the node.
 	// +optional
 	UnusedSince *metav1.MicroTime `json:"unusedSince,omitempty"`
-	// When people were told ahead of it.
+	// When nodefence sent the advance alert.
 	// +optional
 	AlertedAt *metav1.MicroTime `json:"alertedAt,omitempty"`
 }
 
-// TimelineEntry is one line of what happened.
+// TimelineEntry is one event in a case.
 type TimelineEntry struct {
+	// When the event happened.
 	At metav1.MicroTime `json:"at"`
+	// Severity of the event.
 	// +kubebuilder:validation:Enum=Info;Warning;Critical
 	Severity string `json:"severity"`
-	Reason   string `json:"reason"`
-	// As that of a hold.
+	// Machine-readable reason. See docs/reasons.md for each value.
+	Reason string `json:"reason"`
+	// Set if the actual reason is unknown to earlier nodefence versions. The reason field then contains the closest reason
+	// that they know.
 	// +optional
 	ExactReason string `json:"exactReason,omitempty"`
+	// Human-readable description of the event.
 	// +optional
 	Message string `json:"message,omitempty"`
 }
 
-// GrantedRequest is a FencingRequest that the case has taken up.
+// GrantedRequest is a FencingRequest that nodefence granted for a case.
 type GrantedRequest struct {
-	// UID and name of the FencingRequest.
-	UID  string `json:"uid"`
+	// UID of the FencingRequest.
+	UID string `json:"uid"`
+	// Name of the FencingRequest.
 	Name string `json:"name"`
+	// Requested action.
 	// +kubebuilder:validation:Enum=ConfirmOff;PowerOff;Release;Trust;Retire
 	Action string `json:"action"`
-	// Who asked.
+	// User who made the request.
 	RequestedBy string `json:"requestedBy"`
-	// Why, in their words.
+	// The user's reason for the request.
 	// +optional
 	Reason string `json:"reason,omitempty"`
+	// UID of the Node that the request is for.
 	// +optional
 	NodeUID string `json:"nodeUID,omitempty"`
+	// Provider to trust again. Only for the Trust action.
 	// +optional
 	Provider string `json:"provider,omitempty"`
+	// True if the request was forced.
 	// +optional
 	Force bool `json:"force,omitempty"`
-	// When it was asked.
+	// When the request was made.
 	// +optional
 	RequestedAt *metav1.MicroTime `json:"requestedAt,omitempty"`
-	// When it was granted.
+	// When the request was granted.
 	// +optional
 	GrantedAt *metav1.MicroTime `json:"grantedAt,omitempty"`
-	// The Lease's renewal time then. A later one makes it void.
+	// Renewal time of the node's Lease when the request was granted. A later renewal voids the request.
 	// +optional
 	LeaseRenewedAt *metav1.MicroTime `json:"leaseRenewedAt,omitempty"`
-	// Set once the world is not any more as the person saw it.
+	// True if the request no longer applies, because the situation has changed since the user made it.
 	// +optional
 	Void bool `json:"void,omitempty"`
 }

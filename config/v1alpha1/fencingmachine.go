@@ -6,11 +6,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// FencingMachine is what nodefence knows of the machine of one Node, whose name it
-// has: by which identifiers it is known again, and whether it could be fenced if the
-// node failed now. It is written by nodefence alone, and only when something changes.
-// Deleting it is how a person says that the machine, or a part of it, was replaced:
-// nodefence then learns anew.
+// FencingMachine records what nodefence knows about the machine behind the Node of the same name: the identifiers that
+// it uses to recognise the machine, and whether it could fence the node if the node failed now. Only nodefence writes
+// this object, and only when something changes. Delete it after you replace the machine or one of its parts, so that
+// nodefence learns the identifiers again.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -29,7 +28,7 @@ type FencingMachine struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// What is known of the machine.
+	// What nodefence knows about the machine.
 	// +optional
 	Status FencingMachineStatus `json:"status,omitempty"`
 }
@@ -43,31 +42,33 @@ type FencingMachineList struct {
 	Items           []FencingMachine `json:"items"`
 }
 
-// FencingMachineStatus is what is known of a machine.
+// FencingMachineStatus is what nodefence knows about a machine.
 type FencingMachineStatus struct {
-	// UID of the Node. What was learned of another Node of the same name does not count.
+	// UID of the Node. nodefence ignores what it learned about an earlier Node with the same name.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
 	NodeUID string `json:"nodeUID,omitempty"`
-	// Group of the configuration that the node belongs to.
+	// Name of the configuration group that the node belongs to.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Group string `json:"group,omitempty"`
-	// What the group's mode permits.
+	// Mode of the group. Observe only reports. Confirm taints automatically, but does not power off by itself. Fence also
+	// powers off.
 	// +optional
 	// +kubebuilder:validation:Enum=Observe;Confirm;Fence
 	Mode string `json:"mode,omitempty"`
-	// Whether the machine's watchdog covers it: with which bound, or why not. Absent where the group has no such provider.
+	// Whether a watchdog covers the machine, with the time bound if it does or the reason if it does not. Absent if the
+	// group has no watchdog provider.
 	// +optional
 	// +kubebuilder:validation:MaxLength=1024
 	Watchdog string `json:"watchdog,omitempty"`
-	// What is known by each provider.
+	// What nodefence has learned through each provider.
 	// +optional
 	// +listType=map
 	// +listMapKey=provider
 	// +kubebuilder:validation:MaxItems=8
 	Providers []MachineProvider `json:"providers,omitempty"`
-	// Fenceable: the machine could be fenced if its node failed now.
+	// Fenceable is true if nodefence could fence the node if it failed now.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
@@ -75,84 +76,86 @@ type FencingMachineStatus struct {
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 }
 
-// MachineProvider is what is known of a machine by one provider.
+// MachineProvider is what nodefence has learned about a machine through one provider.
 type MachineProvider struct {
 	// Name of the provider in the configuration.
 	// +kubebuilder:validation:MaxLength=63
 	Provider string `json:"provider"`
-	// Where the machine was asked last.
+	// Address at which nodefence last queried the machine.
 	// +kubebuilder:validation:MaxLength=2048
 	Address string `json:"address"`
-	// Driver and normalised address. The record follows them if the provider is renamed.
+	// Management path: the driver and the normalised address. The record follows the path if the provider is renamed.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2200
 	Path string `json:"path,omitempty"`
-	// What the machine told of itself while it was proved to be the Node's.
+	// UUID that the machine reported while its identity was proved to match the Node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	UUID string `json:"uuid,omitempty"`
+	// Serial number that the machine reported while its identity was proved to match the Node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	Serial string `json:"serial,omitempty"`
+	// Instance ID that the machine reported while its identity was proved to match the Node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	InstanceID string `json:"instanceID,omitempty"`
-	// Since when all of these have been known.
+	// When the identifiers last changed.
 	// +optional
 	LearnedAt *metav1.Time `json:"learnedAt,omitempty"`
-	// When the machine was last proved to be the Node's, as of the newest change of
-	// this object: it is not written anew while all stays as it is.
+	// When the machine's identity was last proved to match the Node, as of the latest update of this object. nodefence
+	// does not update the object only to refresh this time.
 	// +optional
 	ProvedAt *metav1.Time `json:"provedAt,omitempty"`
-	// Since when the provider has called the machine off although it ran; absent once it has called it on
-	// again. Until then its word proves nothing.
+	// When the path was contradicted by reporting a running machine as off. Its Off readings prove nothing until it
+	// reports On again, which clears this field.
 	// +optional
 	WrongSince *metav1.Time `json:"wrongSince,omitempty"`
-	// Since when the machine's chassis has been known to say On whatever the machine does: it did so while the
-	// machine was certainly off. Its On is no doubt about an Off any more.
+	// When nodefence learned that the chassis always reports On, because it did so while the machine was certainly off.
+	// From then on, the chassis power state does not invalidate an Off reading.
 	// +optional
 	ChassisOnSince *metav1.Time `json:"chassisOnSince,omitempty"`
-	// Systems at the same address that are other machines, as far as they could be read: one that cannot be read later
-	// is not taken for this machine.
+	// Systems at the same address that nodefence has identified as other machines. If one of them later becomes
+	// unreadable, nodefence does not mistake it for this machine.
 	// +optional
 	// +listType=set
 	// +kubebuilder:validation:MaxItems=32
 	// +kubebuilder:validation:items:MaxLength=256
 	Strangers []string `json:"strangers,omitempty"`
-	// What the provider has told of the machine's restarts.
+	// What the provider has reported about the machine's restarts.
 	// +optional
 	Restarts *MachineRestarts `json:"restarts,omitempty"`
-	// What the machine does when power returns; absent when the provider does not say.
+	// What the machine does when power is restored. Absent if the provider does not report it.
 	// +optional
 	// +kubebuilder:validation:Enum=AlwaysOff;AlwaysOn;LastState
 	RestorePolicy string `json:"restorePolicy,omitempty"`
-	// Whether the account may power the machine off; absent when it need not, or the
-	// provider does not say.
+	// Whether the account has permission to power the machine off. Absent if the permission is not needed or the provider
+	// does not report it.
 	// +optional
 	// +kubebuilder:validation:Enum=Permitted;Denied
 	PowerOff string `json:"powerOff,omitempty"`
-	// When the first certificate expires that the trust in the provider rests on.
+	// Earliest expiry time of the certificates that nodefence relies on to trust the provider.
 	// +optional
 	TrustedUntil *metav1.Time `json:"trustedUntil,omitempty"`
 }
 
-// MachineRestarts is what a provider tells of a machine's restarts: by that one that hangs is told from one
-// that starts.
+// MachineRestarts is what a provider reports about a machine's restarts. nodefence uses it to distinguish a hung
+// machine from a booting machine.
 type MachineRestarts struct {
-	// The Node's boot in which it was asked last.
+	// The Node's boot ID when nodefence last queried the provider.
 	// +optional
 	// +kubebuilder:validation:MaxLength=128
 	BootID string `json:"bootID,omitempty"`
-	// The last reset that it told of in that boot, by its own clock.
+	// Last reset time that the provider reported during that boot, by the provider's clock.
 	// +optional
 	LastReset *metav1.MicroTime `json:"lastReset,omitempty"`
-	// It was seen to tell of a restart.
+	// True if nodefence has seen the provider report a restart.
 	// +optional
 	Told bool `json:"told,omitempty"`
-	// The time that it tells changes without a restart, too, so that it proves nothing.
+	// True if the reported reset time also changes without a restart, so that it proves nothing.
 	// +optional
 	Unsteady bool `json:"unsteady,omitempty"`
-	// The longest that a start was seen to take, from the reset until the Node was back.
+	// Longest observed boot time, from the reset until the Node was back.
 	// +optional
 	Longest *metav1.Duration `json:"longest,omitempty"`
 }

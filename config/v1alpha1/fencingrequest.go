@@ -4,10 +4,9 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// FencingRequest is what a person asks of nodefence: that they vouch for a machine to be
-// off, that a machine be powered off, that nodes be left alone. It never changes once it
-// is made, so that the API server's audit log has who said what; nodefence answers in the
-// status. The nodefence command makes them.
+// FencingRequest is an operator's request to nodefence, for example to confirm that a machine is off, to power a
+// machine off, or to pause fencing. Its spec is immutable, so the API server's audit log shows who requested what.
+// nodefence responds in the status. The nodefence command creates these requests for you.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -26,9 +25,9 @@ type FencingRequest struct {
 	metav1.TypeMeta   `json:",inline"`
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// What is asked. It does not change.
+	// The request. Immutable.
 	Spec FencingRequestSpec `json:"spec"`
-	// What became of it.
+	// The response from nodefence.
 	// +optional
 	Status FencingRequestStatus `json:"status,omitempty"`
 }
@@ -46,18 +45,17 @@ type FencingRequestList struct {
 // nodes are left alone until its time has come, or until it is deleted.
 const Pause = "Pause"
 
-// FencingRequestSpec says what a person asks.
+// FencingRequestSpec describes what an operator requests.
 //
 // +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a request does not change: make another one"
 // +kubebuilder:validation:XValidation:rule="self.action == 'Pause' || has(self.nodeName)",message="nodeName is needed"
 // +kubebuilder:validation:XValidation:rule="self.action != 'Pause' || has(self.until)",message="a pause needs until: one that is forgotten would leave the nodes alone for good"
 // +kubebuilder:validation:XValidation:rule="!has(self.nodeName) || !has(self.group)",message="nodeName and group exclude each other"
 type FencingRequestSpec struct {
-	// What is asked. ConfirmOff: the person vouches that the machine is off. PowerOff:
-	// power the machine off now. Release: take nodefence's taint off the node. Trust:
-	// believe a provider again that was wrong. Retire: the machine will not come back;
-	// delete the Node once that is safe. Pause: leave the node, the group, or without
-	// both all nodes alone until a time.
+	// Requested action. ConfirmOff confirms manually that the machine is off. PowerOff powers the machine off now. Release
+	// removes nodefence's taint from the node. Trust trusts a provider again after a false reading. Retire declares that
+	// the machine will not come back, so that nodefence deletes the Node once that is safe. Pause suspends fencing until
+	// the given time, for the node, for the group, or for all nodes if neither is set.
 	// +kubebuilder:validation:Enum=ConfirmOff;PowerOff;Release;Trust;Retire;Pause
 	Action string `json:"action"`
 	// Name of the Node.
@@ -65,37 +63,39 @@ type FencingRequestSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	NodeName string `json:"nodeName,omitempty"`
-	// UID of the Node that the person saw, so that another one of its name is not meant.
+	// UID of the Node that the requester saw. It prevents the request from applying to a new Node with the same name.
 	// +optional
 	// +kubebuilder:validation:MaxLength=253
 	NodeUID string `json:"nodeUID,omitempty"`
-	// Newest renewal of the node's Lease that the person saw. A later one means that the
-	// machine has run since: the request is refused.
+	// Latest renewal time of the node's Lease that the requester saw. A later renewal means that the machine has run since
+	// then, so nodefence refuses the request.
 	// +optional
 	LeaseRenewedAt *metav1.MicroTime `json:"leaseRenewedAt,omitempty"`
-	// Group of the configuration; action Pause only.
+	// Name of the configuration group to pause. Only for the Pause action.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Group string `json:"group,omitempty"`
-	// Provider to trust again; action Trust only. Without it all of the node's.
+	// Provider to trust again. Only for the Trust action. Defaults to all providers of the node.
 	// +optional
 	// +kubebuilder:validation:MaxLength=63
 	Provider string `json:"provider,omitempty"`
-	// Why, in the person's words.
+	// Why you are making the request, as free text.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=500
 	Reason string `json:"reason"`
-	// Who asks: the name by which the API server knows them. The admission policy in
-	// config/rbac/requests.yaml refuses any other.
+	// User name of the requester, as the API server knows it. The admission policy in config/rbac/requests.yaml rejects
+	// any other name.
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	RequestedBy string `json:"requestedBy"`
-	// When the pause ends; action Pause only.
+	// When the pause ends. Only for the Pause action.
 	// +optional
 	Until *metav1.Time `json:"until,omitempty"`
-	// Override the budget, the quorum, other fencers and what a provider says. What the
-	// API server itself knows of the node is never overridden.
+	// For ConfirmOff and PowerOff: act even in Observe mode or on a cordoned node that the group leaves alone, and ignore
+	// the power-off budget, storms, etcd quorum, other fencers' claims and a provider that reports the machine as on or
+	// restarting. It never overrides evidence from the API server that the node is alive. For Release: remove the taint
+	// even if the node is not Ready.
 	// +optional
 	Force bool `json:"force,omitempty"`
 }
@@ -108,17 +108,17 @@ const (
 	RequestRefused = "Refused"
 )
 
-// FencingRequestStatus is what became of a request.
+// FencingRequestStatus is the response to a request.
 type FencingRequestStatus struct {
-	// Granted or Refused; empty while nodefence has not answered.
+	// Granted or Refused. Empty until nodefence responds.
 	// +kubebuilder:validation:Enum=Granted;Refused
 	// +optional
 	Answer string `json:"answer,omitempty"`
-	// What happens now, or why not.
+	// What happens next, or why the request was refused.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2000
 	Message string `json:"message,omitempty"`
-	// When it was answered.
+	// When nodefence responded.
 	// +optional
 	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`
 }

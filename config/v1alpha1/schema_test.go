@@ -19,7 +19,7 @@ const (
 
 // version is the part of the custom resource that tests look at.
 type version struct {
-	AdditionalPrinterColumns []struct{ Name string }
+	AdditionalPrinterColumns []struct{ Name, JSONPath string }
 	Schema                   struct {
 		OpenAPIV3Schema map[string]any `json:"openAPIV3Schema"`
 	}
@@ -119,7 +119,7 @@ func TestGeneratedFilesAreCurrent(t *testing.T) {
 // TestPageIsComplete: every word that a case shows is explained, the states in the manual.
 func TestPageIsComplete(t *testing.T) {
 	var page []byte
-	for _, name := range []string{"../../docs/cases.md", "../../docs/manual/1-what-it-does.md"} {
+	for _, name := range []string{"../../docs/cases.md", "../../docs/manual/1-overview.md"} {
 		text, err := os.ReadFile(name)
 		if err != nil {
 			t.Fatal(err)

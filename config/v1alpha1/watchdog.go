@@ -6,24 +6,24 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Watchdog is what the driver watchdog has read in the place of a power state.
+// Watchdog is what the watchdog driver reads instead of a power state.
 type Watchdog struct {
-	// Why the machine's watchdog proves nothing.
+	// Why the machine's watchdog cannot provide proof.
 	// +optional
 	Uncovered string `json:"uncovered,omitempty"`
-	// The boot in which the agent last renewed its Lease.
+	// ID of the boot in which the agent last renewed its Lease.
 	// +optional
 	BootID string `json:"bootID,omitempty"`
-	// When it did, by the machine's clock.
+	// When the agent last renewed its Lease, by the machine's clock.
 	// +optional
 	RenewedAt *metav1.MicroTime `json:"renewedAt,omitempty"`
-	// For how long that boot can outlive the agent's last permit to feed.
+	// Longest time that the boot can continue after the agent was last permitted to feed the watchdog.
 	// +optional
 	Bound *metav1.Duration `json:"bound,omitempty"`
-	// For how long no renewal was seen.
+	// How long nodefence has seen no renewal.
 	// +optional
 	Silent *metav1.Duration `json:"silent,omitempty"`
-	// When the boot had ended at the latest; absent while that is not proved.
+	// Time by which the boot had certainly ended. Absent until that is proved.
 	// +optional
 	EndedBy *metav1.MicroTime `json:"endedBy,omitempty"`
 }

@@ -6,132 +6,149 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Witness is what one provider has said of the machine.
+// Witness is one provider's reading history for the machine.
 type Witness struct {
 	// Name of the provider in the configuration.
 	// +kubebuilder:validation:MaxLength=63
 	Provider string `json:"provider"`
-	// Driver and normalised address. The history follows them if the provider is renamed.
+	// Management path: the driver and the normalised address. The history follows the path if the provider is renamed.
 	// +optional
 	Path string `json:"path,omitempty"`
-	// When the path first reported Off in the boot offBootID; absent once it has reported On.
+	// When the path first reported Off during the boot offBootID. Cleared when the path reports On.
 	// +optional
 	OffSince *metav1.MicroTime `json:"offSince,omitempty"`
 	// The node's boot ID at offSince.
 	// +optional
 	OffBootID string `json:"offBootID,omitempty"`
-	// The unbroken run of Off readings.
+	// Current series of consecutive Off readings.
 	// +optional
 	Streak *Streak `json:"streak,omitempty"`
-	// How many readings in a row had their credentials refused.
+	// Number of consecutive readings for which the provider rejected the credentials.
 	// +optional
 	Refusals int32 `json:"refusals,omitempty"`
-	// Since when the provider has called the machine off although it ran; absent once it has called it on
-	// again. Until then its word proves nothing.
+	// When the path was contradicted by reporting a running machine as off. Its Off readings prove nothing until it
+	// reports On again, which clears this field.
 	// +optional
 	WrongSince *metav1.MicroTime `json:"wrongSince,omitempty"`
-	// When the path, or another path to the same BMC, last failed or restarted; absent once it has reported On.
+	// When the path, or another path to the same BMC, last failed or restarted. Cleared when the path reports On.
 	// +optional
 	AwayAt *metav1.MicroTime `json:"awayAt,omitempty"`
-	// Since when the provider has been running without a break, as far as the present leader knows.
+	// Time since which the provider has been running continuously, as far as the current leader knows.
 	// +optional
 	AwakeSince *metav1.MicroTime `json:"awakeSince,omitempty"`
-	// Since when the machine's chassis has said On to the present leader although the machine is certainly off.
+	// Time since which the current leader has seen the chassis report On while the machine is certainly off.
 	// +optional
 	ChassisOnSince *metav1.MicroTime `json:"chassisOnSince,omitempty"`
-	// That has lasted: the chassis says On for ever.
+	// True once that has lasted long enough to conclude that the chassis always reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
-	// The first renewal of the node's Lease that was seen while the provider called the machine off.
+	// First renewal of the node's Lease that nodefence saw while the provider reported the machine as off.
 	// +optional
 	LateRenewal *metav1.MicroTime `json:"lateRenewal,omitempty"`
-	// When the first reading after our newest power-off said Off.
+	// Time of the first Off reading after nodefence's latest power-off.
 	// +optional
 	FirstOffAt *metav1.MicroTime `json:"firstOffAt,omitempty"`
-	// The newest readings, the one that began the streak among them.
+	// Latest readings, including the reading that started the streak.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
 	Readings []Reading `json:"readings,omitempty"`
 }
 
-// Streak is an unbroken run of Off readings of one provider.
+// Streak is a series of consecutive Off readings from one provider.
 type Streak struct {
+	// Name of the provider in the configuration.
 	Provider string `json:"provider"`
+	// Number of readings in the series.
 	// +kubebuilder:validation:Minimum=1
 	Count int32 `json:"count"`
-	// When the first answer was complete.
+	// When the first response arrived.
 	First metav1.MicroTime `json:"first"`
-	// When the first answer to the present leader was complete: the span is measured from there, by
-	// one clock.
+	// When the current leader received its first response. The proof window is measured from this time, so that only one
+	// clock is involved.
 	// +optional
 	CountedFrom *metav1.MicroTime `json:"countedFrom,omitempty"`
-	// When the newest answer was asked for.
+	// When the latest query was sent.
 	Last metav1.MicroTime `json:"last"`
-	// When the newest answer was complete.
+	// When the latest response arrived.
 	LastAnswered metav1.MicroTime `json:"lastAnswered"`
-	// The Lease's renewal time when the run began.
+	// Renewal time of the node's Lease when the series began.
 	// +optional
 	LeaseRenewedAt *metav1.MicroTime `json:"leaseRenewedAt,omitempty"`
-	// The machine's last reset time when the run began.
+	// The machine's last reset time when the series began.
 	// +optional
 	LastReset *metav1.MicroTime `json:"lastReset,omitempty"`
 }
 
-// Failure is why a provider could not do what it was asked to.
+// Failure describes why a request to a provider failed.
 type Failure struct {
+	// Category of the failure.
 	// +kubebuilder:validation:Enum=Unreachable;TimedOut;Untrusted;Unauthorized;Forbidden;Busy;NotFound;Ambiguous;Malformed;WrongMachine;Misconfigured;Failed
 	Kind string `json:"kind"`
+	// Human-readable error.
 	// +optional
 	Message string `json:"message,omitempty"`
-	// How long the provider asked to be left alone.
+	// How long the provider asked nodefence to wait before retrying.
 	// +optional
 	RetryAfter *metav1.Duration `json:"retryAfter,omitempty"`
 }
 
-// Reading is one observation of the machine by one provider.
+// Reading is the result of querying one provider once about the machine.
 type Reading struct {
-	Provider string           `json:"provider"`
-	Driver   string           `json:"driver,omitempty"`
-	Address  string           `json:"address,omitempty"`
-	AskedAt  metav1.MicroTime `json:"askedAt"`
+	// Name of the provider in the configuration.
+	Provider string `json:"provider"`
+	// Driver of the provider.
+	Driver string `json:"driver,omitempty"`
+	// Address that was queried.
+	Address string `json:"address,omitempty"`
+	// When the query was sent.
+	AskedAt metav1.MicroTime `json:"askedAt"`
+	// When the response arrived.
 	// +optional
 	AnsweredAt *metav1.MicroTime `json:"answeredAt,omitempty"`
+	// Reported power state.
 	// +kubebuilder:validation:Enum=Unknown;"On";"Off";PoweringOn;PoweringOff;Suspended
 	Power string `json:"power"`
-	// What the machine says of itself.
+	// UUID that the machine reported.
 	// +optional
 	UUID string `json:"uuid,omitempty"`
+	// Serial number that the machine reported.
 	// +optional
 	Serial string `json:"serial,omitempty"`
+	// Instance ID that the machine reported.
 	// +optional
 	InstanceID string `json:"instanceID,omitempty"`
-	// How that compares with the Node: Unproved, Proved or Mismatch.
+	// Whether those identifiers match the Node: Unproved, Proved or Mismatch.
 	// +kubebuilder:validation:Enum=Unproved;Proved;Mismatch
 	Identity string `json:"identity"`
+	// Explanation of the identity result.
 	// +optional
 	IdentityReason string `json:"identityReason,omitempty"`
+	// Reported time of the machine's last reset.
 	// +optional
 	LastReset *metav1.MicroTime `json:"lastReset,omitempty"`
+	// Reported boot progress.
 	// +optional
 	BootProgress string `json:"bootProgress,omitempty"`
+	// What the machine does when power is restored.
 	// +optional
 	RestorePolicy string `json:"restorePolicy,omitempty"`
-	// For how long the provider itself had been running.
+	// Uptime of the provider itself.
 	// +optional
 	Awake *metav1.Duration `json:"awake,omitempty"`
-	// Which second witness disagrees.
+	// Describes a second source, such as the chassis power state, that disagrees with the reported power state.
 	// +optional
 	Conflict string `json:"conflict,omitempty"`
-	// All that disagrees with an Off is a chassis that says On.
+	// True if the only conflict with an Off reading is a chassis that reports On.
 	// +optional
 	ChassisOn bool `json:"chassisOn,omitempty"`
-	// What the driver watchdog has read; power is Unknown then.
+	// What the watchdog driver read. If this is set, power is Unknown.
 	// +optional
 	Watchdog *Watchdog `json:"watchdog,omitempty"`
+	// Why the query failed. Absent if it succeeded.
 	// +optional
 	Failure *Failure `json:"failure,omitempty"`
-	// The part of the answer that counted.
+	// Relevant part of the provider's response.
 	// +optional
 	Raw string `json:"raw,omitempty"`
 }

@@ -6,41 +6,44 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// WorkloadOutage is what the loss of the node means for one workload, for those who own it. It names no machine.
+// WorkloadOutage describes how the node failure affects one workload. It is meant for workload owners and contains no
+// details of the machine.
 type WorkloadOutage struct {
-	// StatefulSet, Deployment, Job, …; Pod for one that nothing runs anew.
+	// Kind of the workload, such as StatefulSet, Deployment or Job. Pod means a pod that no controller recreates.
 	Kind string `json:"kind"`
+	// Namespace of the workload.
 	// +kubebuilder:validation:MaxLength=63
 	Namespace string `json:"namespace"`
+	// Name of the workload.
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name"`
-	// The workload's own, where its pods tell it.
+	// UID of the workload, if its pods reference it.
 	// +optional
 	UID string `json:"uid,omitempty"`
-	// Its pods that ran on the node, by name.
+	// Names of its pods that ran on the node.
 	Pods Names `json:"pods"`
-	// How many volumes they claim.
+	// Number of volumes that those pods claim.
 	// +optional
 	Claims int32 `json:"claims,omitempty"`
-	// Set when they tolerate the out-of-service taint: they wait for their node.
+	// True if those pods tolerate the out-of-service taint, so that they wait for the node to recover.
 	// +optional
 	Stays bool `json:"stays,omitempty"`
-	// How many more ran on other nodes then.
+	// Number of its pods that were running on other nodes at the time.
 	// +optional
 	RanElsewhere int32 `json:"ranElsewhere,omitempty"`
-	// Since when they have not worked: the node fell silent.
+	// When the pods went down, which is when the node became unresponsive.
 	// +optional
 	DownSince *metav1.MicroTime `json:"downSince,omitempty"`
-	// When the API server had let go of them, so that others could take their place.
+	// When the pods were gone from the API server, so that replacements could start.
 	// +optional
 	ReleasedAt *metav1.MicroTime `json:"releasedAt,omitempty"`
-	// When as many ran elsewhere, or on the node again.
+	// When the same number of pods was running again, on other nodes or on the recovered node.
 	// +optional
 	RunsSince *metav1.MicroTime `json:"runsSince,omitempty"`
-	// The nodes on which it runs.
+	// Nodes on which the workload runs.
 	// +optional
 	RunsOn *Names `json:"runsOn,omitempty"`
-	// What those wait for that do not run yet, in a few words: the scheduler's, or ours.
+	// What the pods that are not running yet are waiting for, according to the scheduler or nodefence.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	WaitsFor string `json:"waitsFor,omitempty"`
