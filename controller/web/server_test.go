@@ -108,7 +108,7 @@ func TestListenRefuses(t *testing.T) {
 	}
 	defer taken.Close()
 	for want, o := range map[string]Options{
-		"both files or neither":     {Address: ":0", CertFile: "x"},
+		"both files or neither":  {Address: ":0", CertFile: "x"},
 		"no such file":           {Address: "127.0.0.1:0", CertFile: "/nonexistent/x", KeyFile: "/nonexistent/y"},
 		"missing port":           {Address: "127.0.0.1"},
 		"address already in use": {Address: taken.Addr().String()},
