@@ -1,4 +1,4 @@
-# Made from nodefence.rules; write it anew with: go test ./test/alerts -run PrometheusRule -update
+# Generated from nodefence.rules. Regenerate with: go test ./test/alerts -run PrometheusRule -update
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -11,24 +11,24 @@ spec:
   groups:
   - name: nodefence.cases
     rules:
-    # A provider or a person was wrong about a machine (S11).
+    # A provider's reading or a manual confirmation turned out to be false (safety rule S11).
     - alert: NodefenceContradiction
       expr: max(nodefence_cases{state="Distrusted"}) > 0
       labels: {severity: critical}
       annotations:
-        summary: "A machine that was called off was running"
-        description: "{{ $value }} node(s): workloads may have run twice. Check their data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecontradiction
-    # Kubernetes waits 6 minutes from the moment that nothing needs a volume (S16).
+        summary: "Possible split brain: a machine reported as off was still running"
+        description: "Workloads of {{ $value }} node(s) may have run twice and damaged data. Stop duplicates (if unsure, power the machine off), then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
+    # Kubernetes force-detaches a volume 6 minutes after the last pod stops needing it (safety rule S16).
     - alert: NodefenceDetachNear
       expr: min(nodefence_next_detach_timestamp_seconds) - time() < 300
       labels: {severity: critical}
       annotations:
-        summary: "Kubernetes will detach a volume without proof"
-        description: "In {{ $value | humanizeDuration }}, whatever its machine does. Power the machine off by hand now. kubectl get fencingcases -o wide"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachnear
-    # The second half is for a controller that finds it in its first minute: a counter
-    # that begins with 1 has no increase.
+        summary: "Volume is about to be detached from a node that may still be running"
+        description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }}. Two machines could then write to it. Power the node's machine off now. Run: kubectl get fencingcases -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
+    # The second expression covers a counter whose first scraped value is already 1,
+    # because increase() returns 0 for it.
     - alert: NodefenceDetachedUnproved
       expr: |
         sum(increase(nodefence_alerts_total{reason="DetachedUnproved"}[1h])) > 0
@@ -36,56 +36,56 @@ spec:
         sum(nodefence_alerts_total{reason="DetachedUnproved"} unless nodefence_alerts_total{reason="DetachedUnproved"} offset 1h) > 0
       labels: {severity: critical}
       annotations:
-        summary: "Kubernetes has detached a volume without proof"
-        description: "If the machine ran, two may have written to the volume. Make sure that it is off, then check the data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachedunproved
+        summary: "Volume was detached from a node that may still have been running"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
     - alert: NodefenceCaseHeld
       expr: max by (reason) (nodefence_held_cases{severity="Critical", reason!="Contradiction"}) > 0
       labels: {severity: critical}
       annotations:
-        summary: "Look at a machine now: {{ $labels.reason }}"
-        description: "{{ $value }} case(s): workloads may run twice. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
-    # What people have asked for, and the queue, are NodefenceCaseWaits.
+        summary: "Possible split brain on a tainted node: {{ $labels.reason }}"
+        description: "{{ $value }} machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
+    # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld
       expr: max by (reason) (nodefence_held_cases{severity="Warning", reason!~"Budget|Cordoned|ClaimedByAnother|Paused"}) > 0
       for: 1m
       labels: {severity: warning}
       annotations:
-        summary: "A silent node needs a person: {{ $labels.reason }}"
-        description: "{{ $value }} case(s) cannot go on, and the workloads stay where they are. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
-    # Nothing is wrong with these, or one alert speaks for many silent nodes (Storm). In mode
-    # Observe they say what would have been done.
+        summary: "An unresponsive node needs your action: {{ $labels.reason }}"
+        description: "nodefence is blocked on {{ $value }} node(s). Workloads that are still on them cannot fail over. For the node names, the cause and the fix, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
+    # These holds are expected. In Observe mode they show what nodefence would have done.
+    # NodefenceStorm covers the reason Storm.
     - alert: NodefenceCaseHeld
       expr: max by (reason) (nodefence_held_cases{severity="Info", reason!="Storm"}) > 0
       for: 5m
       labels: {severity: info}
       annotations:
-        summary: "A silent node is left as it is: {{ $labels.reason }}"
-        description: "{{ $value }} case(s). kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "An unresponsive node is not being fenced: {{ $labels.reason }}"
+        description: "nodefence is deliberately not acting on {{ $value }} node(s), so workloads on them do not fail over. This is usually expected. For details, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - alert: NodefenceCaseWaits
       expr: time() - min by (reason) (nodefence_oldest_hold_timestamp_seconds{reason=~"Budget|Cordoned|ClaimedByAnother|Paused"}) > 1800
       labels: {severity: warning}
       annotations:
-        summary: "A silent node is left alone for long: {{ $labels.reason }}"
-        description: "For {{ $value | humanizeDuration }} so far. Is that still meant? kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecasewaits
+        summary: "Fencing has been blocked for over 30 minutes: {{ $labels.reason }}"
+        description: "An unresponsive node's workloads have waited {{ $value | humanizeDuration }} to fail over. Check whether the block is still intended. For details, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecasewaits
     - alert: NodefenceNodeFenced
       expr: sum(nodefence_cases{state=~"Tainted|Recovering|Untainting"}) > 0
       labels: {severity: warning}
       annotations:
-        summary: "{{ $value }} node(s) fenced"
-        description: "Their machines were proved off, and their workloads move. Repair the machines by day. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenodefenced
+        summary: "{{ $value }} node(s) fenced and marked out of service"
+        description: "Their machines were proved or confirmed off, so their workloads fail over. Capacity is reduced. Repair the machines during working hours. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
     - alert: NodefenceCaseUnusable
       expr: max(nodefence_unusable_cases) > 0
       labels: {severity: warning}
       annotations:
-        summary: "A FencingCase cannot be read"
-        description: "Nothing is done about {{ $value }} node(s) until their cases are deleted. kubectl events -n default --types=Warning"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseunusable
+        summary: "A FencingCase is invalid and blocks fencing of its node"
+        description: "nodefence will not fence {{ $value }} node(s) until you delete their invalid FencingCases. To find the cases, run: kubectl events -n default --types=Warning"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseunusable
   - name: nodefence.controller
     rules:
     - alert: NodefenceAbsent
@@ -93,68 +93,68 @@ spec:
       for: 5m
       labels: {severity: critical}
       annotations:
-        summary: "No nodefence runs"
-        description: "Dead nodes are not fenced; or Prometheus cannot read the metrics. kubectl -n nodefence get pods"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceabsent
-    # A new leader takes half a minute.
+        summary: "nodefence is down, or Prometheus cannot scrape it"
+        description: "No metrics for 5 minutes. If nodefence is down, failed nodes are not fenced and their workloads stay stuck. Check its pods: kubectl -n nodefence get pods"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceabsent
+    # A normal leader election takes about 30 seconds.
     - alert: NodefenceNoLeader
       expr: max(nodefence_leading) == 0
       for: 2m
       labels: {severity: critical}
       annotations:
-        summary: "No nodefence leads"
-        description: "Dead nodes are not fenced. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenoleader
+        summary: "nodefence has had no leader for 2 minutes"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
     - alert: NodefenceStorm
       expr: max(nodefence_storm) == 1
       labels: {severity: critical}
       annotations:
-        summary: "Many nodes are silent at once"
-        description: "No machine is powered off. Look at the network and the control plane first. kubectl events -n default --for namespace/nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencestorm
-    # Each is tried again: a failure or two are no news.
+        summary: "Many nodes are unresponsive at the same time"
+        description: "Their workloads may be down. nodefence has suspended power-offs. Check the network, power and control plane first. Run: kubectl events -n default --for namespace/nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencestorm
+    # nodefence retries failed notifications, so one or two failures do not fire the alert.
     - alert: NodefenceNotificationsFailing
       expr: sum by (channel) (increase(nodefence_notifications_failed_total[15m])) >= 3
       labels: {severity: warning}
       annotations:
-        summary: "Messages do not reach {{ $labels.channel }}"
-        description: "People may not learn what nodefence does. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenotificationsfailing
+        summary: "nodefence notifications to channel {{ $labels.channel }} are failing"
+        description: "Fencing continues, but you may miss its alerts. Check the channel's URL, credentials and network access. For the error and any open cases, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotificationsfailing
     - alert: NodefenceConfigurationRefused
       expr: min(nodefence_configuration_last_reload_successful) == 0
       labels: {severity: warning}
       annotations:
-        summary: "A changed configuration was refused"
-        description: "The former one is in force, and a pod that restarts will not start. kubectl events -n default --for namespace/nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceconfigurationrefused
+        summary: "nodefence rejected an invalid configuration change"
+        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix the file. For the error, run: kubectl events -n default --for namespace/nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceconfigurationrefused
     - alert: NodefenceTurnsFailing
       expr: sum(increase(nodefence_turn_errors_total[10m])) > 20
       labels: {severity: warning}
       annotations:
-        summary: "nodefence's calls to the API server fail"
-        description: "{{ $value | humanize }} times in 10 minutes: cases may stand still. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceturnsfailing
+        summary: "nodefence's requests to the API server are failing"
+        description: "{{ $value | humanize }} errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing
   - name: nodefence.machines
     rules:
-    # A machine is asked again after a minute before it counts for long.
+    # nodefence repeats a failed reading after a minute, so a brief failure does not fire the alert.
     - alert: NodefenceNotFenceable
       expr: sum by (reason) (nodefence_unfenceable_machines) > 0
       for: 15m
       labels: {severity: warning}
       annotations:
-        summary: "{{ $value }} machine(s) could not be fenced: {{ $labels.reason }}"
-        description: "If their nodes fail now, their workloads stay stuck. kubectl get fencingmachines"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenotfenceable
+        summary: "{{ $value }} healthy node(s) cannot be fenced: {{ $labels.reason }}"
+        description: "Nothing is down yet. If these nodes fail, their workloads will not fail over automatically. Fix the cause shown by: kubectl get fencingmachines -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotfenceable
     - alert: NodefenceCertificateExpires
       expr: sum(nodefence_machine_warnings{reason="CertificateExpires"}) > 0
       for: 1h
       labels: {severity: warning}
       annotations:
-        summary: "Certificates of {{ $value }} machine(s) expire soon"
-        description: "From then on the machines cannot be fenced. kubectl get fencingmachines -o wide"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecertificateexpires
-    # None of its machines has told its power state in the time of two surveys. Of single
-    # machines NodefenceNotFenceable tells.
+        summary: "BMC or provider certificates of {{ $value }} node(s) expire soon"
+        description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
+    # 35 minutes span two periodic checks at the default interval. NodefenceNotFenceable
+    # covers failures of individual machines.
     - alert: NodefenceProviderFailing
       expr: |
         sum by (provider) (increase(nodefence_readings_total{outcome!~"On|Off|PoweringOn|PoweringOff|Suspended|Armed|Ended|Uncovered"}[35m])) > 0
@@ -163,6 +163,6 @@ spec:
       for: 5m
       labels: {severity: warning}
       annotations:
-        summary: "Provider {{ $labels.provider }} answers for no machine"
-        description: "None of its machines could be fenced. nodefence check --config FILE"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceproviderfailing
+        summary: "nodefence gets no power state from provider {{ $labels.provider }}"
+        description: "All readings failed for 35 minutes, so this provider cannot fence its nodes. Check its credentials and network access. Run: nodefence check --config FILE"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceproviderfailing

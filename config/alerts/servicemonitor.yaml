@@ -1,5 +1,5 @@
-# For the Prometheus Operator: scrape every replica, with a token that opens metrics and nothing
-# else (docs/metrics.md).
+# Makes the Prometheus Operator scrape every replica, with a token that can only read metrics.
+# See docs/metrics.md.
 apiVersion: monitoring.coreos.com/v1
 kind: ServiceMonitor
 metadata:
@@ -17,7 +17,7 @@ spec:
     scheme: https
     authorization:
       credentials: {name: nodefence-scraper, key: token}
-    # The pods make their certificates themselves.
+    # The pods use self-signed certificates.
     tlsConfig:
       insecureSkipVerify: true
 ---
@@ -28,7 +28,7 @@ metadata:
   namespace: nodefence
   annotations: {nodefence.io/needed-for: monitoring.coreos.com}
 ---
-# Kubernetes writes the token into it.
+# Kubernetes stores the service account's token in this Secret.
 apiVersion: v1
 kind: Secret
 metadata:

@@ -15,7 +15,7 @@ type Build struct {
 
 // RegisterBuild registers the metric that tells which build runs.
 func RegisterBuild(r prometheus.Registerer, b Build) error {
-	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_build_info", Help: "Always 1; the labels say which build runs."},
+	g := prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_build_info", Help: "Always 1. The labels identify the running build."},
 		[]string{"version", "commit", "go_version"})
 	g.WithLabelValues(b.Version, b.Commit, b.GoVersion).Set(1)
 	return r.Register(g)

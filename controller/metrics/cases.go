@@ -24,11 +24,11 @@ func newCaseMetrics() *caseMetrics {
 	}
 	return &caseMetrics{
 		open:       desc("cases", "Open cases, by state.", "state"),
-		oldest:     desc("oldest_case_timestamp_seconds", "When the oldest open case was opened, by state; absent where there is none.", "state"),
-		held:       desc("held_cases", "Open cases that may not go on, by reason and its severity.", "reason", "severity"),
-		oldestHold: desc("oldest_hold_timestamp_seconds", "Since when a case has been held at the longest, by reason and its severity; absent where none is.", "reason", "severity"),
-		detach:     desc("next_detach_timestamp_seconds", "When Kubernetes next detaches a volume by itself from a machine that is not proved off; absent where nothing is foreseen."),
-		block:      desc("unusable_cases", "FencingCases that cannot be read; nothing is done about their nodes until they are deleted."),
+		oldest:     desc("oldest_case_timestamp_seconds", "Time at which the oldest open case was opened, by state. Absent for states with no open case.", "state"),
+		held:       desc("held_cases", "Open cases that are held (blocked), by reason and severity.", "reason", "severity"),
+		oldestHold: desc("oldest_hold_timestamp_seconds", "Time at which the oldest current hold began, by reason and severity. Absent if no case is held.", "reason", "severity"),
+		detach:     desc("next_detach_timestamp_seconds", "Time at which Kubernetes will next force-detach a volume from a machine that is not proved off. Absent if no detach is expected."),
+		block:      desc("unusable_cases", "FencingCases that nodefence cannot read. It does not act on their nodes until these cases are deleted."),
 	}
 }
 
@@ -111,9 +111,9 @@ func newMilestones() milestones {
 	const minute, hour = 60, 3600
 	soon := []float64{10, 20, 30, 45, minute, 75, 90, 2 * minute, 3 * minute, 5 * minute, 10 * minute, 30 * minute, hour}
 	return milestones{
-		taint:      histogram("taint", "Time from the last renewal of a node's Lease until the node was tainted.", soon...),
-		evacuation: histogram("evacuation", "Time from the last renewal of a tainted node's Lease until all that had to leave had left: it can run elsewhere.", soon...),
-		recovery:   histogram("recovery", "Time from the last renewal of a tainted node's Lease until the node was back without the taint.", minute, 2*minute, 5*minute, 10*minute, 30*minute, hour, 3*hour, 12*hour, 24*hour, 7*24*hour),
+		taint:      histogram("taint", "Time from a node's last heartbeat (Lease renewal) until it was tainted.", soon...),
+		evacuation: histogram("evacuation", "Time from a tainted node's last heartbeat until its pods and volumes had left it and could be used elsewhere.", soon...),
+		recovery:   histogram("recovery", "Time from a tainted node's last heartbeat until the node was back and the taint was removed.", minute, 2*minute, 5*minute, 10*minute, 30*minute, hour, 3*hour, 12*hour, 24*hour, 7*24*hour),
 	}
 }
 

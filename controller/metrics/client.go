@@ -12,10 +12,10 @@ import (
 // RegisterClientMetrics counts the calls to the API server, under the names that
 // Kubernetes' own controllers use. client-go takes one registration a process.
 func RegisterClientMetrics(r prometheus.Registerer) error {
-	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rest_client_requests_total", Help: "Calls to the API server, by answer, method and host."}, []string{"code", "method", "host"})
-	latency := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_request_duration_seconds", Help: "How long calls to the API server took, by verb and host.",
+	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rest_client_requests_total", Help: "Requests to the API server, by status code, method and host."}, []string{"code", "method", "host"})
+	latency := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_request_duration_seconds", Help: "Duration of requests to the API server, by verb and host.",
 		Buckets: []float64{.005, .025, .1, .25, .5, 1, 2, 4, 8, 15, 30, 60}}, []string{"verb", "host"})
-	waiting := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_rate_limiter_duration_seconds", Help: "How long calls waited for the client's own rate limit, by verb and host.",
+	waiting := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_rate_limiter_duration_seconds", Help: "Time that requests waited for the client-side rate limiter, by verb and host.",
 		Buckets: []float64{.005, .025, .1, .25, .5, 1, 2, 4, 8, 15, 30, 60}}, []string{"verb", "host"})
 	for _, c := range []prometheus.Collector{requests, latency, waiting} {
 		if err := r.Register(c); err != nil {

@@ -27,13 +27,13 @@ func NewQueueMetrics() *QueueMetrics {
 			Buckets: prometheus.ExponentialBuckets(1e-5, 10, 8)}, label)
 	}
 	return &QueueMetrics{
-		depth:      gauge("depth", "Nodes that wait for their turn."),
-		unfinished: gauge("unfinished_work_seconds", "Time that the turns under way have taken so far, in sum."),
-		longest:    gauge("longest_running_processor_seconds", "Time that the longest turn under way has taken so far."),
-		adds:       counter("adds_total", "Nodes that were put into the queue."),
-		retries:    counter("retries_total", "Nodes that were put into the queue again after an error."),
-		latency:    histogram("queue_duration_seconds", "How long nodes waited for their turn."),
-		work:       histogram("work_duration_seconds", "How long turns took."),
+		depth:      gauge("depth", "Nodes waiting to be reconciled."),
+		unfinished: gauge("unfinished_work_seconds", "Total time spent so far in reconciles that are still running."),
+		longest:    gauge("longest_running_processor_seconds", "Time spent so far in the longest reconcile that is still running."),
+		adds:       counter("adds_total", "Nodes added to the work queue."),
+		retries:    counter("retries_total", "Nodes added to the work queue again after an error."),
+		latency:    histogram("queue_duration_seconds", "Time that nodes waited in the work queue."),
+		work:       histogram("work_duration_seconds", "Duration of reconciles."),
 	}
 }
 

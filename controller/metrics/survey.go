@@ -38,9 +38,9 @@ func newSurveyMetrics() *surveyMetrics {
 	}
 	return &surveyMetrics{
 		last:        map[string]surveyedMachine{},
-		fenceable:   desc("fenceable_machines", "Machines of healthy nodes that could be fenced if they failed now, by group and failure domain."),
-		unfenceable: desc("unfenceable_machines", "Machines of healthy nodes that could not be fenced if they failed now, by group, failure domain and reason.", "reason"),
-		warns:       desc("machine_warnings", "Machines of healthy nodes that could be fenced now, and not for long, by group, failure domain and reason.", "reason"),
+		fenceable:   desc("fenceable_machines", "Healthy nodes that nodefence could fence if they failed now, by group and failure domain."),
+		unfenceable: desc("unfenceable_machines", "Healthy nodes that nodefence could not fence if they failed now, by group, failure domain and reason.", "reason"),
+		warns:       desc("machine_warnings", "Healthy nodes that nodefence can fence now but soon will not be able to, by group, failure domain and reason.", "reason"),
 	}
 }
 

@@ -118,7 +118,8 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 	if err != nil {
 		text = v.Title
 	}
-	a := alert{Labels: labels, Annotations: map[string]string{"summary": v.Title, "description": message.Cut(text, alertText)}, StartsAt: c.since.UTC(), EndsAt: c.until.UTC()}
+	annotations := map[string]string{"summary": v.Title, "description": message.Cut(text, alertText), "runbook_url": runbookURL(c.name, c.notice.Entry.Reason)}
+	a := alert{Labels: labels, Annotations: annotations, StartsAt: c.since.UTC(), EndsAt: c.until.UTC()}
 	if c.until.IsZero() {
 		a.EndsAt = now.Add(activeFor).UTC()
 		if c.name == alertMachine {

@@ -138,7 +138,7 @@ func TestAlertmanager(t *testing.T) {
 			t.Errorf("label %s is %q, want %q", label, got.Labels[label], want)
 		}
 	}
-	if !strings.Contains(got.Annotations["description"], "kubectl describe fencingcase") {
+	if !strings.Contains(got.Annotations["description"], "kubectl describe fencingcase") || !strings.HasSuffix(got.Annotations["runbook_url"], "/runbook.md#nodefencecaseheld") {
 		t.Errorf("annotations %v", got.Annotations)
 	}
 	first.Tell(message.OfDecision(over(one, time.Now()))...)
@@ -160,7 +160,7 @@ func TestTestMessages(t *testing.T) {
 		t.Error(err)
 	}
 	await(t, "the test's alert is there", func() bool { return len(a.active(t)["NodefenceTest"]) == 1 })
-	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[1]); err == nil || !strings.Contains(err.Error(), "no connection") {
+	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[1]); err == nil || !strings.Contains(err.Error(), "cannot connect") {
 		t.Error(err)
 	}
 }
@@ -177,13 +177,13 @@ func TestNoTokenInFailures(t *testing.T) {
 		"generic://" + host + "/" + token + "?disabletls=yes":                             "status 403",
 		"gotify://" + host + "/A" + token[:14] + "?disabletls=yes":                        "",
 		"ntfy://:" + token + "@" + host + "/" + token + "?scheme=http":                    "",
-		"generic://127.0.0.1:1/" + token + "?disabletls=yes":                              "no connection",
-		"smtp://" + token + ":" + token + "@127.0.0.1:1/?from=a@b.example&to=c@d.example": "no connection",
-		"slack://" + token:         "none that Shoutrrr understands",
-		token + "://" + token:      "none that Shoutrrr understands",
-		token:                      "none that Shoutrrr understands",
-		"https://" + token + "/%":  "none that Shoutrrr understands",
-		"discord://" + token + "@": "none that Shoutrrr understands",
+		"generic://127.0.0.1:1/" + token + "?disabletls=yes":                              "cannot connect",
+		"smtp://" + token + ":" + token + "@127.0.0.1:1/?from=a@b.example&to=c@d.example": "cannot connect",
+		"slack://" + token:         "not a valid Shoutrrr URL",
+		token + "://" + token:      "not a valid Shoutrrr URL",
+		token:                      "not a valid Shoutrrr URL",
+		"https://" + token + "/%":  "not a valid Shoutrrr URL",
+		"discord://" + token + "@": "not a valid Shoutrrr URL",
 	} {
 		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
 		err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0])

@@ -63,13 +63,13 @@ func slackBy(c *slack.Config) func(context.Context, *outgoing) (string, error) {
 func slackError(word string, a providers.Answer) error {
 	switch word {
 	case "msg_too_long", "no_text", "invalid_blocks", "invalid_attachments", "too_many_attachments", "invalid_arguments":
-		return failure{text: "Slack refuses the message: " + word, refused: true, final: true}
+		return failure{text: "Slack rejected the message: " + word, refused: true, final: true}
 	case "channel_not_found", "not_in_channel", "is_archived", "invalid_auth", "not_authed", "account_inactive", "token_revoked", "token_expired", "no_permission", "missing_scope", "restricted_action":
-		return failure{text: "Slack refuses the channel or the token: " + word, refused: true}
+		return failure{text: "Slack rejected the channel or the token: " + word, refused: true}
 	case "ratelimited", "rate_limited":
-		return failure{text: "Slack asks to come back later", after: providers.RetryAfter(a.Header, time.Now())}
+		return failure{text: "Slack is rate limiting requests", after: providers.RetryAfter(a.Header, time.Now())}
 	}
-	return failure{text: "Slack answers with an error"}
+	return failure{text: "Slack returned an error"}
 }
 
 func slackWebhook(to string, c *slack.Config) func(context.Context, *outgoing) (string, error) {
@@ -89,7 +89,7 @@ func slackWebhook(to string, c *slack.Config) func(context.Context, *outgoing) (
 }
 
 // errNotUnderstood is an answer that says success in its status alone.
-var errNotUnderstood = failure{text: "its answer is not the one that its maker documents for a message that was taken"}
+var errNotUnderstood = failure{text: "unexpected response: the service did not confirm that it accepted the message"}
 
 // slackMessage has in its text what phones show; the rest is attached.
 func slackMessage(c *slack.Config, m *outgoing) any {
@@ -106,7 +106,7 @@ func connector(c *teams.Config) service {
 func connectorAt(to string) service {
 	return service{
 		groups:  true,
-		retired: "Microsoft has retired these webhooks: make a workflow in Teams, and take its URL",
+		retired: "Microsoft has retired Office 365 webhooks; create a workflow in Teams and use its URL",
 		send: func(ctx context.Context, m *outgoing) (string, error) {
 			a, err := ask(ctx, http.MethodPost, to, nil, card(m))
 			if err == nil {
@@ -114,7 +114,7 @@ func connectorAt(to string) service {
 			}
 			// It reports its own failures in the body of a 200.
 			if body := strings.TrimSpace(string(a.Body)); err == nil && body != "1" && body != "" {
-				err = failure{text: "Teams has not taken it, though the status says so"}
+				err = failure{text: "Teams returned a success status but did not accept the message"}
 			}
 			if err != nil {
 				return "", err
@@ -136,7 +136,7 @@ func workflow(to string) func(context.Context, *outgoing) (string, error) {
 			err = errNotUnderstood
 		}
 		if err == nil && json.Unmarshal(a.Body, &answer) == nil && answer.Error != nil {
-			err = failure{text: "the workflow answers with an error, though the status says success"}
+			err = failure{text: "the workflow returned a success status but reported an error"}
 		}
 		if err != nil {
 			return "", err
@@ -216,16 +216,16 @@ func telegramAnswer(a providers.Answer) (string, error) {
 		answer.ErrorCode = a.Status
 	}
 	f := failure{
-		text:    fmt.Sprintf("Telegram answers with error %d", answer.ErrorCode),
+		text:    fmt.Sprintf("Telegram returned error %d", answer.ErrorCode),
 		refused: slices.Contains([]int{http.StatusBadRequest, http.StatusUnauthorized, http.StatusForbidden, http.StatusNotFound}, answer.ErrorCode),
 		after:   min(time.Duration(answer.Parameters.RetryAfter)*time.Second, mostPatience),
 	}
 	switch {
 	case answer.ErrorCode == http.StatusBadRequest && telegramText.MatchString(answer.Description):
-		f.text = "Telegram refuses the text"
+		f.text = "Telegram rejected the message text"
 		f.final = true
 	case f.refused:
-		f.text += ": look at the bot's token, and whether the chat exists and has the bot in it"
+		f.text += ": check the bot's token, that the chat exists, and that the bot is a member of it"
 	}
 	return "", f
 }

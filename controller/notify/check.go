@@ -48,7 +48,7 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 			if err := postAlerts(ctx, n.s, ch, c, []alert{a}); err != nil {
 				return struct{}{}, err
 			}
-			n.answered("an alert that ends in "+testLasts.String(), "taken")
+			n.answered("test alert that resolves in "+testLasts.String()+":", "accepted")
 			return struct{}{}, nil
 		}
 		to, err := open(n.s, ch, c, w.hanging)
@@ -61,13 +61,13 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 			sending = context.WithoutCancel(ctx) // one that is given up half-way may ring, and would never be ended
 		}
 		v := test.View(ch.Cluster)
-		if err := n.try(sending, to, w.write(v, nil), "the message was answered with"); err != nil || !to.alerts {
+		if err := n.try(sending, to, w.write(v, nil), "response to the message:"); err != nil || !to.alerts {
 			return struct{}{}, err
 		}
 		sleep(ctx, n.s.Ring)
 		v.Over = true
-		if err := n.try(context.WithoutCancel(ctx), to, w.write(v, nil), "its end with"); err != nil {
-			return struct{}{}, fmt.Errorf("an alert was opened, and could not be ended; close it yourself: %w", err)
+		if err := n.try(context.WithoutCancel(ctx), to, w.write(v, nil), "response to resolving the alert:"); err != nil {
+			return struct{}{}, fmt.Errorf("the test alert was opened but could not be resolved; close it manually: %w", err)
 		}
 		return struct{}{}, nil
 	})
@@ -83,7 +83,7 @@ func (n *Notifier) try(ctx context.Context, to service, m *outgoing, what string
 		return err
 	}
 	if m.missed != "" {
-		answer += ", but not by everybody: " + m.missed
+		answer += ", but not every recipient was reached: " + m.missed
 	}
 	n.answered(what, answer)
 	return nil

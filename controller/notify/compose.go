@@ -57,7 +57,7 @@ func critical(v message.View) bool { return v.Severity == fencing.Critical.Strin
 func (w *worker) write(v message.View, numbers []int) *outgoing {
 	text, err := w.ch.Text(v)
 	if err != nil {
-		w.s.Log.Warn("the channel's template fails; the default message is sent", zap.String("channel", w.ch.Name), zap.Error(err))
+		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
 		text, _ = message.Default().Text(v) // it fails for no notice
 	}
 	return &outgoing{view: v, text: text, numbers: numbers}

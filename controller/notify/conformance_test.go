@@ -68,7 +68,7 @@ func conform(t *testing.T, x *world, s *station, id, how string) {
 	switch how {
 	case refuses:
 		await(t, "people learn that a message was refused", func() bool {
-			return strings.Contains(b.said(), "refuses a message") && b.count(t, "it", "dropped") == 1
+			return strings.Contains(b.said(), "rejected a message") && b.count(t, "it", "dropped") == 1
 		})
 		p.behave(takes)
 		b.Tell(message.OfDecision(held("node-2", now))...)

@@ -27,19 +27,19 @@ func deadEnd(text string) error {
 	key := strings.Trim(u.Path, "/")
 	switch {
 	case placeholder.MatchString(text):
-		return errors.New("the URL has a word of the documentation where your own key or name is to be")
+		return errors.New("the URL contains a placeholder from the documentation; replace it with your own key or name")
 	case u.Port() != "" && (port < 1 || port > 65535):
-		return fmt.Errorf("the URL leads to port %s, where nothing can be", u.Port())
+		return fmt.Errorf("the URL has the invalid port %s", u.Port())
 	case u.Hostname() == "" && slices.Contains(withHost, u.Scheme):
-		return errors.New("the URL names no host")
+		return errors.New("the URL has no host")
 	case u.Scheme == "opsgenie" && key == "":
 		return errors.New("the URL has no key")
 	case isSlack(u) && strings.Count(key, "/") < 3:
-		return errors.New("the URL is not a whole one of an incoming webhook: https://hooks.slack.com/services/ and three parts")
+		return errors.New("the Slack webhook URL is incomplete: expected three path segments after https://hooks.slack.com/services/")
 	case u.Scheme == "telegram" && slices.Contains(strings.Split(u.Query().Get("chats"), ","), ""):
-		return errors.New("the URL names a chat without an ID")
+		return errors.New("the URL has an empty chat ID")
 	case u.Scheme == "logger":
-		return errors.New("the URL leads to nodefence's own log, and to no person")
+		return errors.New("the URL points to nodefence's own log, so nobody would be notified")
 	}
 	return nil
 }

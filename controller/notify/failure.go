@@ -45,7 +45,7 @@ func statusError(a providers.Answer, now time.Time, never ...int) error {
 	if a.Status >= 200 && a.Status <= 299 {
 		return nil
 	}
-	f := failure{text: fmt.Sprintf("it answers with status %d (%s)", a.Status, http.StatusText(a.Status))}
+	f := failure{text: fmt.Sprintf("the service returned status %d (%s)", a.Status, http.StatusText(a.Status))}
 	switch {
 	case a.Status == http.StatusRequestEntityTooLarge || slices.Contains(never, a.Status):
 		f.refused = true
@@ -69,7 +69,7 @@ func unlessAbout(err error, a providers.Answer, words ...string) error {
 		return err
 	}
 	f.final = false
-	f.text += ": look at the channel's URL, and whether it is enabled there"
+	f.text += ": check the channel's URL, and that the integration is enabled in the service"
 	return f
 }
 
@@ -82,11 +82,11 @@ var unreachable = regexp.MustCompile(`connection refused|no such host|no route t
 
 // What goes wrong before a service has said anything.
 var (
-	errUntrusted = errors.New("its certificate is not trusted")
-	errLate      = errors.New("no complete answer within the deadline")
-	errURL       = failure{text: "the URL is none that Shoutrrr understands; docs/notifications.md has examples", refused: true}
-	errNowhere   = failure{text: "the URL leads to port 0, where nothing can be", refused: true}
-	errNobody    = errors.New("no connection: nobody listens there, or the name or the network is wrong")
+	errUntrusted = errors.New("the service's certificate is not trusted")
+	errLate      = errors.New("timed out waiting for a complete response")
+	errURL       = failure{text: "the URL is not a valid Shoutrrr URL; see docs/notifications.md for examples", refused: true}
+	errNowhere   = failure{text: "the URL has the invalid port 0", refused: true}
+	errNobody    = errors.New("cannot connect: connection refused, unknown host or unreachable network")
 )
 
 // explain says what went wrong in words of our own: the error's may have the URL in them, and
@@ -108,11 +108,11 @@ func explain(err error) error {
 		return errURL
 	}
 	if mail, ok := errors.AsType[*textproto.Error](err); ok {
-		return failure{text: fmt.Sprintf("the mail server refuses it with code %d", mail.Code), refused: mail.Code >= 500}
+		return failure{text: fmt.Sprintf("the mail server rejected the message with code %d", mail.Code), refused: mail.Code >= 500}
 	}
 	if m := saidStatus.FindStringSubmatch(err.Error()); m != nil {
 		status, _ := strconv.Atoi(m[1]) // three digits
 		return statusError(providers.Answer{Status: status}, time.Time{})
 	}
-	return errors.New("the service did not take it, and gave no reason that may be repeated here")
+	return errors.New("the service did not accept the message (the error is not shown because it may contain a secret)")
 }

@@ -58,7 +58,7 @@ func (n *Notifier) Resume(record []byte) {
 	}
 	for name, gone := range all {
 		if alerts := len(gone.Open) + len(gone.Machines) + len(gone.Ill); alerts > 0 {
-			n.s.Log.Warn("the configuration has lost a channel while nobody led; what it keeps open has to be closed there", zap.String("channel", name), zap.Int("alerts", alerts))
+			n.s.Log.Warn("a channel was removed from the configuration while there was no leader; close its open alerts manually in the service", zap.String("channel", name), zap.Int("alerts", alerts))
 		}
 		if gone.Fails != nil && gone.Fails.Told {
 			n.forget(name)
@@ -98,7 +98,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	if term, b := n.term, n.board; stormy && term != nil {
 		n.running.Go(func() {
 			if sleep(term, activeFor) && !b.heardOfStorms() {
-				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nobody led"}))
+				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 
 // settleIllness ends what the last leader has said of nodes that this one has not found ill.
 func (n *Notifier) settleIllness() {
-	over := fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonWell, Message: "it ended while nobody led"}
+	over := fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonWell, Message: "it ended while nodefence had no leader"}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, w := range n.workers {

@@ -44,7 +44,7 @@ func checkAddresses(c *smtp.Config) error {
 	c.FixEmailTags()
 	letter := mail.NewMsg()
 	if letter.From(c.FromAddress) != nil || letter.To(c.ToAddresses...) != nil {
-		return failure{text: "the URL has a mail address that is none", refused: true}
+		return failure{text: "the URL contains an invalid email address", refused: true}
 	}
 	return nil
 }
@@ -53,7 +53,7 @@ func checkAddresses(c *smtp.Config) error {
 func write(c *smtp.Config, m *outgoing, to string) (*mail.Msg, error) {
 	letter := mail.NewMsg()
 	if letter.FromFormat(c.FromName, c.FromAddress) != nil || letter.To(to) != nil {
-		return nil, failure{text: "the URL has a mail address or a name that cannot be used", refused: true}
+		return nil, failure{text: "the URL contains an invalid email address or sender name", refused: true}
 	}
 	letter.Subject(m.headline(2 * lockScreen))
 	letter.SetDate()
@@ -87,7 +87,7 @@ func deliver(ctx context.Context, c *smtp.Config, greeting time.Duration, letter
 	}
 	client, err := mailClient(c, greeting, dial)
 	if err != nil {
-		return "", failure{text: "the URL's settings for mail cannot be used", refused: true}
+		return "", failure{text: "the SMTP settings in the URL are not valid", refused: true}
 	}
 	session, err := client.DialToSMTPClientWithContext(ctx)
 	if err != nil {
@@ -107,7 +107,7 @@ func deliver(ctx context.Context, c *smtp.Config, greeting time.Duration, letter
 // mailError says what went wrong without the addresses that the library's words have in them.
 func mailError(err error) error {
 	if e, ok := errors.AsType[*mail.SendError](err); ok && e.ErrorCode() != 0 {
-		return failure{text: fmt.Sprintf("the mail server refuses it with code %d", e.ErrorCode()), refused: e.ErrorCode() >= 500}
+		return failure{text: fmt.Sprintf("the mail server rejected the message with code %d", e.ErrorCode()), refused: e.ErrorCode() >= 500}
 	}
 	return explain(err)
 }
@@ -155,7 +155,7 @@ type endingConn struct {
 	left int
 }
 
-var errTalksOn = errors.New("the server does not stop talking")
+var errTalksOn = errors.New("the mail server's response is too large")
 
 func (c *endingConn) Read(b []byte) (int, error) {
 	if c.left <= 0 {

@@ -200,7 +200,7 @@ func TestMail(t *testing.T) {
 func TestMailLogin(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)
 	defer certified.Close()
-	for password, want := range map[string]string{"secret": "", "CANARY": "refuses it with code 535"} {
+	for password, want := range map[string]string{"secret": "", "CANARY": "rejected the message with code 535"} {
 		l, err := tls.Listen("tcp", "127.0.0.1:0", certified.TLS)
 		if err != nil {
 			t.Fatal(err)
@@ -225,13 +225,13 @@ func TestMailServers(t *testing.T) {
 		said  string
 	}{
 		"takes it":                       {server: &mailbox{}, want: a + " " + gone + " " + b},
-		"does not know one address":      {server: &mailbox{codes: map[string]string{gone: "550 5.1.1 user unknown"}}, want: a + " " + b, said: "not everybody is told by the channel mail: the mail server refuses it with code 550"},
-		"puts one address off":           {server: &mailbox{codes: map[string]string{gone: "450 4.2.1 try again later"}}, heals: true, want: a + " " + b + " " + gone, said: "refuses it with code 450"},
-		"does not take the text yet":     {server: &mailbox{codes: map[string]string{"": "451 4.3.0 local error"}}, heals: true, want: a + " " + gone + " " + b, said: "refuses it with code 451"},
+		"does not know one address":      {server: &mailbox{codes: map[string]string{gone: "550 5.1.1 user unknown"}}, want: a + " " + b, said: "notifications to channel \"mail\" are not reaching every recipient: the mail server rejected the message with code 550"},
+		"puts one address off":           {server: &mailbox{codes: map[string]string{gone: "450 4.2.1 try again later"}}, heals: true, want: a + " " + b + " " + gone, said: "rejected the message with code 450"},
+		"does not take the text yet":     {server: &mailbox{codes: map[string]string{"": "451 4.3.0 local error"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 451"},
 		"looks through it for long":      {server: &mailbox{scan: 4 * time.Second}, want: a + " " + gone + " " + b},
-		"hangs":                          {server: &mailbox{silent: 1}, want: a + " " + gone + " " + b, said: "no complete answer"},
-		"never ends what it says":        {server: &mailbox{chatty: 1}, want: a + " " + gone + " " + b, said: "people are not told"},
-		"knows none of them for a while": {server: &mailbox{codes: map[string]string{a: "550 no", gone: "550 no", b: "550 no"}}, heals: true, want: a + " " + gone + " " + b, said: "refuses it with code 550"},
+		"hangs":                          {server: &mailbox{silent: 1}, want: a + " " + gone + " " + b, said: "timed out waiting"},
+		"never ends what it says":        {server: &mailbox{chatty: 1}, want: a + " " + gone + " " + b, said: `notifications to channel "mail" are failing`},
+		"knows none of them for a while": {server: &mailbox{codes: map[string]string{a: "550 no", gone: "550 no", b: "550 no"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 550"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

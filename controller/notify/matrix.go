@@ -47,7 +47,7 @@ func matrixBy(c *matrix.Config) func(context.Context, *outgoing) (string, error)
 			}
 			rooms = joined.Rooms
 			if len(rooms) == 0 {
-				return "", failure{text: "the account has joined no room: invite it, or name rooms in the URL", refused: true}
+				return "", failure{text: "the Matrix account has not joined any room; invite it to one, or list rooms in the URL", refused: true}
 			}
 		}
 		// A server takes a transaction once: what was sent already is not sent again.
@@ -117,6 +117,6 @@ func matrixPatience(err error, a providers.Answer) error {
 	if json.Unmarshal(a.Body, &limit) == nil && f.after == 0 {
 		f.after = min(time.Duration(limit.Milliseconds)*time.Millisecond, mostPatience)
 	}
-	f.text = fmt.Sprintf("the homeserver: %s", f.text)
+	f.text = fmt.Sprintf("Matrix homeserver: %s", f.text)
 	return f
 }

@@ -14,10 +14,10 @@ type Metrics struct {
 func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "nodefence_notifications_total", Help: "Attempts to send a notification, by channel and result: sent, failed, or dropped for one that was given up.",
+			Name: "nodefence_notifications_total", Help: "Notification delivery attempts, by channel and result: sent, failed, or dropped (discarded without being delivered).",
 		}, []string{"channel", "result"}),
 		failed: prometheus.NewCounterVec(prometheus.CounterOpts{
-			Name: "nodefence_notifications_failed_total", Help: "Attempts to send a notification that failed, and notifications that were given up, by channel.",
+			Name: "nodefence_notifications_failed_total", Help: "Failed delivery attempts plus dropped notifications, by channel.",
 		}, []string{"channel"}),
 	}
 	for _, c := range []prometheus.Collector{m.total, m.failed} {

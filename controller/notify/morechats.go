@@ -103,7 +103,7 @@ func byCode(a providers.Answer, err error, field string) (string, error) {
 	case !ok:
 		return "", errNotUnderstood
 	case code != 0:
-		return "", failure{text: fmt.Sprintf("it answers with %s %.0f, though the status says success", field, code)}
+		return "", failure{text: fmt.Sprintf("the service returned a success status but reported an error (%s %.0f)", field, code)}
 	}
 	return said(a), nil
 }

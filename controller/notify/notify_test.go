@@ -198,7 +198,7 @@ func TestHangingChannel(t *testing.T) {
 	if n := b.count(t, "bad", "dropped"); n < 1900 || b.count(t, "bad", "") < n {
 		t.Errorf("%v are counted as given up", n)
 	}
-	if !strings.Contains(b.said(), "notifications are given up") {
+	if !strings.Contains(b.said(), "dropped notifications") {
 		t.Error("nobody is told that notifications were given up")
 	}
 	ended := make(chan struct{})
@@ -252,7 +252,7 @@ func TestWebhookComesBack(t *testing.T) {
 		t.Error("what was sent and what failed is not counted")
 	}
 	said := b.said()
-	if strings.Count(said, "people are not told by the channel hook: it answers with status 503") != 1 || !strings.Contains(said, "true people are told by the channel hook again") {
+	if strings.Count(said, `notifications to channel "hook" are failing: the service returned status 503`) != 1 || !strings.Contains(said, `true notifications to channel "hook" are working again`) {
 		t.Errorf("of the trouble is said:\n%s", said)
 	}
 	if strings.Contains(said, "CANARY") {
@@ -286,7 +286,7 @@ func TestRefusedMessage(t *testing.T) {
 	if strings.Join(got, " ") != "node-2 node-3" || b.count(t, "hook", "dropped") != 1 {
 		t.Errorf("%v have arrived, %v are counted as given up", got, b.count(t, "hook", "dropped"))
 	}
-	if !strings.Contains(b.said(), "the channel hook refuses a message (it answers with status 413") {
+	if !strings.Contains(b.said(), `channel "hook" rejected a message (the service returned status 413`) {
 		t.Errorf("nobody learns of it:\n%s", b.said())
 	}
 }

@@ -26,7 +26,7 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 		return
 	}
 	if n := w.queue.push(w.view(n), !wanted); n > 0 {
-		w.drop(n, fmt.Sprintf("more than %d wait", maxQueued))
+		w.drop(n, fmt.Sprintf("more than %d notifications are queued", maxQueued))
 	}
 }
 

@@ -60,12 +60,12 @@ func ask(ctx context.Context, method, to string, header http.Header, body any) (
 		var err error
 		content, err = json.Marshal(body)
 		if err != nil {
-			return providers.Answer{}, fmt.Errorf("the message cannot be written: %w", err)
+			return providers.Answer{}, fmt.Errorf("encode the message: %w", err)
 		}
 	}
 	req, err := http.NewRequestWithContext(ctx, method, to, bytes.NewReader(content))
 	if err != nil {
-		return providers.Answer{}, failure{text: "the URL cannot be used; docs/notifications.md has examples"}
+		return providers.Answer{}, failure{text: "the URL is not valid; see docs/notifications.md for examples"}
 	}
 	for k, v := range header {
 		req.Header[k] = v

@@ -70,7 +70,7 @@ func pagerDuty(s *pagerduty.Service) func(context.Context, *outgoing) (string, e
 			return "", unlessAbout(err, r.answer, "routing key", "routing_key")
 		}
 		if r.answer.Status != http.StatusAccepted {
-			return "", failure{text: fmt.Sprintf("it answers with status %d, but PagerDuty takes an event with 202: something else answers there", r.answer.Status)}
+			return "", failure{text: fmt.Sprintf("the service returned status %d, but PagerDuty accepts an event with 202; check that the URL points to PagerDuty", r.answer.Status)}
 		}
 		return said(r.answer), nil
 	}
@@ -114,7 +114,7 @@ func opsgenieAt(to string, c *opsgenie.Config) func(context.Context, *outgoing) 
 			err = unlessAbout(statusError(a, time.Now(), http.StatusBadRequest, http.StatusUnprocessableEntity), a, "authenticat", "apikey", "api key")
 		}
 		if err == nil && a.Status != http.StatusAccepted && !bytes.Contains(a.Body, []byte("requestId")) {
-			err = failure{text: fmt.Sprintf("it answers with status %d, but takes an alert with 202: something else answers there", a.Status)}
+			err = failure{text: fmt.Sprintf("the service returned status %d, but the alert API accepts an alert with 202; check that the URL points to that API", a.Status)}
 		}
 		if err != nil {
 			return "", err

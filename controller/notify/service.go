@@ -56,7 +56,7 @@ type outgoing struct {
 func (m *outgoing) headline(most int) string {
 	many := ""
 	if m.grouped {
-		many = fmt.Sprintf("%d notices: ", len(m.numbers))
+		many = fmt.Sprintf("%d notifications: ", len(m.numbers))
 	}
 	return many + m.view.Headline(most-len(many))
 }

@@ -31,7 +31,7 @@ type shoutrrr struct {
 	hanging chan struct{}
 }
 
-var errHanging = errors.New("earlier messages hang: the service takes the connection and does not answer")
+var errHanging = errors.New("earlier messages are still pending: the service accepts connections but does not respond")
 
 func (s *shoutrrr) send(ctx context.Context, m *outgoing) (string, error) {
 	select {
@@ -99,7 +99,7 @@ func BoundDefaultClient() {
 func guarded(f func() error) (err error) {
 	defer func() {
 		if recover() != nil {
-			err = errors.New("panic")
+			err = errors.New("the notification library panicked")
 		}
 	}()
 	return f()

@@ -90,9 +90,9 @@ func (w *worker) failed(err error) {
 	tell := !t.Told && o.Tried.Sub(t.Since) >= othersAfter
 	t.Told = t.Told || tell
 	w.standing.mu.Unlock()
-	w.s.Log.Warn("a notification was not sent; it is tried again", zap.String("channel", w.ch.Name), zap.Error(err))
+	w.s.Log.Warn("failed to send a notification; will retry", zap.String("channel", w.ch.Name), zap.Error(err))
 	if say {
-		w.s.Trouble(false, fmt.Sprintf("people are not told by the channel %s: %v; try it: nodefence notify test %s", w.ch.Name, err, w.ch.Name))
+		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are failing: %v; to test the channel, run: nodefence notify test %s", w.ch.Name, err, w.ch.Name))
 	}
 	if tell {
 		n := message.OfChannel(w.ch.Name, o.Answer, o.Tried)
@@ -110,8 +110,8 @@ func (w *worker) worked() {
 	if before == nil {
 		return
 	}
-	w.s.Log.Info("the channel works again", zap.String("channel", w.ch.Name))
-	w.s.Trouble(true, "people are told by the channel "+w.ch.Name+" again")
+	w.s.Log.Info("the notification channel has recovered", zap.String("channel", w.ch.Name))
+	w.s.Trouble(true, fmt.Sprintf("notifications to channel %q are working again", w.ch.Name))
 	if before.Told {
 		w.others(message.OfChannel(w.ch.Name, "", w.s.Now()))
 	}
@@ -121,29 +121,29 @@ func (w *worker) worked() {
 func (w *worker) missed(why string) {
 	o := message.Outage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: why,
-		Remedy: "One of its addressees gets nothing: look for it in " + keptIn(&w.ch) + ".",
+		Remedy: "At least one recipient is not receiving notifications. Check the recipients in " + keptIn(&w.ch) + ".",
 	}
 	w.standing.mu.Lock()
 	say := note(&w.standing.misses, o)
 	w.standing.mu.Unlock()
-	w.s.Log.Warn("a notification has not reached everybody", zap.String("channel", w.ch.Name), zap.String("why", why))
+	w.s.Log.Warn("a notification did not reach every recipient", zap.String("channel", w.ch.Name), zap.String("why", why))
 	if say {
-		w.s.Trouble(false, fmt.Sprintf("not everybody is told by the channel %s: %s", w.ch.Name, why))
+		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are not reaching every recipient: %s", w.ch.Name, why))
 	}
 }
 
 // refused gives up a message that the service will never take, and says so in other ways.
 func (w *worker) refused(m *outgoing, f failure) {
 	w.queue.done(m.numbers)
-	w.drop(len(m.numbers), "the channel refuses it for good: "+f.text)
+	w.drop(len(m.numbers), "permanently rejected: "+f.text)
 	o := message.Outage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.text,
-		Remedy: "A message was refused, and is not sent again: " + m.headline(lockScreen),
+		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.headline(lockScreen),
 	}
 	w.standing.mu.Lock()
 	note(&w.standing.misses, o)
 	w.standing.mu.Unlock()
-	w.s.Trouble(false, fmt.Sprintf("the channel %s refuses a message (%s), which said: %s", w.ch.Name, f.text, m.headline(lockScreen)))
+	w.s.Trouble(false, fmt.Sprintf("channel %q rejected a message (%s), and nodefence will not resend it; the message was: %s", w.ch.Name, f.text, m.headline(lockScreen)))
 }
 
 // reachedAll forgets that something was missed.
@@ -161,9 +161,9 @@ func (w *worker) proof(to service) *outgoing {
 		return nil
 	}
 	n := message.OfChannel(w.ch.Name, "", w.s.Now())
-	n.Entry.Message = "It reached nobody since " + t.Since.UTC().Format("2 January, 15:04 MST") + "."
+	n.Entry.Message = "Notifications had been failing since " + t.Since.UTC().Format("2 January, 15:04 MST") + "."
 	if t.Lost > 0 {
-		n.Entry.Message += fmt.Sprintf(" Messages that were given up meanwhile: %d. Look at the open cases.", t.Lost)
+		n.Entry.Message += fmt.Sprintf(" Messages dropped during that time: %d. To see the open cases, run: nodefence status", t.Lost)
 	}
 	if !to.alerts && !w.ch.Wants(n) {
 		return nil
@@ -183,13 +183,13 @@ func keptIn(ch *config.Channel) string {
 func remedy(ch *config.Channel, err error) string {
 	switch f := asFailure(err); {
 	case errors.Is(err, errNobody), errors.Is(err, errLate):
-		return "See whether the service works, and whether nodefence's pods may reach it: its name, a proxy, a firewall, a NetworkPolicy."
+		return "Check that the service is up and that the nodefence pods can reach it (DNS, proxy, firewall, NetworkPolicy)."
 	case errors.Is(err, errUntrusted) && ch.Kind != config.Shoutrrr:
-		return "Name the CA that has signed it in the channel's tls."
+		return "Add the CA that signed the service's certificate to the channel's tls settings."
 	case errors.Is(err, errUntrusted):
-		return "Something between nodefence and the service shows a certificate of its own: let nodefence pass it by."
+		return "Check for a proxy that intercepts TLS between nodefence and the service, and exempt nodefence from it."
 	case f.refused:
-		return "Look at the address and the key in " + keptIn(ch) + ": the service may have new ones."
+		return "Check the URL and the credentials in " + keptIn(ch) + ". They may have changed."
 	}
-	return "See whether the service works. nodefence tries again by itself."
+	return "Check that the service is up. nodefence retries automatically."
 }

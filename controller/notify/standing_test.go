@@ -74,11 +74,11 @@ func TestRemedies(t *testing.T) {
 	defer strange.Close()
 	strange.Config.ErrorLog = log.New(io.Discard, "", 0) // it says that we hang up
 	for channel, want := range map[string][]string{
-		"kind: Webhook, url: 'http://127.0.0.1:1/'":                                             {"no connection", "NetworkPolicy"},
-		"kind: Webhook, url: '" + x.plain.URL + "/REMEDIES1'":                                   {"401 (Unauthorized)", "the address and the key in the configuration"},
-		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + missing + "}":                   {"no such file", "the address and the key in the file " + missing},
+		"kind: Webhook, url: 'http://127.0.0.1:1/'":                                             {"cannot connect", "NetworkPolicy"},
+		"kind: Webhook, url: '" + x.plain.URL + "/REMEDIES1'":                                   {"401 (Unauthorized)", "the URL and the credentials in the configuration"},
+		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + missing + "}":                   {"no such file", "the URL and the credentials in the file " + missing},
 		"kind: Webhook, url: '" + strange.URL + "'":                                             {"certificate is not trusted", "the channel's tls"},
-		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + file(t, "nonsense://x/y") + "}": {"none that Shoutrrr understands", "the address and the key in the file "},
+		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + file(t, "nonsense://x/y") + "}": {"not a valid Shoutrrr URL", "the URL and the credentials in the file "},
 	} {
 		b := start(t, "- {name: it, "+channel+"}\n")
 		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
@@ -121,7 +121,7 @@ func TestChannelProvesItself(t *testing.T) {
 		p.behave(takes)
 		await(t, "it is known to work", func() bool { return len(notify.Outages(b.Record())) == 0 })
 		await(t, "people are told that it works again", func() bool {
-			return strings.Contains(b.said(), "true people are told by the channel it again")
+			return strings.Contains(b.said(), `true notifications to channel "it" are working again`)
 		})
 		if _, opened := p.open(); p.station.alerts && p.station.name != "Alertmanager" && opened > 0 {
 			t.Errorf("somebody is paged: %v", p.all())

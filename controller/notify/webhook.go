@@ -60,7 +60,7 @@ func encode(m *outgoing) ([]byte, error) {
 		e.SetSubject(v.Node)
 	}
 	if err := e.SetData(event.ApplicationJSON, data{v, m.text}); err != nil {
-		return nil, fmt.Errorf("the event cannot be written: %w", err)
+		return nil, fmt.Errorf("encode the event: %w", err)
 	}
 	return json.Marshal(e)
 }

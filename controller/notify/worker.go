@@ -109,7 +109,7 @@ func (w *worker) empty(ctx context.Context) bool {
 	for {
 		items, dropped := w.queue.waiting(w.s.Now())
 		if dropped > 0 {
-			w.drop(dropped, fmt.Sprintf("they could not be sent for %s", maxAge))
+			w.drop(dropped, fmt.Sprintf("delivery failed for %s", maxAge))
 		}
 		if fails, _ := w.standing.get(); len(items) == 0 && fails == nil {
 			return true
@@ -229,7 +229,7 @@ func once[T any](ctx context.Context, s Settings, ch *config.Channel, send func(
 func (w *worker) drop(n int, why string) {
 	w.s.Metrics.dropped(w.ch.Name, n)
 	w.standing.lose(n)
-	w.s.Log.Error("notifications are given up", zap.String("channel", w.ch.Name), zap.Int("notifications", n), zap.String("why", why))
+	w.s.Log.Error("dropped notifications", zap.String("channel", w.ch.Name), zap.Int("notifications", n), zap.String("why", why))
 }
 
 // sleep waits, and tells whether ctx has not ended.

@@ -95,8 +95,8 @@ var fleet = map[string]string{
 
 // shown are what single panels show of that: the sum of their first query's results.
 var shown = map[string]float64{
-	"Leads": 1, "Storm": 0, "Silent nodes": 2, "Held": 1, "Longest hold": 1800, "Could be fenced": 0.75,
-	"By failure domain": 1.5, "Reading latency": 0.5, "Until the taint": 52.5, "Until the workloads have left": 67.5, "Until the node is back": 450,
+	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.75,
+	"Fenceable nodes by failure domain": 1.5, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
 }
 
 // TestDashboardShowsTheFleet has Prometheus evaluate each query: every panel has something to

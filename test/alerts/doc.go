@@ -1,6 +1,6 @@
 // Package alerts holds what people watch nodefence with against the program: the table of
 // metrics in docs/metrics.md, the alerts in config/alerts, the dashboard in
-// config/dashboards, and docs/operations.md, which says what to do about each alert.
+// config/dashboards, and docs/runbook.md, which says what to do about each alert.
 //
 // Rules and queries are evaluated by Prometheus' own promtool, on the series in testdata.
 //

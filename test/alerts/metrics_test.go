@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/controller/notify"
 )
 
-var update = flag.Bool("update", false, "write what is made from something else anew")
+var update = flag.Bool("update", false, "regenerate the generated files")
 
 // metric is one that the program has.
 type metric struct {
@@ -83,8 +83,8 @@ func known(t *testing.T) []metric {
 
 const (
 	metricsPage  = "../../docs/metrics.md"
-	metricsBegin = "<!-- made from the program; write it anew with: go test ./test/alerts -run MetricsPage -update -->\n"
-	metricsEnd   = "<!-- end of what is made -->\n"
+	metricsBegin = "<!-- Generated from the code. Regenerate with: go test ./test/alerts -run MetricsPage -update -->\n"
+	metricsEnd   = "<!-- End of generated text. -->\n"
 )
 
 // TestMetricsPage compares the table of docs/metrics.md with the metrics of the program.
@@ -99,7 +99,7 @@ func TestMetricsPage(t *testing.T) {
 		t.Fatalf("%s lacks the lines\n%s%s", metricsPage, metricsBegin, metricsEnd)
 	}
 	var want strings.Builder
-	want.WriteString("| metric | type | labels | unit | what it says |\n|---|---|---|---|---|\n")
+	want.WriteString("| Metric | Type | Labels | Unit | Description |\n|---|---|---|---|---|\n")
 	for _, m := range known(t) {
 		labels := "–"
 		if len(m.labels) > 0 {

@@ -12,7 +12,7 @@ import (
 const (
 	rulesFile    = "../../config/alerts/nodefence.rules"
 	operatorFile = "../../config/alerts/prometheusrule.yaml"
-	runbookURL   = "https://github.com/nodefence/nodefence/blob/main/docs/operations.md#"
+	runbookURL   = "https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#"
 )
 
 // alert is a rule of the file.
@@ -75,7 +75,7 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
-const operatorHead = `# Made from nodefence.rules; write it anew with: go test ./test/alerts -run PrometheusRule -update
+const operatorHead = `# Generated from nodefence.rules. Regenerate with: go test ./test/alerts -run PrometheusRule -update
 apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
@@ -100,6 +100,6 @@ func TestPrometheusRule(t *testing.T) {
 		}
 	}
 	if read(t, operatorFile) != want {
-		t.Errorf("%s has other rules than %s; write it anew with: go test ./test/alerts -run PrometheusRule -update", operatorFile, rulesFile)
+		t.Errorf("%s has other rules than %s; regenerate it with: go test ./test/alerts -run PrometheusRule -update", operatorFile, rulesFile)
 	}
 }

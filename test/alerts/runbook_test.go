@@ -1,7 +1,12 @@
 package alerts
 
 import (
-	"regexp"
+	"cmp"
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -11,9 +16,12 @@ import (
 )
 
 const (
-	runbookPage = "../../docs/operations.md"
-	heldPage    = "../../docs/manual/6-held.md"
-	reasonsPage = "../../docs/reasons.md"
+	runbookPage = "../../docs/runbook.md"
+	// formerPage is the page that rules deployed from earlier builds link to.
+	formerPage  = "../../docs/operations.md"
+	reasonsFile = "../../fencing/reasons.go"
+	holdsBegin  = "<!-- Generated from the reasons in package fencing. Regenerate with: go test ./test/alerts -run HoldTable -update -->\n"
+	holdsEnd    = "<!-- End of generated text. -->\n"
 )
 
 // runbookSections gives the page's text about each alert.
@@ -45,42 +53,121 @@ func TestRunbook(t *testing.T) {
 	}
 }
 
-// noHold are reasons of verdicts that never name a hold. A case with the verdict WordRefuted is held for Contradiction.
-var noHold = []string{string(fencing.ReasonProvedOff), string(fencing.ReasonConfirmedOff), string(fencing.ReasonEnded), string(fencing.ReasonWordRefuted)}
+// formerAlerts are the alerts whose deployed rules link to formerPage.
+var formerAlerts = []string{
+	"NodefenceContradiction", "NodefenceDetachNear", "NodefenceDetachedUnproved", "NodefenceCaseHeld", "NodefenceCaseWaits",
+	"NodefenceNodeFenced", "NodefenceCaseUnusable", "NodefenceAbsent", "NodefenceNoLeader", "NodefenceStorm",
+	"NodefenceNotificationsFailing", "NodefenceConfigurationRefused", "NodefenceTurnsFailing", "NodefenceNotFenceable",
+	"NodefenceCertificateExpires", "NodefenceProviderFailing",
+}
 
-// TestRunbookHasEachHold: whatever a case can be held for is in the table, once, with the
-// severity that people are told of it with.
-func TestRunbookHasEachHold(t *testing.T) {
-	_, table, found := strings.Cut(read(t, heldPage), "\n## What to do tonight\n")
-	if !found {
-		t.Fatal("there is no table")
-	}
-	severities := map[string]string{}
-	for _, row := range regexp.MustCompile(`(?m)^\| (\w+) \| (\[.*?\)) \| `).FindAllStringSubmatch(table, -1) {
-		for _, l := range regexp.MustCompile(`\[(\w+)\]\(\.\./reasons\.md#(\w+)\)`).FindAllStringSubmatch(row[2], -1) {
-			if severities[l[1]] != "" || l[2] != strings.ToLower(l[1]) {
-				t.Errorf("%s is there twice, or leads to %s", l[1], l[2])
-			}
-			severities[l[1]] = row[1]
+// TestFormerLinksReachTheRunbook checks that each old anchor still exists and links to the alert's runbook section.
+func TestFormerLinksReachTheRunbook(t *testing.T) {
+	page, runbook := read(t, formerPage), runbookSections(t)
+	for _, name := range formerAlerts {
+		_, section, _ := strings.Cut(page, "\n### "+name+"\n")
+		section, _, _ = strings.Cut(section, "\n#")
+		if !strings.Contains(section, "](runbook.md#"+strings.ToLower(name)+")") {
+			t.Errorf("%s has no section %s that links to the runbook", formerPage, name)
+		}
+		if runbook[name] == "" {
+			t.Errorf("%s has no section %s", runbookPage, name)
 		}
 	}
-	holds := 0
-	for _, part := range strings.Split(read(t, reasonsPage), "\n## ")[1:] {
-		if !strings.HasPrefix(part, "Reasons of verdicts\n") && !strings.HasPrefix(part, "Reasons of holds ") {
-			continue
+}
+
+// TestRunbookHasTheEmergencyStop checks that the runbook gives the command together with its limit.
+func TestRunbookHasTheEmergencyStop(t *testing.T) {
+	_, section, _ := strings.Cut(read(t, runbookPage), "\n## Stop nodefence\n")
+	section, _, _ = strings.Cut(section, "\n## ")
+	for _, want := range []string{"nodefence pause --all --for ", "does not stop an armed watchdog", "nodefence resume --all"} {
+		if !strings.Contains(section, want) {
+			t.Errorf("the section on stopping nodefence lacks %q", want)
 		}
-		for _, h := range regexp.MustCompile(`(?m)^### (\w+)$`).FindAllStringSubmatch(part, -1) {
-			if slices.Contains(noHold, h[1]) {
-				continue
-			}
-			holds++
-			hold := fencing.Hold{Reason: fencing.Reason(h[1])}
-			if want := strings.ToLower(hold.Alert(time.Time{}).Severity.String()); severities[h[1]] != want {
-				t.Errorf("%s has the severity %q in %s; people are told of it as %s", h[1], severities[h[1]], heldPage, want)
+	}
+}
+
+// noHold lists the verdict reasons that never hold a case. A case with the verdict WordRefuted is held for Contradiction.
+var noHold = []fencing.Reason{fencing.ReasonProvedOff, fencing.ReasonConfirmedOff, fencing.ReasonEnded, fencing.ReasonWordRefuted}
+
+// holdReasons returns the reasons for which a case can be held, the most severe first. Package fencing groups its
+// reasons only by const block, so this function reads the verdict block and the hold block from the source.
+func holdReasons(t *testing.T) []fencing.Reason {
+	t.Helper()
+	file, err := parser.ParseFile(token.NewFileSet(), reasonsFile, read(t, reasonsFile), 0)
+	if err != nil {
+		t.Fatal(err)
+	}
+	// OffWhileReady is declared with the reasons for healthy nodes, but is a verdict's reason too.
+	all := []fencing.Reason{fencing.ReasonOffWhileReady}
+	for _, decl := range file.Decls {
+		if block, ok := decl.(*ast.GenDecl); ok && block.Tok == token.CONST {
+			if reasons := declaredIn(block); slices.Contains(reasons, fencing.ReasonUnreachable) || slices.Contains(reasons, fencing.ReasonBudget) {
+				all = append(all, reasons...)
 			}
 		}
 	}
-	if holds < 40 || len(severities) != holds {
-		t.Errorf("%d reasons to hold a case, %d in the table", holds, len(severities))
+	all = slices.DeleteFunc(all, func(r fencing.Reason) bool { return slices.Contains(noHold, r) })
+	if len(all) < 40 {
+		t.Fatalf("found only %d hold reasons in %s", len(all), reasonsFile)
+	}
+	slices.SortFunc(all, func(a, b fencing.Reason) int {
+		return cmp.Or(cmp.Compare(severityOf(b), severityOf(a)), cmp.Compare(a, b))
+	})
+	return slices.Compact(all)
+}
+
+// declaredIn returns the values of the string constants in a const block.
+func declaredIn(block *ast.GenDecl) (reasons []fencing.Reason) {
+	ast.Inspect(block, func(n ast.Node) bool {
+		if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
+			reasons = append(reasons, fencing.Reason(strings.Trim(literal.Value, `"`)))
+		}
+		return true
+	})
+	return reasons
+}
+
+// severityOf returns the severity at which a hold is reported.
+func severityOf(r fencing.Reason) fencing.Severity {
+	return fencing.Hold{Reason: r}.Alert(time.Time{}).Severity
+}
+
+// TestHoldTable compares the runbook's table of hold reasons with package fencing. With -update it rewrites the table.
+func TestHoldTable(t *testing.T) {
+	head, rest, begins := strings.Cut(read(t, runbookPage), holdsBegin)
+	got, tail, ends := strings.Cut(rest, holdsEnd)
+	if !begins || !ends {
+		t.Fatalf("%s lacks the lines\n%s%s", runbookPage, holdsBegin, holdsEnd)
+	}
+	cell := strings.NewReplacer("|", `\|`, "<", "&lt;", "\n", " ")
+	var want strings.Builder
+	want.WriteString("| Reason | Severity | Meaning | What to do |\n|---|---|---|---|\n")
+	for _, r := range holdReasons(t) {
+		text, _ := r.Text()
+		if text.Sentence == "" || r.Remedy("") == "" {
+			t.Errorf("%s lacks a sentence or a remedy", r)
+		}
+		fmt.Fprintf(&want, "| [%s](reasons.md#%s) | %s | %s | %s |\n", r, strings.ToLower(string(r)),
+			strings.ToLower(severityOf(r).String()), cell.Replace(text.Sentence), cell.Replace(r.Remedy("")))
+	}
+	if *update {
+		if err := os.WriteFile(runbookPage, []byte(head+holdsBegin+want.String()+holdsEnd+tail), 0o644); err != nil {
+			t.Fatal(err)
+		}
+		return
+	}
+	if got != want.String() {
+		t.Errorf("the table in %s is out of date; regenerate it with: go test ./test/alerts -run HoldTable -update", runbookPage)
+	}
+}
+
+// TestCriticalHolds guards the text of the critical NodefenceCaseHeld alert, which describes WordDoubted.
+// Contradiction has its own alert.
+func TestCriticalHolds(t *testing.T) {
+	for _, r := range holdReasons(t) {
+		if severityOf(r) == fencing.Critical && r != fencing.ReasonContradiction && r != fencing.ReasonWordDoubted {
+			t.Errorf("%s is critical; update NodefenceCaseHeld in %s and in the runbook to describe it", r, rulesFile)
+		}
 	}
 }

@@ -15,9 +15,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "A machine that was called off was running"
-        description: "1 node(s): workloads may have run twice. Check their data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecontradiction
+        summary: "Possible split brain: a machine reported as off was still running"
+        description: "Workloads of 1 node(s) may have run twice and damaged data. Stop duplicates (if unsure, power the machine off), then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
   - {eval_time: 7m, alertname: NodefenceContradiction, exp_alerts: []}
 
 - name: Kubernetes' own deadline comes nearer, and the machine is proved off in time
@@ -31,9 +31,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "Kubernetes will detach a volume without proof"
-        description: "In 4m 0s, whatever its machine does. Power the machine off by hand now. kubectl get fencingcases -o wide"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachnear
+        summary: "Volume is about to be detached from a node that may still be running"
+        description: "Kubernetes force-detaches it in 4m 0s. Two machines could then write to it. Power the node's machine off now. Run: kubectl get fencingcases -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
   - {eval_time: 8m, alertname: NodefenceDetachNear, exp_alerts: []}
 
 - name: a volume was detached, and a controller that has just started tells it; another alert is no such
@@ -48,17 +48,17 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "Kubernetes has detached a volume without proof"
-        description: "If the machine ran, two may have written to the volume. Make sure that it is off, then check the data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachedunproved
+        summary: "Volume was detached from a node that may still have been running"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - eval_time: 60m
     alertname: NodefenceDetachedUnproved
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "Kubernetes has detached a volume without proof"
-        description: "If the machine ran, two may have written to the volume. Make sure that it is off, then check the data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachedunproved
+        summary: "Volume was detached from a node that may still have been running"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - {eval_time: 70m, alertname: NodefenceDetachedUnproved, exp_alerts: []}
 
 - name: a volume was detached for the second time
@@ -72,9 +72,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "Kubernetes has detached a volume without proof"
-        description: "If the machine ran, two may have written to the volume. Make sure that it is off, then check the data. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencedetachedunproved
+        summary: "Volume was detached from a node that may still have been running"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - {eval_time: 135m, alertname: NodefenceDetachedUnproved, exp_alerts: []}
 
 - name: cases are held, each told by how bad it is, and once
@@ -93,40 +93,40 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Look at a machine now: WordDoubted"
-        description: "1 case(s): workloads may run twice. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "Possible split brain on a tainted node: WordDoubted"
+        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
   - eval_time: 2m
     alertname: NodefenceCaseHeld
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Look at a machine now: WordDoubted"
-        description: "1 case(s): workloads may run twice. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "Possible split brain on a tainted node: WordDoubted"
+        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:
-        summary: "A silent node needs a person: Unreachable"
-        description: "2 case(s) cannot go on, and the workloads stay where they are. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "An unresponsive node needs your action: Unreachable"
+        description: "nodefence is blocked on 2 node(s). Workloads that are still on them cannot fail over. For the node names, the cause and the fix, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
   - eval_time: 6m
     alertname: NodefenceCaseHeld
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Look at a machine now: WordDoubted"
-        description: "1 case(s): workloads may run twice. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "Possible split brain on a tainted node: WordDoubted"
+        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:
-        summary: "A silent node needs a person: Unreachable"
-        description: "2 case(s) cannot go on, and the workloads stay where they are. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "An unresponsive node needs your action: Unreachable"
+        description: "nodefence is blocked on 2 node(s). Workloads that are still on them cannot fail over. For the node names, the cause and the fix, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: info, reason: ObserveOnly}
       exp_annotations:
-        summary: "A silent node is left as it is: ObserveOnly"
-        description: "3 case(s). kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseheld
+        summary: "An unresponsive node is not being fenced: ObserveOnly"
+        description: "nodefence is deliberately not acting on 3 node(s), so workloads on them do not fail over. This is usually expected. For details, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
 
 - name: a BMC that answers again at once is no news
   interval: 1m
@@ -148,9 +148,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, reason: Paused}
       exp_annotations:
-        summary: "A silent node is left alone for long: Paused"
-        description: "For 31m 0s so far. Is that still meant? kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecasewaits
+        summary: "Fencing has been blocked for over 30 minutes: Paused"
+        description: "An unresponsive node's workloads have waited 31m 0s to fail over. Check whether the block is still intended. For details, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecasewaits
 
 - name: a node is fenced and comes back
   interval: 1m
@@ -166,17 +166,17 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "1 node(s) fenced"
-        description: "Their machines were proved off, and their workloads move. Repair the machines by day. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenodefenced
+        summary: "1 node(s) fenced and marked out of service"
+        description: "Their machines were proved or confirmed off, so their workloads fail over. Capacity is reduced. Repair the machines during working hours. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
   - eval_time: 6m
     alertname: NodefenceNodeFenced
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "1 node(s) fenced"
-        description: "Their machines were proved off, and their workloads move. Repair the machines by day. kubectl get fencingcases"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenodefenced
+        summary: "1 node(s) fenced and marked out of service"
+        description: "Their machines were proved or confirmed off, so their workloads fail over. Capacity is reduced. Repair the machines during working hours. Run: kubectl get fencingcases"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
   - {eval_time: 7m, alertname: NodefenceNodeFenced, exp_alerts: []}
 
 - name: somebody has edited a case, and deletes it
@@ -191,7 +191,7 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "A FencingCase cannot be read"
-        description: "Nothing is done about 1 node(s) until their cases are deleted. kubectl events -n default --types=Warning"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecaseunusable
+        summary: "A FencingCase is invalid and blocks fencing of its node"
+        description: "nodefence will not fence 1 node(s) until you delete their invalid FencingCases. To find the cases, run: kubectl events -n default --types=Warning"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseunusable
   - {eval_time: 3m, alertname: NodefenceCaseUnusable, exp_alerts: []}

@@ -16,9 +16,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "No nodefence runs"
-        description: "Dead nodes are not fenced; or Prometheus cannot read the metrics. kubectl -n nodefence get pods"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceabsent
+        summary: "nodefence is down, or Prometheus cannot scrape it"
+        description: "No metrics for 5 minutes. If nodefence is down, failed nodes are not fenced and their workloads stay stuck. Check its pods: kubectl -n nodefence get pods"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceabsent
 
 - name: the lead goes over in time, and later does not
   interval: 1m
@@ -34,9 +34,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "No nodefence leads"
-        description: "Dead nodes are not fenced. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenoleader
+        summary: "nodefence has had no leader for 2 minutes"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
 
 - name: a switch fails
   interval: 1m
@@ -50,9 +50,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical}
       exp_annotations:
-        summary: "Many nodes are silent at once"
-        description: "No machine is powered off. Look at the network and the control plane first. kubectl events -n default --for namespace/nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencestorm
+        summary: "Many nodes are unresponsive at the same time"
+        description: "Their workloads may be down. nodefence has suspended power-offs. Check the network, power and control plane first. Run: kubectl events -n default --for namespace/nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencestorm
   - {eval_time: 3m, alertname: NodefenceStorm, exp_alerts: []}
 
 - name: one channel fails for a while; the other one does once
@@ -67,9 +67,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, channel: pager}
       exp_annotations:
-        summary: "Messages do not reach pager"
-        description: "People may not learn what nodefence does. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenotificationsfailing
+        summary: "nodefence notifications to channel pager are failing"
+        description: "Fencing continues, but you may miss its alerts. Check the channel's URL, credentials and network access. For the error and any open cases, run: nodefence status"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotificationsfailing
   - {eval_time: 40m, alertname: NodefenceNotificationsFailing, exp_alerts: []}
 
 - name: a change is refused, and corrected
@@ -84,9 +84,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "A changed configuration was refused"
-        description: "The former one is in force, and a pod that restarts will not start. kubectl events -n default --for namespace/nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceconfigurationrefused
+        summary: "nodefence rejected an invalid configuration change"
+        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix the file. For the error, run: kubectl events -n default --for namespace/nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceconfigurationrefused
   - {eval_time: 3m, alertname: NodefenceConfigurationRefused, exp_alerts: []}
 
 - name: a few calls fail, then all
@@ -100,6 +100,6 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "nodefence's calls to the API server fail"
-        description: "60 times in 10 minutes: cases may stand still. kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceturnsfailing
+        summary: "nodefence's requests to the API server are failing"
+        description: "60 errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing

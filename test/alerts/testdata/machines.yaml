@@ -17,9 +17,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:
-        summary: "5 machine(s) could not be fenced: Unreachable"
-        description: "If their nodes fail now, their workloads stay stuck. kubectl get fencingmachines"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencenotfenceable
+        summary: "5 healthy node(s) cannot be fenced: Unreachable"
+        description: "Nothing is down yet. If these nodes fail, their workloads will not fail over automatically. Fix the cause shown by: kubectl get fencingmachines -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotfenceable
 
 - name: certificates end soon
   interval: 1m
@@ -32,9 +32,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning}
       exp_annotations:
-        summary: "Certificates of 4 machine(s) expire soon"
-        description: "From then on the machines cannot be fenced. kubectl get fencingmachines -o wide"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefencecertificateexpires
+        summary: "BMC or provider certificates of 4 node(s) expire soon"
+        description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
 
 - name: one provider's account is locked; of the other one a single machine does not answer
   interval: 1m
@@ -50,9 +50,9 @@ tests:
     exp_alerts:
     - exp_labels: {severity: warning, provider: bmcs}
       exp_annotations:
-        summary: "Provider bmcs answers for no machine"
-        description: "None of its machines could be fenced. nodefence check --config FILE"
-        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/operations.md#nodefenceproviderfailing
+        summary: "nodefence gets no power state from provider bmcs"
+        description: "All readings failed for 35 minutes, so this provider cannot fence its nodes. Check its credentials and network access. Run: nodefence check --config FILE"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceproviderfailing
 
 - name: a provider that is not asked does not fail
   interval: 1m
