@@ -109,11 +109,13 @@ func (c *Controller) summarize(ctx context.Context, name string) error {
 // summaryOf leaves out the evidence and all but the end of the timeline. What it was for the workloads stays.
 func summaryOf(s *v1alpha1.FencingCaseStatus, now time.Time) v1alpha1.FencingCaseStatus {
 	at := metav1.NewMicroTime(now)
-	return v1alpha1.FencingCaseStatus{
+	summary := v1alpha1.FencingCaseStatus{
 		State: s.State, Group: s.Group, OpenedAt: s.OpenedAt, ClosedAt: s.ClosedAt, Verdict: s.Verdict, PowerOff: s.PowerOff, PowerOn: s.PowerOn,
 		Taint: s.Taint, Requests: s.Requests, Timeline: s.Timeline[max(0, len(s.Timeline)-1):], SummarizedAt: &at,
 		Workloads: s.Workloads, WorkloadsTotal: s.WorkloadsTotal, Namespaces: s.Namespaces, Watchdogs: s.WatchdogProviders(),
 	}
+	summary.SetOutcome()
+	return summary
 }
 
 // answeredRequests leaves out what an open case leans on: the last look reads it again. A

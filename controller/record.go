@@ -223,4 +223,5 @@ func setConditions(s *v1alpha1.FencingCaseStatus, kase fencing.Case) {
 	tainted := !kase.Taint.AppliedAt.IsZero() && kase.Taint.RemovedAt.IsZero()
 	set("Tainted", tainted, kase.State.String(), "")
 	set("Evacuated", !kase.Taint.EvacuatedAt.IsZero(), kase.State.String(), "")
+	s.SetOutcome()
 }

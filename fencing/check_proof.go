@@ -88,7 +88,7 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 // troubleAt returns when the source's BMC last had trouble: as recorded, or as another path to it has shown since then.
 func (k *checker) troubleAt(s Source, since time.Time) time.Time {
 	for _, other := range k.o.Sources {
-		if e, _ := k.newest(other); s.Host != "" && other.Host == s.Host && e.Failure.Kind != NoFailure && e.AnsweredAt.After(since) {
+		if e, _ := k.newest(other); s.Host != "" && other.Host == s.Host && e.Failure.Kind != NoFailure && !e.Failure.Throttled && e.AnsweredAt.After(since) {
 			return e.AnsweredAt
 		}
 	}

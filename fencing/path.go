@@ -66,11 +66,12 @@ func (h PathRecord) WrongSince(n NodeFacts, l LeaseFacts) time.Time {
 // awakeAfter is longer than a BMC needs after its own restart to learn its machine's power state.
 const awakeAfter = 10 * time.Minute
 
-// TroubleAt returns when the reading shows that the provider may have restarted, or zero. Any failure counts, because a
-// restarting service may refuse connections, time out or return errors. Afterwards it may report a running machine as off (S1).
+// TroubleAt returns when the reading shows that the provider may have restarted, or zero. Any failure but a rate limit
+// counts, because a restarting service may refuse connections, time out or return errors. Afterwards it may report a running
+// machine as off (S1).
 func (r Reading) TroubleAt() time.Time {
 	switch {
-	case r.Failed():
+	case r.Failed() && !r.Failure.Throttled:
 		return r.AnsweredAt
 	case r.Power == Off && r.Hints.Awake > 0 && r.Hints.Awake < awakeAfter:
 		return r.AnsweredAt.Add(-r.Hints.Awake)

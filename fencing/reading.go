@@ -104,6 +104,8 @@ type Failure struct {
 	// RetryAfter is how long the provider asked to be left alone; zero when it
 	// did not ask.
 	RetryAfter time.Duration
+	// Throttled is set if a rate limit rejected the request. Unlike other failures, it does not suggest a restart.
+	Throttled bool `json:",omitzero"`
 }
 
 // FailureKind classifies failures of providers.

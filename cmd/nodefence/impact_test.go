@@ -69,12 +69,12 @@ func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 func TestImpact(t *testing.T) {
 	kubeconfig := pagedServer(t, "")
 	for args, want := range map[string]string{
-		"a":               "If a lost its power now, 1 workload would lose 1 pod.",
-		"a b":             "If a and b lost their power now, 2 workloads would lose 2 pods.",
-		"-l rack=rb":      "If b lost its power now, 1 workload would lose 1 pod.",
-		"b -n team-a":     "If b lost its power now, no workload would lose a pod.",
+		"a":               "If a lost power now, 1 workload would lose 1 pod.",
+		"a b":             "If a and b lost power now, 2 workloads would lose 2 pods.",
+		"-l rack=rb":      "If b lost power now, 1 workload would lose 1 pod.",
+		"b -n team-a":     "If b lost power now, no workload would lose a pod.",
 		"--each":          "Pod team-b/alone",
-		"--each -n other": "Of 2 nodes the loss stops no workload",
+		"--each -n other": "2 nodes whose loss would stop no workload",
 	} {
 		out, errs, err := run(t, append([]string{"impact", "--kubeconfig", kubeconfig}, strings.Fields(args)...)...)
 		if err != nil || errs != "" || !strings.Contains(out, want) {

@@ -33,7 +33,7 @@ groups:
 		sent   int
 	}{
 		{[]string{"yes-hook"}, 0, "yes-hook: sent", 1},
-		{nil, exitFindings, "no-hook: not sent: it answers with status 403", 2},
+		{nil, exitFindings, "no-hook: not sent: the service returned status 403", 2},
 		{[]string{"other"}, exitFailure, "the configuration has yes-hook, no-hook", 0},
 	} {
 		got = 0

@@ -97,9 +97,9 @@ func TestOwnersAskThePage(t *testing.T) {
 	ca := file(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw})))
 	kubeconfig := ownersKubeconfig(t, "https://127.0.0.1:1")
 	for args, want := range map[string][]string{
-		"status":                            {"deployment/web", "Insufficient memory", "Over in shop", "statefulset/db"},
-		"history -n shop --workload sts/db": {"statefulset/db", "noticed 15s, proved 35s, released", "2s, detached 8s, started 20s", "80s", "node-1-c9808f3396"},
-		"report node-1-c9808f3396 --namespace shop": {"## statefulset/db", "node-1 was proved off", "run again on node-2", "## deployment/web"},
+		"status":                            {"deployment/web", "Insufficient memory", "Recent outages in shop", "statefulset/db"},
+		"history -n shop --workload sts/db": {"statefulset/db", "detected 15s, proved 35s,", "pods deleted 2s, detached 8s,", "started 20s", "80s", "node-1-c9808f3396"},
+		"report node-1-c9808f3396 --namespace shop": {"## statefulset/db", "node-1 was proved off", "running again on node-2", "## deployment/web"},
 	} {
 		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig, "--server", p.URL, "--server-ca", ca)...)
 		if err != nil || errs != "" {

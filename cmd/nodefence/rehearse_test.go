@@ -273,7 +273,7 @@ func TestRehearseForPeople(t *testing.T) {
 	if err != nil || errs != "" {
 		t.Fatalf("%v\n%s", err, errs)
 	}
-	for _, want := range []string{"1:15 after a loss of power", "what would be done in mode Confirm", "0:50   the node is called not Ready", "shop/db-0", "renewed every 10 s", "3 of 3 readings worked", "Nothing was changed", "Nothing of it would happen now: no controller leads in the namespace nodefence", "StatefulSet shop/db"} {
+	for _, want := range []string{"1:15 (min:s) after a power loss", "would do in Confirm mode", "0:50   the node is marked NotReady", "shop/db-0", "renewed every 10 s", "3 of 3 readings succeeded", "Nothing was changed", "Nothing of it would happen now: no controller leads in the namespace nodefence", "StatefulSet shop/db"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
@@ -299,18 +299,18 @@ func TestRehearseForPeople(t *testing.T) {
 	if strings.Contains(story, "PowerState=") {
 		t.Errorf("the scenario has raw answers of a machine that was on:\n%s", story)
 	}
-	for leader, want := range map[string]string{"nodefence-1-17": "1:28 after a loss of power", "nodefence-2-17": "1:15 after a loss of power"} {
+	for leader, want := range map[string]string{"nodefence-1-17": "1:28 (min:s) after a power loss", "nodefence-2-17": "1:15 (min:s) after a power loss"} {
 		h.leader = leader
 		if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller leads") {
 			t.Errorf("where %s leads: %v, want %q\n%s", leader, err, want, out)
 		}
 	}
 	h.nodes[1].Labels = map[string]string{"node-role.kubernetes.io/control-plane": ""}
-	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "1:40  ") || !strings.Contains(out, "not Ready after 1m40s") {
+	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "1:40  ") || !strings.Contains(out, "NotReady after 1m40s") {
 		t.Errorf("where kube-controller-manager can be seen: %v\n%s", err, out)
 	}
 	h.idle = true
-	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "nothing that would have to leave") {
+	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "has nothing to fail over") {
 		t.Errorf("of a node without workloads: %v\n%s", err, out)
 	}
 }
@@ -324,11 +324,11 @@ func TestNotRehearsed(t *testing.T) {
 		want   string
 	}{
 		"no such node":  {"node-9", func(*theatre) {}, `there is no node "node-9"`},
-		"capitals":      {"Node-1", func(*theatre) {}, `there is no node "Node-1"; there is "node-1"`},
+		"capitals":      {"Node-1", func(*theatre) {}, `there is no node "Node-1"; did you mean "node-1"?`},
 		"no group":      {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
-		"not Ready":     {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has failed already"},
-		"silent":        {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is silent already"},
-		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", dead)) }, "node node-1 is back, and its last case is open still"},
+		"not Ready":     {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
+		"silent":        {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
+		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", dead)) }, "node node-1 has recovered, but its last case is still open"},
 		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "accepts 1 arg(s)"},
 	} {
 		t.Run(name, func(t *testing.T) {

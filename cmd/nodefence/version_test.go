@@ -66,7 +66,7 @@ func TestBuildIsMeasured(t *testing.T) {
 		t.Fatal(err)
 	}
 	b := thisBuild()
-	want := "# HELP nodefence_build_info Always 1; the labels say which build runs.\n# TYPE nodefence_build_info gauge\n" +
+	want := "# HELP nodefence_build_info Always 1. The labels identify the running build.\n# TYPE nodefence_build_info gauge\n" +
 		`nodefence_build_info{commit="` + b.Commit + `",go_version="` + b.GoVersion + `",version="` + b.Version + "\"} 1\n"
 	if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "nodefence_build_info"); err != nil {
 		t.Error(err)

@@ -187,16 +187,16 @@ func TestReplaySaves(t *testing.T) {
 // TestReplayAll: what another policy would have done is seen for all cases at once.
 func TestReplayAll(t *testing.T) {
 	kubeconfig, _ := nightServer(t, true)
-	if out, _, err := run(t, "replay", "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "go another way now: 0 of ") {
+	if out, _, err := run(t, "replay", "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "would now differ: 0 of ") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	cfg := file(t, "nodefence.yaml", observing)
 	out, _, err := run(t, "replay", "--config", cfg, "--kubeconfig", kubeconfig)
-	if status(err) != exitFindings || strings.Count(out, "\nnode-1-") != 1 || !strings.Contains(out, "→ Taint") || strings.Contains(out, "now: 0 of") {
+	if status(err) != exitFindings || strings.Count(out, "\nnode-1-") != 1 || !strings.Contains(out, "→ Taint") || strings.Contains(out, "differ: 0 of") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	others := file(t, "others.yaml", strings.ReplaceAll(observing, "name: workers", "name: others"))
-	if out, _, err := run(t, "replay", "--config", others, "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "Left out") || !strings.Contains(out, "now: 0 of 0") {
+	if out, _, err := run(t, "replay", "--config", others, "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "Cases skipped") || !strings.Contains(out, "differ: 0 of 0") {
 		t.Errorf("%v\n%s", err, out)
 	}
 	if _, _, err := run(t, "replay", "--save", "x", "--kubeconfig", kubeconfig); status(err) != exitFailure {

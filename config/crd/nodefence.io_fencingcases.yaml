@@ -26,10 +26,10 @@ spec:
     - jsonPath: .status.state
       name: State
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Closed")].reason
+    - jsonPath: .status['outcome','verdict'].kind
       name: Verdict
       type: string
-    - jsonPath: .status.conditions[?(@.type=="Proved")].reason
+    - jsonPath: .status['outcome','verdict'].reason
       name: Reason
       type: string
     - jsonPath: .status.hold.reason
@@ -140,7 +140,7 @@ spec:
             - nodeUID
             type: object
             x-kubernetes-validations:
-            - message: a case is about one incident of one node for good
+            - message: the spec of a FencingCase is immutable
               rule: self == oldSelf
           status:
             description: Current state of the case, with its evidence and history.
@@ -151,10 +151,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  Proved is true if the verdict is Off. Its reason is the verdict's reason or, in a closed case, the reason for
-                  closing. Held is true if the case is blocked. Tainted is true while the node has this case's taint. Evacuated is
-                  true once all pods and volumes that had to leave the node are gone. Closed is true if the case has ended. Its reason
-                  is the verdict while the case is open, and then the outcome: Fenced or NotFenced.
+                  Proved is true if the verdict is Off. Held is true if the case is blocked. Tainted is true while the node has this
+                  case's taint. Evacuated is true once all pods and volumes that had to leave the node are gone.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -466,6 +464,21 @@ spec:
                 description: When the case was opened.
                 format: date-time
                 type: string
+              outcome:
+                description: How the case ended. Absent while it is open, and if an
+                  earlier version closed it.
+                properties:
+                  kind:
+                    description: Fenced if the node was tainted, otherwise NotFenced.
+                    maxLength: 63
+                    type: string
+                  reason:
+                    description: Why the case was closed.
+                    maxLength: 63
+                    type: string
+                required:
+                - kind
+                type: object
               powerOff:
                 description: Attempts by nodefence to power the machine off.
                 properties:
@@ -504,6 +517,10 @@ spec:
                         description: How long the provider asked nodefence to wait
                           before retrying.
                         type: string
+                      throttled:
+                        description: True if the request was rejected by a rate limit,
+                          which does not suggest that the provider has restarted.
+                        type: boolean
                     required:
                     - kind
                     type: object
@@ -556,6 +573,10 @@ spec:
                         description: How long the provider asked nodefence to wait
                           before retrying.
                         type: string
+                      throttled:
+                        description: True if the request was rejected by a rate limit,
+                          which does not suggest that the provider has restarted.
+                        type: boolean
                     required:
                     - kind
                     type: object
@@ -940,6 +961,11 @@ spec:
                                 description: How long the provider asked nodefence
                                   to wait before retrying.
                                 type: string
+                              throttled:
+                                description: True if the request was rejected by a
+                                  rate limit, which does not suggest that the provider
+                                  has restarted.
+                                type: boolean
                             required:
                             - kind
                             type: object

@@ -143,14 +143,13 @@ spec:
             - requestedBy
             type: object
             x-kubernetes-validations:
-            - message: 'a request does not change: make another one'
+            - message: a FencingRequest is immutable; create a new one
               rule: self == oldSelf
-            - message: nodeName is needed
+            - message: nodeName is required
               rule: self.action == 'Pause' || has(self.nodeName)
-            - message: 'a pause needs until: one that is forgotten would leave the
-                nodes alone for good'
+            - message: until is required for a pause, so that a forgotten pause expires
               rule: self.action != 'Pause' || has(self.until)
-            - message: nodeName and group exclude each other
+            - message: nodeName and group are mutually exclusive
               rule: '!has(self.nodeName) || !has(self.group)'
           status:
             description: The response from nodefence.

@@ -83,7 +83,7 @@ func fromFailure(f fencing.Failure) *Failure {
 	if f.Kind == fencing.NoFailure {
 		return nil
 	}
-	out := &Failure{Kind: f.Kind.String(), Message: f.Message}
+	out := &Failure{Kind: f.Kind.String(), Message: f.Message, Throttled: f.Throttled}
 	if f.RetryAfter > 0 {
 		out.RetryAfter = &metav1.Duration{Duration: f.RetryAfter}
 	}
@@ -170,7 +170,7 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 	if f == nil {
 		return out
 	}
-	out.Message = f.Message
+	out.Message, out.Throttled = f.Message, f.Throttled
 	r.text(path+".kind", &out.Kind, f.Kind)
 	if f.Kind == "" {
 		// A failure without a kind would pass for a reading that did not fail (S2).

@@ -15,8 +15,8 @@ import (
 // +kubebuilder:selectablefield:JSONPath=`.status.state`
 // +kubebuilder:printcolumn:name="Node",type=string,JSONPath=`.spec.nodeName`
 // +kubebuilder:printcolumn:name="State",type=string,JSONPath=`.status.state`
-// +kubebuilder:printcolumn:name="Verdict",type=string,JSONPath=`.status.conditions[?(@.type=="Closed")].reason`
-// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status.conditions[?(@.type=="Proved")].reason`
+// +kubebuilder:printcolumn:name="Verdict",type=string,JSONPath=`.status['outcome','verdict'].kind`
+// +kubebuilder:printcolumn:name="Reason",type=string,JSONPath=`.status['outcome','verdict'].reason`
 // +kubebuilder:printcolumn:name="Held",type=string,JSONPath=`.status.hold.reason`
 // +kubebuilder:printcolumn:name="Since",type=date,JSONPath=`.status.openedAt`
 // +kubebuilder:printcolumn:name="Detach",type=string,priority=1,JSONPath=`.status.detach.at`
@@ -55,7 +55,7 @@ type FencingCaseList struct {
 
 // FencingCaseSpec identifies the node and the boot that a case is about.
 //
-// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a case is about one incident of one node for good"
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="the spec of a FencingCase is immutable"
 type FencingCaseSpec struct {
 	// Name of the Node.
 	// +kubebuilder:validation:MinLength=1
@@ -109,6 +109,9 @@ type FencingCaseStatus struct {
 	// describe the machine's current state.
 	// +optional
 	Verdict *Verdict `json:"verdict,omitempty"`
+	// How the case ended. Absent while it is open, and if an earlier version closed it.
+	// +optional
+	Outcome *Outcome `json:"outcome,omitempty"`
 	// Why the case is held (blocked). Absent if the case is not held.
 	// +optional
 	Hold *Hold `json:"hold,omitempty"`
@@ -173,10 +176,8 @@ type FencingCaseStatus struct {
 	// +optional
 	// +listType=atomic
 	Watchdogs []string `json:"watchdogs,omitempty"`
-	// Proved is true if the verdict is Off. Its reason is the verdict's reason or, in a closed case, the reason for
-	// closing. Held is true if the case is blocked. Tainted is true while the node has this case's taint. Evacuated is
-	// true once all pods and volumes that had to leave the node are gone. Closed is true if the case has ended. Its reason
-	// is the verdict while the case is open, and then the outcome: Fenced or NotFenced.
+	// Proved is true if the verdict is Off. Held is true if the case is blocked. Tainted is true while the node has this
+	// case's taint. Evacuated is true once all pods and volumes that had to leave the node are gone.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

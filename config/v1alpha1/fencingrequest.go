@@ -47,10 +47,10 @@ const Pause = "Pause"
 
 // FencingRequestSpec describes what an operator requests.
 //
-// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a request does not change: make another one"
-// +kubebuilder:validation:XValidation:rule="self.action == 'Pause' || has(self.nodeName)",message="nodeName is needed"
-// +kubebuilder:validation:XValidation:rule="self.action != 'Pause' || has(self.until)",message="a pause needs until: one that is forgotten would leave the nodes alone for good"
-// +kubebuilder:validation:XValidation:rule="!has(self.nodeName) || !has(self.group)",message="nodeName and group exclude each other"
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="a FencingRequest is immutable; create a new one"
+// +kubebuilder:validation:XValidation:rule="self.action == 'Pause' || has(self.nodeName)",message="nodeName is required"
+// +kubebuilder:validation:XValidation:rule="self.action != 'Pause' || has(self.until)",message="until is required for a pause, so that a forgotten pause expires"
+// +kubebuilder:validation:XValidation:rule="!has(self.nodeName) || !has(self.group)",message="nodeName and group are mutually exclusive"
 type FencingRequestSpec struct {
 	// Requested action. ConfirmOff confirms manually that the machine is off. PowerOff powers the machine off now. Release
 	// removes nodefence's taint from the node. Trust trusts a provider again after a false reading. Retire declares that

@@ -1,37 +1,29 @@
 package v1alpha1
 
-import (
-	apimeta "k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+import "github.com/nodefence/nodefence/fencing"
 
-	"github.com/nodefence/nodefence/fencing"
-)
+// Outcome is how a case ended. Its fields have the names of a verdict's, so that one kubectl column can show either.
+type Outcome struct {
+	// Fenced if the node was tainted, otherwise NotFenced.
+	// +kubebuilder:validation:MaxLength=63
+	Kind string `json:"kind"`
+	// Why the case was closed.
+	// +optional
+	// +kubebuilder:validation:MaxLength=63
+	Reason string `json:"reason,omitempty"`
+}
 
-// SetOutcome updates the conditions behind the Verdict and Reason columns of kubectl get. The columns show the verdict of
-// an open case and the outcome of a closed case. They read conditions because a column's JSONPath cannot choose between
-// two fields. Call SetOutcome after the other conditions are set.
+// SetOutcome derives Outcome from the rest of the status.
 func (s *FencingCaseStatus) SetOutcome() {
+	s.Outcome = nil
 	if s.State != fencing.Closed.String() {
-		open := metav1.Condition{Type: "Closed", Status: metav1.ConditionFalse, Reason: fencing.Unverifiable.String()}
-		if s.Verdict != nil {
-			open.Reason = s.Verdict.Kind
-		}
-		apimeta.SetStatusCondition(&s.Conditions, open)
 		return
 	}
-	closedAt := metav1.NewTime(when(s.ClosedAt))
-	closed := metav1.Condition{Type: "Closed", Status: metav1.ConditionTrue, Reason: "NotFenced", LastTransitionTime: closedAt}
+	s.Outcome = &Outcome{Kind: "NotFenced"}
 	if s.Taint != nil && s.Taint.AppliedAt != nil {
-		closed.Reason = "Fenced"
+		s.Outcome.Kind = "Fenced"
 	}
-	apimeta.SetStatusCondition(&s.Conditions, closed)
-	if len(s.Timeline) == 0 {
-		return
+	if n := len(s.Timeline); n > 0 {
+		s.Outcome.Reason = s.Timeline[n-1].Why()
 	}
-	last := &s.Timeline[len(s.Timeline)-1]
-	proved := metav1.Condition{Type: "Proved", Status: metav1.ConditionFalse, Reason: last.Why(), Message: last.Message, LastTransitionTime: closedAt}
-	if s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String() {
-		proved.Status = metav1.ConditionTrue
-	}
-	apimeta.SetStatusCondition(&s.Conditions, proved)
 }

@@ -1,7 +1,7 @@
 package v1alpha1_test
 
 import (
-	"strings"
+	"fmt"
 	"testing"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -27,7 +27,6 @@ func TestClosedCaseShowsOutcome(t *testing.T) {
 		fc := &v1alpha1.FencingCase{Status: v1alpha1.FencingCaseStatus{
 			State: tt.state, Taint: tt.taint, Verdict: &v1alpha1.Verdict{Kind: "Rebooting", Reason: "Restarted"},
 			Timeline:   []v1alpha1.TimelineEntry{{Reason: "CaseOpened"}, {Reason: "NodeRecovered"}},
-			Conditions: []metav1.Condition{{Type: "Proved", Status: metav1.ConditionFalse, Reason: "Restarted"}},
 		}}
 		fc.Status.SetOutcome()
 		if got := cell(t, fc, "Verdict") + " " + cell(t, fc, "Reason"); got != tt.want {
@@ -46,18 +45,21 @@ func cell(t *testing.T, fc *v1alpha1.FencingCase, column string) string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var out strings.Builder
 	for _, c := range readCRD(t, crdFile).AdditionalPrinterColumns {
 		if c.Name != column {
 			continue
 		}
-		path := jsonpath.New(column)
+		path := jsonpath.New(column).AllowMissingKeys(true)
 		if err := path.Parse("{" + c.JSONPath + "}"); err != nil {
 			t.Fatal(err)
 		}
-		if err := path.Execute(&out, object); err != nil {
+		results, err := path.FindResults(object)
+		if err != nil {
 			t.Fatal(err)
 		}
+		if len(results) > 0 && len(results[0]) > 0 {
+			return fmt.Sprint(results[0][0].Interface()) // The API server shows the first result.
+		}
 	}
-	return out.String()
+	return ""
 }

@@ -91,6 +91,9 @@ type Failure struct {
 	// How long the provider asked nodefence to wait before retrying.
 	// +optional
 	RetryAfter *metav1.Duration `json:"retryAfter,omitempty"`
+	// True if the request was rejected by a rate limit, which does not suggest that the provider has restarted.
+	// +optional
+	Throttled bool `json:"throttled,omitempty"`
 }
 
 // Reading is the result of querying one provider once about the machine.

@@ -164,7 +164,7 @@ func (n *newcomer) answer(ctx context.Context, t *testing.T) {
 	n.cutPower(ctx, t)
 	waitFor(t, 3*time.Minute, "the chat to say what to do", func() bool { return strings.Contains(n.chat.String(), "confirm-off node-3") })
 	n.until(ctx, t, n.block(t, "Read it", 0), "Suspected", "Unverifiable", "Unreachable")
-	n.until(ctx, t, n.block(t, "Read it", 1), "It is not fenced", "Unreachable", "nodefence confirm-off node-3")
+	n.until(ctx, t, n.block(t, "Read it", 1), "The node is not fenced", "Unreachable", "nodefence confirm-off node-3")
 	n.until(ctx, t, canary, "node-3")
 	n.step(ctx, t, "Answer it", 0)
 	n.until(ctx, t, elsewhere, "Running")

@@ -22,7 +22,7 @@ func TestOwnersRead(t *testing.T) {
 			}
 			return inspect.Outages{}
 		}
-		for _, next := range []string{"proof that node-1 is off", "Kubernetes to let go of its pods", "its pods to run again"} {
+		for _, next := range []string{"proof that node-1 is off", "Kubernetes to delete its old pods", "its pods to run again"} {
 			w.await(2*time.Minute, next, func() bool { o := read(); return len(o.Down) == 1 && o.Down[0].WaitsFor == next })
 		}
 		w.readyPod("node-3", "shop-0", "StatefulSet", "shop", nil)

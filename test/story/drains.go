@@ -90,7 +90,7 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	if err := w.kubectl(ctx, "uncordon", second.Name); err != nil {
 		return err
 	}
-	for _, c := range []struct{ want, command string }{{"started", "history"}, {"Nothing.", "status"}} {
+	for _, c := range []struct{ want, command string }{{"started", "history"}, {"None.", "status"}} {
 		if err := o.reads(ctx, c.want, c.command); err != nil {
 			return err
 		}

@@ -21,7 +21,7 @@ func Followed(ctx context.Context, w *World, n *Node, app string) error {
 	if err != nil {
 		return err
 	}
-	if err := ada.reads(ctx, []string{"IF IT FAILED NOW"}, "explain", n.Name); err != nil {
+	if err := ada.reads(ctx, []string{"IF THE NODE FAILED NOW"}, "explain", n.Name); err != nil {
 		return err
 	}
 	seen, stop, err := ada.watches(ctx)
@@ -36,7 +36,7 @@ func Followed(ctx context.Context, w *World, n *Node, app string) error {
 	if err := ada.reads(ctx, []string{n.Name, "Tainted", "repair the machine"}, "status"); err != nil {
 		return err
 	}
-	if err := ada.reads(ctx, []string{"It is fenced", "S1", "consecutive Off readings"}, "explain", n.Name); err != nil {
+	if err := ada.reads(ctx, []string{"The node is fenced", "S1", "consecutive Off readings"}, "explain", n.Name); err != nil {
 		return err
 	}
 	if err := w.comesBack(ctx, n, since, n.Machine.PowerRestore); err != nil {
@@ -52,7 +52,7 @@ func Followed(ctx context.Context, w *World, n *Node, app string) error {
 	}{
 		{[]string{fc.Name, "tainted after"}, []string{"history", "--node", n.Name}},
 		{[]string{"# Node " + n.Name, "tainted the node", "StatefulSet default/" + app, "Mode"}, []string{"report", fc.Name}},
-		{[]string{"→ Taint", "all as they were"}, []string{"replay", fc.Name}},
+		{[]string{"→ Taint", "none changed"}, []string{"replay", fc.Name}},
 		{[]string{"None: every node is Ready"}, []string{"status"}},
 	} {
 		if err := ada.reads(ctx, look.words, look.args...); err != nil {

@@ -38,10 +38,10 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 		{"kubectl get fencingcases", "past-4999"},
 		{"nodefence status", "Open cases"},
 		{"nodefence history", "past-4999"},
-		{"nodefence status -n team-7", "Over in team-7"},
+		{"nodefence status -n team-7", "Recent outages in team-7"},
 		{"nodefence history -n team-7", "statefulset/db"},
 		{"nodefence report past-0007-0edef49e62", "team-7"},
-		{"page /fleet", "Latest decisions"},
+		{"page /fleet", "Recently closed cases"},
 		{"page /namespaces/team-7", "statefulset/db"},
 		{"page /namespaces/team-8/outages", "past-0008"},
 	} {

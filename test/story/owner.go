@@ -59,7 +59,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.isRefused(ctx, "you may not list pods there", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
 		return err
 	}
-	if err := o.reads(ctx, "Nothing.", "status"); err != nil {
+	if err := o.reads(ctx, "None.", "status"); err != nil {
 		return err
 	}
 	w.fail(n, "%s loses its power", n.Machine.PowerLoss)
@@ -76,7 +76,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.reads(ctx, `"started"`, "history", "--workload", "statefulset/db", "-o", "json"); err != nil {
 		return err
 	}
-	return o.reads(ctx, "Nothing.", "status")
+	return o.reads(ctx, "None.", "status")
 }
 
 func (w *World) newOwner(ctx context.Context, ns string) (*owner, error) {

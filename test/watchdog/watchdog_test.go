@@ -91,7 +91,7 @@ func (r *room) tested() {
 	r.want(0, "c-2 no", "nodefence watchdog status")
 	r.want(2, "the machine is virtual", "nodefence check --config sample.yaml")
 	r.want(0, "covered, with a bound of", "kubectl get fencingmachines -o wide")
-	r.want(0, "proved to have ended", "nodefence rehearse a-1 --config lab.yaml")
+	r.want(0, "proved to have stopped", "nodefence rehearse a-1 --config lab.yaml")
 	if r.t.Failed() {
 		r.t.FailNow()
 	}
