@@ -137,7 +137,7 @@ func (c *Controller) afterLastLook(ctx context.Context, kase fencing.Case, actio
 			// Often only a change that the caches have not seen yet, or a reading that has become too old: the case
 			// is decided anew from what is so now.
 			c.pace.Forbidden(kase.Node)
-			c.again.Warn("not done", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
+			c.again.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
 			return nil
 		}
 		if err != nil {
@@ -148,7 +148,7 @@ func (c *Controller) afterLastLook(ctx context.Context, kase fencing.Case, actio
 			return changed
 		}
 	}
-	return fmt.Errorf("%s, tried %d times in a row: %w", action, looksAtOnce, changed)
+	return fmt.Errorf("%s failed %d times in a row: %w", action, looksAtOnce, changed)
 }
 
 // mark taints or untaints the Node (S10).

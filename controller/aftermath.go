@@ -23,7 +23,7 @@ func (c *Controller) noteWorkloads(ctx context.Context, node string) {
 		if !refused(err) {
 			c.reload(ctx, node, kase.Name) // or the next decision would find a version that it does not know
 		}
-		c.again.Warn("not stored what became of the node's workloads; it is tried again", zap.String("node", node), zap.Error(err))
+		c.again.Warn("failed to store the outcome for the node's workloads; retrying", zap.String("node", node), zap.Error(err))
 		return
 	}
 	c.memory.Cases.Put(kase, newly)

@@ -82,7 +82,7 @@ func (c *Controller) caseDeleted(s *caseStub) {
 	kase, _ := c.memory.Cases.Get(s.node)
 	if c.memory.Cases.Forget(s.node, string(s.UID)) {
 		c.memory.Statements.Believe(s.node)
-		c.log.Warn("an open case was deleted by somebody; the node is looked at anew", zap.String("node", s.node), zap.String("case", s.Name))
+		c.log.Warn("an open case was deleted; re-evaluating the node", zap.String("node", s.node), zap.String("case", s.Name))
 		if kase.Name == s.Name {
 			c.people.Notifier.Tell(message.OfDeleted(kase, c.clock.Now()))
 		}

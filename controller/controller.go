@@ -170,7 +170,7 @@ func New(s Settings) (*Controller, error) {
 	}
 	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: again, Wake: wake, Management: s.Management, Node: cluster.Node})
 	if err != nil {
-		return nil, fmt.Errorf("hear detectors: %w", err)
+		return nil, fmt.Errorf("watch detectors: %w", err)
 	}
 	c.ward = &illness.Ward{Clock: now, Kube: cluster, Election: leader, Requests: c.requests, People: c.people, Rules: s.Illness, Budget: s.Fleet.Budget,
 		Storm: func() bool { return c.storms.get().On() }, Lease: known.Renewals.Get, Orders: c.detectors.Orders}
@@ -183,7 +183,7 @@ func New(s Settings) (*Controller, error) {
 }
 
 // ErrNotSynced is the cause when the caches could not be filled.
-var ErrNotSynced = errors.New("the caches were not filled")
+var ErrNotSynced = errors.New("the caches did not sync")
 
 // Run watches at once and acts while it leads, until ctx ends (then nil) or the
 // leader's lease is lost (then an error: the process is to start anew).
@@ -206,7 +206,7 @@ func (c *Controller) Run(ctx context.Context) error {
 		return errYielded
 	}
 	if ctx.Err() == nil {
-		return errors.New("the leader's lease was lost; nothing more is done by this process")
+		return errors.New("leadership was lost, so this process takes no further action")
 	}
 	return nil
 }
@@ -220,22 +220,22 @@ func (c *Controller) lead(ctx context.Context) {
 	defer c.people.Begin(ctx)()
 	c.people.Resume(ctx)
 	if err := c.loadCases(ctx); err != nil {
-		c.log.Error("cases not loaded; giving the lead up", zap.Error(err))
+		c.log.Error("failed to load cases; giving up leadership", zap.Error(err))
 		return
 	}
 	if err := c.resumeStorm(ctx); err != nil {
-		c.log.Error("giving the lead up", zap.Error(err))
+		c.log.Error("failed to load the storm state; giving up leadership", zap.Error(err))
 		return
 	}
 	stopWatching, err := c.watchCases(ctx)
 	if err != nil {
-		c.log.Error("cases not watched; giving the lead up", zap.Error(err))
+		c.log.Error("failed to watch cases; giving up leadership", zap.Error(err))
 		return
 	}
 	defer stopWatching()
 	stopLearning, err := c.machines.Store.Load(ctx)
 	if err != nil {
-		c.log.Error("machines not watched; giving the lead up", zap.Error(err))
+		c.log.Error("failed to watch machines; giving up leadership", zap.Error(err))
 		return
 	}
 	defer stopLearning()
@@ -334,7 +334,7 @@ func readCase(fc *v1alpha1.FencingCase) (fencing.Case, error) {
 		return kase, err
 	}
 	if !reflect.DeepEqual(fc.Status, v1alpha1.FencingCaseStatus{}) {
-		return fencing.Case{}, fmt.Errorf("fencing case %s: status.state is empty, and the rest of the status is not", fc.Name)
+		return fencing.Case{}, fmt.Errorf("fencing case %s: status.state is empty, but other status fields are set", fc.Name)
 	}
 	kase.State, kase.OpenedAt = fencing.Suspected, fc.CreationTimestamp.UTC()
 	return kase, nil
@@ -344,10 +344,10 @@ func readCase(fc *v1alpha1.FencingCase) (fencing.Case, error) {
 // known, so that nothing may be begun.
 func (c *Controller) block(fc *v1alpha1.FencingCase, err error) {
 	c.memory.Cases.Block(fc.Spec.NodeName, string(fc.UID))
-	c.log.Error("case cannot be used; nothing is done about its node until it is deleted",
+	c.log.Error("case is unusable; its node will not be fenced until the case is deleted",
 		zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase", Name: fc.Name, UID: fc.UID}
-	c.people.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nothing is done about node "+fc.Spec.NodeName+" until this case is deleted: "+err.Error())
+	c.people.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nodefence will not act on node "+fc.Spec.NodeName+" until you delete this unusable case: "+err.Error())
 }
 
 // blockUnreadable does so for one that is not even a FencingCase as this version knows them.

@@ -20,7 +20,7 @@ func (c *Controller) record(seen *view, dec fencing.Decision) []byte {
 	}
 	written, err := journal.Append(before, journal.Decision{Input: in, Outcome: journal.OutcomeOf(dec)})
 	if err != nil {
-		c.again.Warn("a decision is missing in the case's journal", zap.String("case", dec.Case.Name), zap.Error(err))
+		c.again.Warn("failed to record a decision in the case's journal", zap.String("case", dec.Case.Name), zap.Error(err))
 		return before
 	}
 	return written

@@ -43,7 +43,7 @@ func (c *Controller) keepRecords(ctx context.Context) {
 			return
 		case <-tick.C:
 			c.tidyCases(ctx)
-			c.tidy(ctx, "an old request was not deleted; it is tried again", "request", c.outdated(c.answeredRequests()), func(ctx context.Context, r past) error {
+			c.tidy(ctx, "failed to delete an old request; retrying", "request", c.outdated(c.answeredRequests()), func(ctx context.Context, r past) error {
 				return kube.NewRequestClient(c.kube.Dynamic).Delete(ctx, r.name, r.uid)
 			})
 		}
@@ -54,10 +54,10 @@ func (c *Controller) tidyCases(ctx context.Context) {
 	old := c.outdated(c.closedCases())
 	older := max(0, len(old)-c.fleet.Records().Summaries)
 	whole := slices.DeleteFunc(slices.Clone(old[older:]), func(r past) bool { return r.summary })
-	c.tidy(ctx, "an old case was not deleted; it is tried again", "case", old[:older], func(ctx context.Context, r past) error {
+	c.tidy(ctx, "failed to delete an old case; retrying", "case", old[:older], func(ctx context.Context, r past) error {
 		return c.caseClient.Delete(ctx, r.name, r.uid)
 	})
-	c.tidy(ctx, "an old case was not cut to a summary; it is tried again", "case", whole, func(ctx context.Context, r past) error {
+	c.tidy(ctx, "failed to reduce an old case to a summary; retrying", "case", whole, func(ctx context.Context, r past) error {
 		return c.summarize(ctx, r.name)
 	})
 }

@@ -18,10 +18,10 @@ import (
 )
 
 // errForbidden is the cause when the last look forbids an action.
-var errForbidden = errors.New("the last look forbids it")
+var errForbidden = errors.New("blocked by the final safety check")
 
 // errDone is the cause when what is to be done was done: the caches have not seen it yet.
-var errDone = errors.New("the taint is on the Node already")
+var errDone = errors.New("the Node is already tainted")
 
 // live is what the API server itself says of a node.
 type live struct {
@@ -71,7 +71,7 @@ func (c *Controller) lastLook(ctx context.Context, kase fencing.Case, action fen
 	l, err := c.readLive(ctx, kase, action)
 	answered()
 	if err != nil {
-		return nil, fmt.Errorf("last look before %s: %w", action, err)
+		return nil, fmt.Errorf("final safety check before %s: %w", action, err)
 	}
 	n := l.node
 	if action == fencing.ActionTaint && kase.Name != "" && kube.NodeFacts(n).Taint.Case == kase.Name {
@@ -88,7 +88,7 @@ func (c *Controller) lastLook(ctx context.Context, kase fencing.Case, action fen
 	c.machines.Neighbours.Show(&o)
 	if action == fencing.ActionPowerOff {
 		if err := c.askControlPlane(ctx, &o); err != nil {
-			return nil, fmt.Errorf("last look before %s: %w", action, err)
+			return nil, fmt.Errorf("final safety check before %s: %w", action, err)
 		}
 		c.countInAction(&o, c.memory.Cases.InAction(kase.Node, c.clock.Now()))
 	}
@@ -116,7 +116,7 @@ func (c *Controller) stillIntended(kase fencing.Case) error {
 	now, _ := c.memory.Cases.Get(kase.Node)
 	if now.Name != kase.Name || now.State != kase.State || !now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt) ||
 		!now.PowerOn.IntendedAt.Equal(kase.PowerOn.IntendedAt) || !reflect.DeepEqual(now.Requests, kase.Requests) {
-		return fmt.Errorf("power-off of node %s: %w: its case has gone on", kase.Node, errForbidden)
+		return fmt.Errorf("power-off of node %s: %w: its case has changed", kase.Node, errForbidden)
 	}
 	return nil
 }

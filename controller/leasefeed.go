@@ -40,7 +40,7 @@ func (f *leaseFeed) Add(o any) error { return f.Update(o) }
 func (f *leaseFeed) Update(o any) error {
 	l, ok := o.(*coordinationv1.Lease)
 	if !ok {
-		return fmt.Errorf("the watch of the nodes' Leases gives a %T", o)
+		return fmt.Errorf("the node Lease watch returned an unexpected %T", o)
 	}
 	if facts := kube.LeaseFacts(l); facts.Exists {
 		f.c.leaseChanged(l.Name, facts)
@@ -54,7 +54,7 @@ func (f *leaseFeed) Update(o any) error {
 func (f *leaseFeed) Delete(o any) error {
 	l, ok := o.(*coordinationv1.Lease)
 	if !ok {
-		return fmt.Errorf("the watch of the nodes' Leases gives a %T", o)
+		return fmt.Errorf("the node Lease watch returned an unexpected %T", o)
 	}
 	f.c.leaseGone(l.Name)
 	return nil

@@ -73,7 +73,7 @@ func (c *Controller) turn(ctx context.Context, node string) {
 	if err != nil {
 		c.metrics.TurnErrors.Inc()
 		c.pace.Refused(node)
-		c.again.Warn("turn failed; it is tried again", zap.String("node", node), zap.Error(err))
+		c.again.Warn("reconcile failed; retrying", zap.String("node", node), zap.Error(err))
 		c.queue.AddRateLimited(node)
 		return
 	}

@@ -28,7 +28,7 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *view, leav
 	var requests []fencing.Request
 	seen.asked, requests = c.requests.Pending(node, c.clock.Ours)
 	if c.memory.Cases.IsBlocked(node) {
-		return seen, "the node's case cannot be read, and nothing is done about the node until it is deleted: see kubectl describe fencingcase"
+		return seen, "the node's case is unreadable, so nodefence will not act on the node until you delete the case; see kubectl describe fencingcase"
 	}
 	seen.kase, seen.stored = c.memory.Cases.Get(node)
 	if !seen.kase.Open() {
@@ -40,7 +40,7 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *view, leav
 		// Nothing to wait for: a change of the Node or of the configuration wakes it.
 		c.memory.Planned.Set(node, seen.Node.Exists)
 		c.memory.Mailbox.Take(node, &seen.Observation)
-		return seen, "no group of the configuration selects the node, or there is none of that name"
+		return seen, "no group in the configuration selects the node, or the node does not exist"
 	}
 	seen.Requests = requests
 	return seen, ""

@@ -45,7 +45,7 @@ func (c *Controller) trySwitch(ctx context.Context, kase fencing.Case, deadline 
 	defer func() {
 		if p := recover(); p != nil {
 			c.log.Error("driver panicked", zap.String("provider", w.Provider), zap.Any("panic", p), zap.Stack("stack"))
-			err = fmt.Errorf("node %s: the driver failed during %s; this is an error in nodefence", kase.Node, action)
+			err = fmt.Errorf("node %s: the driver panicked during %s; this is a bug in nodefence", kase.Node, action)
 		}
 	}()
 	if err := c.election.MayAct(deadline); err != nil {

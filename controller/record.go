@@ -23,7 +23,7 @@ const NodeLabel = "nodefence.io/node"
 
 // errNoPlace is the cause when the API server is slow and others are more urgent: nothing was stored, and nothing is
 // done. The node is woken when there is a place.
-var errNoPlace = errors.New("others are more urgent")
+var errNoPlace = errors.New("deferred in favour of more urgent cases")
 
 // store writes down what was decided, before anything is done (S9). A case of which nothing is new but its readings, or
 // on which nothing hangs yet, is only remembered.
@@ -50,7 +50,7 @@ func (c *Controller) store(ctx context.Context, seen *view, dec *fencing.Decisio
 	answered()
 	if err != nil {
 		c.memory.Cases.NotStored(node, *dec, !refused(err), c.clock.Now())
-		return fmt.Errorf("nothing is done about node %s until its case is stored: %w", node, err)
+		return fmt.Errorf("cannot act on node %s until its case is stored: %w", node, err)
 	}
 	c.memory.Cases.Put(dec.Case, newly)
 	c.people.Decided(*dec, newly)
@@ -144,11 +144,11 @@ func (c *Controller) createCase(ctx context.Context, kase fencing.Case, spec v1a
 	if apierrors.IsAlreadyExists(err) {
 		out, err = c.caseClient.Get(ctx, kase.Name)
 		if err == nil && (out.Spec.NodeName != spec.NodeName || out.Spec.NodeUID != spec.NodeUID) {
-			return nil, fmt.Errorf("case %s exists and is about node %s (UID %s), not %s (UID %s): delete it", kase.Name, out.Spec.NodeName, out.Spec.NodeUID, spec.NodeName, spec.NodeUID)
+			return nil, fmt.Errorf("case %s already exists for node %s (UID %s), not %s (UID %s); delete that case", kase.Name, out.Spec.NodeName, out.Spec.NodeUID, spec.NodeName, spec.NodeUID)
 		}
 		if err == nil && out.Status.State != "" && out.Status.State != fencing.Closed.String() {
 			c.reload(ctx, kase.Node, kase.Name)
-			err = apierrors.NewConflict(v1alpha1.FencingCases.GroupResource(), kase.Name, errors.New("the case is open already"))
+			err = apierrors.NewConflict(v1alpha1.FencingCases.GroupResource(), kase.Name, errors.New("the case is already open"))
 		}
 	}
 	if err != nil {
@@ -170,7 +170,7 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 	case len(unreadable) > 0:
 		c.blockUnreadable(unreadable[0])
 	case err != nil:
-		c.again.Warn("case not read again", zap.String("case", name), zap.Error(err))
+		c.again.Warn("failed to reload a case", zap.String("case", name), zap.Error(err))
 	default:
 		kase, err := readCase(fc)
 		if err != nil {

@@ -14,7 +14,7 @@ import (
 )
 
 // errYielded ends a controller that has given the lead away.
-var errYielded = errors.New("the lead was given away: the node that this controller runs on is silent")
+var errYielded = errors.New("gave up leadership because this controller's own node is unresponsive")
 
 const (
 	// othersFirst is how long others may take a lead that was given away: they learn of it
@@ -56,7 +56,7 @@ func (r *Runner) Run(ctx context.Context) error {
 		if !errors.Is(err, errYielded) || ctx.Err() != nil {
 			return err
 		}
-		r.settings.Log.Warn("others may lead now", zap.Error(err))
+		r.settings.Log.Warn("another replica can now become the leader", zap.Error(err))
 		r.settings.Election.After = othersFirst
 		if err := r.renew(r.current.Load().clock.Now().Add(othersFirst + leadsAlone)); err != nil {
 			return err
@@ -76,7 +76,7 @@ func (r *Runner) Handler(g prometheus.Gatherer) http.Handler {
 // leader deals with it: one that fences its own node does not live to finish that (S8).
 func (c *Controller) yieldFor(o fencing.Observation) {
 	if o.Node.Host && o.Node.NotReady() && !o.Now.Before(c.leadsFor) {
-		c.log.Warn("giving the lead away: the node that this controller runs on is silent", zap.String("node", o.Node.Name))
+		c.log.Warn("giving up leadership because this controller's own node is unresponsive", zap.String("node", o.Node.Name))
 		c.election.Yield()
 	}
 }

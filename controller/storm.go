@@ -65,7 +65,7 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 	case apierrors.IsNotFound(err):
 		return nil
 	case err != nil:
-		return fmt.Errorf("read whether there is a storm: %w", err)
+		return fmt.Errorf("read the storm state: %w", err)
 	case l.Spec.HolderIdentity == nil || *l.Spec.HolderIdentity == "":
 		return nil
 	}
@@ -115,7 +115,7 @@ func (c *Controller) lookUp(ctx context.Context) {
 	}
 	if err := c.recordStorm(ctx, storm); err != nil {
 		// It is tried again at the next look.
-		c.again.Warn("not recorded whether there is a storm", zap.Error(err))
+		c.again.Warn("failed to record the storm state", zap.Error(err))
 		return
 	}
 	c.storms.setRecorded(storm.On())

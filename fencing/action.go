@@ -3,8 +3,8 @@ package fencing
 // ActionKind is what a decision asks for.
 type ActionKind uint8
 
-// The actions. PowerOff, PowerOn, Taint and Untaint are irrevocable for somebody: Check
-// looks at them once more before they are carried out.
+// The actions. Seven of them change a node or a machine: PowerOff, PowerOn, Taint, Untaint, NotReady, ForceDelete and
+// DeleteNode. Check verifies each of these again just before it is carried out.
 const (
 	// ActionRead: ask the machine.
 	ActionRead ActionKind = iota + 1

@@ -82,8 +82,8 @@ func (b Budget) validate(check func(ok bool, field, format string, args ...any))
 		"Budget.MaxUnhealthy", "is %d, but must be at least 1, and at most 100 as a percentage", b.MaxUnhealthy)
 	check(b.Cooldown >= 0 && b.Cooldown <= 24*time.Hour, "Budget.Cooldown", "is %s, but must be between 0s and 24h0m0s", b.Cooldown)
 	d := b.PerDomain
-	check(d.Label != "", "Budget.PerDomain.Label", "is empty, but must be the key of a label")
-	check(d.MaxConcurrent >= 0, "Budget.PerDomain.MaxConcurrent", "is %d, but must be at least 1, or 0 for as many as in the whole cluster", d.MaxConcurrent)
+	check(d.Label != "", "Budget.PerDomain.Label", "is empty, but must be a label key")
+	check(d.MaxConcurrent >= 0, "Budget.PerDomain.MaxConcurrent", "is %d, but must be at least 1, or 0 to use the cluster-wide limit", d.MaxConcurrent)
 	check(d.MaxUnhealthy >= 1 && (!d.MaxUnhealthyPercent || d.MaxUnhealthy <= 100),
 		"Budget.PerDomain.MaxUnhealthy", "is %d, but must be at least 1, and at most 100 as a percentage", d.MaxUnhealthy)
 }
@@ -147,9 +147,9 @@ func (c Counts) unhealthy() int { return c.Silent() + c.PoweredOff }
 // describe returns that count in words, for example "3 of 10 nodes in zone=a are silent".
 func (c Counts) describe(where string) string {
 	if c.PoweredOff == 0 {
-		return fmt.Sprintf("%d of %d nodes%s are silent", c.unhealthy(), c.Nodes, where)
+		return fmt.Sprintf("%d of %d nodes%s are unresponsive", c.unhealthy(), c.Nodes, where)
 	}
-	return fmt.Sprintf("%d of %d nodes%s are silent (nodefence has powered off %d of them)", c.unhealthy(), c.Nodes, where, c.PoweredOff)
+	return fmt.Sprintf("%d of %d nodes%s are unresponsive (nodefence has powered off %d of them)", c.unhealthy(), c.Nodes, where, c.PoweredOff)
 }
 
 // overBudget says why the budget does not allow another case in action (S6), or
@@ -188,9 +188,9 @@ func (d *decider) overBudget() (Reason, string) {
 		why += "; " + first.words()
 	case why != "":
 	case all.InAction+ahead >= b.MaxConcurrent:
-		why = "the budget has no place for this case yet: " + first.words()
+		why = "this case is waiting for the power-off budget: " + first.words()
 	case near > 0 && domain.InAction+near >= most:
-		why = "the budget has no place for this case yet in " + b.PerDomain.named(domain.Name) + ": " + firstNear.words()
+		why = "this case is waiting for the power-off budget in " + b.PerDomain.named(domain.Name) + ": " + firstNear.words()
 	default:
 		d.waiting = Waiting{}
 	}
@@ -208,9 +208,9 @@ func budgetReason(why string) Reason {
 func (c Counts) full(mostInAction, mostUnhealthy int) string {
 	switch unhealthy := c.unhealthy() + c.Fenced; {
 	case c.InAction >= mostInAction:
-		return fmt.Sprintf("%d other cases are in action, as many as the budget allows (%d)", c.InAction, mostInAction)
+		return fmt.Sprintf("%d other power-offs are in progress, and the budget allows %d", c.InAction, mostInAction)
 	case unhealthy > mostUnhealthy:
-		return fmt.Sprintf("%d of %d nodes are silent or carry an out-of-service taint still, more than the budget's %d", unhealthy, c.Nodes, mostUnhealthy)
+		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, and the budget allows %d", unhealthy, c.Nodes, mostUnhealthy)
 	}
 	return ""
 }

@@ -74,8 +74,8 @@ func (w *Witness) unsure() string {
 	if !e.Hints.ChassisOn || awake >= awakeAfter {
 		return ""
 	}
-	return fmt.Sprintf("its BMC has to be known to run for %s, and is for %s, because the machine's chassis says On for ever (set ignoreChassis, and nothing waits for that)",
-		awakeAfter, awake.Round(time.Second))
+	return fmt.Sprintf("the machine's chassis always reports On, so its BMC must have a known uptime of %s, but has only %s (set ignoreChassis to skip this wait)",
+		awakeAfter, max(0, awake).Round(time.Second))
 }
 
 // noteChassis keeps whether the chassis goes on to say On of a machine that is certainly off.

@@ -2,6 +2,8 @@ package fencing
 
 import (
 	"fmt"
+	"slices"
+	"time"
 )
 
 // Violation is a rule of safety that an action would break.
@@ -29,7 +31,7 @@ func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
 	k.takeAnswers()
 	k.granted, k.unasked = c.asked(o)
 	k.require(o.Node.Exists, "S4", "the Node does not exist")
-	k.require(c.NodeUID != "" && o.Node.UID == c.NodeUID, "S4", "the Node's UID is %q, the case is about %q", o.Node.UID, c.NodeUID)
+	k.require(c.NodeUID != "" && o.Node.UID == c.NodeUID, "S4", "the Node's UID is %q, but the case is for %q", o.Node.UID, c.NodeUID)
 	switch action {
 	case ActionTaint:
 		k.checkTaint()
@@ -47,7 +49,7 @@ func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
 		k.checkDeletion()
 	case ActionRead, ActionAlert, ActionAskNeighbours:
 	default:
-		k.require(false, "S9", "no such action: %s", action)
+		k.require(false, "S9", "unknown action: %s", action)
 	}
 	if len(k.violations) > 0 {
 		k.violations = append(k.violations, k.unasked...)
@@ -67,19 +69,38 @@ type checker struct {
 }
 
 func (k *checker) require(ok bool, rule, format string, args ...any) {
-	if !ok {
-		k.violations = append(k.violations, Violation{rule, fmt.Sprintf(format, args...)})
+	if ok {
+		return
 	}
+	shown := slices.Clone(args)
+	for i, arg := range shown {
+		// The span of a single reading is negative, because it runs from the response to the request.
+		if d, is := arg.(time.Duration); is {
+			shown[i] = max(0, d).Truncate(time.Millisecond)
+		}
+	}
+	k.violations = append(k.violations, Violation{rule, fmt.Sprintf(format, shown...)})
+}
+
+// readingAge formats the age of a reading, which is negative if the clock was set back.
+type readingAge time.Duration
+
+// String completes the phrase "the reading is".
+func (a readingAge) String() string {
+	if a < 0 {
+		return "dated in the future"
+	}
+	return time.Duration(a).Truncate(time.Millisecond).String() + " old"
 }
 
 func (k *checker) checkTaint() {
-	k.require(k.mode(Confirm), "S5", "mode %s does not permit to taint", k.p.Mode)
+	k.require(k.mode(Confirm), "S5", "mode %s does not allow tainting", k.p.Mode)
 	k.require(k.c.State == Tainting && !k.c.Taint.IntendedAt.IsZero(), "S9", "the intent to taint is not stored (state %s)", k.c.State)
 	k.requireSilent()
 	k.requireSight()
-	k.require(!k.o.Node.Taint.Present, "S10", "the node carries an out-of-service taint already")
+	k.require(!k.o.Node.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.requireNotRemoved()
-	k.require(k.o.Node.BootID == k.c.BootID, "S11", "the node's boot ID is %q, the case is about %q", k.o.Node.BootID, k.c.BootID)
+	k.require(k.o.Node.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", k.o.Node.BootID, k.c.BootID)
 	if !k.vouched() {
 		k.requireOver()
 	}
@@ -93,7 +114,7 @@ func (k *checker) requireSilent() {
 
 // requireUntouched: nobody asks to leave the node alone, and its kubelet can be heard.
 func (k *checker) requireUntouched() {
-	k.require(!k.o.Node.Host, "S8", "the controller that would do it runs on the node")
+	k.require(!k.o.Node.Host, "S8", "the leader is running on this node")
 	k.require(k.o.Node.Paused == "", "S5", "paused: %s", k.o.Node.Paused)
 	k.requireUnclaimed()
 	k.require(k.o.Lease.Exists && !k.o.Lease.RenewedAt.IsZero(), "S4", "the node's Lease does not exist, or was never renewed")
@@ -101,16 +122,16 @@ func (k *checker) requireUntouched() {
 
 func (k *checker) checkPowerOff() {
 	_, asked := k.word(RequestPowerOff)
-	k.require(k.mode(Fence), "S5", "mode %s does not permit to power off", k.p.Mode)
+	k.require(k.mode(Fence), "S5", "mode %s does not allow powering off", k.p.Mode)
 	k.require(k.c.State == PoweringOffMachine && !k.c.PowerOff.IntendedAt.IsZero() && k.c.PowerOff.EndedAt.IsZero(), "S9", "the intent to power off is not stored (state %s)", k.c.State)
-	k.require(k.c.PowerOff.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d of %d", k.c.PowerOff.Attempts, k.p.PowerOffAttempts)
+	k.require(k.c.PowerOff.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", k.c.PowerOff.Attempts, k.p.PowerOffAttempts)
 	k.requireQuorum()
-	k.require(!k.o.Node.Taint.Present, "S10", "the node carries an out-of-service taint already")
+	k.require(!k.o.Node.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.requireSilent()
 	k.requireCalm()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
 	waited := asked || k.ordered()
-	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been not Ready for %s, %s are needed", silent, k.p.PowerOffAfter)
+	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
 	if !asked {
 		k.requireStarted()
@@ -121,11 +142,11 @@ func (k *checker) checkPowerOff() {
 
 func (k *checker) checkUntaint() {
 	n := k.o.Node
-	k.require(!n.Taint.Present || n.Taint.Case == k.c.Name, "S10", "the taint is not this case's (mark %q)", n.Taint.Case)
+	k.require(!n.Taint.Present || n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
 	if k.c.State == Distrusted {
 		return // S11: withdrawn at once, whatever else holds
 	}
-	k.require(k.c.State == Untainting && !k.c.Taint.UntaintIntendedAt.IsZero(), "S9", "the intent to untaint is not stored (state %s)", k.c.State)
+	k.require(k.c.State == Untainting && !k.c.Taint.UntaintIntendedAt.IsZero(), "S9", "the intent to remove the taint is not stored (state %s)", k.c.State)
 	if k.released() {
 		return
 	}
@@ -138,7 +159,7 @@ func (k *checker) checkUntaint() {
 	if ready >= k.p.MaxWait {
 		return // overdue: a taint on a live node is itself dangerous
 	}
-	k.require(ready >= k.p.StableFor, "S10", "the node has been back for %s, %s are needed", ready, k.p.StableFor)
-	k.require(k.c.BootID != "" && n.BootID != "" && n.BootID != k.c.boot(), "S10", "the node's boot ID is %q, before it was %q", n.BootID, k.c.boot())
-	k.require(k.o.Workloads.Gone(), "S10", "not everything has left: %d pods, %d volumes", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(ready >= k.p.StableFor, "S10", "the node has been back for %s of the required %s", ready, k.p.StableFor)
+	k.require(k.c.BootID != "" && n.BootID != "" && n.BootID != k.c.boot(), "S10", "no reboot is verified: the node's boot ID is %q, and was %q", n.BootID, k.c.boot())
+	k.require(k.o.Workloads.Gone(), "S10", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 }

@@ -11,9 +11,9 @@ func (k *checker) requireSight() {
 	b := k.p.Budget
 	k.require(cl.Nodes > 0, "S6", "%d of %d nodes are known", 0, cl.Nodes)
 	unnoticed := Counts{Nodes: cl.Nodes, Late: cl.Unnoticed}
-	k.require(isFew(unnoticed, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes are silent for long, and called Ready", cl.Unnoticed, cl.Nodes)
+	k.require(isFew(unnoticed, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes have stopped sending heartbeats, but are still Ready", cl.Unnoticed, cl.Nodes)
 	sight := k.o.Now.Sub(cl.RegainedAt)
-	k.require(sight >= LateAfter, "S6", "the connection to the API server is back for %s, %s are needed", sight, LateAfter)
+	k.require(sight >= LateAfter, "S6", "the connection to the API server has been back for %s of the required %s", sight, LateAfter)
 }
 
 // requireCalm: not so many nodes are silent, in the whole cluster or in this one's
@@ -25,17 +25,17 @@ func (k *checker) requireCalm() {
 	}
 	cl := k.o.Cluster
 	b := k.p.Budget
-	k.require(isFew(cl.Counts, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes are silent", unexplained(cl.Counts), cl.Nodes)
+	k.require(isFew(cl.Counts, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes are unresponsive", unexplained(cl.Counts), cl.Nodes)
 	calm := k.o.Now.Sub(cl.StormSeenAt)
-	k.require(calm >= b.Cooldown, "S6", "too many nodes were silent %s ago, %s of calm are needed", calm, b.Cooldown)
+	k.require(calm >= b.Cooldown, "S6", "too many nodes were unresponsive %s ago, and the cooldown is %s", calm, b.Cooldown)
 	if cl.Domain.Name == "" {
 		return
 	}
 	d := cl.Domain
 	per := b.PerDomain
-	k.require(isFew(d.Counts, per.MaxUnhealthy, per.MaxUnhealthyPercent), "S6", "%d of %d nodes of the domain %s are silent", unexplained(d.Counts), d.Nodes, d.Name)
+	k.require(isFew(d.Counts, per.MaxUnhealthy, per.MaxUnhealthyPercent), "S6", "%d of %d nodes in failure domain %s are unresponsive", unexplained(d.Counts), d.Nodes, d.Name)
 	wholeMay := d.Nodes == 1 || per.MaxUnhealthyPercent && per.MaxUnhealthy == 100
-	k.require(unexplained(d.Counts) < d.Nodes || wholeMay, "S6", "all %d nodes of the domain %s are silent", d.Nodes, d.Name)
+	k.require(unexplained(d.Counts) < d.Nodes || wholeMay, "S6", "all %d nodes in failure domain %s are unresponsive", d.Nodes, d.Name)
 }
 
 // isFew tells whether no more nodes are silent than may be; one always may.
@@ -55,7 +55,7 @@ func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.Po
 func (k *checker) requireStarted() {
 	silent := k.o.Lease.Age(k.o.Now)
 	if !k.c.ShutdownAt.IsZero() {
-		k.require(silent >= 2*k.p.StartWithin, "S5", "the kubelet announced a shutdown and has been silent for %s; its machine may need %s to restart", silent, 2*k.p.StartWithin)
+		k.require(silent >= 2*k.p.StartWithin, "S5", "the kubelet announced a shutdown and has been unresponsive for %s; its machine may need %s to restart", silent, 2*k.p.StartWithin)
 		return
 	}
 	for _, s := range k.o.Sources {
@@ -65,7 +65,7 @@ func (k *checker) requireStarted() {
 			return
 		}
 	}
-	k.require(silent >= k.p.StartWithin, "S5", "the node has been silent for %s, and its machine may need %s to start", silent, k.p.StartWithin)
+	k.require(silent >= k.p.StartWithin, "S5", "the node has been unresponsive for %s, and its machine may need %s to start", silent, k.p.StartWithin)
 }
 
 // requireWitness: where others are called off, too, one cause may have all their machines called off that run.
@@ -74,10 +74,10 @@ func (k *checker) requireStarted() {
 func (k *checker) requireWitness(s Source, from time.Time, span time.Duration) {
 	n := s.Neighbours
 	d := k.o.Cluster.Domain
-	k.require(n.Lying < 2 && (n.Lying == 0 || n.On > 0), "S6", "%s: by the same way %d machines are called off that run", s.Provider, n.Lying)
+	k.require(n.Lying < 2 && (n.Lying == 0 || n.On > 0), "S6", "%s: the same path reports %d running machines as off", s.Provider, n.Lying)
 	whole := d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late == d.Nodes
 	long := span >= k.p.HoldDomain
-	k.require(!whole || long, "S6", "all nodes of %s are silent, and %s has called the machine off for %s only, %s are needed", d.Name, s.Provider, span, k.p.HoldDomain)
+	k.require(!whole || long, "S6", "all nodes in %s are unresponsive, and %s has reported the machine as off for only %s of the required %s", d.Name, s.Provider, span, k.p.HoldDomain)
 	if n.Off > 0 || n.Server && n.Living > 0 {
 		asked := !n.AskedAt.Before(from)
 		nobody := n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0

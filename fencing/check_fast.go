@@ -4,14 +4,14 @@ package fencing
 // the kubelet is silent. Its Lease says so (S4).
 func (k *checker) checkNotReady() {
 	n := k.o.Node
-	k.require(k.p.Fast && k.mode(Confirm), "S5", "the policy does not permit to call the node not Ready")
+	k.require(k.p.Fast && k.mode(Confirm), "S5", "the group's settings do not allow marking the node NotReady")
 	k.require(k.c.State == Suspected, "S9", "the case is %s", k.c.State)
 	k.require(n.Ready == ReadyTrue, "S4", "the node's Ready condition is %s", n.Ready)
 	k.requireUntouched()
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
 	k.requireSight()
-	k.require(!n.Taint.Present, "S10", "the node carries an out-of-service taint already")
-	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, the case is about %q", n.BootID, k.c.BootID)
+	k.require(!n.Taint.Present, "S10", "the node already has an out-of-service taint")
+	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", n.BootID, k.c.BootID)
 	if !k.vouched() {
 		k.requireOver()
 	}
@@ -21,11 +21,11 @@ func (k *checker) checkNotReady() {
 // proved off still.
 func (k *checker) checkForceDelete() {
 	n := k.o.Node
-	k.require(k.p.Fast && k.p.Mode != Observe, "S5", "the policy does not permit to delete pods by force")
+	k.require(k.p.Fast && k.p.Mode != Observe, "S5", "the group's settings do not allow force-deleting pods")
 	k.require(k.c.State == Tainted, "S9", "the case is %s", k.c.State)
-	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S10", "the taint is not this case's (mark %q)", n.Taint.Case)
+	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
 	k.requireSilent()
-	k.require(n.BootID == k.c.boot(), "S11", "the node's boot ID is %q, before it was %q", n.BootID, k.c.boot())
+	k.require(n.BootID == k.c.boot(), "S11", "the node's boot ID is %q, but was %q", n.BootID, k.c.boot())
 	if !k.vouched() && !k.vouchedForTaint() {
 		k.requireProof()
 	}

@@ -34,5 +34,5 @@ func (k *checker) ordered() bool {
 func (k *checker) requireNotRemoved() {
 	t := k.o.Node.Taint
 	again := t.Removed == k.c.Name && t.RemovedSince.Equal(k.c.Taint.IntendedAt.Truncate(time.Second))
-	k.require(!again, "S10", "this case's taint was set, and somebody else has removed it")
+	k.require(!again, "S10", "someone else removed this case's taint after it was applied")
 }

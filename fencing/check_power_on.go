@@ -8,16 +8,16 @@ func (k *checker) checkPowerOn() {
 	on := k.c.PowerOn
 	t := k.c.Taint
 	n := k.o.Node
-	k.require(k.p.Mode == Fence && k.p.Recover == PowerOnAgain, "S5", "mode %s with recover %s does not permit to power on", k.p.Mode, k.p.Recover)
+	k.require(k.p.Mode == Fence && k.p.Recover == PowerOnAgain, "S5", "mode %s with recover %s does not allow powering on", k.p.Mode, k.p.Recover)
 	k.require(k.c.State == Tainted && !on.IntendedAt.IsZero() && on.EndedAt.IsZero(), "S9", "the intent to power on is not stored (state %s)", k.c.State)
-	k.require(on.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d of %d", on.Attempts, k.p.PowerOffAttempts)
+	k.require(on.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", on.Attempts, k.p.PowerOffAttempts)
 	k.requireSilent()
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
-	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S5", "the node does not carry this case's taint")
-	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "not everything has left: %d pods, %d volumes", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S5", "the node does not have this case's taint")
+	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 	for _, r := range k.c.Requests {
 		wanted := r.Kind == RequestPowerOff || r.Kind == RequestConfirmOff || r.Kind == RequestRetire
-		k.require(!wanted, "S5", "%s has asked for %s", r.By, r.Kind)
+		k.require(!wanted, "S5", "%s has requested %s", r.By, r.Kind)
 	}
 	k.requireOffByUs()
 	k.requireStillOff()
@@ -32,7 +32,7 @@ func (k *checker) requireOffByUs() {
 	k.require(sent, "S5", "%s has not powered the machine off for this case", k.c.PowerOn.Provider)
 	shown := since.Sub(po.EndedAt)
 	w := k.c.Witness(k.c.Taint.Provider)
-	k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt), "S5", "the machine went off by itself or by somebody else")
+	k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt), "S5", "the machine went off by itself, or someone else powered it off")
 }
 
 // requireStillOff: the provider that is to start the machine has just seen the right
@@ -40,13 +40,13 @@ func (k *checker) requireOffByUs() {
 func (k *checker) requireStillOff() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Provider == k.c.PowerOn.Provider })
 	if i < 0 || k.o.Sources[i].ReadOnly {
-		k.require(false, "S5", "the provider %q of the power-on is none that may switch the node's machine", k.c.PowerOn.Provider)
+		k.require(false, "S5", "provider %q is not allowed to power on the node's machine", k.c.PowerOn.Provider)
 		return
 	}
 	s := k.o.Sources[i]
 	e, _ := k.newest(s)
 	age := k.o.Now.Sub(e.AskedAt)
-	k.require(k.cleanOff(s, &e) && age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S1", "%s has not just seen the right machine off: it reads %s, %s ago", s.Provider, e.Power, age)
+	k.require(k.cleanOff(s, &e) && age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S1", "%s has no recent Off reading of the correct machine: it reported %s, %s ago", s.Provider, e.Power, age)
 	for _, any := range k.o.Sources {
 		if e, ok := k.newest(any); ok && !e.Failed() {
 			match, why := any.Expected.Match(e.Identity)
@@ -56,7 +56,7 @@ func (k *checker) requireStillOff() {
 	}
 	if w := k.c.Witness(k.c.Taint.Provider); w != nil {
 		e, _ := w.Newest()
-		k.require(e.Hints.LastReset.Equal(k.c.Taint.LastReset), "S5", "the machine was reset after the taint: somebody else has started it")
+		k.require(e.Hints.LastReset.Equal(k.c.Taint.LastReset), "S5", "the machine was reset after the taint, so someone else has started it")
 	}
 }
 
@@ -70,6 +70,6 @@ func (k *checker) requireNeverOn(s Source) {
 	for _, e := range w.Readings {
 		dumb := e.Failed() || e.Power == Unknown || e.Power == Off
 		match, _ := s.Expected.Match(e.Identity)
-		k.require(dumb || !k.right(s, match) || !e.AskedAt.After(k.c.Taint.OffSince), "S2", "%s said %s, after the machine went off", s.Provider, e.Power)
+		k.require(dumb || !k.right(s, match) || !e.AskedAt.After(k.c.Taint.OffSince), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
 	}
 }

@@ -31,7 +31,7 @@ func (k *checker) takeAnswers() {
 func (k *checker) requireProof() {
 	sources := slices.DeleteFunc(slices.Clone(k.o.Sources), func(s Source) bool { return s.Watchdog })
 	if k.o.Unaddressed != "" || len(sources) == 0 {
-		k.require(false, "S1", "the machine cannot be asked: %s", k.o.Unaddressed)
+		k.require(false, "S1", "the machine cannot be queried: %s", k.o.Unaddressed)
 		return
 	}
 	proofs := 0
@@ -58,28 +58,28 @@ func (k *checker) requireProof() {
 func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	run := k.offRun(s)
 	if len(run) == 0 || s.Unaddressed != "" {
-		return []Violation{{"S1", s.Provider + ": the newest reading is no clean Off of the right machine"}}, nil
+		return []Violation{{"S1", s.Provider + ": the latest reading does not show the correct machine as off"}}, nil
 	}
 	lacks := &checker{}
 	oldest := run[0]
 	newest := run[len(run)-1]
-	lacks.require(len(run) >= k.p.Readings, "S1", "%s: %d consecutive Off readings, %d are needed", s.Provider, len(run), k.p.Readings)
+	lacks.require(len(run) >= k.p.Readings, "S1", "%s: %d of the required %d consecutive Off readings", s.Provider, len(run), k.p.Readings)
 	hold := k.holdNeeded(s, oldest)
 	span := newest.AskedAt.Sub(k.countedFrom(s, run))
-	lacks.require(span >= hold, "S1", "%s: the Off readings span %s, %s are needed", s.Provider, span, hold)
+	lacks.require(span >= hold, "S1", "%s: the Off readings span %s of the required %s", s.Provider, span, hold)
 	age := k.o.Now.Sub(newest.AskedAt)
-	lacks.require(age >= 0 && age <= k.p.Freshness, "S1", "%s: the newest reading is %s old, at most %s are allowed", s.Provider, age, k.p.Freshness)
+	lacks.require(age >= 0 && age <= k.p.Freshness, "S1", "%s: the latest reading is %s, and the maximum age is %s", s.Provider, readingAge(age), k.p.Freshness)
 	lacks.p = k.p
 	lacks.o = k.o
 	if !k.offByUs(s, oldest) {
 		lacks.requireWitness(s, k.countedFrom(s, run), span)
 	}
 	away := k.troubleAt(s, k.countedFrom(s, run))
-	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s did not answer at %s, and may have restarted: it has called the machine off for %s only, %s are needed",
+	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
 		s.Provider, away.UTC().Format(time.RFC3339), span, k.p.HoldDomain)
 	lacks.requireAwake(s, k.c.Witness(s.Provider).AwakeSince, span, run)
 	wrong := k.c.Witness(s.Provider).WrongSince
-	lacks.require(wrong.IsZero(), "S6", "%s has called the machine off since %s, while it ran", s.Provider, wrong.UTC().Format(time.RFC3339))
+	lacks.require(wrong.IsZero(), "S6", "%s has reported the machine as off since %s, when it was running", s.Provider, wrong.UTC().Format(time.RFC3339))
 	renewed := k.c.Witness(s.Provider).Streak.LeaseRenewedAt
 	lacks.require(k.o.Lease.RenewedAt.Equal(renewed), "S4", "the Lease was renewed at %s, after the first Off reading", k.o.Lease.RenewedAt.UTC().Format(time.RFC3339))
 	return lacks.violations, run
@@ -101,10 +101,10 @@ func (k *checker) requireAwake(s Source, since time.Time, span time.Duration, ru
 		if !e.Hints.ChassisOn {
 			continue
 		}
-		k.require(s.ChassisOn, "S2", "%s: the chassis says On", s.Provider)
+		k.require(s.ChassisOn, "S2", "%s: the chassis reports On", s.Provider)
 		known := !since.IsZero() && run[len(run)-1].AskedAt.Sub(since) >= awakeAfter
 		k.require(known || span >= awakeAfter, "S2",
-			"%s: the chassis says On for ever, and the BMC may have restarted: it is known to have been running since %s only", s.Provider, since.UTC().Format(time.RFC3339))
+			"%s: the chassis always reports On, and the BMC may have restarted: it is only known to have been up since %s", s.Provider, since.UTC().Format(time.RFC3339))
 		return
 	}
 }
@@ -133,7 +133,7 @@ func (k *checker) requireNobodyAgainst(s Source, oldest *Evidence) {
 			dumb := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
 			match, _ := other.Expected.Match(e.Identity)
 			k.require(dumb || match == IdentityMismatch || !e.AskedAt.After(oldest.AnsweredAt), "S2",
-				"%s said %s, after %s first said Off", other.Provider, strings.TrimSpace(e.Power.String()+" "+e.Hints.Conflict), s.Provider)
+				"%s reported %s after %s first reported Off", other.Provider, strings.TrimSpace(e.Power.String()+" "+e.Hints.Conflict), s.Provider)
 		}
 		run := k.offRun(other)
 		if e, ok := k.newest(other); ok && len(run) == 0 {
@@ -224,22 +224,22 @@ func (k *checker) follows(w *Witness, a, b *Evidence) bool {
 func (k *checker) requireSeen() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Provider == k.c.PowerOff.Provider })
 	if i < 0 {
-		k.require(false, "S5", "the provider %q of the power-off is none of the node's", k.c.PowerOff.Provider)
+		k.require(false, "S5", "provider %q is not one of the node's providers, so it cannot power off the machine", k.c.PowerOff.Provider)
 		return
 	}
 	s := k.o.Sources[i]
-	k.require(!s.ReadOnly, "S5", "%s is configured to be read only", s.Provider)
+	k.require(!s.ReadOnly, "S5", "%s is configured as read-only", s.Provider)
 	e, ok := k.newest(s)
 	if !ok {
-		k.require(false, "S5", "the machine was never read by %s", s.Provider)
+		k.require(false, "S5", "%s has never read the machine's power state", s.Provider)
 		return
 	}
 	match, why := s.Expected.Match(e.Identity)
 	k.require(k.right(s, match), "S3", "%s", why)
-	k.require(!e.Failed(), "S5", "the newest reading failed: %s", e.Failure.Kind)
+	k.require(!e.Failed(), "S5", "the latest reading failed: %s", e.Failure.Kind)
 	k.require(e.Power == On || e.Power.Transitional(), "S5", "the machine reads %s", e.Power)
 	age := k.o.Now.Sub(e.AskedAt)
-	k.require(age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S5", "the newest reading is %s old", age)
+	k.require(age >= 0 && age <= k.p.Freshness+k.p.PowerOffTimeout, "S5", "the latest reading is %s", readingAge(age))
 	for _, other := range k.o.Sources {
 		if e, ok := k.newest(other); ok && !e.Failed() {
 			match, why := other.Expected.Match(e.Identity)

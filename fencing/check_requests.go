@@ -16,7 +16,7 @@ func (c Case) asked(o Observation) (granted []Granted, unasked []Violation) {
 		}
 		i := slices.IndexFunc(o.Asked, func(r Request) bool { return g.is(r, c.NodeUID) })
 		if i < 0 {
-			unasked = append(unasked, Violation{"S4", fmt.Sprintf("the case has it that %s, and the API server has no such request (%s)", g.words(), g.Name)})
+			unasked = append(unasked, Violation{"S4", fmt.Sprintf("the case records that %s, but the API server has no such request (%s)", g.words(), g.Name)})
 			continue
 		}
 		g.At = o.Asked[i].At
@@ -116,14 +116,14 @@ func (k *checker) checkDeletion() {
 	c := k.c
 	k.require(k.p.Mode != Observe, "S5", "the group's mode is Observe")
 	k.require(c.State == Tainted && !c.DeletionIntendedAt.IsZero(), "S9", "the intent to delete the Node is not stored (state %s)", c.State)
-	k.require(k.o.Node.Taint.Present && k.o.Node.Taint.Case == c.Name, "S15", "the node does not carry this case's taint")
-	k.require(k.o.Node.BootID == c.boot(), "S11", "the node's boot ID is %q, the case is about %q", k.o.Node.BootID, c.boot())
+	k.require(k.o.Node.Taint.Present && k.o.Node.Taint.Case == c.Name, "S15", "the node does not have this case's taint")
+	k.require(k.o.Node.BootID == c.boot(), "S11", "the node's boot ID is %q, but the case is for %q", k.o.Node.BootID, c.boot())
 	retired := slices.ContainsFunc(k.granted, func(r Granted) bool { return r.Kind == RequestRetire })
 	due := k.p.DeleteNodeAfter > 0 && k.o.Now.Sub(c.Taint.EvacuatedAt) >= k.p.DeleteNodeAfter
-	k.require(retired || due, "S15", "nobody has retired the machine, and the policy does not delete its Node yet")
-	k.require(!k.o.Node.ControlPlane || retired, "S7", "the machine runs the control plane, and nobody has retired it")
+	k.require(retired || due, "S15", "the node has not been retired, and untaint.deleteNodeAfter is unset or has not elapsed")
+	k.require(!k.o.Node.ControlPlane || retired, "S7", "this is a control plane node, and it has not been retired")
 	k.requireSilent()
-	k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S15", "not everything has left: %d pods, %d volumes", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S15", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 	if !k.vouched() && !k.vouchedForTaint() {
 		k.requireProof()
 	}

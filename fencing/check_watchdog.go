@@ -13,16 +13,16 @@ func (k *checker) requireOver() {
 	s := k.o.Sources[i]
 	e, _ := k.newest(s)
 	w := e.Watchdog
-	k.require(k.o.Unaddressed+s.Unaddressed == "", "S1", "the machine cannot be asked: %s", k.o.Unaddressed+s.Unaddressed)
+	k.require(k.o.Unaddressed+s.Unaddressed == "", "S1", "the machine cannot be queried: %s", k.o.Unaddressed+s.Unaddressed)
 	ended := e.Failure.Kind == NoFailure && w.Uncovered == "" && !w.EndedBy.IsZero() && w.Bound > 0 && w.Silent >= w.Bound
-	k.require(ended, "S17", "%s: the newest reading does not say that the boot has ended", s.Provider)
-	k.require(w.BootID != "" && w.BootID == k.o.Node.BootID, "S17", "%s speaks of the boot %q, the node's is %q", s.Provider, w.BootID, k.o.Node.BootID)
+	k.require(ended, "S17", "%s: the latest reading does not show that the boot has ended", s.Provider)
+	k.require(w.BootID != "" && w.BootID == k.o.Node.BootID, "S17", "%s reports on boot %q, but the node's boot ID is %q", s.Provider, w.BootID, k.o.Node.BootID)
 	age := k.o.Now.Sub(e.AskedAt)
-	k.require(age >= 0 && age <= k.p.Freshness, "S17", "%s: the newest reading is %s old, at most %s are allowed", s.Provider, age, k.p.Freshness)
+	k.require(age >= 0 && age <= k.p.Freshness, "S17", "%s: the latest reading is %s, and the maximum age is %s", s.Provider, readingAge(age), k.p.Freshness)
 	match, why := s.Expected.Match(e.Identity)
 	k.require(k.right(s, match), "S3", "%s: %s", s.Provider, why)
 	k.require(k.o.Lease.Age(k.o.Now) >= w.Bound, "S4", "the kubelet renewed its Lease %s ago, within the bound of %s", k.o.Lease.Age(k.o.Now), w.Bound)
-	k.require(!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound)), "S11", "the kubelet has outlived the agent by more than the bound of %s", w.Bound)
+	k.require(!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound)), "S11", "the kubelet kept sending heartbeats for more than the bound of %s after the agent stopped", w.Bound)
 	for _, other := range k.o.Sources {
 		if !other.Watchdog && !other.Supply && other.Unaddressed == "" {
 			k.requireDumb(other)
@@ -33,7 +33,7 @@ func (k *checker) requireOver() {
 // requireDumb: a provider was asked and does not answer, and has not left the machine asleep (S12).
 func (k *checker) requireDumb(s Source) {
 	e, asked := k.newest(s)
-	k.require(e.Failure.Kind != NoFailure, "S17", "%s may answer, and then its word counts", s.Provider)
+	k.require(e.Failure.Kind != NoFailure, "S17", "%s may still respond, and its reading takes precedence over the watchdog", s.Provider)
 	if !asked {
 		return
 	}
@@ -41,5 +41,5 @@ func (k *checker) requireDumb(s Source) {
 	for _, e := range k.c.Witness(s.Provider).Readings {
 		asleep = e.Power == Suspended || asleep && e.Power == Unknown
 	}
-	k.require(!asleep, "S12", "%s last said that the machine is suspended", s.Provider)
+	k.require(!asleep, "S12", "%s last reported the machine as suspended", s.Provider)
 }

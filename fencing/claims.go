@@ -48,7 +48,7 @@ var Claimants = []Claimant{
 	{Name: "medik8s-lease", Who: "Medik8s (node maintenance or node health check)", LeaseNamespace: "medik8s-leases",
 		Source: "medik8s/common, pkg/lease"},
 	{Name: "medik8s-remediation", Who: "Medik8s (self-node-remediation or fence-agents-remediation)", TaintKey: "medik8s.io/remediation", TaintPrefix: "remediation.medik8s.io/",
-		Source: "medik8s/self-node-remediation and medik8s/fence-agents-remediation, their taints: one for both at first, now one for each"},
+		Source: "medik8s/self-node-remediation and medik8s/fence-agents-remediation (older versions share one taint; newer versions have one each)"},
 	{Name: "medik8s-maintenance", Who: "Medik8s (node maintenance operator)", TaintKey: "medik8s.io/drain",
 		Source: "medik8s/node-maintenance-operator, controllers/taint.go"},
 	{Name: "dell-podmon", Who: "Dell Container Storage Modules for Resiliency (podmon)", TaintSuffix: ".podmon.storage.dell.com",
@@ -122,7 +122,7 @@ func LeaseClaim(namespace, holder string, renewed time.Time, duration time.Durat
 // read there (S8).
 func HiddenClaim(namespace, remedy string) Claim {
 	by, _ := leaseClaimant(namespace)
-	return Claim{By: by, Sign: fmt.Sprintf("perhaps, by a Lease in %s that nodefence may not read: %s", namespace, remedy)}
+	return Claim{By: by, Sign: fmt.Sprintf("possibly, through a Lease in %s that nodefence is not allowed to read: %s", namespace, remedy)}
 }
 
 func leaseClaimant(namespace string) (name string, known bool) {
@@ -183,7 +183,7 @@ func (d *decider) claimedBy() (who string, until time.Time) {
 		if !c.Until.IsZero() {
 			message += ", until " + c.Until.UTC().Format(time.RFC3339)
 		}
-		return message + fmt.Sprintf(" (leaveAlone.ignoreClaims: [%s] has it ignored)", c.By), c.Until
+		return message + fmt.Sprintf(" (to ignore this claim, set leaveAlone.ignoreClaims: [%s])", c.By), c.Until
 	}
 	return "", time.Time{}
 }

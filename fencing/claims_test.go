@@ -108,11 +108,11 @@ func TestClaimedHold(t *testing.T) {
 func TestClaimsPage(t *testing.T) {
 	const (
 		page  = "../docs/claims.md"
-		begin = "<!-- made from fencing/claims.go; write it anew with: go test ./fencing -run ClaimsPage -update -->\n"
+		begin = "<!-- Generated from fencing/claims.go. Regenerate with: go test ./fencing -run ClaimsPage -update -->\n"
 		end   = "<!-- end of claims -->\n"
 	)
 	var b strings.Builder
-	b.WriteString("| name | who | how it is recognised | read in |\n|---|---|---|---|\n")
+	b.WriteString("| Name | Controller | Recognised by | Source |\n|---|---|---|---|\n")
 	for _, c := range fencing.Claimants {
 		how := ""
 		switch {

@@ -51,7 +51,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 		case s.Unaddressed != "":
 			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: s.Unaddressed}
 		case !ok:
-			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine has not answered yet"}
+			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine's provider has not responded yet"}
 		case c.awaitsReading(v.newest), i > 0 && !c.asks(p, o, i) && o.Now.Sub(v.newest.AskedAt) > p.Freshness:
 			continue
 		default:
@@ -92,7 +92,7 @@ func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
 	v := how.choose(current)
 	if how == CombineAll && v.Kind == VerdictOff && len(current) < len(vs) {
 		v = Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Provider: v.Provider,
-			Message: "the machine reads Off, not yet proved: not every provider has been asked since it went off"}
+			Message: "the machine reads Off, not yet proved: some providers have not been queried since it went off"}
 	}
 	if doubt, found := first(vs, sourceVerdict.doubtsOff); found && (v.Kind == VerdictOff || v.Reason == ReasonOffNotProved) {
 		return doubt
@@ -134,10 +134,10 @@ func disagreement(vs []sourceVerdict) (Verdict, bool) {
 			case !off.saysOff() || !e.AskedAt.After(off.offRunSince()):
 			case on.alive():
 				return Verdict{Kind: Contradicted, Reason: ReasonProvidersDisagree, Provider: on.source.Provider,
-					Message: fmt.Sprintf("%s says that the machine is Off, %s says %s", off.source.Provider, on.source.Provider, e.Power)}, true
+					Message: fmt.Sprintf("%s reports the machine as Off, but %s reports %s", off.source.Provider, on.source.Provider, e.Power)}, true
 			case on.source.reportsPower(e) && e.Power != Off && e.Power != Unknown && e.Match == IdentityUnproved:
 				return Verdict{Kind: Unverifiable, Reason: ReasonWitnessConflict, Provider: on.source.Provider,
-					Message: fmt.Sprintf("%s says that the machine is Off, and %s says %s of a machine that may be the same: %s", off.source.Provider, on.source.Provider, e.Power, e.MatchReason)}, true
+					Message: fmt.Sprintf("%s reports the machine as Off, but %s reports %s for what may be the same machine: %s", off.source.Provider, on.source.Provider, e.Power, e.MatchReason)}, true
 			}
 		}
 	}

@@ -23,7 +23,7 @@ func (d *decider) refutation() string {
 	v := d.c.Verdict
 	stillOff := func(w Witness) bool { return w.Streak.Count > 0 && !w.Streak.Last.Before(v.Since.Add(d.p.Hold)) }
 	if v.Reason == ReasonProvidersDisagree && d.ourTaint() && slices.ContainsFunc(d.c.Witnesses, stillOff) {
-		return v.Message + ", and that has not ended: one of them is wrong"
+		return v.Message + "; the disagreement persists, so one of them is wrong"
 	}
 	return ""
 }
@@ -34,9 +34,9 @@ func (d *decider) bootAlive() string {
 	switch {
 	case boot == "" || n.BootID != boot:
 	case n.Ready == ReadyTrue: // It was NotReady at the taint, and only its kubelet can change that.
-		return fmt.Sprintf("the node is Ready again with the boot ID that it had before (%s): its machine was never off", boot)
+		return fmt.Sprintf("the node is Ready again with its old boot ID (%s), so its machine was never off", boot)
 	case alive(n, d.o.Lease, boot, cmp.Or(d.c.Taint.OffSince, d.c.Taint.AppliedAt), d.o.Now):
-		return fmt.Sprintf("the kubelet has renewed its Lease, and the node still has the boot ID that it had before (%s): its machine was never off", boot)
+		return fmt.Sprintf("the kubelet has renewed its Lease and the node still has its old boot ID (%s), so its machine was never off", boot)
 	}
 	return ""
 }
@@ -70,7 +70,7 @@ func (d *decider) neverReset() string {
 		// With nothing to compare, only a reset long before counts: the BMC's clock may be off by its time zone.
 		comparable := w.any(func(b *Evidence) bool { return b.AskedAt.Before(t.OffSince) && !b.Hints.LastReset.IsZero() })
 		if unchanged || d.c.proof().rules().unverified && !comparable && reset.Before(t.OffSince.Add(-24*time.Hour)) {
-			return fmt.Sprintf("%s says that the machine is on and was last reset at %s, before it read Off", e.Driver, reset.UTC().Format(time.RFC3339))
+			return fmt.Sprintf("%s reports that the machine is on and was last reset at %s, before it was considered off", e.Driver, reset.UTC().Format(time.RFC3339))
 		}
 	}
 	return ""
@@ -88,7 +88,7 @@ func (w *Witness) onSince() (since time.Time) {
 func (d *decider) distrust(why string) {
 	reason := ReasonContradiction
 	if r, confirmed := d.c.granted(RequestConfirmOff); confirmed && d.c.unverified() {
-		reason, why = ReasonWordRefuted, r.words()+"; but "+why
+		reason, why = ReasonWordRefuted, r.words()+"; however, "+why
 	}
 	d.c.State = Distrusted
 	d.c.endStreaks()

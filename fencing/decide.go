@@ -73,15 +73,15 @@ func (d *decider) consider() {
 	case n.Taint.Case != "":
 		d.open(n.Taint.Case, n.Taint.BootID)
 		d.c.State, d.c.Taint = Tainted, TaintRecord{AppliedAt: d.o.Now, OffSince: n.Taint.Since, Effect: n.Taint.Effect}
-		d.note(Warning, ReasonTaintAdopted, "the node carries our taint, but its case is gone; this case takes care of it")
+		d.note(Warning, ReasonTaintAdopted, "the node has a nodefence taint whose case no longer exists; this case now manages the taint")
 	case n.Ready == ReadyUnknown || d.o.Lease.Exists && d.o.Lease.Late(d.o.Now, d.p.SuspectAfter):
 		d.open(CaseName(n, d.o.Lease), n.BootID)
 		d.c.State = Suspected
-		d.note(Info, ReasonOpened, "the node is silent: "+d.silence())
+		d.note(Info, ReasonOpened, "the node is unresponsive: "+d.silence())
 	case d.othersTaint():
 		d.open(CaseName(n, d.o.Lease), n.BootID)
 		d.c.State = Suspected
-		d.note(Info, ReasonOpened, "the node is Ready, and carries an out-of-service taint that nodefence did not set")
+		d.note(Info, ReasonOpened, "the node is Ready, but has an out-of-service taint that nodefence did not apply")
 	default:
 		provider, off := d.wentOff()
 		if !off {
@@ -165,7 +165,7 @@ func (d *decider) absorbReadings() (falseOff string) {
 		h := w.record()
 		h.Wrong = h.contradicted(d.o.Node, d.o.Lease)
 		if h.Wrong && !known {
-			falseOff = fmt.Sprintf("%s says that the machine is off, but its kubelet is still renewing the Lease, last seen at %s", s.Provider, clock(d.o.Lease.SeenAt))
+			falseOff = fmt.Sprintf("%s reports the machine as off, but its kubelet is still renewing its Lease (last seen at %s)", s.Provider, clock(d.o.Lease.SeenAt))
 		}
 		onSince := func(e *Evidence) bool { return s.provesPower(d.p, *e) && e.AskedAt.After(s.WrongSince) }
 		if !h.Wrong && !s.WrongSince.IsZero() && !w.any(onSince) {
@@ -274,6 +274,7 @@ func (d *decider) distrustClocks() {
 
 func (d *decider) setVerdict() {
 	v := judge(d.p, d.c, d.o)
+	fresh := v.Since.IsZero() // Otherwise judge had no new evidence, and returned the stored verdict.
 	old := d.c.Verdict
 	v.Since = old.Since
 	if v.Kind != old.Kind || v.Reason != old.Reason {
@@ -284,7 +285,9 @@ func (d *decider) setVerdict() {
 		}
 	}
 	d.c.Verdict = v
-	d.c.addRestorePolicy()
+	if fresh {
+		d.c.addRestorePolicy()
+	}
 }
 
 func severityOf(v Verdict) Severity {
@@ -381,7 +384,7 @@ func (d *decider) noteOnce(r Reason, message string) {
 func (d *decider) silence() string {
 	s := "its Ready condition is " + d.o.Node.Ready.String()
 	if d.o.Lease.Exists {
-		s += ", its Lease was last renewed at " + d.o.Lease.RenewedAt.UTC().Format("15:04:05")
+		s += ", and its Lease was last renewed at " + d.o.Lease.RenewedAt.UTC().Format("15:04:05")
 	}
 	return s
 }

@@ -106,7 +106,7 @@ func (d *decider) noteDetached() {
 	if t.At.IsZero() || d.o.Now.Before(t.At) || !gone || d.c.Verdict.Kind == VerdictOff {
 		return
 	}
-	d.tellAtOnce(ReasonDetachedUnproved, "volume "+t.Volume+" is detached from the node, and its machine is not proved off: "+d.c.Verdict.Message)
+	d.tellAtOnce(ReasonDetachedUnproved, "volume "+t.Volume+" was detached from the node, but the machine is not proved off: "+d.c.Verdict.Message)
 }
 
 // tellAtOnce notes what puts data at risk, and tells people.
@@ -175,7 +175,7 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 	for _, u := range v.Users {
 		at := u.DeletedAt
 		certain := true
-		why := u.Pod + " was deleted at " + atClock(u.DeletedAt) + ", and none of its containers was reported to run"
+		why := u.Pod + " was deleted at " + atClock(u.DeletedAt) + ", and none of its containers was reported as running"
 		switch {
 		case u.Finished:
 			continue
@@ -184,7 +184,7 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 		case u.DeletedAt.IsZero():
 			at = d.c.NotReadySince.Add(u.Tolerates)
 			certain = false
-			why = "estimated: " + u.Pod + " tolerates the silent node until " + atClock(at) + ", and none of its containers was reported to run"
+			why = "estimated: " + u.Pod + " tolerates the unresponsive node until " + atClock(at) + ", and none of its containers was reported as running"
 		}
 		if at.After(released) {
 			released = at
@@ -199,21 +199,21 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 func atClock(t time.Time) string { return t.UTC().Format("15:04:05") }
 
 func (f forecast) message() string {
-	return fmt.Sprintf("from %s on Kubernetes detaches volume %s by itself, whatever the machine does: %s", atClock(f.at), f.volume, f.why)
+	return fmt.Sprintf("at %s or later, Kubernetes will detach volume %s even if the machine is running: %s", atClock(f.at), f.volume, f.why)
 }
 
 // waiting says why Kubernetes detaches nothing by itself.
 func waiting(keepers, unknown []string) string {
 	var parts []string
 	if len(keepers) > 0 {
-		parts = append(parts, fmt.Sprintf("Kubernetes detaches nothing by itself as long as the Pod objects are there (%s); %s after they are removed by force it does, whatever the machine does",
-			listing("pods that keep volumes", unique(keepers)), unmountWait))
+		parts = append(parts, fmt.Sprintf("Kubernetes will not detach volumes while their Pod objects exist (%s); if the pods are force-deleted, it detaches the volumes %s later, even if the machine is running",
+			listing("pods with volumes", unique(keepers)), unmountWait))
 	}
 	if len(unknown) > 0 {
-		parts = append(parts, "it is not known which pods use what is attached, and so not when Kubernetes detaches it: "+listing("volumes", unknown))
+		parts = append(parts, "nodefence cannot tell which pods use the attached volumes, or when Kubernetes will detach them; "+listing("volumes", unknown))
 	}
 	if len(parts) == 0 {
-		return "Kubernetes has not deleted the pods yet that use the volumes; it detaches " + unmountWait.String() + " after that"
+		return "Kubernetes has not yet deleted the pods that use the volumes; it detaches the volumes " + unmountWait.String() + " after that"
 	}
 	return strings.Join(parts, "; ")
 }

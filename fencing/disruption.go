@@ -145,9 +145,9 @@ func (r Disruption) words() string {
 			full = append(full, fmt.Sprintf("%s (allowed %d before)", b.Name, b.Before))
 		}
 	}
-	text := "; " + listingOf("run by", owners, r.OwnersTotal)
+	text := "; " + listingOf("owners", owners, r.OwnersTotal)
 	if len(full) > 0 {
-		text += "; " + listing("disruption budgets without room", full)
+		text += "; " + listing("exhausted disruption budgets", full)
 	}
 	if r.Problem != "" {
 		text += "; " + r.Problem

@@ -31,7 +31,7 @@ func (d *decider) noteDrains() {
 	if len(r.Drains) == 0 {
 		return
 	}
-	message := "pods of this node count as disrupted, and their budget allows no eviction elsewhere; " + listingOf("drains that wait", r.drains(), len(d.o.Drains))
+	message := "this node's pods count as disrupted, so their PodDisruptionBudget blocks evictions on other nodes; " + listingOf("blocked drains", r.drains(), len(d.o.Drains))
 	if slices.ContainsFunc(d.c.Timeline, func(e Entry) bool { return e.Reason == ReasonDrainWaits && e.Message == message }) {
 		return // it comes and goes with each pod that moves
 	}

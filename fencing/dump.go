@@ -24,7 +24,7 @@ func (d *decider) waitsForDump() bool {
 	if !d.o.Now.Before(until) {
 		return false
 	}
-	d.hold(ReasonCrashDump, fmt.Sprintf("the machine says that it writes a crash dump; it is powered off if it stays silent after that, at %s at the latest", latestOff.UTC().Format("15:04:05")))
+	d.hold(ReasonCrashDump, fmt.Sprintf("the machine reports that it is writing a crash dump; if the node stays unresponsive, nodefence powers it off by %s", latestOff.UTC().Format("15:04:05")))
 	d.wake(until)
 	return true
 }
@@ -35,5 +35,5 @@ func (k *checker) requireNoDump() {
 	_, asked := k.word(RequestPowerOff)
 	silent := k.o.Now.Sub(k.c.NotReadySince)
 	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+k.p.PowerOffAfter
-	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine says that it writes a crash dump, and the node has been not Ready for %s", silent)
+	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)
 }

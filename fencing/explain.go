@@ -17,45 +17,92 @@ type RuleFinding struct {
 	Evidence string
 }
 
-// rulesOfTaint are the rules on which a taint depends, each with what speaks for it.
-var rulesOfTaint = []struct {
+// taintRule is a rule on which a taint depends.
+type taintRule struct {
 	rule, name string
-	evidence   func(Policy, Case, Observation) string
-}{
-	{"S1", "off is proved", func(_ Policy, c Case, _ Observation) string { return c.Verdict.Message }},
-	{"S2", "nothing is in doubt", func(_ Policy, c Case, _ Observation) string { return newestWords(c) }},
-	{"S3", "it is the right machine", func(_ Policy, c Case, _ Observation) string { return whichMachine(c) }},
-	{"S4", "the node is silent", func(_ Policy, _ Case, o Observation) string {
-		return fmt.Sprintf("its Ready condition is %s, its Lease was last renewed at %s", o.Node.Ready, timeOrNone(o.Lease.RenewedAt))
-	}},
-	{"S5", "its group permits it", func(p Policy, _ Case, _ Observation) string {
-		return fmt.Sprintf("mode %s, and nobody has paused the node", p.Mode)
-	}},
-	{"S6", "no one cause for many", func(_ Policy, c Case, o Observation) string { return whatOthersSay(c, o) }},
-	{"S8", "nobody else deals with it", func(Policy, Case, Observation) string { return "no other program claims the node" }},
-	{"S10", "no other taint is in the way", func(Policy, Case, Observation) string { return "the taint is this case's own" }},
-	{"S11", "the evidence agrees", func(Policy, Case, Observation) string { return "nothing contradicts what the provider says" }},
-	{"S12", "the machine is not asleep", func(_ Policy, c Case, _ Observation) string { return newestWords(c) }},
+	// evidence returns why the rule is satisfied, or "" if the rule does not apply to the case.
+	evidence func(Policy, Case, Observation) string
 }
 
-// Explain holds a case against each rule that a taint depends on: what speaks for it, or
-// what stands in its way. The judgement is that of Check and of the verdict.
+var rulesOfTaint = []taintRule{
+	{"S1", "the machine is proved off", func(_ Policy, c Case, _ Observation) string { return c.Verdict.Message }},
+	{"S2", "the readings are conclusive", func(_ Policy, c Case, _ Observation) string { return latestReading(c) }},
+	{"S3", "it is the correct machine", func(_ Policy, c Case, _ Observation) string {
+		e, _ := usableReading(c)
+		return e.MatchReason
+	}},
+	{"S4", "the node is unresponsive", func(_ Policy, _ Case, o Observation) string {
+		return fmt.Sprintf("its Ready condition is %s, and its Lease was last renewed at %s", o.Node.Ready, timeOrNone(o.Lease.RenewedAt))
+	}},
+	{"S5", "the group allows tainting", func(p Policy, c Case, o Observation) string {
+		if p.Mode == Observe && c.forced(o) {
+			return "a forced request overrides mode Observe, and the node is not paused"
+		}
+		return fmt.Sprintf("the mode is %s, and the node is not paused", p.Mode)
+	}},
+	{"S6", "no wider outage blocks it", func(_ Policy, c Case, o Observation) string { return whatOthersSay(c, o) }},
+	{"S8", "no other controller acts", func(Policy, Case, Observation) string { return "no claim by another controller blocks the case" }},
+	{"S10", "there is no foreign taint", func(Policy, Case, Observation) string { return "the node has no other out-of-service taint" }},
+	{"S11", "the evidence is consistent", func(_ Policy, c Case, _ Observation) string {
+		if !c.CalledOff() && c.Verdict.Kind != VerdictOff {
+			return ""
+		}
+		return "nothing contradicts the evidence"
+	}},
+	{"S12", "the machine is not suspended", func(_ Policy, c Case, _ Observation) string {
+		if c.Verdict.Kind != VerdictOff && !c.CalledOff() {
+			return ""
+		}
+		return latestReading(c)
+	}},
+}
+
+// Explain returns a finding for each rule that applies to tainting the case's node: the evidence that satisfies the rule, or
+// what violates it. The findings come from Check and from the verdict. Explain omits a rule that has nothing to judge, such
+// as the identity of an unreachable machine, and returns no findings for a case that is past its taint.
 //
 //nolint:gocritic // by value on purpose, as Decide
 func Explain(p Policy, c Case, o Observation) []RuleFinding {
-	c = c.Clone()
-	if c.State == Suspected || c.State == PoweringOffMachine { // as if the taint were intended now
+	if c.State == Tainted || c.State == Recovering || c.State == Untainting || !c.Open() {
+		return nil
+	}
+	o.Asked = nil // Only the final safety check re-reads requests from the API server.
+	for _, g := range c.Requests {
+		o.Asked = append(o.Asked, g.Request)
+	}
+	against := objections(p, c.Clone(), o)
+	findings := make([]RuleFinding, 0, len(rulesOfTaint))
+	for _, r := range rulesOfTaint {
+		f := RuleFinding{Rule: r.rule, Name: r.name, Holds: len(against[r.rule]) == 0, Evidence: strings.Join(against[r.rule], "; ")}
+		if f.Holds {
+			f.Evidence = r.evidence(p, c, o)
+		}
+		switch proof := c.Verdict.proof(); {
+		case r.rule == "S1" && proof == ProofBootEnded:
+			f.Rule, f.Name = "S17", "the watchdog ended the boot"
+		case r.rule == "S1" && proof == ProofManual:
+			f.Name = "the machine is confirmed off"
+		}
+		if f.Evidence != "" {
+			findings = append(findings, f)
+		}
+	}
+	return findings
+}
+
+// objections returns, by rule, what would prevent the taint if it were intended now.
+func objections(p Policy, c Case, o Observation) map[string][]string {
+	if c.State == Suspected || c.State == PoweringOffMachine {
 		c.State = Tainting
 		c.Taint.IntendedAt = o.Now
 	}
-	o.Asked = nil // only the last look asks whether persons have said what the case has of them
-	for _, g := range c.Requests {
-		o.Asked = append(o.Asked, g.Request)
+	if o.Node.Taint.Case == c.Name {
+		o.Node.Taint.Present = false // The case's own taint is not an obstacle.
 	}
 	against := map[string][]string{}
 	object := func(rule, why string) {
 		if rule == "S17" {
-			rule = "S1" // it stands in that one's place
+			rule = "S1" // S17 replaces S1.
 		}
 		if why != "" && !slices.Contains(against[rule], why) {
 			against[rule] = append(against[rule], why)
@@ -63,36 +110,23 @@ func Explain(p Policy, c Case, o Observation) []RuleFinding {
 	}
 	if c.Verdict.Kind != VerdictOff {
 		object(c.Verdict.Rule(), c.Verdict.Message)
-		if e, ok := c.Deciding(); !ok || e.Failed() { // what is not known speaks for nothing
-			object("S3", "the machine has not said which one it is")
-			object("S12", "the machine has not said what it does")
-		}
 	}
 	for _, v := range Check(p, c, o, ActionTaint) {
 		object(v.Rule, v.Message)
 	}
-	if c.Hold.Reason == ReasonBudget {
+	if c.Hold.Reason == ReasonBudget || c.Hold.Reason == ReasonStorm {
 		object("S6", c.Hold.Message)
 	}
-	findings := make([]RuleFinding, 0, len(rulesOfTaint))
-	for _, r := range rulesOfTaint {
-		f := RuleFinding{Rule: r.rule, Name: r.name, Holds: len(against[r.rule]) == 0}
-		f.Evidence = strings.Join(against[r.rule], "; ")
-		if f.Holds {
-			f.Evidence = r.evidence(p, c, o)
-		}
-		findings = append(findings, f)
-	}
-	return findings
+	return against
 }
 
-// personsWord is the evidence where somebody has vouched for the machine.
-const personsWord = "a person's word takes the place of the provider's"
-
-// whatOthersSay is why the same cause cannot have many machines called off that run.
+// whatOthersSay returns why a faulty management path is ruled out, or "" if no Off reading needs that check.
 func whatOthersSay(c Case, o Observation) string {
-	if c.Verdict.proof() == ProofBootEnded {
-		return "each machine ends its own boot, and its peers confirm that"
+	switch proof := c.Verdict.proof(); {
+	case proof == ProofBootEnded:
+		return "each machine's own watchdog ends its boot, and its peers confirm that"
+	case proof == ProofManual, c.Verdict.Kind != VerdictOff:
+		return ""
 	}
 	for _, s := range o.Sources {
 		switch n := s.Neighbours; {
@@ -101,36 +135,34 @@ func whatOthersSay(c Case, o Observation) string {
 			return fmt.Sprintf("the same path (%s) reports %d healthy machines as on", n.Way, n.On)
 		case n.Off == 0:
 		case n.On > 0:
-			return fmt.Sprintf("%d other machines are called off, too; the same way (%s) calls %d on that run", n.Off, n.Way, n.On)
+			return fmt.Sprintf("%d other machines read Off too, but the same path (%s) reports %d healthy machines as on", n.Off, n.Way, n.On)
 		default:
-			return fmt.Sprintf("%d other machines are called off, too, and this one for longer than a BMC needs to start", n.Off)
+			return fmt.Sprintf("%d other machines read Off too, but this one has read Off for longer than a BMC needs to restart", n.Off)
 		}
 	}
-	return "no other machine that is reached the same way is called off"
+	return "no other machine on the same management path is reported as off"
 }
 
-func whichMachine(c Case) string {
-	if c.Verdict.proof() == ProofManual {
-		return personsWord
-	}
-	e, _ := c.Deciding()
-	return e.MatchReason
-}
-
-func newestWords(c Case) string {
-	if c.Verdict.proof() == ProofManual {
-		return personsWord
-	}
+// usableReading returns the reading on which the verdict rests, unless it failed or a manual confirmation replaces it.
+func usableReading(c Case) (Evidence, bool) {
 	e, ok := c.Deciding()
-	if !ok {
-		return "no provider was needed"
+	if !ok || e.Failed() || c.Verdict.proof() == ProofManual {
+		return Evidence{}, false
 	}
-	return fmt.Sprintf("%s says %s", e.Provider, e.Said())
+	return e, true
+}
+
+func latestReading(c Case) string {
+	e, ok := usableReading(c)
+	if !ok {
+		return ""
+	}
+	return fmt.Sprintf("%s reports %s", e.Provider, e.Said())
 }
 
 func timeOrNone(t time.Time) string {
 	if t.IsZero() {
-		return "no time that is known"
+		return "an unknown time"
 	}
 	return clock(t)
 }

@@ -14,7 +14,7 @@ func (d *decider) callNotReady() {
 	if d.blind() != "" || d.leftAlone() || n.BootID != d.c.BootID || !d.wanted() && d.o.Workloads.NothingToMove() {
 		return
 	}
-	d.noteFast("the machine is proved off, and the node is called not Ready now")
+	d.noteFast("the machine is proved off, so nodefence is marking the node NotReady")
 	d.actions = append(d.actions, Action{Kind: ActionNotReady})
 	d.wake(d.o.Now.Add(d.p.ReadInterval))
 }
@@ -29,7 +29,7 @@ func (d *decider) forceDelete() {
 	if d.leftAlone() || d.verdictAnew().Kind != VerdictOff {
 		return
 	}
-	d.noteFast("pods that are being deleted on the tainted node are deleted without a grace period")
+	d.noteFast("nodefence is force-deleting the terminating pods on the tainted node")
 	d.actions = append(d.actions, Action{Kind: ActionForceDelete})
 }
 

@@ -15,12 +15,12 @@ func (d *decider) holdOthersTaint() {
 		d.wake(due)
 		return
 	}
-	d.hold(ReasonForeignTaint, "the node is Ready, and carries an out-of-service taint that nodefence did not set: every volume is detached from it by force, and no pod that does not tolerate the taint can run there")
+	d.hold(ReasonForeignTaint, "the node is Ready, but has an out-of-service taint that nodefence did not apply: its volumes are force-detached, and only pods that tolerate the taint can run there")
 }
 
 // holdKept tells people of pods that tolerate the taint and keep their volumes on the silent node.
 func (d *decider) holdKept() {
-	d.hold(ReasonVolumeKept, listing("pods that tolerate the taint, and keep their volumes on the node", d.o.Workloads.Kept))
+	d.hold(ReasonVolumeKept, listing("pods that tolerate the taint and keep their volumes on the node", d.o.Workloads.Kept))
 }
 
 // watchKept does so once everything else has left the tainted node.

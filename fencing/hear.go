@@ -27,11 +27,11 @@ func (d *decider) hear() (granted bool) {
 
 // consequence is what happens once a request is granted.
 var consequence = map[RequestKind]string{
-	RequestConfirmOff: "the machine counts as off: what waited for that goes on as soon as nothing else forbids it",
-	RequestPowerOff:   "the machine is powered off as soon as nothing else forbids it",
-	RequestRelease:    "the taint is being removed",
-	RequestTrust:      "the provider is believed again",
-	RequestRetire:     "the Node is deleted once its machine is proved off and its workloads have left",
+	RequestConfirmOff: "the machine now counts as off; nodefence continues as soon as nothing else blocks the case",
+	RequestPowerOff:   "nodefence will power off the machine as soon as nothing else blocks the case",
+	RequestRelease:    "nodefence is removing the taint",
+	RequestTrust:      "the provider is trusted again",
+	RequestRetire:     "nodefence will delete the Node once its machine is proved off and its workloads have left",
 }
 
 // tellNext says in the answers what happens next, or what still holds the case.
@@ -39,15 +39,17 @@ func (d *decider) tellNext() {
 	next := ""
 	switch c := &d.c; {
 	case c.State == Tainting:
-		next = "the machine counts as off, and the node is tainted now: its workloads move"
+		next = "the machine now counts as off; nodefence is tainting the node, and its workloads will fail over"
 	case c.State == PoweringOffMachine && c.PowerOff.EndedAt.IsZero():
-		next = "the machine is powered off now"
+		next = "nodefence is powering off the machine"
 	case c.Held():
-		next = fmt.Sprintf("it counts, and the case is still held for %s: %s", c.Hold.Reason, c.Hold.Message)
+		next = fmt.Sprintf("the request is accepted, but the case is still held for %s: %s", c.Hold.Reason, c.Hold.Message)
 	}
 	for i := range d.answers {
 		a := &d.answers[i]
-		judges := a.Message == consequence[RequestConfirmOff] || a.Message == consequence[RequestPowerOff]
+		judges := slices.ContainsFunc(d.o.Requests, func(r Request) bool {
+			return r.ID == a.Request && (r.Kind == RequestConfirmOff || r.Kind == RequestPowerOff)
+		})
 		if a.Granted && judges && next != "" {
 			a.Message = next
 		}
@@ -74,19 +76,19 @@ func (d *decider) grant(r Request) {
 func (r Request) words() string {
 	by := r.By
 	if by == "" {
-		by = "somebody"
+		by = "someone"
 	}
 	forced := ""
 	if r.Force {
-		forced = ", by force"
+		forced = " (forced)"
 	}
 	provider := "the provider " + r.Provider
 	if r.Provider == "" {
 		provider = "the node's providers"
 	}
 	what := map[RequestKind]string{
-		RequestConfirmOff: "confirms that the machine is off", RequestPowerOff: "asks to power the machine off",
-		RequestRelease: "asks to take the taint off", RequestTrust: "trusts " + provider + " again",
+		RequestConfirmOff: "confirms that the machine is off", RequestPowerOff: "requests a power-off",
+		RequestRelease: "requests removal of the taint", RequestTrust: "trusts " + provider + " again",
 		RequestRetire: "retires the node",
 	}[r.Kind]
 	return fmt.Sprintf("%s %s%s: %s", by, what, forced, r.Why)
@@ -99,7 +101,7 @@ func (d *decider) refuseRest() {
 	}
 	for _, r := range d.o.Requests {
 		if !slices.ContainsFunc(d.answers, func(a Answer) bool { return a.Request == r.ID }) {
-			d.answers = append(d.answers, Answer{Request: r.ID, Message: "the node has no open case: there is nothing to decide about it now"})
+			d.answers = append(d.answers, Answer{Request: r.ID, Message: "the node has no open case, so there is nothing to act on"})
 		}
 	}
 }

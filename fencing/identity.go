@@ -70,13 +70,13 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 		case want == "" || have == "":
 			return true
 		case !usable(want) || !usable(have):
-			doubts = append(doubts, fmt.Sprintf("%s %q against %q is a vendor default and identifies nothing", kind, want, have))
+			doubts = append(doubts, fmt.Sprintf("%s %q compared with %q: a vendor default does not identify a machine", kind, want, have))
 			return true
 		case same(want, have):
 			equal = append(equal, fmt.Sprintf("%s %s", kind, have))
 			return true
 		}
-		doubts = append(doubts, fmt.Sprintf("%s is %q where %q is expected", kind, have, want))
+		doubts = append(doubts, fmt.Sprintf("%s is %q, but %q is expected", kind, have, want))
 		return false
 	}
 	exact := func(a, b string) bool { return strings.EqualFold(strings.TrimSpace(a), strings.TrimSpace(b)) }
@@ -85,7 +85,7 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 	case !e.SharedInstanceID || e.InstanceID != got.InstanceID:
 		ok = compare("instance ID", e.InstanceID, got.InstanceID, func(a, b string) bool { return a == b }, UsableSerial) && ok
 	case e.InstanceID != "":
-		doubts = append(doubts, fmt.Sprintf("instance ID %s is that of more than one Node and identifies nothing", e.InstanceID))
+		doubts = append(doubts, fmt.Sprintf("instance ID %s is shared by several Nodes, so it does not identify a machine", e.InstanceID))
 	}
 	switch {
 	case !e.SharedUUID:
@@ -94,19 +94,19 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 		// A shared UUID proves nothing, but another one still disproves.
 		ok = compare("UUID", e.UUID, got.UUID, SameUUID, UsableUUID) && ok
 	case e.UUID != "":
-		doubts = append(doubts, fmt.Sprintf("UUID %s belongs to more than one Node and identifies nothing", e.UUID))
+		doubts = append(doubts, fmt.Sprintf("UUID %s is shared by several Nodes, so it does not identify a machine", e.UUID))
 	}
 	switch {
 	case !ok:
-		return IdentityMismatch, "another machine answers: " + strings.Join(doubts, "; ")
+		return IdentityMismatch, "a different machine responds: " + strings.Join(doubts, "; ")
 	case len(equal) > 0:
 		return IdentityProved, strings.Join(equal, " and ") + " matches"
 	case len(doubts) > 0:
 		return IdentityUnproved, strings.Join(doubts, "; ")
 	case e.Identity.Empty():
-		return IdentityUnproved, "the Node gives no system UUID and none is configured"
+		return IdentityUnproved, "the Node reports no system UUID, and none is configured"
 	}
-	return IdentityUnproved, "the machine gives no identifier that could be compared with the Node's"
+	return IdentityUnproved, "the machine reports no identifier that can be compared with the Node's"
 }
 
 // vendorSerials are fillers that whole product lines share.

@@ -135,15 +135,15 @@ func (i Illness) Treat(p Patient, c Census) Care {
 	hands := i.handsOff(p)
 	switch {
 	case p.Cordon.Marked() && hands != "":
-		return Care{Reason: ReasonIll, Message: "nodefence has cordoned the node for an illness, and leaves it as it is now: " + hands}
+		return Care{Reason: ReasonIll, Message: "nodefence cordoned the degraded node, and is now leaving it unchanged: " + hands}
 	case p.Cordon.Marked() && (well || !i.Drain):
 		return Care{Do: EndCordon}
 	case well:
-		return Care{Reason: ReasonWell, Message: "it shows no sign that its group names"}
+		return Care{Reason: ReasonWell, Message: "the node has none of the conditions in its group's illness.signs"}
 	case p.Cordon == LiftedCordon:
 		return Care{Do: YieldCordon}
 	case sign == "" && p.Cordon == OurCordon:
-		return Care{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while a sign lasts; the cordon ends when the node has been Ready and without a sign for %s", i.WellFor)}
+		return Care{Reason: ReasonIllCordoned, Message: fmt.Sprintf("pods are evicted only while the problem lasts; nodefence uncordons the node once it has been Ready and free of problems for %s", i.WellFor)}
 	case sign == "":
 		return Care{}
 	case hands != "":
@@ -159,7 +159,7 @@ func (i Illness) Treat(p Patient, c Census) Care {
 }
 
 func notDrained(sign, why string) Care {
-	return Care{Reason: ReasonIll, Message: sign + "; no pod is evicted: " + why}
+	return Care{Reason: ReasonIll, Message: sign + "; no pods are being evicted, because " + why}
 }
 
 // sign says which symptom has lasted long enough, or nothing.
@@ -196,19 +196,19 @@ func (i Illness) noDrain(p Patient, c Census) string {
 	case !i.Drain:
 		return "the group does not set illness.drain"
 	case p.Cordon == OthersCordon:
-		return "somebody else has cordoned the node"
+		return "someone else has cordoned the node"
 	case p.Cordon == OverruledCordon:
-		return "somebody has taken nodefence's cordon off"
+		return "someone has removed nodefence's cordon"
 	case !p.Up(c.Now):
-		return "the node is silent, not Ready or out of service"
+		return "the node is unresponsive, NotReady or out of service"
 	case c.Storm:
-		return "there is a storm"
+		return "too many nodes are unresponsive (a storm)"
 	case c.unfit > c.Budget.Limit(c.nodes):
-		return "more nodes show a sign, or are silent or cordoned, than budget.maxUnhealthy allows"
+		return "more nodes are degraded, unresponsive or cordoned than budget.maxUnhealthy allows"
 	case !c.hasRoom[i.Group]:
-		return "no other node of the group is well and takes pods"
+		return "no other node in the group is healthy and schedulable"
 	case others >= i.MaxNodes:
-		return "nodefence has cordoned as many other nodes as illness.maxNodes allows"
+		return "nodefence has already cordoned as many nodes as illness.maxNodes allows"
 	}
 	return ""
 }
@@ -238,7 +238,7 @@ func (r Resident) Evicted(cordonedAt time.Time) bool {
 func (c Care) Left(pods []string, after time.Duration) Care {
 	if len(pods) > 0 && after >= drainWithin {
 		c.Reason = ReasonIllDrainStuck
-		c.Message += "; " + listing("pods that are left", pods)
+		c.Message += "; " + listing("remaining pods", pods)
 	}
 	return c
 }

@@ -15,7 +15,7 @@ func (e Expectation) Match(got Identity) (IdentityMatch, string) {
 	if match == IdentityMismatch || e.Learned.Empty() {
 		return match, why
 	}
-	const when = ", as it was while the machine was proved to be the Node's"
+	const when = ", according to the identity recorded for this Node's machine"
 	switch then, how := (Expectation{Identity: e.Learned, SharedUUID: e.SharedUUID, SharedInstanceID: e.SharedInstanceID}).matchNode(got); {
 	case then == IdentityMismatch:
 		return IdentityMismatch, how + when

@@ -28,7 +28,7 @@ func (c Case) withConfirmation(_ Policy, o Observation, v Verdict) Verdict {
 	if !vouched || v.Kind == VerdictOff || v.speaksAgainstOff() && !r.Force {
 		return v
 	}
-	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; the evidence alone: %s", r.words(), v.Message)}
+	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; without this confirmation: %s", r.words(), v.Message)}
 }
 
 // forced tells whether a person answers for the machine by force: the budget, the

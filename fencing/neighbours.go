@@ -58,9 +58,9 @@ func (s Source) disbelieved(w *Witness) string {
 	}
 	switch n := s.Neighbours; {
 	case !wrong.IsZero():
-		return fmt.Sprintf("%s has called the machine off since %s, when its node was well, and not on again since: it may repeat that", s.Provider, clock(wrong))
+		return fmt.Sprintf("%s reported the machine as off at %s, while its node was healthy, and has not reported it as on since, so its Off readings are not trusted", s.Provider, clock(wrong))
 	case n.lie():
-		return fmt.Sprintf("%s calls the machine off, and by the same way (%s) %d other machines are called off that run", s.Provider, n.Way, n.Lying)
+		return fmt.Sprintf("%s reports the machine as off, but the same path (%s) also reports %d running machines as off", s.Provider, n.Way, n.Lying)
 	}
 	return ""
 }

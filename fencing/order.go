@@ -28,7 +28,7 @@ func (d *decider) ordered() bool {
 func (d *decider) orderers() string {
 	words := ""
 	for _, r := range d.o.Orders {
-		words += "; " + cut(r.By) + " asks for it"
+		words += "; " + cut(r.By) + " requested it"
 	}
 	return words
 }

@@ -27,7 +27,7 @@ func (d *decider) nothingToMove() bool {
 		d.hold(ReasonNothingLeaving, "the taint's effect is NoSchedule, and no pod on the node is being deleted; "+listing("pods that stay", d.o.Workloads.Staying))
 		return true
 	}
-	message := "nothing on the node has to move: no volume is attached, and no pod is bound to it but those that stay, have finished or belong to a DaemonSet"
+	message := "nothing on the node needs to fail over: no volume is attached, and every pod tolerates the taint, has finished or belongs to a DaemonSet"
 	switch n := d.o.Node; {
 	case !d.c.ShutdownAt.IsZero() && n.Cordoned:
 		message += "; it was cordoned, and its kubelet announced a shutdown"
@@ -45,7 +45,7 @@ func (d *decider) nothingToMove() bool {
 func (d *decider) noteShutdown() {
 	if d.o.Node.ShuttingDown && d.c.ShutdownAt.IsZero() {
 		d.c.ShutdownAt = d.o.Now
-		d.note(Info, ReasonShutdownAnnounced, "the kubelet says that the node is shutting down")
+		d.note(Info, ReasonShutdownAnnounced, "the kubelet reports that the node is shutting down")
 	}
 }
 

@@ -198,11 +198,11 @@ func (p Policy) Validate() []FieldError {
 			errs = append(errs, FieldError{field, fmt.Sprintf(format, args...)})
 		}
 	}
-	check(int(p.Mode) < len(modeNames), "Mode", "is none of %q", modeNames)
-	check(int(p.Combine) < len(combineNames), "Combine", "is none of %q", combineNames)
-	check(int(p.Recover) < len(recoverNames), "Recover", "is none of %q", recoverNames)
-	check(int(p.TaintEffect) < len(effectNames), "TaintEffect", "is none of %q", effectNames)
-	check(p.Readings >= 2 && p.Readings <= MaxReadings, "Readings", "is %d, but at least 2 are needed for a proof, and at most %d are kept", p.Readings, MaxReadings)
+	check(int(p.Mode) < len(modeNames), "Mode", "must be one of %q", modeNames)
+	check(int(p.Combine) < len(combineNames), "Combine", "must be one of %q", combineNames)
+	check(int(p.Recover) < len(recoverNames), "Recover", "must be one of %q", recoverNames)
+	check(int(p.TaintEffect) < len(effectNames), "TaintEffect", "must be one of %q", effectNames)
+	check(p.Readings >= 2 && p.Readings <= MaxReadings, "Readings", "is %d, but a proof needs at least 2 readings, and at most %d are kept", p.Readings, MaxReadings)
 	check(p.PowerOffAttempts >= 1, "PowerOffAttempts", "is %d, but must be at least 1", p.PowerOffAttempts)
 	for _, d := range []struct {
 		field string
@@ -231,16 +231,16 @@ func (p Policy) Validate() []FieldError {
 	} {
 		check(d.value >= d.least && d.value <= d.most, d.field, "is %s, but must be between %s and %s", d.value, d.least, d.most)
 	}
-	check(p.WatchEvery == 0 || p.WatchEvery >= time.Second && p.WatchEvery <= 5*time.Minute, "WatchEvery", "is %s, but must be 0s for never, or between 1s and 5m0s", p.WatchEvery)
-	check(p.SurveyEvery == 0 || p.SurveyEvery >= time.Minute && p.SurveyEvery <= 24*time.Hour, "SurveyEvery", "is %s, but must be 0s for never, or between 1m0s and 24h0m0s", p.SurveyEvery)
-	check(p.DistrustFor == 0 || p.DistrustFor >= time.Hour && p.DistrustFor <= 90*24*time.Hour, "DistrustFor", "is %s, but must be 0s for never, or between 1h0m0s and 2160h0m0s", p.DistrustFor)
-	check(p.DeleteNodeAfter == 0 || p.DeleteNodeAfter >= 5*time.Minute && p.DeleteNodeAfter <= 90*24*time.Hour, "DeleteNodeAfter", "is %s, but must be 0s for never, or between 5m0s and 2160h0m0s", p.DeleteNodeAfter)
+	check(p.WatchEvery == 0 || p.WatchEvery >= time.Second && p.WatchEvery <= 5*time.Minute, "WatchEvery", "is %s, but must be 0s (disabled) or between 1s and 5m0s", p.WatchEvery)
+	check(p.SurveyEvery == 0 || p.SurveyEvery >= time.Minute && p.SurveyEvery <= 24*time.Hour, "SurveyEvery", "is %s, but must be 0s (disabled) or between 1m0s and 24h0m0s", p.SurveyEvery)
+	check(p.DistrustFor == 0 || p.DistrustFor >= time.Hour && p.DistrustFor <= 90*24*time.Hour, "DistrustFor", "is %s, but must be 0s (never expires) or between 1h0m0s and 2160h0m0s", p.DistrustFor)
+	check(p.DeleteNodeAfter == 0 || p.DeleteNodeAfter >= 5*time.Minute && p.DeleteNodeAfter <= 90*24*time.Hour, "DeleteNodeAfter", "is %s, but must be 0s (disabled) or between 5m0s and 2160h0m0s", p.DeleteNodeAfter)
 	for _, name := range p.IgnoreClaims {
 		_, known := claimant(name)
-		check(known, "IgnoreClaims", "has %q, which is no claimant; they are %s", name, strings.Join(claimantNames(), ", "))
+		check(known, "IgnoreClaims", "contains the unknown claimant %q; valid claimants are %s", name, strings.Join(claimantNames(), ", "))
 	}
-	check(p.ReadInterval < p.Freshness, "ReadInterval", "is %s, but must be less than freshness (%s), or a proof is stale before it is complete", p.ReadInterval, p.Freshness)
-	check(p.ReadTimeout <= p.Freshness, "ReadTimeout", "is %s, but must not be longer than freshness (%s), or a slow answer never counts", p.ReadTimeout, p.Freshness)
+	check(p.ReadInterval < p.Freshness, "ReadInterval", "is %s, but must be less than freshness (%s); otherwise a proof is stale before it is complete", p.ReadInterval, p.Freshness)
+	check(p.ReadTimeout <= p.Freshness, "ReadTimeout", "is %s, but must not be longer than freshness (%s); otherwise a slow response never counts", p.ReadTimeout, p.Freshness)
 	check(p.StableFor <= p.MaxWait, "StableFor", "is %s, but must not be longer than maxWait (%s)", p.StableFor, p.MaxWait)
 	p.Budget.validate(check)
 	return errs

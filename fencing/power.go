@@ -57,7 +57,7 @@ func enumMarshal(names []string, v uint8, kind string) ([]byte, error) {
 	if int(v) < len(names) {
 		return []byte(names[v]), nil
 	}
-	return nil, fmt.Errorf("%d is no %s", v, kind)
+	return nil, fmt.Errorf("%d is not a valid %s", v, kind)
 }
 
 func enumParse(names []string, text, kind string) (uint8, error) {
@@ -66,5 +66,5 @@ func enumParse(names []string, text, kind string) (uint8, error) {
 			return uint8(i), nil
 		}
 	}
-	return 0, fmt.Errorf("%q is no %s; the known ones are %q", text, kind, names)
+	return 0, fmt.Errorf("%q is not a valid %s; valid values are %q", text, kind, names)
 }

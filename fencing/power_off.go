@@ -52,7 +52,7 @@ func (d *decider) graceLasts() bool {
 		}
 		starts := d.startsUntil()
 		if !d.o.Now.Before(until) && d.o.Now.Before(starts) {
-			d.noteOnce(ReasonPoweredOn, "the machine may be starting still, and is not powered off before "+clock(starts))
+			d.noteOnce(ReasonPoweredOn, "the machine may still be starting, so nodefence will not power it off before "+clock(starts))
 		}
 		until = latest(until, starts)
 	}
@@ -97,7 +97,7 @@ func (d *decider) powerOffNow() {
 		if due := d.c.Hold.Since.Add(2 * d.p.HoldAfter); d.o.Now.Before(due) {
 			d.wake(due)
 		} else {
-			d.hold(ReasonPowerOffFailed, "no provider that may power the machine off sees it, and "+d.c.Verdict.Message)
+			d.hold(ReasonPowerOffFailed, "no provider that may power off the machine can reach it; "+d.c.Verdict.Message)
 		}
 		return
 	}
@@ -142,7 +142,7 @@ func (d *decider) intendPowerOff(s Source) {
 		attempts = d.c.PowerOff.Attempts + 1
 	}
 	d.c.PowerOff = PowerOffRecord{Provider: s.Provider, Attempts: attempts, IntendedAt: d.o.Now}
-	d.note(Warning, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d by %s: %s, and the node has not been Ready since %s%s",
+	d.note(Warning, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and the node has been NotReady since %s%s",
 		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, d.c.NotReadySince.UTC().Format("15:04:05"), d.orderers()))
 	d.actions = append(d.actions, Action{Kind: ActionPowerOff, Provider: s.Provider})
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
@@ -158,7 +158,7 @@ func (d *decider) absorbPowerOff() {
 	po.EndedAt = r.EndedAt
 	po.Failure = r.Failure
 	if r.Failure.Kind == NoFailure {
-		d.note(Info, ReasonPowerOffAccepted, fmt.Sprintf("attempt %d was accepted; only readings from now on count", r.Attempt))
+		d.note(Info, ReasonPowerOffAccepted, fmt.Sprintf("attempt %d was accepted; only later readings count as proof", r.Attempt))
 		return
 	}
 	d.note(Warning, ReasonPowerOffRefused, fmt.Sprintf("attempt %d: %s: %s", r.Attempt, r.Failure.Kind, r.Failure.Message))
@@ -178,7 +178,7 @@ func (d *decider) stepPoweringOff() {
 			return
 		}
 		po.EndedAt = d.o.Now
-		po.Failure = Failure{Kind: TimedOut, Message: "the controller that sent it stopped before it knew"}
+		po.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
 		d.note(Warning, ReasonPowerOffLost, fmt.Sprintf("attempt %d may or may not have been sent", po.Attempts))
 	}
 	switch over := po.EndedAt.Add(outcomeWithin); {
@@ -229,9 +229,9 @@ func (d *decider) retryPowerOff() {
 
 func (d *decider) powerOffFailed() string {
 	po := d.c.PowerOff
-	message := fmt.Sprintf("%d attempts by %s, and %s", po.Attempts, po.Provider, d.c.Verdict.Message)
+	message := fmt.Sprintf("%d attempts through %s had no effect: %s", po.Attempts, po.Provider, d.c.Verdict.Message)
 	if po.Failure.Kind != NoFailure {
-		message += "; the last attempt: " + po.Failure.Message
+		message += "; last error: " + po.Failure.Message
 	}
 	return message
 }

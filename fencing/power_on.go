@@ -45,7 +45,7 @@ func (d *decider) considerPowerOn() {
 		}
 	}
 	if off := d.o.Now.Sub(d.c.PowerOff.EndedAt); off > powerOnWithin {
-		d.hold(ReasonPowerOnFailed, fmt.Sprintf("it has been off for %s: by now somebody may be at work on it", off.Round(time.Minute)))
+		d.hold(ReasonPowerOnFailed, fmt.Sprintf("the machine has been off for %s, so someone may be working on it by now", off.Round(time.Minute)))
 		return
 	}
 	if due := d.leaseLate(); d.o.Now.Before(due) {
@@ -65,7 +65,7 @@ func (d *decider) considerPowerOn() {
 	if due := latest(latest(d.c.Taint.EvacuatedAt, on.EndedAt), last.AskedAt).Add(d.p.MaxWait); d.o.Now.Before(due) {
 		d.wake(due)
 	} else {
-		d.hold(ReasonPowerOnFailed, d.c.PowerOff.Provider+", which has powered it off, does not see it")
+		d.hold(ReasonPowerOnFailed, d.c.PowerOff.Provider+" powered the machine off, but can no longer read its state")
 	}
 }
 
@@ -111,7 +111,7 @@ func (d *decider) seenOn(s Source) bool {
 // the command may have died before anybody looked.
 func (d *decider) tellWhoIsUnknown() {
 	if d.p.Recover == PowerOnAgain && d.p.Mode == Fence && d.c.Verdict.Kind == VerdictOff && d.c.PowerOff.Attempts > 0 && d.c.PowerOn.Attempts == 0 {
-		d.hold(ReasonOffByWhom, "the machine went off while nodefence was powering it off, or later, and nobody saw it in time")
+		d.hold(ReasonOffByWhom, "the machine went off during or after nodefence's power-off, but no reading confirmed it in time")
 		return
 	}
 	d.release()
@@ -137,7 +137,7 @@ func (d *decider) intendPowerOn() {
 	d.c.endStreaks() // what was read before says nothing of a machine that we start
 	on := &d.c.PowerOn
 	*on = PowerOnRecord{Provider: d.c.PowerOff.Provider, Attempts: on.Attempts + 1, IntendedAt: d.o.Now}
-	d.note(Info, ReasonPowerOnIntended, fmt.Sprintf("attempt %d of %d by %s: nodefence has powered the machine off, and its workloads have left",
+	d.note(Info, ReasonPowerOnIntended, fmt.Sprintf("attempt %d of %d through %s: nodefence powered the machine off, and its workloads have left",
 		on.Attempts, d.p.PowerOffAttempts, on.Provider))
 	d.actions = append(d.actions, Action{Kind: ActionPowerOn, Provider: on.Provider})
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
@@ -156,7 +156,7 @@ func (d *decider) powerOnUnderWay() bool {
 		return true
 	}
 	on.EndedAt = d.o.Now
-	on.Failure = Failure{Kind: TimedOut, Message: "the controller that sent it stopped before it knew"}
+	on.Failure = Failure{Kind: TimedOut, Message: "the controller stopped before it received the result"}
 	d.note(Warning, ReasonPowerOnLost, fmt.Sprintf("attempt %d may or may not have been sent", on.Attempts))
 	return false
 }
@@ -179,9 +179,9 @@ func (d *decider) absorbPowerOn() {
 
 func (d *decider) powerOnFailed() string {
 	on := d.c.PowerOn
-	message := fmt.Sprintf("%d attempts by %s, and %s", on.Attempts, on.Provider, d.c.Verdict.Message)
+	message := fmt.Sprintf("%d attempts through %s had no effect: %s", on.Attempts, on.Provider, d.c.Verdict.Message)
 	if on.Failure.Kind != NoFailure {
-		message += "; the last attempt: " + on.Failure.Message
+		message += "; last error: " + on.Failure.Message
 	}
 	return message
 }

@@ -44,7 +44,7 @@ func (d *decider) openEarly(provider string) {
 	d.open(CaseName(d.o.Node, d.o.Lease), d.o.Node.BootID)
 	d.c.State = Suspected
 	d.c.Early = true
-	d.note(Info, ReasonWentOff, provider+" has seen the machine go off")
+	d.note(Info, ReasonWentOff, provider+" reports that the machine went off")
 }
 
 // watchPower plans the next readings of a healthy node's machine.
@@ -75,7 +75,7 @@ func (d *decider) endEarly() {
 	}
 	d.c.Early = false
 	if silent {
-		d.note(Info, ReasonOpened, "the node is silent, too: "+d.silence())
+		d.note(Info, ReasonOpened, "the node is now unresponsive too: "+d.silence())
 	}
 }
 

@@ -30,13 +30,13 @@ func (d *decider) quorum() string {
 func (q QuorumFacts) Forbids() string {
 	switch {
 	case q.Members == 0:
-		return "the machine runs the control plane, and it is not known who else does"
+		return "this is a control plane node, and the other control plane members are unknown"
 	case q.Busy != "":
-		return "the machine runs the control plane, and so does " + q.Busy + ", which is not well or is being dealt with: never two at once"
+		return "this is a control plane node, and another one, " + q.Busy + ", is unhealthy or being fenced; nodefence never takes down two at a time"
 	case q.APIServers == 0:
-		return "the machine runs the only API server that is known to be well"
+		return "the machine runs the only API server that is known to be healthy"
 	case 2*q.Sound <= q.Members:
-		return fmt.Sprintf("the machine runs the control plane, and without it %d of %d members of etcd are well: no majority", q.Sound, q.Members)
+		return fmt.Sprintf("this is a control plane node, and without it only %d of %d etcd members are healthy, which is not a quorum", q.Sound, q.Members)
 	}
 	return ""
 }
@@ -49,7 +49,7 @@ func (k *checker) requireQuorum() {
 	}
 	q := k.o.Quorum
 	majority := q.Members/2 + 1
-	k.require(q.Members > 0 && q.Sound >= majority, "S7", "the machine runs the control plane: %d other members of etcd are well, %d are needed of %d", q.Sound, majority, q.Members)
-	k.require(q.APIServers > 0, "S7", "the machine runs the control plane, and no other API server is known to be well")
-	k.require(q.Busy == "", "S7", "the machine runs the control plane, and so does %s, which is not well or is being dealt with", q.Busy)
+	k.require(q.Members > 0 && q.Sound >= majority, "S7", "this is a control plane node: %d other etcd members are healthy, but quorum needs %d of %d", q.Sound, majority, q.Members)
+	k.require(q.APIServers > 0, "S7", "this is a control plane node, and no other API server is known to be healthy")
+	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
 }

@@ -50,7 +50,7 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 		}
 	}
 	if e.Power == Off || e.Power == Suspended {
-		return Readiness{Reason: ReasonOffWhileReady, Message: fmt.Sprintf("%s at %s says that the machine is %s, and its kubelet is running", e.Driver, e.Address, e.Power)}
+		return Readiness{Reason: ReasonOffWhileReady, Message: fmt.Sprintf("%s at %s reports the machine as %s, but its kubelet is running", e.Driver, e.Address, e.Power)}
 	}
 	return judgeAccess(p, s, e, a)
 }
@@ -58,11 +58,11 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 // judgeAccess looks whether the way to the machine will do when the node fails.
 func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
-		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s lets the account read, and not power off: %s", e.Driver, e.Address, cut(a.Account))}
+		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, cut(a.Account))}
 	}
 	if left := a.TrustedUntil.Sub(e.AnsweredAt); !a.TrustedUntil.IsZero() && left < p.WarnExpiry {
 		return Readiness{Reason: ReasonTrustEnds, Warning: true,
-			Message: fmt.Sprintf("the certificate of %s, or one that it rests on, expires at %s", e.Address, a.TrustedUntil.UTC().Format(time.RFC3339))}
+			Message: fmt.Sprintf("the certificate of %s, or another in its chain, expires at %s", e.Address, a.TrustedUntil.UTC().Format(time.RFC3339))}
 	}
 	if a.Foreseen != "" && !(a.OfChassis && s.ChassisOn) {
 		return Readiness{Reason: ReasonSetting, Warning: true, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, cut(a.Foreseen))}

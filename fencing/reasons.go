@@ -10,7 +10,7 @@ import (
 // below, from which docs/reasons.md is made.
 type Reason string
 
-// Reasons of verdicts.
+// Verdict reasons.
 const (
 	ReasonUnaddressed      Reason = "Unaddressed"
 	ReasonNoReading        Reason = "NoReading"
@@ -53,7 +53,7 @@ const (
 	ReasonWordDoubted Reason = "WordDoubted"
 )
 
-// Reasons of holds that no verdict gives.
+// Other reasons for a held case.
 const (
 	ReasonObserveOnly    Reason = "ObserveOnly"
 	ReasonBudget         Reason = "Budget"
@@ -79,7 +79,7 @@ const (
 	ReasonNothingLeaving Reason = "NothingLeavingYet"
 )
 
-// Reasons of timeline entries.
+// Timeline reasons.
 const (
 	ReasonOpened            Reason = "CaseOpened"
 	ReasonNodeNotReady      Reason = "NodeNotReady"
@@ -122,7 +122,7 @@ const (
 	ReasonDrainWaits        Reason = "DrainWaits"
 )
 
-// Reasons of what is said of the whole cluster or of a Node without a case, beside Storm.
+// Reasons for the cluster, or for a node without a case.
 const (
 	ReasonStormOver Reason = "StormOver"
 	// ReasonPauseVoid is a pause that had ended when it was set.
@@ -134,8 +134,7 @@ const (
 	ReasonWell          Reason = "IllnessOver"
 )
 
-// Reasons for which a healthy node's machine could not be fenced, beside those of
-// verdicts.
+// Additional reasons from the periodic check.
 const (
 	ReasonOffWhileReady Reason = "OffWhileReady"
 	ReasonTrustEnds     Reason = "CertificateExpires"
@@ -154,17 +153,35 @@ type Text struct {
 
 // Text gives the reason's words. A reason outside the table has none.
 func (r Reason) Text() (Text, bool) {
-	t, ok := texts[r]
-	return t, ok
+	w, ok := texts[r]
+	return Text{Sentence: w.sentence, Explanation: sentences("", w.why, w.impact), Remedy: r.Remedy("")}, ok
 }
 
-// Remedy is what a person can do about the reason, with commands for this very node; without
-// one they say NODE.
+// Impact returns what is at risk. It is empty if nothing is, or if that depends on the state of the node.
+func (r Reason) Impact() string { return texts[r].impact }
+
+// Remedy returns what an operator can do about the reason. Its commands name the node, or NODE if node is empty.
 func (r Reason) Remedy(node string) string {
+	w := texts[r]
+	return sentences(node, w.first, w.then, w.unresponsive)
+}
+
+// Mend returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
+func (r Reason) Mend(node string) string {
+	w := texts[r]
+	return sentences(node, w.first, w.then)
+}
+
+// FirstStep returns the first sentence of Remedy and Mend, which makes sense on its own.
+func (r Reason) FirstStep(node string) string { return sentences(node, texts[r].first) }
+
+// sentences joins the parts that are not empty, and replaces NODE with node if that is set.
+func sentences(node string, parts ...string) string {
+	text := strings.Join(slices.DeleteFunc(parts, func(s string) bool { return s == "" }), " ")
 	if node == "" {
-		return texts[r].Remedy
+		return text
 	}
-	return strings.ReplaceAll(texts[r].Remedy, "NODE", node)
+	return strings.ReplaceAll(text, "NODE", node)
 }
 
 // Reasons lists all reasons in alphabetical order.

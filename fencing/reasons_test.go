@@ -95,7 +95,7 @@ func TestStylePage(t *testing.T) {
 		t.Fatal(err)
 	}
 	text, _ := fencing.ReasonPoweredOn.Text()
-	remedy, _, _ := strings.Cut(text.Remedy, " With mode")
+	remedy := fencing.ReasonPoweredOn.Mend("")
 	for _, words := range []string{text.Sentence, text.Explanation, remedy} {
 		if !strings.Contains(string(page), "| "+words+" |") {
 			t.Errorf("docs/style.md does not show %q", words)
@@ -107,7 +107,17 @@ func TestStylePage(t *testing.T) {
 func TestReasonsPage(t *testing.T) {
 	groups, reasons := declared(t)
 	var b strings.Builder
-	b.WriteString("# Reasons\n\nWhy something was concluded, done, held or said. Each is the same word in logs, Events,\nmetrics, the conditions of a FencingCase and notifications. This page is made from the\ntable in `fencing/reasontexts.go`; write it anew with `go test ./fencing -run ReasonsPage -update`.\n")
+	b.WriteString(`# Reasons
+
+A reason names why nodefence reached a verdict, took an action or held (blocked) a case. The same name appears in logs,
+Events, metrics, notifications and the conditions of a FencingCase. If you are responding to an alert, start with the
+[runbook](runbook.md). The [glossary](glossary.md) defines the terms.
+
+In commands, replace NODE with the node's name, PROVIDER with the provider's name, FILE with your configuration file, and
+WHY with a note for the record.
+
+<!-- Generated from fencing/reasontexts.go. Regenerate with: go test ./fencing -run ReasonsPage -update -->
+`)
 	for _, g := range groups {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g, "."))
 		rs := slices.Clone(reasons[g])
@@ -151,8 +161,29 @@ func TestFailureReasons(t *testing.T) {
 // TestMend: nobody is asked to vouch for the machine of a node that is well.
 func TestMend(t *testing.T) {
 	for _, r := range fencing.Reasons() {
-		if mend := r.Mend("node-3"); strings.Contains(mend, "own eyes") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
+		if mend := r.Mend("node-3"); strings.Contains(mend, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
 			t.Errorf("%s: %q", r, mend)
+		}
+	}
+}
+
+// TestFirstStep checks that each remedy starts with one complete sentence that says what to do.
+func TestFirstStep(t *testing.T) {
+	for _, r := range fencing.Reasons() {
+		first := r.FirstStep("node-3")
+		oneSentence := strings.HasSuffix(first, ".") && !strings.Contains(first, ". ") && !strings.Contains(first, "; ")
+		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.Mend("node-3"), first) {
+			t.Errorf("%s: %q", r, first)
+		}
+	}
+}
+
+// TestConfirmOffIsGuarded checks that a remedy states the safety condition before it suggests a manual confirmation.
+func TestConfirmOffIsGuarded(t *testing.T) {
+	for _, r := range fencing.Reasons() {
+		before, _, found := strings.Cut(r.Remedy(""), "nodefence confirm-off")
+		if sentence := before[strings.LastIndex(before, ". ")+1:]; found && !strings.Contains(strings.ToLower(sentence), "only ") {
+			t.Errorf("%s: %q", r, sentence)
 		}
 	}
 }

@@ -19,12 +19,12 @@ func (r Recover) String() string { return enumName(recoverNames[:], uint8(r), "R
 
 // MarshalText gives the name.
 func (r Recover) MarshalText() ([]byte, error) {
-	return enumMarshal(recoverNames[:], uint8(r), "way to recover")
+	return enumMarshal(recoverNames[:], uint8(r), "recovery policy")
 }
 
 // UnmarshalText takes exactly the names above.
 func (r *Recover) UnmarshalText(text []byte) error {
-	v, err := enumParse(recoverNames[:], string(text), "way to recover")
+	v, err := enumParse(recoverNames[:], string(text), "recovery policy")
 	*r = Recover(v)
 	return err
 }

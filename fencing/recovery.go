@@ -22,7 +22,7 @@ func (d *decider) stepTainted() {
 		d.recover(ReasonMachineOn, d.c.Verdict.Message)
 	case d.newBoot():
 		// It was started and fell silent again between two readings: off is proved anew.
-		d.recover(ReasonMachineOn, fmt.Sprintf("the node has reported from another boot (%q, before %q), and is not Ready", n.BootID, d.c.boot()))
+		d.recover(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
 	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():
 		d.holdWhileStuck()
 	case !d.considerDeletion():
@@ -48,7 +48,7 @@ func (d *decider) noteEvacuation() {
 	}
 	if d.c.Taint.EvacuatedAt.IsZero() && d.o.Workloads.Gone() {
 		d.c.Taint.EvacuatedAt = d.o.Now
-		d.note(Info, ReasonEvacuated, fmt.Sprintf("no pod that had to leave and no volume is left, %s after the taint; %s",
+		d.note(Info, ReasonEvacuated, fmt.Sprintf("all pods that had to leave are gone and all volumes are detached, %s after the taint; %s",
 			d.o.Now.Sub(d.c.Taint.AppliedAt).Round(100*time.Millisecond), listing("pods that stay", d.o.Workloads.Staying)))
 	}
 }
@@ -75,11 +75,11 @@ func (d *decider) holdWhileStuck() {
 func (d *decider) leftovers() string {
 	w := d.o.Workloads
 	if !w.Known {
-		return "it could not be listed what is left on the node"
+		return "nodefence could not list the pods and volumes that remain on the node"
 	}
 	text := listing("pods that have not left", w.Leaving) + "; " + listing("volumes that are not detached", w.Attachments)
 	if d.o.TaintGateMayBeOff {
-		text += "; if none leaves, kube-controller-manager may run with the feature gate NodeOutOfServiceVolumeDetach off"
+		text += "; if nothing leaves, check whether kube-controller-manager has the feature gate NodeOutOfServiceVolumeDetach disabled"
 	}
 	return text
 }
@@ -87,7 +87,7 @@ func (d *decider) leftovers() string {
 // taintVanished deals with a taint that somebody else removed.
 func (d *decider) taintVanished() {
 	if d.o.Node.Ready == ReadyTrue {
-		d.recover(ReasonNodeReady, "the node is Ready again, and somebody has removed the taint")
+		d.recover(ReasonNodeReady, "the node is Ready again, and someone else has removed the taint")
 		return
 	}
 	d.holdTaintRemoved()
@@ -97,17 +97,17 @@ func (d *decider) taintVanished() {
 func (d *decider) holdTaintRemoved() {
 	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
 		d.c.Taint.RemovedAt = d.o.Now
-		d.note(Info, ReasonTaintGone, "the out-of-service taint is gone")
+		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
 	}
 	if d.o.Node.Taint.Present {
-		d.hold(ReasonForeignTaint, "the out-of-service taint does not bear this case's mark any more")
+		d.hold(ReasonForeignTaint, "the out-of-service taint is no longer marked as belonging to this case")
 		return
 	}
 	if r, asked := d.c.granted(RequestRelease); asked && r.Force {
-		d.hold(ReasonTaintRemoved, "the taint is not put back: "+r.words())
+		d.hold(ReasonTaintRemoved, "nodefence will not reapply the taint: "+r.words())
 		return
 	}
-	d.hold(ReasonTaintRemoved, "the taint was removed by somebody else while the node was not Ready")
+	d.hold(ReasonTaintRemoved, "someone else removed the taint while the node was NotReady")
 }
 
 func (d *decider) recover(r Reason, message string) {
@@ -143,15 +143,15 @@ func (d *decider) stepRecovering() {
 	d.wake(d.backSince().Add(d.p.MaxWait))
 	back := "the node has been Ready"
 	if n.Ready != ReadyTrue {
-		back = "the kubelet has spoken, though the node is not Ready,"
+		back = "the node is NotReady, but its kubelet has been sending heartbeats"
 	}
 	switch {
 	case d.taintNeedless():
-		d.intendUntaint(Info, ReasonUntaintIntended, fmt.Sprintf("%s for %s with a new boot, and nothing is left that needs the taint", back, d.p.StableFor))
+		d.intendUntaint(Info, ReasonUntaintIntended, fmt.Sprintf("%s for %s after a reboot, and no pod or volume needs the taint", back, d.p.StableFor))
 	case d.taintOverdue():
 		why := d.leftovers()
 		if !d.newBoot() {
-			why = fmt.Sprintf("it cannot be seen that the node has booted anew (boot ID before %q, now %q); ", d.c.boot(), n.BootID) + why
+			why = fmt.Sprintf("nodefence cannot verify that the node has rebooted (boot ID was %q, is now %q); ", d.c.boot(), n.BootID) + why
 		}
 		d.intendUntaint(Warning, ReasonUntaintOverdue, fmt.Sprintf("%s for %s: %s", back, d.p.MaxWait, why))
 		d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
@@ -224,12 +224,12 @@ func (d *decider) stepUntainting() {
 		d.withdrawUntaint("the node's Ready condition is " + d.o.Node.Ready.String())
 		return
 	case !d.taintNeedless() && !d.taintOverdue():
-		d.withdrawUntaint("what permitted to remove the taint does not hold any more")
+		d.withdrawUntaint("the conditions for removing the taint are no longer satisfied")
 		return
 	}
 	d.actions = append(d.actions, Action{Kind: ActionUntaint})
 	d.wake(d.o.Now.Add(retryAction))
-	d.holdIfStuck(d.c.Taint.UntaintIntendedAt, d.c.Taint.UntaintIntendedAt, "the removal of the taint")
+	d.holdIfStuck(d.c.Taint.UntaintIntendedAt, d.c.Taint.UntaintIntendedAt, "to remove the taint")
 }
 
 func (d *decider) withdrawUntaint(why string) {
@@ -245,7 +245,7 @@ func (d *decider) withdrawUntaint(why string) {
 func (d *decider) afterTaint() {
 	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
 		d.c.Taint.RemovedAt = d.o.Now
-		d.note(Info, ReasonTaintGone, "the out-of-service taint is gone")
+		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
 	}
 	switch {
 	case d.o.Node.Taint.Present:
@@ -273,7 +273,7 @@ func (d *decider) stepDistrusted() {
 	}
 	if d.c.Taint.RemovedAt.IsZero() && !d.c.Taint.AppliedAt.IsZero() {
 		d.c.Taint.RemovedAt = d.o.Now
-		d.note(Info, ReasonTaintGone, "the out-of-service taint is gone")
+		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
 	}
 	over := d.c.Verdict.Since.Add(d.p.DistrustFor)
 	if r, trusted := d.c.granted(RequestTrust); trusted && r.GrantedAt.After(d.c.Verdict.Since) {
@@ -295,7 +295,7 @@ func (d *decider) believeAgain(why string) {
 	d.note(Warning, ReasonClosedTrusted, why)
 	d.c.State = Suspected
 	d.c.Hold = Hold{}
-	d.c.Verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine has not answered yet", Since: d.o.Now}
+	d.c.Verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine's provider has not responded yet", Since: d.o.Now}
 	d.c.Witnesses = nil
 	d.c.PowerOff = PowerOffRecord{}
 	d.c.PowerOn = PowerOnRecord{}

@@ -9,10 +9,10 @@ import (
 // refusal says why a request cannot be granted, or nothing.
 func (d *decider) refusal(r Request) string {
 	if r.NodeUID != "" && r.NodeUID != d.c.NodeUID {
-		return "it is about another Node of the same name"
+		return "the request is for a different Node with the same name"
 	}
 	if age := d.o.Now.Sub(r.At); age > RequestLasts {
-		return fmt.Sprintf("it was asked %s ago, and a person's word counts for %s: ask again", age.Round(time.Second), RequestLasts)
+		return fmt.Sprintf("the request was made %s ago and is valid for only %s; submit it again", age.Round(time.Second), RequestLasts)
 	}
 	switch r.Kind {
 	case RequestRelease:
@@ -33,7 +33,7 @@ func (d *decider) refusal(r Request) string {
 	case RequestRetire:
 		return d.refuseRetire()
 	}
-	return "it asks for nothing that is known"
+	return "the request has an unknown action"
 }
 
 // refuseOutdated: the API server itself knows that the machine runs, or has run since the
@@ -43,15 +43,15 @@ func (d *decider) refuseOutdated(r Request) string {
 	saw := !r.LeaseRenewedAt.IsZero()
 	switch {
 	case d.c.State == Distrusted:
-		return "a provider of the node was wrong, and nothing is done about it until somebody trusts it again or deletes the case"
+		return "the node is distrusted because its evidence was contradicted; nodefence takes no action until you run nodefence trust or delete the case"
 	case d.leaseFresh():
-		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago: the machine runs", l.Age(d.o.Now).Round(time.Second))
+		return fmt.Sprintf("the node's kubelet renewed its Lease %s ago, so the machine is running", l.Age(d.o.Now).Round(time.Second))
 	case saw && !r.LeaseRenewedAt.Equal(l.RenewedAt), !saw && l.SeenAt.After(r.At):
-		return "the node's kubelet has renewed its Lease since it was asked: look, and ask again"
+		return "the node's kubelet has renewed its Lease since the request was made; check the machine again before you repeat the request"
 	case d.o.Node.Ready == ReadyTrue && d.c.State != Suspected:
 		return "the node is Ready"
 	case d.o.Node.Paused != "" && r.Kind != RequestRetire:
-		return "the node is paused, and somebody may be at its machine: " + d.o.Node.Paused
+		return "the node is paused, and someone may be working on its machine: " + d.o.Node.Paused
 	}
 	return ""
 }
@@ -64,17 +64,17 @@ func (d *decider) refuseConfirmOff(r Request) string {
 	_, retired := d.retired()
 	switch {
 	case d.c.State == Tainted && !retired, d.c.State != Suspected && d.c.State != PoweringOffMachine && d.c.State != Tainted:
-		return "the node is tainted already, or about to be"
+		return "the node is already tainted, or is about to be"
 	case r.Force:
 		return ""
 	case d.p.Mode == Observe:
-		return "the group's mode is Observe; force overrides it"
+		return "the group's mode is Observe; --force overrides this"
 	case d.c.Verdict.speaksAgainstOff():
-		return "a provider says otherwise: " + d.c.Verdict.Message + "; force overrides it, if you are certain"
+		return "a provider disagrees: " + d.c.Verdict.Message + "; only if you are certain that the machine is off, override this with --force"
 	}
 	for _, s := range d.o.Sources {
 		if e, ok := d.c.Witness(s.Provider).lastWord(); ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= lately {
-			return fmt.Sprintf("%s said %s, %s ago; force overrides it, if you are certain", s.Provider, e.said(), d.o.Now.Sub(e.AskedAt).Round(time.Second))
+			return fmt.Sprintf("%s reported %s, %s ago; only if you are certain that the machine is off, override this with --force", s.Provider, e.said(), d.o.Now.Sub(e.AskedAt).Round(time.Second))
 		}
 	}
 	return ""
@@ -110,22 +110,22 @@ func (v Verdict) speaksAgainstOff() bool {
 func (d *decider) refusePowerOff(r Request) string {
 	switch v := d.c.Verdict; {
 	case d.c.State != Suspected && d.c.State != PoweringOffMachine:
-		return "the node is tainted already, or about to be: nodefence does not power its machine off again"
+		return "the node is already tainted, or is about to be, and nodefence does not power off the machine of a tainted node"
 	case d.c.State == PoweringOffMachine && d.c.PowerOff.EndedAt.IsZero():
-		return "a power-off is under way"
+		return "a power-off is already in progress"
 	case d.p.Mode == Observe && !r.Force:
-		return "the group's mode is Observe; force overrides it"
+		return "the group's mode is Observe; --force overrides this"
 	case v.Kind == Rebooting && !r.Force:
-		return "the machine restarts, and may come back by itself: " + v.Message + "; force overrides it"
+		return "the machine is restarting and may recover by itself: " + v.Message + "; --force overrides this"
 	case v.Kind != Running && v.Kind != Rebooting:
-		return "no provider says that the machine is on: " + v.Message
+		return "no provider reports the machine as on: " + v.Message
 	}
 	return ""
 }
 
 func (d *decider) refuseRetire() string {
 	if d.p.Mode == Observe {
-		return "the group's mode is Observe: if the machine is off for good, delete the Node yourself"
+		return "the group's mode is Observe; if the machine is permanently off, delete the Node yourself"
 	}
 	switch d.c.State {
 	case Suspected, PoweringOffMachine, Tainting, Tainted:
@@ -137,19 +137,19 @@ func (d *decider) refuseRetire() string {
 func (d *decider) refuseRelease(r Request) string {
 	switch {
 	case !d.ourTaint():
-		return "the node carries no taint of ours"
+		return "the node has no taint that nodefence applied"
 	case d.o.Node.Ready != ReadyTrue && !r.Force:
-		return "the node is not Ready: its workloads would hang again; force overrides it"
+		return "the node is NotReady, so its workloads would be stuck again without the taint; --force overrides this"
 	}
 	return ""
 }
 
 func (d *decider) refuseTrust(r Request) string {
 	if d.c.State != Distrusted {
-		return "no provider of the node is distrusted"
+		return "none of the node's providers is distrusted"
 	}
 	if !d.o.Now.After(d.c.Verdict.Since) {
-		return "a provider has only now been found to be wrong: look, and ask again"
+		return "a provider has only just been contradicted; investigate before you repeat the request"
 	}
 	if r.Provider == "" || d.c.Witness(r.Provider) != nil {
 		return ""
@@ -158,5 +158,5 @@ func (d *decider) refuseTrust(r Request) string {
 	for i := range d.c.Witnesses {
 		names = append(names, d.c.Witnesses[i].Provider)
 	}
-	return fmt.Sprintf("%q is no provider of the node; they are: %s", r.Provider, strings.Join(names, ", "))
+	return fmt.Sprintf("%q is not one of the node's providers, which are: %s", r.Provider, strings.Join(names, ", "))
 }

@@ -1,7 +1,5 @@
 package fencing
 
-import "strings"
-
 // startsByItself says that a machine that is off will not stay so for good: it starts
 // when its mains power comes back, without anybody's doing. Off is Off all the same.
 func (c Case) startsByItself() string {
@@ -9,18 +7,18 @@ func (c Case) startsByItself() string {
 		e, _ := c.Witnesses[i].Newest()
 		switch e.Hints.RestorePolicy {
 		case RestoreAlwaysOn:
-			return "; it starts by itself when its mains power returns (restore policy AlwaysOn)"
+			return "; the machine starts by itself when mains power returns (restore policy AlwaysOn)"
 		case RestoreLastState:
-			return "; it starts by itself when its mains power returns, if it was on when that failed (restore policy LastState)"
+			return "; the machine starts by itself when mains power returns, if it was on when the power failed (restore policy LastState)"
 		}
 	}
 	return ""
 }
 
-// addRestorePolicy adds those words to a verdict of Off. The change of the verdict is
-// in the timeline by then: there they stand once, with the intent to taint.
+// addRestorePolicy appends the restore policy to a newly reached verdict of Off. The change of verdict is already in the
+// timeline, so the policy appears there only once, with the intent to taint.
 func (c *Case) addRestorePolicy() {
-	if words := c.startsByItself(); c.Verdict.Kind == VerdictOff && !strings.HasSuffix(c.Verdict.Message, words) {
-		c.Verdict.Message += words
+	if c.Verdict.Kind == VerdictOff {
+		c.Verdict.Message += c.startsByItself()
 	}
 }

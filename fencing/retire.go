@@ -67,7 +67,7 @@ func (d *decider) considerDeletion() bool {
 		return d.holdDeletion(v.Message)
 	}
 	if d.o.Node.BootID != d.c.boot() {
-		return d.holdDeletion("one of the node's boot IDs is missing, so it cannot be seen whether it has booted since")
+		return d.holdDeletion("a boot ID is missing, so nodefence cannot tell whether the node has rebooted")
 	}
 	if d.blocked() {
 		return true
@@ -77,7 +77,7 @@ func (d *decider) considerDeletion() bool {
 	}
 	if d.c.DeletionIntendedAt.IsZero() {
 		d.c.DeletionIntendedAt = d.o.Now
-		why := fmt.Sprintf("its machine has been off and nothing has been left on it for %s", d.o.Now.Sub(d.c.Taint.EvacuatedAt).Round(time.Second))
+		why := fmt.Sprintf("the machine has been off, with no workloads left on the node, for %s", d.o.Now.Sub(d.c.Taint.EvacuatedAt).Round(time.Second))
 		if r, retired := d.retired(); retired {
 			why = r.words()
 		}
@@ -85,7 +85,7 @@ func (d *decider) considerDeletion() bool {
 	}
 	d.actions = append(d.actions, Action{Kind: ActionDeleteNode})
 	d.wake(d.o.Now.Add(retryAction))
-	d.holdIfStuck(d.c.DeletionIntendedAt, d.c.DeletionIntendedAt, "the deletion of the Node")
+	d.holdIfStuck(d.c.DeletionIntendedAt, d.c.DeletionIntendedAt, "to delete the Node")
 	return true
 }
 
@@ -109,6 +109,6 @@ func (d *decider) holdDeletion(why string) bool {
 		d.wake(due)
 		return false
 	}
-	d.hold(ReasonRetireWaits, "the node is to be deleted, and its machine is not proved off: "+why)
+	d.hold(ReasonRetireWaits, "the Node is due for deletion, but its machine is not proved off: "+why)
 	return true
 }

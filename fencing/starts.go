@@ -145,9 +145,9 @@ func (d *decider) hidden() (until time.Time, why string) {
 	detach := ""
 	if at := d.c.Detach.At; !at.IsZero() {
 		until = earliest(until, at.Add(-detachMargin))
-		detach = ", and Kubernetes detaches volumes by itself at " + clock(at)
+		detach = "; Kubernetes will detach volumes by itself at " + clock(at)
 	}
-	return until, fmt.Sprintf("%d nodes fell silent together, and their machines run or cannot be asked: a broken switch is likelier than that all of them hang; none is powered off before %s%s", n, clock(until), detach)
+	return until, fmt.Sprintf("%d nodes became unresponsive together, and their machines are on or unreachable, which suggests a network failure; nodefence will not power them off before %s%s", n, clock(until), detach)
 }
 
 // hides tells whether the machine would be powered off if it were not for that.

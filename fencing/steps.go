@@ -54,12 +54,12 @@ func (d *decider) blocked() bool {
 	matters := d.c.State != Suspected || d.wanted() || !d.o.Workloads.NothingToMove()
 	switch n := d.o.Node; {
 	case n.Taint.Present && n.Taint.Case != d.c.Name:
-		d.hold(ReasonForeignTaint, "the node carries an out-of-service taint that this case did not set")
+		d.hold(ReasonForeignTaint, "the node has an out-of-service taint that this case did not apply")
 	case n.Paused != "":
 		d.hold(ReasonPaused, n.Paused)
 		d.wake(n.PausedUntil.Add(time.Second))
 	case n.Host:
-		d.holdAfter(d.p.HoldAfter, ReasonOwnNode, "the controller that leads runs on this node, and no other one takes the lead")
+		d.holdAfter(d.p.HoldAfter, ReasonOwnNode, "the leader is running on this node, and no other replica has taken over")
 	case claimed != "" && !forced && matters && d.o.Now.Before(d.claimTold()):
 		d.wake(d.claimTold())
 	case claimed != "" && !forced && matters:
@@ -68,7 +68,7 @@ func (d *decider) blocked() bool {
 	case n.Cordoned && d.p.HoldCordoned && !forced && matters:
 		d.hold(ReasonCordoned, "the node is cordoned, and the group leaves cordoned nodes alone (leaveAlone.cordoned)")
 	case !d.o.Lease.Exists || d.o.Lease.RenewedAt.IsZero():
-		d.hold(ReasonLeaseMissing, "there is no Lease "+n.Name+" in kube-node-lease that was ever renewed")
+		d.hold(ReasonLeaseMissing, "the Lease "+n.Name+" in kube-node-lease does not exist or was never renewed")
 	default:
 		return false
 	}
@@ -134,7 +134,7 @@ func (d *decider) holdStillReady() {
 		return
 	}
 	if !d.heldByStorm() {
-		d.hold(ReasonSilentButReady, "the node has not renewed its Lease since "+clock(l.RenewedAt)+", and is called Ready still")
+		d.hold(ReasonSilentButReady, "the node has not renewed its Lease since "+clock(l.RenewedAt)+", but is still Ready")
 	}
 }
 
@@ -200,19 +200,19 @@ func (d *decider) stepTainting() {
 	case n.Cordoned && d.p.HoldCordoned && !forced:
 		d.withdrawTaint("the node was cordoned")
 	case n.Host:
-		d.withdrawTaint("the controller that leads runs on the node")
+		d.withdrawTaint("the leader is running on this node")
 	case blind != "":
 		d.withdrawTaint(blind)
 	case n.Taint.Present || !n.NotReady() || n.Paused != "" || !d.o.Lease.Exists || d.modeNow() == Observe:
-		d.withdrawTaint("the node's own state has changed")
+		d.withdrawTaint("the node's state has changed")
 	case d.c.Verdict.Kind == VerdictOff:
 		d.actions = append(d.actions, Action{Kind: ActionTaint})
 		d.wake(d.o.Now.Add(retryAction))
-		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "the taint")
+		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
 	case d.c.Verdict.Reason == ReasonOffNotProved && d.c.longestRun() >= d.p.Readings:
 		// The proof has only grown old, or another leader has seen the most of it: the next
 		// readings renew it or end it.
-		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "the taint")
+		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
 	default:
 		d.withdrawTaint(d.c.Verdict.Message)
 	}
@@ -263,7 +263,7 @@ func (d *decider) seeTaint() {
 	d.release()
 	d.c.State = Tainted
 	d.c.Taint.AppliedAt = d.o.Now
-	d.note(Info, ReasonTaintApplied, "the out-of-service taint is on the node: "+listing("pods to leave", d.o.Workloads.Leaving)+
+	d.note(Info, ReasonTaintApplied, "the out-of-service taint is applied; "+listing("pods to evict", d.o.Workloads.Leaving)+
 		"; "+listing("volumes to detach", d.o.Workloads.Attachments)+"; "+listing("pods that stay", d.o.Workloads.Staying)+d.c.Disruption.words())
 	d.wake(d.o.Now.Add(retryAction))
 }

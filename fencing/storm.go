@@ -117,7 +117,7 @@ func (s Storm) over(now time.Time) []Entry {
 		return nil
 	}
 	return []Entry{{At: now, Severity: Info, Reason: ReasonStormOver, Message: fmt.Sprintf(
-		"it began at %s; at its height %d of %d nodes were silent", clock(s.Since), s.Height.unhealthy(), s.Height.Nodes)}}
+		"the outage began at %s; at its peak, %d of %d nodes were unresponsive", clock(s.Since), s.Height.unhealthy(), s.Height.Nodes)}}
 }
 
 // describe says how many nodes are silent and where, and when things go on.
@@ -141,13 +141,13 @@ func (s Storm) describe(b Budget, seen ClusterView) string {
 	switch known := seen.RegainedAt.Add(LateAfter); {
 	case s.Mild:
 	case newest.IsZero() && seen.Now.Before(known):
-		message += fmt.Sprintf("; the connection to the API server was lost until %s, and nothing is begun before %s", clock(seen.RegainedAt), clock(known))
+		message += fmt.Sprintf("; the connection to the API server was down until %s, so nodefence will not start any action before %s", clock(seen.RegainedAt), clock(known))
 	case newest.IsZero():
 		message += "; " + seen.Why
 	case newest.Before(seen.Now):
-		message += fmt.Sprintf("; there were too many until %s, and no machine is powered off before %s", clock(newest), clock(newest.Add(b.Cooldown)))
+		message += fmt.Sprintf("; the limit was exceeded until %s, so nodefence will not power off any machine before %s", clock(newest), clock(newest.Add(b.Cooldown)))
 	default:
-		message += fmt.Sprintf("; no machine is powered off until it has been calm for %s; those that are proved off are released", b.Cooldown)
+		message += fmt.Sprintf("; power-offs resume %s after the count is back within the limit; nodes whose machines are proved off are still tainted", b.Cooldown)
 	}
 	if seen.Holding > 0 || len(seen.Waiting) == 0 {
 		message += fmt.Sprintf("; cases held: %d", seen.Holding)
@@ -167,13 +167,13 @@ func (seen ClusterView) plea(b Budget, byDomain []string) string {
 			of = "-l " + b.PerDomain.named(name)
 		}
 	}
-	cases := "cases wait"
+	cases := "cases are waiting"
 	machines := "these machines are"
 	if len(seen.Waiting) == 1 {
-		cases = "case waits"
+		cases = "case is waiting"
 		machines = "its machine is"
 	}
-	return fmt.Sprintf("; %d %s for you: %s. If you have seen that %s off: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
+	return fmt.Sprintf("; %d %s for you: %s. Only if you have verified that %s off, run: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
 }
 
 // clock gives a time as people read it, with its zone: they may be anywhere.
@@ -187,14 +187,14 @@ func (d *decider) blind() string {
 		return ""
 	}
 	if cl.Nodes == 0 {
-		return "it is not known how many nodes there are"
+		return "the number of nodes in the cluster is unknown"
 	}
 	if n := cl.Unnoticed; n > b.Limit(cl.Nodes) {
-		return fmt.Sprintf("%d of %d nodes do not renew their Leases, and are called Ready still: the control plane is stale, or our view of it", n, cl.Nodes)
+		return fmt.Sprintf("%d of %d nodes are not renewing their Leases but are still Ready, so the control plane, or nodefence's view of it, is stale", n, cl.Nodes)
 	}
 	if known := cl.RegainedAt.Add(LateAfter); d.o.Now.Before(known) {
 		d.wake(known)
-		return "the connection to the API server was lost until " + clock(cl.RegainedAt) + ": who is silent will be known at " + clock(known)
+		return "the connection to the API server was down until " + clock(cl.RegainedAt) + "; nodefence will know which nodes are unresponsive at " + clock(known)
 	}
 	return ""
 }
@@ -220,14 +220,14 @@ func (d *decider) storm() (Reason, string) {
 		return ReasonStorm, why
 	}
 	if n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {
-		return ReasonStorm, fmt.Sprintf("%s, more than the budget's %d", cl.describe(""), limit)
+		return ReasonStorm, fmt.Sprintf("%s, and the budget allows %d", cl.describe(""), limit)
 	}
 	if n, limit := cl.Domain.unhealthy(), b.PerDomain.Limit(cl.Domain.Nodes); cl.Domain.Name != "" && n > limit {
-		return ReasonStorm, fmt.Sprintf("%s, more than the budget's %d", cl.Domain.describe(" of "+b.PerDomain.named(cl.Domain.Name)), limit)
+		return ReasonStorm, fmt.Sprintf("%s, and the budget allows %d", cl.Domain.describe(" in "+b.PerDomain.named(cl.Domain.Name)), limit)
 	}
 	if calm := cl.StormSeenAt.Add(b.Cooldown); d.o.Now.Before(calm) {
 		d.wake(calm)
-		return ReasonStorm, fmt.Sprintf("too many nodes were silent until %s; no machine is powered off before %s", clock(cl.StormSeenAt), clock(calm))
+		return ReasonStorm, fmt.Sprintf("too many nodes were unresponsive until %s, so nodefence will not power off any machine before %s", clock(cl.StormSeenAt), clock(calm))
 	}
 	return "", ""
 }

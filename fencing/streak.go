@@ -35,13 +35,13 @@ func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 	case s.Count < p.Readings:
 		return fmt.Sprintf("%d of %d readings", s.Count, p.Readings)
 	case s.CountedFrom.IsZero():
-		return "this leader has not read it yet"
+		return "the current leader has not read the power state yet"
 	case span < hold:
-		return fmt.Sprintf("%d readings over %s of %s", s.Count, span.Round(time.Second), hold)
+		return fmt.Sprintf("%d readings span %s of the required %s", s.Count, max(0, span).Round(time.Second), hold)
 	case now.Sub(s.Last) > p.Freshness:
-		return fmt.Sprintf("the newest reading is %s old, older than %s", now.Sub(s.Last).Round(time.Second), p.Freshness)
+		return fmt.Sprintf("the latest reading is %s old, and the maximum age is %s", now.Sub(s.Last).Round(time.Second), p.Freshness)
 	case now.Before(s.Last):
-		return "the newest reading lies in the future"
+		return "the latest reading is dated in the future"
 	}
 	return ""
 }

@@ -21,12 +21,12 @@ func (e TaintEffect) String() string { return enumName(effectNames[:], uint8(e),
 
 // MarshalText gives the effect's name.
 func (e TaintEffect) MarshalText() ([]byte, error) {
-	return enumMarshal(effectNames[:], uint8(e), "effect of a taint")
+	return enumMarshal(effectNames[:], uint8(e), "taint effect")
 }
 
 // UnmarshalText takes exactly the names above.
 func (e *TaintEffect) UnmarshalText(text []byte) error {
-	v, err := enumParse(effectNames[:], string(text), "effect of a taint")
+	v, err := enumParse(effectNames[:], string(text), "taint effect")
 	*e = TaintEffect(v)
 	return err
 }

@@ -70,6 +70,6 @@ func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Wait
 
 // words say who it is and why.
 func (w *Waiting) words() string {
-	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, disruption budgets without room: %d; silent since %s)",
+	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, exhausted disruption budgets: %d; unresponsive since %s)",
 		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.FullBudgets, clock(w.Since))
 }

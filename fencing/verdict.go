@@ -77,7 +77,7 @@ func (c Case) judgeBy(p Policy, o Observation, accepted func(proofRules) bool) (
 // judgeSources concludes from what the providers say.
 func (c Case) judgeSources(p Policy, o Observation, _ Verdict) Verdict {
 	if o.Unaddressed != "" || !slices.ContainsFunc(o.Sources, Source.readsPower) {
-		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: cmp.Or(o.Unaddressed, "no provider is configured that reports whether the node's machine is off")}
+		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: cmp.Or(o.Unaddressed, "no configured provider can report whether the node's machine is off")}
 	}
 	vs := c.sourceVerdicts(p, o)
 	if len(vs) == 0 {
@@ -113,7 +113,7 @@ func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	}
 	if !e.Failed() {
 		return Verdict{Kind: Unverifiable, Reason: ReasonStateUnknown,
-			Message: fmt.Sprintf("%s at %s gives no power state that is known: %s", e.Driver, e.Address, e.Raw)}, true
+			Message: fmt.Sprintf("%s at %s reports an unknown power state: %s", e.Driver, e.Address, e.Raw)}, true
 	}
 	return Verdict{Kind: Unverifiable, Reason: failureReason(e.Failure.Kind),
 		Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, e.Failure.Message)}, true
@@ -123,7 +123,7 @@ func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 func doubtIdentity(p Policy, s Source, e Evidence) (Verdict, bool) {
 	switch {
 	case e.Match == IdentityMismatch:
-		return Verdict{Kind: Misidentified, Reason: ReasonWrongMachine, Message: fmt.Sprintf("at %s %s", e.Address, e.MatchReason)}, true
+		return Verdict{Kind: Misidentified, Reason: ReasonWrongMachine, Message: fmt.Sprintf("at %s, %s", e.Address, e.MatchReason)}, true
 	case !s.accepts(p, e.Match):
 		return Verdict{Kind: Unverifiable, Reason: ReasonIdentityUnproved, Message: fmt.Sprintf("at %s: %s", e.Address, e.MatchReason)}, true
 	}
@@ -142,7 +142,7 @@ func doubtConflict(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 func doubtState(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	switch {
 	case e.Power == Suspended:
-		return Verdict{Kind: VerdictSuspended, Reason: ReasonSuspended, Message: "the machine is suspended and will resume with its old memory"}, true
+		return Verdict{Kind: VerdictSuspended, Reason: ReasonSuspended, Message: "the machine is suspended, and will resume with its memory intact"}, true
 	case e.Power.Transitional():
 		return Verdict{Kind: Rebooting, Reason: ReasonTransitional, Message: "the machine reads " + e.Power.String()}, true
 	}
@@ -158,16 +158,16 @@ func (v sourceVerdict) judgeOn(p Policy, c Case, o Observation) Verdict {
 	}
 	switch {
 	case v.source.Supply:
-		return Verdict{Kind: Running, Reason: ReasonSupplied, Message: fmt.Sprintf("the machine has a supply: %s at %s says so; whether it runs is not known", e.Driver, e.Address)}
+		return Verdict{Kind: Running, Reason: ReasonSupplied, Message: fmt.Sprintf("the machine's outlet is on, according to %s at %s; whether the machine is running is unknown", e.Driver, e.Address)}
 	case e.Hints.LastReset.After(silentSince):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted,
-			Message: fmt.Sprintf("the machine is on and was reset at %s, after it fell silent", e.Hints.LastReset.UTC().Format(time.RFC3339))}
+			Message: fmt.Sprintf("the machine is on and was reset at %s, after the node became unresponsive", e.Hints.LastReset.UTC().Format(time.RFC3339))}
 	case v.witness.any(func(e *Evidence) bool { return e.SaysOff() && e.Match != IdentityMismatch }):
 		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on again after it read Off"}
 	case v.witness.unseenAfter(p, c.PowerOff.EndedAt):
-		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on, and was told to power off; it may have been off since, because for some time it could not be seen"}
+		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the machine is on after a power-off command; it could not be read for a while, so it may have been off in between"}
 	}
-	return Verdict{Kind: Running, Reason: ReasonPoweredOn, Message: fmt.Sprintf("the machine is on: %s at %s says so", e.Driver, e.Address)}
+	return Verdict{Kind: Running, Reason: ReasonPoweredOn, Message: fmt.Sprintf("the machine is on, according to %s at %s", e.Driver, e.Address)}
 }
 
 // unseenAfter tells whether a power-off may have worked without being seen: while it could still take effect the
@@ -199,7 +199,7 @@ func (w *Witness) unseenAfter(p Policy, ended time.Time) bool {
 // tainted, and reads Off still, needs no new proof.
 func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 	if c.State == Tainted {
-		return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff, Message: "the machine reads Off still"}
+		return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff, Message: "the machine still reads Off"}
 	}
 	w := v.witness
 	e := v.newest
@@ -210,6 +210,6 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 		return Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Message: "the machine reads Off, not yet proved: " + missing}
 	}
 	return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff,
-		Message: fmt.Sprintf("%d consecutive Off readings by %s (%s at %s), the first answered at %s; %s",
+		Message: fmt.Sprintf("%d consecutive Off readings from %s (%s at %s), starting at %s; %s",
 			w.Streak.Count, w.Streak.Provider, e.Driver, e.Address, w.Streak.First.UTC().Format("15:04:05"), e.MatchReason)}
 }

@@ -90,7 +90,7 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 	e, asked := c.Witness(s.Provider).Newest()
 	switch {
 	case o.Node.Ready == ReadyTrue && o.Node.BootID != c.boot() && c.State != Suspected:
-		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the node has reported from another boot"}
+		return Verdict{Kind: Rebooting, Reason: ReasonRestarted, Message: "the node has rebooted"}
 	case s.Unaddressed != "":
 		return doubt(ReasonUnaddressed, "%s", s.Unaddressed)
 	case !asked:
@@ -105,12 +105,12 @@ func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 	case w.EndedBy.IsZero() || w.Silent < w.Bound:
 		return doubt(ReasonNotEnded, "the watchdog may not have fired: %s", e.Raw)
 	case e.AskedAt.Sub(o.Lease.SeenAt) < w.Bound:
-		return doubt(ReasonNotEnded, "the kubelet has not been silent for %s yet", w.Bound)
+		return doubt(ReasonNotEnded, "the kubelet has not yet been unresponsive for %s", w.Bound)
 	case c.State != Tainted && o.Now.Sub(e.AskedAt) > p.Freshness:
-		return doubt(ReasonNotEnded, "the newest reading is older than %s", p.Freshness)
+		return doubt(ReasonNotEnded, "the latest reading is older than %s", p.Freshness)
 	}
 	return Verdict{Kind: VerdictOff, Reason: ReasonEnded,
-		Message: fmt.Sprintf("its watchdog had reset the machine by %s, if it had power: %s; %s", clock(e.Watchdog.EndedBy), e.Raw, e.MatchReason)}
+		Message: fmt.Sprintf("the watchdog had reset the machine by %s, unless it had lost power: %s; %s", clock(e.Watchdog.EndedBy), e.Raw, e.MatchReason)}
 }
 
 // endedBy returns when the boot had ended at the latest.
@@ -130,7 +130,7 @@ func (d *decider) boundPending() time.Duration {
 // stale says why the agent's last renewal is not about the kubelet's current boot, or returns "".
 func (w Watchdog) stale(o *Observation) string {
 	if w.BootID != o.Node.BootID || w.BootID == "" {
-		return fmt.Sprintf("the agent last reported the boot %q, and the kubelet reports %q", w.BootID, o.Node.BootID)
+		return fmt.Sprintf("the agent last reported boot ID %q, but the kubelet reports %q", w.BootID, o.Node.BootID)
 	}
 	if after := o.Lease.RenewedAt.Sub(w.RenewedAt); after > w.Bound { // Both times are by the machine's own clock.
 		return fmt.Sprintf("the kubelet renewed its Lease %s after the agent's last renewal", after.Round(time.Second))
@@ -157,7 +157,7 @@ func (d *decider) agentAlive() string {
 			}
 		}
 		if later := len(slices.CompactFunc(renewals, time.Time.Equal)) - 1; later >= aliveRenewals {
-			return fmt.Sprintf("%s said that the boot %s had ended, but its agent is still renewing its Lease: the watchdog has not fired", w.Provider, d.c.boot())
+			return fmt.Sprintf("%s reported that boot %s had ended, but its agent is still renewing its Lease, so the watchdog has not fired", w.Provider, d.c.boot())
 		}
 	}
 	return ""

@@ -128,7 +128,7 @@ func (b *Book) run(ctx context.Context, known func()) {
 			again = lookEvery
 			known()
 		} else {
-			b.Again.Warn("not known whether detectors ask for anything; it is looked again", zap.Error(err))
+			b.Again.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -182,7 +182,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 		}
 		u, err := b.remediations().Get(ctx, r.GetName(), metav1.GetOptions{})
 		if err != nil {
-			b.Again.Warn("what a detector asks does not count, as it cannot be read again", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+			b.Again.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 			continue
 		}
 		if now := (remediation{u}); now.asks() && now.node() == node {

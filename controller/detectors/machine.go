@@ -47,11 +47,11 @@ func (m machine) stranger(cluster string, n *corev1.Node) string {
 	case m.cluster != cluster:
 		return "the Machine does not belong to the Cluster " + cluster
 	case n == nil:
-		return "the Machine's status.nodeRef names no Node of the cluster that nodefence looks after"
+		return "the Machine's status.nodeRef does not name a Node in the cluster that nodefence manages"
 	case m.providerID == "" || m.providerID != n.Spec.ProviderID:
-		return fmt.Sprintf("the Machine and the Node %s do not have one spec.providerID", n.Name)
+		return fmt.Sprintf("the Machine and the Node %s do not have the same spec.providerID", n.Name)
 	case m.systemUUID != n.Status.NodeInfo.SystemUUID:
-		return fmt.Sprintf("the Machine and the Node %s do not have one status.nodeInfo.systemUUID", n.Name)
+		return fmt.Sprintf("the Machine and the Node %s do not have the same status.nodeInfo.systemUUID", n.Name)
 	}
 	return ""
 }

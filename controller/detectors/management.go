@@ -77,7 +77,7 @@ func (m *Management) machine(ctx context.Context, owner *metav1.OwnerReference) 
 		return machine{}, fmt.Errorf("read the Machine %s: %w", owner.Name, err)
 	}
 	if u.GetUID() != owner.UID {
-		return machine{}, fmt.Errorf("the Machine %s is not the one that was asked for, but a later one of its name", owner.Name)
+		return machine{}, fmt.Errorf("the Machine %s has been replaced by another with the same name since the request", owner.Name)
 	}
 	return readMachine(u), nil
 }
@@ -111,7 +111,7 @@ func (b *Book) hearManagement(ctx context.Context) {
 		err = errors.Join(err, b.answerManagement(ctx, all, round%int(tellEvery/askEvery) == 0))
 		if err != nil && ctx.Err() == nil && b.Clock.Now().Sub(warned) >= warnEvery {
 			warned = b.Clock.Now()
-			b.Again.Warn("Cluster API is not heard, or not answered; nodefence goes on without it. Look at --cluster-api, and at the account's rights in the management cluster", zap.Error(err))
+			b.Again.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
 		}
 		select {
 		case <-ctx.Done():
@@ -178,7 +178,7 @@ func (b *Book) answerManagement(ctx context.Context, all []asked, words bool) (f
 		}
 		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, words)
 		if err != nil && !apierrors.IsNotFound(err) {
-			failed = cmp.Or(failed, fmt.Errorf("answer the FencingRemediation %s: %w", a.GetName(), err))
+			failed = cmp.Or(failed, fmt.Errorf("update the FencingRemediation %s: %w", a.GetName(), err))
 		}
 	}
 	return failed

@@ -35,7 +35,7 @@ type Outcome struct {
 // Refused is the outcome for a node that nodefence does not look after.
 func Refused(exists bool, why string) Outcome {
 	if !exists {
-		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node of that name", lasts: true}
+		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name", lasts: true}
 	}
 	return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NotLookedAfter", Message: why}
 }
@@ -56,13 +56,13 @@ func of(p fencing.Policy, c fencing.Case) Outcome {
 	tainted := !c.Taint.AppliedAt.IsZero() && c.Taint.RemovedAt.IsZero()
 	switch {
 	case c.Open() && tainted && !c.Taint.EvacuatedAt.IsZero() && c.State != fencing.Distrusted:
-		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the node is fenced, and everything has left it that had to: see fencingcase " + c.Name}
+		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the node is fenced, and its workloads have left; see fencingcase " + c.Name}
 	case p.Mode == fencing.Observe:
-		return Outcome{Succeeded: metav1.ConditionFalse, Reason: string(fencing.ReasonObserveOnly), Message: fmt.Sprintf("the mode of group %s is Observe: nodefence changes nothing", p.Group)}
+		return Outcome{Succeeded: metav1.ConditionFalse, Reason: string(fencing.ReasonObserveOnly), Message: fmt.Sprintf("group %s is in mode Observe, so nodefence changes nothing", p.Group)}
 	case c.Open() && c.Held():
 		return waits(string(c.Hold.Reason), "held: "+c.Hold.Message)
 	case c.Open() && tainted:
-		return waits(c.State.String(), "the node is fenced and tainted; its workloads are leaving: see fencingcase "+c.Name)
+		return waits(c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase "+c.Name)
 	case c.Open():
 		n := len(c.Timeline)
 		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // until when it is waited
@@ -71,7 +71,7 @@ func of(p fencing.Policy, c fencing.Case) Outcome {
 		text, _ := c.Verdict.Reason.Text()
 		return waits(c.State.String(), fmt.Sprintf("%s See fencingcase %s.", text.Sentence, c.Name))
 	}
-	to := waits("KubeletSpeaks", "the node's kubelet speaks: nodefence deals only with machines whose kubelet is silent")
+	to := waits("KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes")
 	to.lasts = true
 	return to
 }
@@ -81,7 +81,7 @@ func waits(reason, message string) Outcome {
 }
 
 // gaveUp is what the detector is told that does not wait any more.
-var gaveUp = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector has given up waiting; nodefence goes on with the node as its group says, unless another fencer claims it", lasts: true}
+var gaveUp = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it", lasts: true}
 
 // conditions gives them as they are to be, with those that the resource has now.
 func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.Condition {
@@ -99,7 +99,7 @@ func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.C
 	set(processing, under, to.Reason, to.Message)
 	set(succeeded, to.Succeeded, to.Reason, to.Message)
 	if to.Deletes {
-		set(deletion, metav1.ConditionTrue, "GroupDeletesNodes", "the Node is deleted if its machine does not come back")
+		set(deletion, metav1.ConditionTrue, "GroupDeletesNodes", "nodefence deletes the Node if its machine does not come back")
 	} else {
 		set(deletion, metav1.ConditionFalse, "NotExpected", "nodefence does not delete the Node")
 	}

@@ -62,7 +62,7 @@ func (b *Book) tell(ctx context.Context, r remediation, words bool) {
 	}
 	// A conflict or a resource that is gone: the cache is behind, and its news come at once.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
-		b.Again.Warn("a detector is not told what becomes of a node; it is tried again", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
+		b.Again.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 	}
 }
 

@@ -65,7 +65,7 @@ func (s Settings) LongestAction() time.Duration {
 
 func (s Settings) validate() error {
 	if most := s.LongestAction(); most < kube.PatchDeadline {
-		return fmt.Errorf("leader election: a lease of %s that is renewed every %s leaves %s for an action, and a taint needs %s: lengthen the lease",
+		return fmt.Errorf("leader election: a lease of %s that is renewed every %s leaves %s for an action, but a taint needs %s; lengthen the lease",
 			s.LeaseDuration, s.RetryPeriod, most, kube.PatchDeadline)
 	}
 	return nil
@@ -170,13 +170,13 @@ func (e *Election) noteHolder(holder string) {
 }
 
 // errNotLeader is the cause when the leader's lease does not last (S8).
-var errNotLeader = errors.New("the leader's lease does not last until the action's deadline")
+var errNotLeader = errors.New("the leader's lease expires before the action's deadline")
 
 // MayAct tells whether an irrevocable action may begin: only while the leader's
 // lease outlasts its deadline (S8).
 func (e *Election) MayAct(deadline time.Duration) error {
 	if left := e.Remaining(); left < deadline+leaseMargin {
-		return fmt.Errorf("%w: %s are left, %s are needed", errNotLeader, left.Round(time.Millisecond), deadline+leaseMargin)
+		return fmt.Errorf("%w: %s left, %s required", errNotLeader, left.Round(time.Millisecond), deadline+leaseMargin)
 	}
 	return nil
 }
@@ -302,7 +302,7 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 		e.release(log)
 	case <-time.After(e.Settings.RetryPeriod):
 		// A driver whose library takes no context may still be at it (S8).
-		log.Warn("what was begun has not ended; the leader's lease is not released: others wait until it ends")
+		log.Warn("an action is still in progress, so the leader's lease is kept; other replicas must wait until it expires")
 	}
 	return true, nil
 }
@@ -320,7 +320,7 @@ func (e *Election) release(log *zap.Logger) {
 		LeaderTransitions: record.LeaderTransitions, LeaseDurationSeconds: 1, AcquireTime: now, RenewTime: now,
 	})
 	if err != nil {
-		log.Info("the leader's lease was not released; others wait until it ends", zap.Error(err))
+		log.Info("failed to give up the leader's lease; other replicas must wait until it expires", zap.Error(err))
 	}
 }
 

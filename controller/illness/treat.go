@@ -40,10 +40,10 @@ func (w *Ward) visit(ctx context.Context, n *corev1.Node, census *fencing.Census
 		return done
 	}
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("apply config/rbac/drain, which permits it: %w", err)
+		err = fmt.Errorf("permission denied; apply config/rbac/drain: %w", err)
 	}
-	w.People.Again.Warn("an ill node is not looked after; it is tried again", zap.String("node", n.Name), zap.Error(err))
-	return fencing.Care{Reason: fencing.ReasonIll, Message: "nodefence fails to look after it, and tries again: " + err.Error()}
+	w.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
+	return fencing.Care{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
 }
 
 // treat judges anew by what the API server itself has, and acts within the leader's lease (S4, S8).

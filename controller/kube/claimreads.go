@@ -81,14 +81,14 @@ func (k *Cluster) claimsFailed(ctx context.Context, r *cache.Reflector, err erro
 	_, err = k.Client.CoordinationV1().Leases(ClaimNamespace).Get(ctx, claimLease("any"), metav1.GetOptions{})
 	blind := apierrors.IsForbidden(err)
 	if blind {
-		k.again.Error("ALERT: Medik8s is there, and nodefence may not read which nodes it deals with: every case is held until then. "+mayReadClaims, zap.Error(err))
+		k.again.Error("ALERT: Medik8s is installed, but nodefence may not read its node Leases, so every case is held; "+mayReadClaims, zap.Error(err))
 	}
 	k.claims.blind.Store(blind)
 	k.claims.hidden.Store(true)
 	for _, node := range k.claims.read.nodes() {
 		claims, err := k.readClaim(ctx, node)
 		if err != nil {
-			k.again.Warn("not known whether Medik8s still deals with a node; it is read again", zap.String("node", node), zap.Error(err))
+			k.again.Warn("failed to check whether Medik8s still claims a node; retrying", zap.String("node", node), zap.Error(err))
 			continue
 		}
 		k.claims.read.set(node, claims, k.clock.Now())

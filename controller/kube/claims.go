@@ -77,7 +77,7 @@ func (k *Cluster) OnClaim(changed func(node string)) error {
 }
 
 // mayReadClaims says how to permit it.
-const mayReadClaims = "apply config/rbac, which permits it"
+const mayReadClaims = "apply config/rbac to grant the permission"
 
 // followClaims watches the Leases as soon as there is a namespace for them.
 func (k *Cluster) followClaims(ctx context.Context) {
@@ -90,7 +90,7 @@ func (k *Cluster) followClaims(ctx context.Context) {
 		again := time.Minute
 		if err != nil {
 			again = time.Second
-			k.again.Warn("not known whether Medik8s is there; it is looked for again", zap.Error(err))
+			k.again.Warn("failed to check whether Medik8s is installed; retrying", zap.Error(err))
 		}
 		k.claims.absent.Store(err == nil)
 		select {

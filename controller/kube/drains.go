@@ -26,7 +26,7 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 	for _, node := range k.cordonedLately() {
 		list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
 		if err != nil {
-			return fmt.Errorf("which drains wait could not be read: list the pods of node %s: %w", node, err)
+			return fmt.Errorf("check for blocked drains: list the pods of node %s: %w", node, err)
 		}
 		for i := range budgets {
 			if pods := budgets[i].keeps(list.Items); pods > 0 {

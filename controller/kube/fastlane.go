@@ -30,9 +30,9 @@ func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
 		ready.Message = "nodefence has proved out of band that the machine is off."
 		ops := append(preconditions(n), PatchOp{"test", path + "/type", corev1.NodeReady}, PatchOp{"replace", path, ready})
 		if err := k.PatchNode(ctx, n.Name, ops, "status"); err != nil {
-			return permitted(fmt.Errorf("call it not Ready: %w", err))
+			return permitted(fmt.Errorf("mark the node NotReady: %w", err))
 		}
-		k.log.Info("node called not Ready", zap.String("node", n.Name))
+		k.log.Info("node marked NotReady", zap.String("node", n.Name))
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 // permitted says what to do where the right is missing.
 func permitted(err error) error {
 	if apierrors.IsForbidden(err) {
-		return fmt.Errorf("apply config/rbac/fast, which permits it: %w", err)
+		return fmt.Errorf("permission denied; apply config/rbac/fast: %w", err)
 	}
 	return err
 }

@@ -17,7 +17,7 @@ import (
 func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inquiry, lost []fencing.Outage) {
 	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
 	if err != nil {
-		return &fencing.Inquiry{Problem: fmt.Sprintf("what runs the pods could not be read: %v", err)}, nil
+		return &fencing.Inquiry{Problem: fmt.Sprintf("the pods' owners could not be read: %v", err)}, nil
 	}
 	budgets, err := k.ReadBudgets(ctx, budgetsFresh)
 	found = &fencing.Inquiry{}

@@ -98,4 +98,4 @@ func (k *Cluster) PatchNode(ctx context.Context, node string, ops []PatchOp, sub
 
 // ErrChanged is the cause when a Node has changed since the last look, so that nothing was done. An
 // admission policy that refuses the change looks the same.
-var ErrChanged = errors.New("the Node has changed since the last look, or must not be changed so")
+var ErrChanged = errors.New("the Node has changed since the final safety check, or the change is not allowed")

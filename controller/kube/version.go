@@ -35,9 +35,9 @@ func ServerSuffices(info *apiversion.Info, most fencing.Mode, gateIsOn bool) err
 	have, err := version.ParseGeneric(info.GitVersion)
 	switch {
 	case err != nil:
-		return fmt.Errorf("the API server calls its version %q, which is none: only mode Observe can be used: %w", info.GitVersion, err)
+		return fmt.Errorf("the API server reports the invalid version %q, so only mode Observe can be used: %w", info.GitVersion, err)
 	case have.LessThan(gateAppeared):
-		return fmt.Errorf("the API server is Kubernetes %s; the out-of-service taint works from %s on: use mode Observe, or upgrade", info.GitVersion, gateAppeared)
+		return fmt.Errorf("the API server is Kubernetes %s, but the out-of-service taint requires %s or later; use mode Observe, or upgrade", info.GitVersion, gateAppeared)
 	case have.LessThan(gateOn) && !gateIsOn:
 		return fmt.Errorf("the API server is Kubernetes %s, where the out-of-service taint works only if kube-controller-manager runs with --feature-gates=%s=true: "+
 			"if yours does, set kubernetes.outOfServiceTaint to true; otherwise use mode Observe, or upgrade to %s", info.GitVersion, TaintGate, gateOn)

@@ -25,18 +25,18 @@ func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (s
 	pod := &list.Items[0]
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return cut("a place on a node: " + c.Message), nil
+			return cut("a node to be scheduled on: " + c.Message), nil
 		}
 	}
 	if attached, err := k.AttachmentsOn(left); err == nil && len(attached) > 0 && len(claims(pod)) > 0 && len(pod.Status.ContainerStatuses) > 0 && pod.Status.Phase != corev1.PodRunning {
-		return "its volumes, until " + left + " has let go of them", nil
+		return "its volumes to detach from " + left, nil
 	}
 	for _, s := range pod.Status.ContainerStatuses {
 		if w := s.State.Waiting; w != nil && w.Reason != "" {
 			return cut("its container " + s.Name + ": " + w.Reason), nil
 		}
 	}
-	return "its containers, until they are ready", nil
+	return "its containers to become ready", nil
 }
 
 func cut(s string) string {

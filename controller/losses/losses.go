@@ -100,7 +100,7 @@ func (w Watch) find(ctx context.Context, now time.Time) (impact.Fragile, error) 
 	defer cancel()
 	s, err := w.Read(ctx)
 	if apierrors.IsForbidden(err) {
-		err = fmt.Errorf("apply config/rbac/impact, which permits it: %w", err)
+		err = fmt.Errorf("permission denied; apply config/rbac/impact: %w", err)
 	}
 	if err != nil {
 		return impact.Fragile{}, err
@@ -117,7 +117,7 @@ func (w Watch) find(ctx context.Context, now time.Time) (impact.Fragile, error) 
 
 func (w Watch) warn(err error) {
 	if err != nil {
-		w.Log.Warn("not known which workloads would not survive the loss of one node", zap.Error(err))
+		w.Log.Warn("failed to determine which workloads would not survive the loss of one node", zap.Error(err))
 	}
 }
 
@@ -129,7 +129,7 @@ func (w Watch) last(ctx context.Context) (impact.Fragile, error) {
 		return impact.Fragile{}, nil
 	}
 	if err != nil {
-		return impact.Fragile{}, fmt.Errorf("read what was found last: %w", err)
+		return impact.Fragile{}, fmt.Errorf("read the previous impact analysis: %w", err)
 	}
 	return Noted(l.Annotations), nil
 }
@@ -156,7 +156,7 @@ func (w Watch) keep(ctx context.Context, found impact.Fragile) error {
 		})
 	})
 	if err != nil {
-		return fmt.Errorf("write down what was found: %w", err)
+		return fmt.Errorf("store the impact analysis: %w", err)
 	}
 	return nil
 }

@@ -118,7 +118,7 @@ func (a *Asker) Ask(ctx context.Context, w fleet.Way, read func(context.Context,
 	defer func() {
 		if p := recover(); p != nil {
 			a.Log.Error("driver panicked", zap.String("provider", w.Provider), zap.Any("panic", p), zap.Stack("stack"))
-			r = fencing.Reading{Failure: fencing.Failure{Kind: fencing.Failed, Message: "the driver failed on the answer; this is an error in nodefence"}}
+			r = fencing.Reading{Failure: fencing.Failure{Kind: fencing.Failed, Message: "the driver panicked on the response; this is a bug in nodefence"}}
 		}
 		r.Provider = w.Provider
 		if r.AskedAt.IsZero() {
@@ -175,7 +175,7 @@ func (a *Asker) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 		// The group went away while its case was open. Nothing more is begun, but
 		// what was begun is finished.
 		how.Policy = LastPolicy(kase)
-		how.Problem = "no group of the configuration selects the node any more"
+		how.Problem = "no group in the configuration selects the node any more"
 	}
 	for i := range how.Ways {
 		x := &how.Ways[i].Expected

@@ -52,18 +52,18 @@ func NewDumps(m *metrics.Metrics, now func() time.Time) *Dumps {
 // parseDump tells whether a packet is such a message, and nothing else.
 func parseDump(packet []byte) error {
 	if len(packet) != dumpLength {
-		return fmt.Errorf("a message of fence_kdump has %d bytes, this one %d", dumpLength, len(packet))
+		return fmt.Errorf("a fence_kdump message has %d bytes, but this packet has %d", dumpLength, len(packet))
 	}
 	for _, order := range []binary.ByteOrder{binary.LittleEndian, binary.BigEndian} {
 		if order.Uint32(packet) != dumpMagic {
 			continue
 		}
 		if v := order.Uint32(packet[4:]); v != dumpVersion {
-			return fmt.Errorf("a message of fence_kdump in version %d, which is not known", v)
+			return fmt.Errorf("unsupported fence_kdump message version %d", v)
 		}
 		return nil
 	}
-	return errors.New("no message of fence_kdump")
+	return errors.New("not a fence_kdump message")
 }
 
 // Receive takes in one packet.

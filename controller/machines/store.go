@@ -84,7 +84,7 @@ func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	var done sync.WaitGroup
 	done.Go(func() { watch.RunWithContext(ctx) })
 	if !cache.WaitForCacheSync(synced.Done(), watch.HasSynced) {
-		m.c.Log.Warn("what earlier leaders have learned of machines is not known yet; until it is, the Nodes' own identifiers count alone")
+		m.c.Log.Warn("recorded machine identities are not loaded yet; using only the Nodes' own identifiers until they are")
 	}
 	return done.Wait, nil
 }
@@ -101,7 +101,7 @@ func (m *Store) trim(o any) (any, error) {
 	}
 	fm, err := m.client.Typed(u, nil)
 	if err != nil {
-		m.c.Log.Warn("what was learned of a machine cannot be read; it is learned anew", zap.String("node", u.GetName()), zap.Error(err))
+		m.c.Log.Warn("a FencingMachine is unreadable; nodefence will record the machine again", zap.String("node", u.GetName()), zap.Error(err))
 		fm = &v1alpha1.FencingMachine{}
 	}
 	fm.ObjectMeta = metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion(), OwnerReferences: u.GetOwnerReferences()}
@@ -132,7 +132,7 @@ func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
 	if m.c.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
-		m.c.Log.Info("a FencingMachine was deleted; what was learned of the machine is forgotten", zap.String("node", fm.Name))
+		m.c.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
 		m.c.Memory.Statements.BelieveChassis(fm.Name)
 		m.c.Sooner(fm.Name, 0)
 		m.c.Wake(fm.Name)
@@ -170,7 +170,7 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	}
 	m.c.Metrics.Unlearned.Inc()
 	if !m.refused(err) {
-		m.c.Again.Warn("what is known of a machine was not stored; it is tried again with its next reading", zap.String("node", n.Name), zap.Error(err))
+		m.c.Again.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
 	}
 }
 
@@ -209,7 +209,7 @@ func (m *Store) refused(err error) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.silentUntil.IsZero() {
-		m.c.Log.Warn("ALERT: what is learned of machines cannot be stored, and is forgotten when the leader changes: apply config/crd and config/rbac", zap.Error(err))
+		m.c.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; apply config/crd and config/rbac", zap.Error(err))
 	}
 	m.silentUntil = m.c.Clock.Now().Add(machineRetry)
 	return true

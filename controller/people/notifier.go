@@ -60,7 +60,7 @@ func (p *Teller) Resume(ctx context.Context) {
 	switch {
 	case apierrors.IsNotFound(err):
 	case err != nil:
-		p.Log.Warn("not known what people were told; they may be told again", zap.Error(err))
+		p.Log.Warn("failed to read which notifications were sent; some may be repeated", zap.Error(err))
 	default:
 		p.told = toldRecord{text: l.Annotations[ToldAnnotation]}
 		r.Resume([]byte(p.told.text))
@@ -88,7 +88,7 @@ func (p *Teller) Record(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	if err := p.writeTold(ctx, text); err != nil {
-		p.Again.Warn("not recorded what people were told; a new leader may tell them again", zap.Error(err))
+		p.Again.Warn("failed to record which notifications were sent; a new leader may repeat them", zap.Error(err))
 		return
 	}
 	p.told.text = text

@@ -152,12 +152,12 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 		return true // or nobody is left to be told
 	case apierrors.IsForbidden(err):
 		if o.forbidden.IsZero() {
-			o.Log.Warn("the owners of workloads are told nothing by Events: nodefence may not write them in all namespaces; config/rbac/owners.yaml permits it", zap.Error(err))
+			o.Log.Warn("cannot send Events to workload owners, because nodefence may not create Events in all namespaces; apply config/rbac/owners.yaml to allow it", zap.Error(err))
 		}
 		o.forbidden = o.Clock.Now().Add(forbiddenFor)
 		return false
 	}
-	o.Again.Warn("the owners of a workload are not told yet; it is tried again", zap.String("namespace", l.Namespace), zap.String("workload", l.Name), zap.Error(err))
+	o.Again.Warn("failed to send an Event to a workload's owners; retrying", zap.String("namespace", l.Namespace), zap.String("workload", l.Name), zap.Error(err))
 	return false
 }
 

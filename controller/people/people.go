@@ -118,12 +118,12 @@ func (p *Teller) Machine(n *corev1.Node, result fencing.Readiness) {
 		return
 	}
 	event := "NotFenceable"
-	message := "the machine could not be fenced if the node failed now: "
+	message := "nodefence could not fence this node if it failed now: "
 	if result.Warning {
 		event = "FenceableNotForLong"
-		message = "the machine reads well now, and could not be fenced later: "
+		message = "the machine's readings work now, but fencing it may fail later: "
 	}
-	message += string(result.Reason) + ": " + result.Message + ". " + result.Reason.Remedy(n.Name)
+	message += string(result.Reason) + ": " + result.Message + ". " + result.Reason.Mend(n.Name)
 	log.Warn("ALERT: "+message, zap.String("reason", string(result.Reason)))
 	p.Metrics.Alerts.WithLabelValues(string(result.Reason), fencing.Warning.String()).Inc()
 	p.Event(ref, corev1.EventTypeWarning, event, message)

@@ -64,7 +64,7 @@ func (b *Book) Pause(node, group string) Pause {
 	for _, key := range []string{node, everyNode} {
 		some, err := kube.ByNode[*v1alpha1.FencingRequest](b.GetIndexer(), key)
 		if err != nil {
-			return Pause{why: "it is not known whether the node is paused: " + err.Error()}
+			return Pause{why: "nodefence cannot tell whether the node is paused: " + err.Error()}
 		}
 		all = append(all, some...)
 	}
@@ -91,7 +91,7 @@ func (b *Book) AnswerPauses(ctx context.Context) {
 			continue
 		}
 		if err := b.answerOne(ctx, r.DeepCopy(), b.judgePause(&r.Spec)); err != nil {
-			b.Again.Warn("pause not answered; it is tried again", zap.String("request", r.Name), zap.Error(err))
+			b.Again.Warn("failed to respond to a pause request; retrying", zap.String("request", r.Name), zap.Error(err))
 		}
 	}
 }
@@ -99,13 +99,13 @@ func (b *Book) AnswerPauses(ctx context.Context) {
 func (b *Book) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 	if s.NodeName != "" {
 		if _, there := b.Kube.Node(s.NodeName); !there {
-			return fencing.Answer{Message: "there is no node of that name"}
+			return fencing.Answer{Message: "there is no node with that name"}
 		}
 	}
 	if s.Group != "" && !b.Fleet.HasGroup(s.Group) {
-		return fencing.Answer{Message: "the configuration has no group of that name"}
+		return fencing.Answer{Message: "the configuration has no group with that name"}
 	}
-	return fencing.Answer{Granted: true, Message: scope(s) + " is left alone until " + s.Until.UTC().Format(time.RFC3339)}
+	return fencing.Answer{Granted: true, Message: scope(s) + " is paused until " + s.Until.UTC().Format(time.RFC3339)}
 }
 
 // SetPause adds to a Node's facts that somebody wants it left alone: by an annotation
@@ -129,7 +129,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	if !paused {
 		return Pause{}
 	}
-	p := Pause{why: "the Node carries the annotation " + kube.PausedAnnotation + ": " + people.Excerpt(value, mostReason)}
+	p := Pause{why: "the Node has the annotation " + kube.PausedAnnotation + ": " + people.Excerpt(value, mostReason)}
 	end, bounded := n.Annotations[kube.PausedUntilAnnotation]
 	if !bounded {
 		return p
@@ -137,7 +137,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	until, err := time.Parse(time.RFC3339, end)
 	switch {
 	case err != nil:
-		p.why += "; " + kube.PausedUntilAnnotation + " is no time as 2006-01-02T15:04:05Z: " + people.Excerpt(end, mostReason)
+		p.why += "; " + kube.PausedUntilAnnotation + " is not a time in the format 2006-01-02T15:04:05Z: " + people.Excerpt(end, mostReason)
 	case !ours(until).After(now):
 		return Pause{}
 	default:
@@ -160,7 +160,7 @@ func (b *Book) watchAnnotatedPauses() error {
 		if !pauses || paused && old == value || annotatedPause(n, b.Clock.Now(), b.Clock.Ours).why != "" {
 			return
 		}
-		message := fmt.Sprintf("%s is %q, and %s is %s. %s", kube.PausedAnnotation, value, kube.PausedUntilAnnotation, n.Annotations[kube.PausedUntilAnnotation], fencing.ReasonPauseVoid.Remedy(n.Name))
+		message := fmt.Sprintf("%s is %q, but %s is %s, which is in the past, so nodefence can still fence the node. %s", kube.PausedAnnotation, value, kube.PausedUntilAnnotation, n.Annotations[kube.PausedUntilAnnotation], fencing.ReasonPauseVoid.Remedy(n.Name))
 		b.Log.Warn("ALERT: the node is not paused: "+message, zap.String("node", n.Name))
 		ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}
 		b.People.Event(ref, corev1.EventTypeWarning, string(fencing.ReasonPauseVoid), message)

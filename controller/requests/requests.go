@@ -183,7 +183,7 @@ func (b *Book) Answer(ctx context.Context, asked []*v1alpha1.FencingRequest, ans
 			continue
 		}
 		if err := b.answerOne(ctx, asked[i].DeepCopy(), a); err != nil {
-			errs = append(errs, fmt.Errorf("answer request %s: %w", asked[i].Name, err))
+			errs = append(errs, fmt.Errorf("respond to request %s: %w", asked[i].Name, err))
 		}
 	}
 	return errors.Join(errs...)

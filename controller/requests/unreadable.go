@@ -28,14 +28,14 @@ func readPart(u kube.Unreadable) *v1alpha1.FencingRequest {
 	by, _ := u.Text("spec", "requestedBy")
 	r.Spec = v1alpha1.FencingRequestSpec{
 		Action: action, NodeName: node, Group: group, RequestedBy: by,
-		Reason: "the request cannot be read, and holds until it is deleted", Until: &metav1.Time{Time: forGood},
+		Reason: "the request is unreadable, so the pause applies until the request is deleted", Until: &metav1.Time{Time: forGood},
 	}
 	return r
 }
 
 // unreadable tells people of a request that cannot be read.
 func (b *Book) unreadable(u kube.Unreadable) {
-	b.Again.Warn("ALERT: a request cannot be read; a pause holds until it is deleted, and anything else is not heard", zap.String("request", u.GetName()), zap.Error(u.Err))
+	b.Again.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingRequest", Name: u.GetName(), UID: u.GetUID()}
-	b.People.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "it cannot be read: "+u.Err.Error())
+	b.People.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())
 }

@@ -40,9 +40,9 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 			s.Providers = append(s.Providers, learn(known, w.Expected, f.byProvider[w.Provider], now))
 		}
 	}
-	c := metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionTrue, Reason: "Ready", Message: "the machine could be fenced if the node failed now"}
+	c := metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionTrue, Reason: "Ready", Message: "nodefence could fence this node if it failed now"}
 	if f.result.Reason != "" {
-		c.Reason, c.Message = string(f.result.Reason), f.result.Message+". "+f.result.Reason.Remedy(n.Name)
+		c.Reason, c.Message = string(f.result.Reason), f.result.Message+". "+f.result.Reason.Mend(n.Name)
 	}
 	if !f.result.Ready() {
 		c.Status = metav1.ConditionFalse
@@ -73,7 +73,7 @@ func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.Fe
 	s.Conditions = slices.Clone(s.Conditions)
 	s.Watchdog = ""
 	apimeta.SetStatusCondition(&s.Conditions, metav1.Condition{Type: memory.Fenceable, Status: metav1.ConditionUnknown, Reason: "NotSurveyed",
-		Message: "no group selects the node, or the group's survey is off"})
+		Message: "no group selects the node, or the group's periodic check (survey.every) is disabled"})
 	return s
 }
 

@@ -289,7 +289,7 @@ func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
 	if err == nil {
 		a.outages.close(stored, a.Clock.Now())
 	} else if !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-		a.Again.Warn("not stored what became of a node's workloads after its case was closed", zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
+		a.Again.Warn("failed to store the outcome for a node's workloads after its case closed", zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
 	}
 }
 

@@ -115,7 +115,7 @@ func (a *Inquirer) askClaims(ctx context.Context, node string, volumes []string)
 		claim, err := a.Kube.ClaimOf(ctx, v)
 		found[v] = claim
 		if err != nil && !apierrors.IsNotFound(err) {
-			a.Again.Warn("it is not known which pods use a volume", zap.String("node", node), zap.Error(err))
+			a.Again.Warn("failed to determine which pods use a volume", zap.String("node", node), zap.Error(err))
 		}
 	}
 	return found

@@ -69,7 +69,7 @@ func (a *Inquirer) askWhy(lost []kube.Lost, seen []fencing.Replicas, now time.Ti
 			l := lost[i]
 			why, err := a.Kube.WaitsFor(ctx, l.Namespace, seen[i].Waiting, l.Node)
 			if err != nil {
-				a.Again.Warn("it is not known what a workload waits for; it is asked again", zap.String("node", l.Node), zap.Error(err))
+				a.Again.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", l.Node), zap.Error(err))
 				return
 			}
 			a.outages.explain(l, why)

@@ -86,7 +86,7 @@ func Decode(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
 	if err := d.Decode(into); err != nil {
-		return fmt.Errorf("was it recorded by another version of nodefence? %w", err)
+		return fmt.Errorf("the journal may have been recorded by another version of nodefence: %w", err)
 	}
 	return nil
 }
@@ -126,7 +126,7 @@ func unpack(stored []byte) ([][]byte, error) {
 		return nil, fmt.Errorf("the journal is damaged: %w", err)
 	}
 	if len(text) > maxPlain {
-		return nil, errors.New("the journal is longer than any that nodefence writes")
+		return nil, errors.New("the journal exceeds the maximum size that nodefence writes")
 	}
 	return bytes.Split(bytes.TrimSuffix(text, []byte("\n")), []byte("\n")), nil
 }

@@ -134,3 +134,33 @@ func TestHeadlines(t *testing.T) {
 		}
 	}
 }
+
+// TestHealthyNode checks that a notification about a healthy node never suggests confirm-off, which would be refused.
+func TestHealthyNode(t *testing.T) {
+	for _, r := range fencing.Reasons() {
+		v := message.OfMachine("node-3", "workers", fencing.Readiness{Reason: r}, time.Time{}).View("")
+		if strings.Contains(v.Remedy, "confirm-off") || v.Remedy == "" || v.Impact == "" {
+			t.Errorf("%s: impact %q, remedy %q", r, v.Impact, v.Remedy)
+		}
+	}
+	expiring := fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}
+	if v := message.OfMachine("node-3", "workers", expiring, time.Time{}).View(""); strings.Contains(v.Title, "could not") {
+		t.Errorf("the machine can still be fenced, but the title is %q", v.Title)
+	}
+}
+
+// TestImpact checks that the impact of a hold follows the state of the node.
+func TestImpact(t *testing.T) {
+	n := message.Samples()[0]
+	if got := n.View("").Impact; !strings.Contains(got, "cannot fail over") {
+		t.Errorf("before the taint: %q", got)
+	}
+	n.Case.Taint.AppliedAt = n.Entry.At
+	if got := n.View("").Impact; !strings.Contains(got, "still tainted") {
+		t.Errorf("after the taint: %q", got)
+	}
+	n.Entry.Severity = fencing.Info
+	if got := n.View("").Impact; got != "" {
+		t.Errorf("an informational notice has the impact %q", got)
+	}
+}

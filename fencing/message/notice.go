@@ -198,7 +198,7 @@ func OfDeleted(kase fencing.Case, now time.Time) Notice {
 
 // OfTest gives what is said to try a channel.
 func OfTest(now time.Time) Notice {
-	return Notice{Kind: Test, Entry: fencing.Entry{At: now, Message: "if you can read it, you will be told when a node fails"}}
+	return Notice{Kind: Test, Entry: fencing.Entry{At: now, Message: "if you can read this, nodefence can notify you when a node fails"}}
 }
 
 // OfChannel gives what the other channels say of one that fails, and why; without a reason it

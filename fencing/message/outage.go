@@ -23,7 +23,7 @@ type Outage struct {
 // Says tells in a sentence what the outage means.
 func (o Outage) Says() string {
 	if o.Partly {
-		return "Not everybody is reached, or not by every message."
+		return "Some notifications are not being delivered."
 	}
-	return "Nobody is reached."
+	return "No notifications are being delivered."
 }

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"unicode/utf8"
@@ -58,10 +59,10 @@ func (v View) Headline(most int) string {
 	switch {
 	case v.Over:
 	case v.Again:
-		line += " (still so)"
+		line += " (reminder)"
 		fallthrough
 	default:
-		if todo, _, _ := strings.Cut(v.Remedy, "; "); todo != "" {
+		if todo := cmp.Or(v.firstStep, v.Remedy); todo != "" {
 			line += " " + todo
 		}
 	}

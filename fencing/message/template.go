@@ -12,8 +12,9 @@ import (
 )
 
 // DefaultTemplate is the text that people get unless the configuration has another.
-const DefaultTemplate = `{{.Title}}{{if .Again}} (still so){{end}}
-{{with .Remedy}}To do: {{.}}
+const DefaultTemplate = `{{.Title}}{{if .Again}} (reminder){{end}}
+{{with .Impact}}Impact: {{.}}
+{{end}}{{with .Remedy}}To do: {{.}}
 {{end}}{{with .Message}}{{.}}
 {{end}}{{if and .Evidence (not .Over)}}Machine: {{.Verdict}}: {{.Evidence}}
 {{end}}{{if not .Over}}{{with .Affected}}Affected: {{.}}
@@ -41,7 +42,7 @@ func Parse(text string) (*Template, error) {
 	t := &Template{parsed}
 	for _, n := range Samples() {
 		if _, err := t.Text(n.View("")); err != nil {
-			return nil, fmt.Errorf("fails for a notice of the kind %s: %w", n.Kind, err)
+			return nil, fmt.Errorf("fails for a notification of kind %s: %w", n.Kind, err)
 		}
 	}
 	return t, nil
@@ -55,7 +56,7 @@ func (t *Template) Try(cluster string) error {
 	for _, n := range Samples() {
 		for _, n.Again = range []bool{false, true} {
 			if _, err := t.Text(n.View(cluster)); err != nil {
-				return fmt.Errorf("fails for a notice of the kind %s: %w", n.Kind, err)
+				return fmt.Errorf("fails for a notification of kind %s: %w", n.Kind, err)
 			}
 		}
 	}
@@ -104,7 +105,7 @@ func Grouped(views []View) string {
 	}
 	delete(nodes, "")
 	var b strings.Builder
-	fmt.Fprintf(&b, "%s about %s\n", count(len(views), "notice"), count(len(nodes), "node"))
+	fmt.Fprintf(&b, "%s about %s\n", count(len(views), "notification"), count(len(nodes), "node"))
 	for _, v := range ByUrgency(views)[:min(most, len(views))] {
 		fmt.Fprintf(&b, "%s %s\n", v.At.Format("15:04 MST"), v.Title)
 	}
@@ -129,14 +130,14 @@ func Samples() []Notice {
 	over.Case.State = fencing.Closed
 	return []Notice{
 		notice(Held, entry(fencing.ReasonPoweredOn, fencing.Warning, kase.Hold.Message)),
-		notice(Step, entry(fencing.ReasonTaintApplied, fencing.Info, "the out-of-service taint is on the node")),
-		notice(Detail, entry(fencing.ReasonOpened, fencing.Info, "the node is silent")),
+		notice(Step, entry(fencing.ReasonTaintApplied, fencing.Info, "the out-of-service taint is applied")),
+		notice(Detail, entry(fencing.ReasonOpened, fencing.Info, "the node is unresponsive")),
 		over,
-		OfStorm(entry(fencing.ReasonStorm, fencing.Warning, "7 of 9 nodes are silent")),
-		OfStorm(entry(fencing.ReasonStormOver, fencing.Info, "it began at 03:10:00 UTC")),
+		OfStorm(entry(fencing.ReasonStorm, fencing.Warning, "7 of 9 nodes are unresponsive")),
+		OfStorm(entry(fencing.ReasonStormOver, fencing.Info, "the outage began at 03:10:00 UTC")),
 		OfMachine("node-3", "workers", fencing.Readiness{Reason: fencing.ReasonUnreachable, Message: "ipmi at 192.0.2.3: no connection"}, at),
 		OfMachine("node-3", "workers", fencing.Readiness{}, at),
-		OfChannel("oncall", "it answers with status 401 (Unauthorized)", at),
+		OfChannel("oncall", "the service responded with status 401 (Unauthorized)", at),
 		OfChannel("oncall", "", at),
 		OfTest(at),
 	}

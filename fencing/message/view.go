@@ -43,6 +43,8 @@ type View struct {
 	Evidence string `json:"evidence,omitempty"`
 	// Affected says which workloads the loss of the node hits.
 	Affected string `json:"affected,omitempty"`
+	// Impact says what is at risk, for warnings and critical notices. Only templates use it.
+	Impact string `json:"-"`
 	// Remedy is what a person can do.
 	Remedy string `json:"remedy,omitempty"`
 	// Command shows more.
@@ -62,6 +64,8 @@ type View struct {
 
 	// sentence is the title without the names of cluster and node.
 	sentence string
+	// firstStep is the first sentence of Remedy. It is empty if the remedy does not come from a reason.
+	firstStep string
 }
 
 // View puts the notice into words.
@@ -70,7 +74,7 @@ func (n Notice) View(cluster string) View {
 	v := View{
 		Cluster: cluster, Kind: n.Kind, Severity: n.Entry.Severity.String(), Reason: string(n.Entry.Reason),
 		Message: clip(strings.TrimPrefix(n.Entry.Message, fencing.HeldPrefix)), Node: n.Node, Group: n.Group, Channel: n.Channel, At: n.Entry.At.UTC(),
-		Again: n.Again, Over: n.Over, Remedy: n.Entry.Reason.Remedy(n.Node),
+		Again: n.Again, Over: n.Over, Remedy: n.Entry.Reason.Remedy(n.Node), firstStep: n.Entry.Reason.FirstStep(n.Node), Impact: n.impact(),
 	}
 	sentence := text.Sentence
 	switch n.Kind {
@@ -79,10 +83,10 @@ func (n Notice) View(cluster string) View {
 		v.Command = "nodefence check --config FILE"
 	case Channel:
 		v.Command = "nodefence notify test " + n.Channel
-		v.Remedy = cmp.Or(n.Remedy, "Look at its address and its Secret, and whether the service works.")
-		sentence = "People are not reached by the channel " + n.Channel + "."
+		v.Remedy = cmp.Or(n.Remedy, "Check the channel's address and Secret, and whether the service is up.")
+		sentence = "Notifications to channel \"" + n.Channel + "\" are failing."
 		if n.Over {
-			sentence = "People are reached by the channel " + n.Channel + " again."
+			sentence = "Notifications to channel \"" + n.Channel + "\" are working again."
 			v.Remedy = ""
 		}
 	case Workload:
@@ -97,7 +101,10 @@ func (n Notice) View(cluster string) View {
 		v.Command = "kubectl get fencingcases"
 	case Machine:
 		v.Command = "kubectl describe fencingmachine " + n.Node
-		sentence = "The machine could not be fenced if the node failed now. " + text.Sentence
+		v.Remedy = n.Entry.Reason.Mend(n.Node)
+		if r := n.Entry.Reason; r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting { // These warn of a future problem.
+			sentence = "nodefence could not fence this node if it failed now. " + text.Sentence
+		}
 		if n.Over {
 			sentence = "The machine can be fenced again."
 			v.Message = ""
@@ -111,7 +118,7 @@ func (n Notice) View(cluster string) View {
 		}
 	}
 	if sentence == "" && n.Over {
-		sentence = "It is over."
+		sentence = "The problem is resolved."
 	}
 	v.sentence = sentence
 	v.Title = sentence
@@ -125,6 +132,26 @@ func (n Notice) View(cluster string) View {
 		v.Title = "[" + cluster + "] " + v.Title
 	}
 	return v
+}
+
+// impact returns what is at risk. Many reasons have no impact of their own, because it depends on the state of the node.
+func (n Notice) impact() string {
+	taint := n.Case.Taint
+	switch own := n.Entry.Reason.Impact(); {
+	case n.Entry.Severity == fencing.Info:
+		return ""
+	case own != "":
+		return own
+	case n.Kind == Channel:
+		return "You may miss alerts about failed nodes."
+	case n.Kind == Machine:
+		return "The node is healthy, but its workloads may not fail over automatically if it fails."
+	case n.Kind != Held:
+		return ""
+	case !taint.AppliedAt.IsZero() && taint.RemovedAt.IsZero():
+		return "The node is still tainted and out of service."
+	}
+	return "nodefence cannot fail over the node's workloads until this is resolved."
 }
 
 // affected says in a line what the loss of a node hits.
@@ -145,7 +172,7 @@ func affected(d fencing.Disruption) string {
 	}
 	text += ", " + count(d.Volumes.Total, "volume")
 	if len(d.Drains) > 0 {
-		text += "; the drain of " + d.Drains[0].Node + " waits for it"
+		text += "; the drain of " + d.Drains[0].Node + " is blocked by this failure"
 	}
 	return text
 }

@@ -115,31 +115,31 @@ func words(outage []Loss, about Loss, step fencing.Reason) string {
 		pods += l.Pods.Total
 	}
 	who := fmt.Sprintf("%d pods of %s", pods, about.Name)
-	verb := ""
+	verb := "are"
 	if pods == 1 {
 		who = about.Pods.First[0]
-		verb = "s"
+		verb = "is"
 	}
 	where := about.Case.Node
 	if nodes > 1 {
 		where += " and " + count(nodes-1, "other node")
 	}
 	began := outage[0].DownSince
-	silent := fmt.Sprintf("%s ran on %s, which %s been silent since %s", who, where, has(nodes), clock(began))
+	silent := fmt.Sprintf("%s ran on %s, which %s been unresponsive since %s", who, where, has(nodes), clock(began))
 	switch step {
 	case WaitsForPerson:
 		text, _ := about.Case.Hold.Reason.Text()
-		return fmt.Sprintf("%s. It waits for a person; those who run the cluster were told at %s: %s", silent, clock(about.Case.Hold.AlertedAt), text.Sentence)
+		return fmt.Sprintf("%s. Failover needs action from the cluster's operators, who were notified at %s: %s", silent, clock(about.Case.Hold.AlertedAt), text.Sentence)
 	case Moves:
-		return fmt.Sprintf("%s; its machine is off, and %s move%s now", silent, who, verb)
+		return fmt.Sprintf("%s; the machine is off, and %s %s failing over", silent, who, verb)
 	case WaitsForPlace:
-		return fmt.Sprintf("%s; %s may run elsewhere, and wait%s for: %s", silent, who, verb, about.WaitsFor)
+		return fmt.Sprintf("%s; %s can start on another node, but %s waiting for: %s", silent, who, verb, about.WaitsFor)
 	}
 	disk := ""
 	if about.Claims > 0 {
-		disk = " with " + map[bool]string{true: "its disk", false: "their disks"}[pods == 1]
+		disk = " with " + map[bool]string{true: "its volumes", false: "their volumes"}[pods == 1]
 	}
-	return fmt.Sprintf("%s run%s%s%s, %s after the failure of %s", who, verb, on(about.RunsOn), disk, about.RunsSince.Sub(began).Round(time.Second), where)
+	return fmt.Sprintf("%s %s running%s%s, %s after the failure of %s", who, verb, on(about.RunsOn), disk, about.RunsSince.Sub(began).Round(time.Second), where)
 }
 
 func has(nodes int) string {

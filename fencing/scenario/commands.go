@@ -121,7 +121,7 @@ func (a *args) done() error {
 	}
 	slices.Sort(left)
 	if len(left) > 0 {
-		return fmt.Errorf("not understood: %s", strings.Join(left, " "))
+		return fmt.Errorf("unknown arguments: %s", strings.Join(left, " "))
 	}
 	return nil
 }
@@ -144,7 +144,7 @@ func (w *World) command(line string) error {
 	fields := strings.Fields(line)
 	cmd, ok := commands[fields[0]]
 	if !ok {
-		return fmt.Errorf("no such command")
+		return fmt.Errorf("unknown command")
 	}
 	a := parse(fields[1:])
 	a.line = strings.TrimSpace(strings.TrimPrefix(line, fields[0]))
@@ -238,7 +238,7 @@ func (w *World) cmdMachine(a *args) {
 			w.startKubelet(fencing.ReadyTrue)
 		}
 	default:
-		a.fail(fmt.Errorf("the machine cannot %q", what))
+		a.fail(fmt.Errorf("unknown machine action %q", what))
 	}
 }
 
@@ -257,6 +257,6 @@ func (w *World) cmdKubelet(a *args) {
 		a.duration("for", &lasts)
 		w.machine.postsFrom = w.now.Add(lasts)
 	default:
-		a.fail(fmt.Errorf("the kubelet cannot %q", what))
+		a.fail(fmt.Errorf("unknown kubelet action %q", what))
 	}
 }

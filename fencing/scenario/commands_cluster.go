@@ -29,7 +29,7 @@ func (w *World) cmdDomain(a *args) {
 		d.Name = name
 	}
 	if d.Name == "" {
-		a.fail(fmt.Errorf("which domain?"))
+		a.fail(fmt.Errorf("domain needs a name"))
 	}
 	a.counts(&d.Counts)
 	w.turn()
@@ -68,7 +68,7 @@ func (w *World) cmdAPI(a *args) {
 	case "regained":
 		w.all[0].storms.regained = w.now
 	default:
-		a.fail(fmt.Errorf("the API server cannot be %q", what))
+		a.fail(fmt.Errorf("unknown API server state %q", what))
 	}
 	w.turn()
 }

@@ -32,7 +32,7 @@ func (w *World) cmdAlso(a *args) {
 
 func (w *World) behave(b *bmc, a *args) {
 	if a.text("fails", &b.failure.Kind) {
-		b.failure.Message = "the lab says so"
+		b.failure.Message = "simulated failure"
 	}
 	a.duration("latency", &b.latency)
 	a.duration("retry-after", &b.failure.RetryAfter)
@@ -64,7 +64,7 @@ func (w *World) behave(b *bmc, a *args) {
 	says := string(b.chassis)
 	a.string("chassis", &says)
 	if says != "" && says != string(truthful) && says != string(alwaysOn) {
-		a.fail(fmt.Errorf("a chassis cannot be %q", says))
+		a.fail(fmt.Errorf("unknown chassis behaviour %q", says))
 	}
 	b.chassis = chassis(says)
 	a.truth("chassis-known", &b.chassisOn)
@@ -85,7 +85,7 @@ func (w *World) behave(b *bmc, a *args) {
 	switch what := a.word(); what {
 	case "":
 	case "restarts": // it does not answer, and then says Off until it has found out
-		b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "the lab says so"}
+		b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "simulated failure"}
 		b.awakeSince, b.wakesUntil = w.now, w.now.Add(away+wakes)
 		provider := b.provider
 		w.at(w.now.Add(away), "the BMC is back", nil, func(w *World) { w.way(provider).failure = fencing.Failure{} })
@@ -107,7 +107,7 @@ func (w *World) behave(b *bmc, a *args) {
 		b.says = nil
 		b.wakesUntil = time.Time{}
 	default:
-		a.fail(fmt.Errorf("the BMC cannot %q", what))
+		a.fail(fmt.Errorf("unknown BMC action %q", what))
 	}
 }
 
@@ -120,7 +120,7 @@ func (w *World) cmdPowerOff(a *args) {
 	}
 	a.duration("takes", &b.powerOffTakes)
 	if a.text("fails", &b.powerOff.Kind) {
-		b.powerOff.Message = "the lab says so"
+		b.powerOff.Message = "simulated failure"
 	}
 	a.string("why", &b.powerOff.Message)
 	a.truth("ignored", &b.ignores)
@@ -130,7 +130,7 @@ func (w *World) cmdPowerOff(a *args) {
 func (w *World) cmdPowerOn(a *args) {
 	b := w.ways[0]
 	if a.text("fails", &b.powerOn.Kind) {
-		b.powerOn.Message = "the lab says so"
+		b.powerOn.Message = "simulated failure"
 	}
 	a.truth("ignored", &b.ignoresOn)
 }
@@ -140,7 +140,7 @@ func (w *World) cmdNode(a *args) {
 	a.truth("control-plane", &w.node.ControlPlane)
 	a.truth("cordoned", &w.node.Cordoned)
 	if by := ""; a.string("claimed", &by) {
-		w.node.Claims = []fencing.Claim{{By: by, Sign: "a sign of it"}}
+		w.node.Claims = []fencing.Claim{{By: by, Sign: "simulated claim"}}
 		if holder := ""; a.string("holder", &holder) {
 			w.node.Claims[0].Holder = holder
 			w.node.Claims[0].Since = w.now
@@ -160,7 +160,7 @@ func (w *World) cmdNode(a *args) {
 		w.node.Taint = fencing.TaintFacts{}
 	case "resumed":
 		if paused {
-			a.fail(fmt.Errorf("paused and resumed at once"))
+			a.fail(fmt.Errorf("a node cannot be both paused and resumed"))
 		}
 		w.node.Paused = ""
 	case "unclaimed":
@@ -174,7 +174,7 @@ func (w *World) cmdNode(a *args) {
 	case "ready-missing":
 		w.setReady(fencing.ReadyMissing)
 	default:
-		a.fail(fmt.Errorf("the node cannot be %q", what))
+		a.fail(fmt.Errorf("unknown node state %q", what))
 	}
 	w.turn()
 }
@@ -187,7 +187,7 @@ func (w *World) cmdLease(a *args) {
 		w.lease.RenewedAt = w.now
 		w.watchSilence()
 	default:
-		a.fail(fmt.Errorf("the Lease cannot be %q", what))
+		a.fail(fmt.Errorf("unknown Lease state %q", what))
 	}
 	w.turn()
 }
@@ -201,7 +201,7 @@ func (w *World) cmdTaint(a *args) {
 	case "fought-over": // somebody removes it as soon as it is there
 		w.fought = true
 	default:
-		a.fail(fmt.Errorf("the taint cannot be %q", what))
+		a.fail(fmt.Errorf("unknown taint state %q", what))
 	}
 	w.turn()
 }
@@ -235,7 +235,7 @@ func (w *World) cmdWorkloads(a *args) {
 		w.work.Idle = 1
 		w.work.Attachments = nil
 	default:
-		a.fail(fmt.Errorf("workloads cannot be %q", what))
+		a.fail(fmt.Errorf("unknown workload state %q", what))
 	}
 	w.turn()
 }
@@ -243,7 +243,7 @@ func (w *World) cmdWorkloads(a *args) {
 // cmdCase is a person who deletes the case.
 func (w *World) cmdCase(a *args) {
 	if what := a.word(); what != "deleted" {
-		a.fail(fmt.Errorf("a case cannot be %q", what))
+		a.fail(fmt.Errorf("unknown case action %q", what))
 		return
 	}
 	w.ctl.stored = fencing.Case{}
@@ -274,7 +274,7 @@ func (w *World) cmdCrash(a *args) {
 	}
 	switch {
 	case point != beforeStore && point != "after-store" && point != "after-action":
-		a.fail(fmt.Errorf("the loop has no point %q", point))
+		a.fail(fmt.Errorf("unknown point %q in the reconcile loop", point))
 	case w.ctl.crashAt != point:
 		a.fail(fmt.Errorf("there is no action %q", on))
 	}
@@ -297,10 +297,10 @@ func (w *World) cmdRun(a *args) {
 		most, err = time.ParseDuration(d)
 		a.fail(err)
 	} else if !waits {
-		a.fail(fmt.Errorf("run for how long?"))
+		a.fail(fmt.Errorf("run needs a duration or until=STATE"))
 	}
 	if w.now.Sub(w.all[0].began) > longestStory || most > longestStory || w.now.Add(most).Sub(w.all[0].began)*time.Duration(len(w.all)) > longestStory {
-		a.fail(fmt.Errorf("a story lasts %d days at most, for all its nodes together", longestStory/(24*time.Hour)))
+		a.fail(fmt.Errorf("a scenario can last at most %d days, summed over all its nodes", longestStory/(24*time.Hour)))
 	}
 	if a.err != nil {
 		return

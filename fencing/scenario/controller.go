@@ -242,7 +242,7 @@ func (w *World) taint(c fencing.Case) {
 	w.holdAgainstTruth(c)
 	if w.fought {
 		w.node.Taint = fencing.TaintFacts{Removed: c.Name, RemovedSince: c.Taint.IntendedAt.Truncate(time.Second)}
-		w.printf("node    somebody removes the taint")
+		w.printf("node    someone else removes the taint")
 	}
 	w.evacuate()
 	w.soon()
@@ -299,7 +299,7 @@ func (w *World) read(b *bmc) {
 	takes := min(b.latency, w.policy.ReadTimeout)
 	if b.latency > w.policy.ReadTimeout {
 		r = fencing.Reading{Provider: r.Provider, Driver: r.Driver, Address: r.Address, AskedAt: r.AskedAt,
-			Failure: fencing.Failure{Kind: fencing.TimedOut, Message: "no answer within " + takes.String()}}
+			Failure: fencing.Failure{Kind: fencing.TimedOut, Message: "no response within " + takes.String()}}
 	}
 	w.at(w.now.Add(takes), "answer", ledBy(w.ctl.life), func(w *World) {
 		b := w.way(r.Provider)
@@ -321,7 +321,7 @@ func (w *World) sendPowerOff(c fencing.Case, b *bmc) {
 	result := fencing.PowerOffResult{Provider: b.provider, Attempt: c.PowerOff.Attempts, StartedAt: w.now, Failure: b.powerOff}
 	switch {
 	case !w.allowed(c, fencing.ActionPowerOff):
-		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "the last look forbids it"}
+		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "blocked by the final safety check"}
 	case b.failure.Kind != fencing.NoFailure:
 		result.Failure = b.failure
 	}
@@ -359,7 +359,7 @@ func (w *World) sendPowerOn(c fencing.Case, b *bmc) {
 	result := fencing.PowerOnResult{Provider: b.provider, Attempt: c.PowerOn.Attempts, StartedAt: w.now, Failure: b.powerOn}
 	switch {
 	case !w.allowed(c, fencing.ActionPowerOn):
-		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "the last look forbids it"}
+		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "blocked by the final safety check"}
 	case b.failure.Kind != fencing.NoFailure:
 		result.Failure = b.failure
 	}

@@ -10,7 +10,7 @@ import (
 // node, and then all is mended. The same seed gives the same story.
 func Draw(seed uint64) string {
 	d := &draw{random: rand.New(rand.NewPCG(seed, 1)), on: true, speaks: true}
-	d.say("# Drawn from seed %d.", seed)
+	d.say("# Generated from seed %d.", seed)
 	d.say("transcript verdicts=false")
 	d.say("policy mode=%s recover=%s", d.pick("Observe", "Confirm", "Fence", "Fence"), d.pick("LeaveOff", "PowerOn"))
 	d.say("bmc last-reset=%s", d.pick("true", "false"))
@@ -93,7 +93,7 @@ func (d *draw) machine() {
 // mend lets everything be well again: a machine that hangs is reset, one that nodefence has
 // switched off is switched on, and persons look at what waits for them.
 func (d *draw) mend() {
-	d.say("# All is well again.")
+	d.say("# All faults are repaired.")
 	d.say("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")
 	d.say("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
 }

@@ -54,7 +54,7 @@ func Parse(r io.Reader) ([]Step, error) {
 			flush()
 			continue
 		case line == separator && commands.Len() == 0:
-			return nil, fmt.Errorf("line %d: a transcript without commands", at+1)
+			return nil, fmt.Errorf("line %d: the transcript has no commands before it", at+1)
 		case line == separator && !recorded:
 			recorded = true
 			continue

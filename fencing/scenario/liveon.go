@@ -26,7 +26,7 @@ func (w *World) cmdLiveOn(a *args) {
 		given = w.lived
 	}
 	if given == nil {
-		a.fail(errors.New("recorded and given have to come first"))
+		a.fail(errors.New("the commands recorded and given must come first"))
 		return
 	}
 	if errs := given.Policy.Validate(); len(errs) > 0 {
@@ -34,7 +34,7 @@ func (w *World) cmdLiveOn(a *args) {
 		return
 	}
 	if len(given.Observation.Sources) == 0 {
-		a.fail(errors.New("the observation has no way to the machine"))
+		a.fail(errors.New("the observation has no provider for the machine"))
 		return
 	}
 	grace := gracePeriod
@@ -44,7 +44,7 @@ func (w *World) cmdLiveOn(a *args) {
 	a.duration("pods-leave", &at.podsLeave)
 	a.duration("volumes-leave", &at.volumesLeave)
 	if at.renewEvery < time.Second {
-		a.fail(errors.New("renewed-every is at least 1s"))
+		a.fail(errors.New("renewed-every must be at least 1s"))
 	}
 	if a.err != nil {
 		return

@@ -59,7 +59,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	n := w.neighbours
 	all := w.all[0].cluster.Counts
 	d := w.cluster.Domain
-	f := fencing.Neighbours{Way: "bmcs of one network", Server: n.server, AskedAt: n.askedAt}
+	f := fencing.Neighbours{Way: "BMCs in one network", Server: n.server, AskedAt: n.askedAt}
 	if !n.alone {
 		f.Off = all.NotReady + all.Late + all.Fenced
 	}

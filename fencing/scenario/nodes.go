@@ -17,11 +17,11 @@ const mostNodes = 20
 func (w *World) cmdAnother(a *args) {
 	name := a.word()
 	if name == "" || w.named(name) != nil {
-		a.fail(fmt.Errorf("another node needs a name of its own"))
+		a.fail(fmt.Errorf("another needs a unique node name"))
 		return
 	}
 	if len(w.all) == mostNodes {
-		a.fail(fmt.Errorf("a story has %d nodes at most", mostNodes))
+		a.fail(fmt.Errorf("a scenario can have at most %d nodes", mostNodes))
 		return
 	}
 	n := &World{}

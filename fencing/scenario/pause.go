@@ -34,7 +34,7 @@ func (w *World) cmdPause(a *args) {
 	p.on = actionNamed(name)
 	switch {
 	case p.at != beforeStore && p.at != beforePatch:
-		a.fail(fmt.Errorf("the loop has no point %q", p.at))
+		a.fail(fmt.Errorf("unknown point %q in the reconcile loop", p.at))
 	case p.on == 0:
 		a.fail(fmt.Errorf("there is no action %q", name))
 	case p.at == beforePatch && p.on != fencing.ActionTaint && p.on != fencing.ActionUntaint:

@@ -24,10 +24,10 @@ func Play(seed uint64) (file string, wrong []string, err error) {
 	}
 	c := w.ctl.stored
 	if w.node.Taint.Present {
-		w.wrong = append(w.wrong, "S10: all has been well for long, and the taint is on the node still")
+		w.wrong = append(w.wrong, "S10: the node recovered long ago, but is still tainted")
 	}
 	if c.Open() {
-		w.wrong = append(w.wrong, fmt.Sprintf("S9: all has been well for long, and the case is %s still", c.State))
+		w.wrong = append(w.wrong, fmt.Sprintf("S9: the node recovered long ago, but the case is still %s", c.State))
 	}
 	return out.String(), w.wrong, nil
 }

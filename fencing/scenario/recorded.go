@@ -28,7 +28,7 @@ func (w *World) cmdGiven(a *args) {
 	a.words = nil
 	a.values = nil
 	if w.given == nil {
-		a.fail(errors.New("recorded has to come first"))
+		a.fail(errors.New("the command recorded must come first"))
 		return
 	}
 	switch what {
@@ -39,14 +39,14 @@ func (w *World) cmdGiven(a *args) {
 	case "observation":
 		a.fail(journal.Decode([]byte(text), &w.given.Observation))
 	default:
-		a.fail(fmt.Errorf("a decision is made from policy, case and observation, not from %q", what))
+		a.fail(fmt.Errorf("given takes policy, case or observation, not %q", what))
 	}
 }
 
 // cmdDecide makes the decision and says what comes of it.
 func (w *World) cmdDecide(a *args) {
 	if w.given == nil {
-		a.fail(errors.New("recorded and given have to come first"))
+		a.fail(errors.New("the commands recorded and given must come first"))
 		return
 	}
 	if errs := w.given.Policy.Validate(); len(errs) > 0 {

@@ -22,10 +22,10 @@ const lieLasts = 30 * time.Second
 func (w *World) holdAgainstTruth(c fencing.Case) {
 	w.checkTouch(c, "tainted")
 	if w.speaks() {
-		w.against("S4", "the node is tainted while its kubelet speaks")
+		w.against("S4", "the node is tainted while its kubelet is sending heartbeats")
 	}
 	if w.runsOn() && !w.deceived(c) {
-		w.against("S1", "the node is tainted while its machine is %s and runs on", w.machine.power)
+		w.against("S1", "the node is tainted while its machine is %s and still running the same boot", w.machine.power)
 	}
 }
 
@@ -97,7 +97,7 @@ func (w *World) noteLie(b *bmc, r fencing.Reading) {
 func (w *World) checkDistrust(old, c fencing.Case) {
 	person := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff })
 	if c.State == fencing.Distrusted && old.State != fencing.Distrusted && !w.lied && !person {
-		w.against("S11", "nobody has lied, and is distrusted: %s", c.Verdict.Message)
+		w.against("S11", "the node is distrusted although no reading was false: %s", c.Verdict.Message)
 	}
 }
 
@@ -106,19 +106,19 @@ func (w *World) checkDistrust(old, c fencing.Case) {
 func (w *World) checkPowerOff(c fencing.Case) {
 	w.checkTouch(c, "powered off")
 	if w.speaks() {
-		w.against("S5", "the machine is powered off, and its kubelet speaks")
+		w.against("S5", "the machine is powered off while its kubelet is sending heartbeats")
 	}
 	if forced(c) {
 		return
 	}
 	if q := w.others(); w.node.ControlPlane && q.Sound <= q.Members/2 {
-		w.against("S7", "the machine is powered off, and of %d members of the control plane %d others are well", q.Members, q.Sound)
+		w.against("S7", "the machine is powered off although the control plane has %d members and only %d others are healthy", q.Members, q.Sound)
 	}
 	inAction := 0
 	for _, n := range w.all {
 		taken := n != w && n.cut == n.machine.life
 		if taken && n.node.ControlPlane && w.node.ControlPlane {
-			w.against("S7", "the machine is powered off, and so is %s, which runs the control plane, too", n.node.Name)
+			w.against("S7", "the machine is powered off while %s, another control plane node, is also powered off", n.node.Name)
 		}
 		if taken && len(n.work.Leaving) > 0 && n.ctl.stored.Hold.Reason != fencing.ReasonWorkloadsStuck {
 			inAction++
@@ -139,13 +139,13 @@ func (w *World) checkDeletion(c fencing.Case) {
 // checkDetach: people were told before Kubernetes detached a volume of a machine that is not off (S16).
 func (w *World) checkDetach() {
 	if c := w.ctl.stored; w.machine.power != fencing.Off && c.Open() && c.Detach.AlertedAt.IsZero() && !w.node.Taint.Present {
-		w.against("S16", "Kubernetes detaches a volume of a machine that is %s, and nobody was told", w.machine.power)
+		w.against("S16", "Kubernetes detaches a volume from a machine that is %s, and no alert was sent", w.machine.power)
 	}
 }
 
 // checkUntaint: only our own taint is touched (S10).
 func (w *World) checkUntaint(c fencing.Case) {
 	if t := w.node.Taint; t.Present && t.Case != c.Name {
-		w.against("S10", "somebody else's taint is removed")
+		w.against("S10", "a taint that nodefence did not apply is removed")
 	}
 }

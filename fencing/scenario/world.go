@@ -365,11 +365,11 @@ func (w *World) reply(b *bmc) fencing.Reading {
 		r.Power = b.says[(b.turn-1)%n]
 	}
 	if r.Power == fencing.Off && (b.chassis == alwaysOn || b.chassis == truthful && w.machine.power != fencing.Off) {
-		r.Hints.Conflict = "its chassis says On"
+		r.Hints.Conflict = "its chassis reports On"
 		r.Hints.ChassisOn = true
 	}
 	if b.flap && b.turn%2 == 0 {
-		r.Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "no answer in time"}
+		r.Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "the request timed out"}
 	}
 	if b.identity != nil {
 		r.Identity = *b.identity
