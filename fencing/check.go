@@ -161,5 +161,5 @@ func (k *checker) checkUntaint() {
 	}
 	k.require(ready >= k.p.StableFor, "S10", "the node has been back for %s of the required %s", ready, k.p.StableFor)
 	k.require(k.c.BootID != "" && n.BootID != "" && n.BootID != k.c.boot(), "S10", "no reboot is verified: the node's boot ID is %q, and was %q", n.BootID, k.c.boot())
-	k.require(k.o.Workloads.Gone(), "S10", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(k.o.Workloads.Gone(), "S10", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 }

@@ -14,7 +14,7 @@ func (k *checker) checkPowerOn() {
 	k.requireSilent()
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
 	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S5", "the node does not have this case's taint")
-	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 	for _, r := range k.c.Requests {
 		wanted := r.Kind == RequestPowerOff || r.Kind == RequestConfirmOff || r.Kind == RequestRetire
 		k.require(!wanted, "S5", "%s has requested %s", r.By, r.Kind)

@@ -123,7 +123,7 @@ func (k *checker) checkDeletion() {
 	k.require(retired || due, "S15", "the node has not been retired, and untaint.deleteNodeAfter is unset or has not elapsed")
 	k.require(!k.o.Node.ControlPlane || retired, "S7", "this is a control plane node, and it has not been retired")
 	k.requireSilent()
-	k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S15", "%d pods and %d volumes have not left the node", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
+	k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S15", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
 	if !k.vouched() && !k.vouchedForTaint() {
 		k.requireProof()
 	}

@@ -40,17 +40,17 @@ func TestCheckAsked(t *testing.T) {
 		}
 	}
 	for _, v := range []violation{
-		{"nothing", "S4", "jane confirms that the machine is off: I was there, and the API server has no such request (confirmoff-1)", func(_ pol, _ cas, o obse) { o.Asked = nil }},
+		{"nothing", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ pol, _ cas, o obse) { o.Asked = nil }},
 		{"another one of that name", "S4", "no such request", asked(func(r *fencing.Request) { r.ID = "2" })},
 		{"by somebody else", "S4", "no such request", asked(func(r *fencing.Request) { r.By = "otto" })},
 		{"something else", "S4", "no such request", asked(func(r *fencing.Request) { r.Kind = fencing.RequestRelease })},
 		{"about another Node", "S4", "no such request", asked(func(r *fencing.Request) { r.NodeUID = "uid-2" })},
 		{"before the kubelet spoke", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
-		{"without force", "S4", "by force", func(_ pol, c cas, o obse) {
+		{"without force", "S4", "(forced)", func(_ pol, c cas, o obse) {
 			o.Asked = c.Words()
 			c.Requests[0].Force = true
 		}},
-		{"long ago", "S1", "no clean Off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
+		{"long ago", "S1", "does not show the correct machine as off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
 	} {
 		v.try(t, p, c, o, fencing.ActionTaint)
 	}
@@ -109,7 +109,7 @@ func TestCheckDeletionIsWanted(t *testing.T) {
 		o := see(900)
 		o.Asked = asked
 		return slices.ContainsFunc(fencing.Check(p, c, o, fencing.ActionDeleteNode), func(v fencing.Violation) bool {
-			return strings.Contains(v.Message, "nobody has retired the machine")
+			return strings.Contains(v.Message, "the node has not been retired")
 		})
 	}
 	retired := c.Clone()

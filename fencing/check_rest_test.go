@@ -58,12 +58,12 @@ func TestCheckOrdered(t *testing.T) {
 		t.Fatalf("refused as it is: %v", got)
 	}
 	for _, v := range []violation{
-		{"nobody asks", "S5", "not Ready for", func(_ pol, _ cas, o obse) { o.Orders = nil }},
+		{"nobody asks", "S5", "NotReady for", func(_ pol, _ cas, o obse) { o.Orders = nil }},
 		{"nobody asks, and the Lease is held", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Orders = nil }},
-		{"it asked in an earlier outage", "S5", "not Ready for", func(_ pol, _ cas, o obse) {
+		{"it asked in an earlier outage", "S5", "NotReady for", func(_ pol, _ cas, o obse) {
 			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 		}},
-		{"it restarts", "S5", "not Ready for", func(_ pol, c cas, _ obse) { c.Verdict.Kind = fencing.Rebooting }},
+		{"it restarts", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.Verdict.Kind = fencing.Rebooting }},
 		{"another one's Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "somebody"}} }},
 		{"a claim without a Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) {
 			o.Node.Claims = []fencing.Claim{{By: "karpenter"}}
@@ -87,21 +87,21 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"state Suspected", "S9", "Suspected", func(_ pol, c cas, _ obse) { c.State = fencing.Suspected }},
 		violation{"no intent", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOff.IntendedAt = time.Time{} }},
 		violation{"ended already", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOff.EndedAt = at(110) }},
-		violation{"an attempt too many", "S5", "attempt 4 of 3", func(_ pol, c cas, _ obse) { c.PowerOff.Attempts = 4 }},
-		violation{"a control plane of which nothing is known", "S7", "0 other members", func(_ pol, _ cas, o obse) { o.Node.ControlPlane = true }},
+		violation{"an attempt too many", "S5", "attempt 4 exceeds the limit of 3", func(_ pol, c cas, _ obse) { c.PowerOff.Attempts = 4 }},
+		violation{"a control plane of which nothing is known", "S7", "0 other etcd members", func(_ pol, _ cas, o obse) { o.Node.ControlPlane = true }},
 		violation{"a storm", "S6", "5 of 10", func(_ pol, _ cas, o obse) { o.Cluster.NotReady = 5 }},
 		violation{"an unknown cluster", "S6", "of 0", func(_ pol, _ cas, o obse) { o.Cluster.Nodes = 0 }},
 		violation{"tainted", "S10", "already", func(_ pol, _ cas, o obse) { o.Node.Taint.Present = true }},
 		violation{"Ready", "S4", "True", func(_ pol, _ cas, o obse) { o.Node.Ready = fencing.ReadyTrue }},
 		violation{"paused", "S5", "by me", func(_ pol, _ cas, o obse) { o.Node.Paused = "by me" }},
 		violation{"no Lease", "S4", "does not exist", func(_ pol, _ cas, o obse) { o.Lease.Exists = false }},
-		violation{"within the grace period", "S5", "not Ready for", func(p pol, _ cas, _ obse) { p.PowerOffAfter = 96 * time.Second }},
-		violation{"no clock of not Ready", "S5", "not Ready for", func(_ pol, c cas, _ obse) { c.NotReadySince = time.Time{} }},
+		violation{"within the grace period", "S5", "NotReady for", func(p pol, _ cas, _ obse) { p.PowerOffAfter = 96 * time.Second }},
+		violation{"no clock of not Ready", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.NotReadySince = time.Time{} }},
 		violation{"within the time of a start", "S5", "may need", func(p pol, _ cas, _ obse) { p.StartWithin = 111 * time.Second }},
 		violation{"a Lease that is renewed", "S5", "renewed", func(_ pol, _ cas, o obse) { o.Lease.SeenAt = at(100) }},
 		violation{"never read", "S5", "never read", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
-		violation{"another machine", "S3", "another machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
-		violation{"another machine, although unproved ones are allowed", "S3", "another machine", func(p pol, _ cas, o obse) {
+		violation{"another machine", "S3", "a different machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
+		violation{"another machine, although unproved ones are allowed", "S3", "a different machine", func(p pol, _ cas, o obse) {
 			p.AllowUnproved, o.Sources[0].Expected.UUID = true, otherUUID
 		}},
 		violation{"unproved", "S3", "no system UUID", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = "" }},
@@ -110,7 +110,7 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"Suspended", "S5", "reads Suspended", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last].Power = fencing.Suspended }},
 		violation{"Unknown", "S5", "reads Unknown", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last].Power = fencing.Unknown }},
 		violation{"stale", "S5", "old", func(_ pol, _ cas, o obse) { o.Now = at(136) }},
-		violation{"from the future", "S5", "old", func(_ pol, _ cas, o obse) { o.Now = at(109) }},
+		violation{"from the future", "S5", "dated in the future", func(_ pol, _ cas, o obse) { o.Now = at(109) }},
 	) {
 		v.try(t, p, c, o, fencing.ActionPowerOff)
 	}
@@ -131,20 +131,20 @@ func TestCheckUntaint(t *testing.T) {
 		t.Fatalf("refused as it is: %v", got)
 	}
 	for _, v := range append(violationsOfAll,
-		violation{"somebody else's taint", "S10", "not this case's", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "" }},
-		violation{"another case's taint", "S10", "not this case's", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "n1-other" }},
+		violation{"somebody else's taint", "S10", "does not belong to this case", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "" }},
+		violation{"another case's taint", "S10", "does not belong to this case", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "n1-other" }},
 		violation{"state Recovering", "S9", "Recovering", func(_ pol, c cas, _ obse) { c.State = fencing.Recovering }},
 		violation{"state Tainted", "S9", "Tainted", func(_ pol, c cas, _ obse) { c.State = fencing.Tainted }},
 		violation{"no intent", "S9", "not stored", func(_ pol, c cas, _ obse) { c.Taint.UntaintIntendedAt = time.Time{} }},
 		violation{"not Ready", "S10", "Unknown", func(_ pol, _ cas, o obse) { o.Node.Ready = fencing.ReadyUnknown }},
 		violation{"no clock of Ready", "S10", "Ready condition", func(_ pol, c cas, _ obse) { c.ReadySince = time.Time{} }},
-		violation{"not stable yet", "S10", "are needed", func(_ pol, _ cas, o obse) { o.Now = at(129.9) }},
+		violation{"not stable yet", "S10", "of the required", func(_ pol, _ cas, o obse) { o.Now = at(129.9) }},
 		violation{"the same boot", "S10", "boot ID", func(_ pol, _ cas, o obse) { o.Node.BootID = "boot-1" }},
 		violation{"no boot ID", "S10", "boot ID", func(_ pol, _ cas, o obse) { o.Node.BootID = "" }},
 		violation{"no boot ID before", "S10", "boot ID", func(_ pol, c cas, _ obse) { c.BootID = "" }},
 		violation{"a pod left", "S10", "1 pods", func(_ pol, _ cas, o obse) { o.Workloads.Leaving = []string{"db-0"} }},
 		violation{"a volume left", "S10", "1 volumes", func(_ pol, _ cas, o obse) { o.Workloads.Attachments = []string{"vol-1"} }},
-		violation{"workloads unknown", "S10", "not everything", func(_ pol, _ cas, o obse) { o.Workloads.Known = false }},
+		violation{"workloads unknown", "S10", "not known to be empty", func(_ pol, _ cas, o obse) { o.Workloads.Known = false }},
 	) {
 		v.try(t, p, c, o, fencing.ActionUntaint)
 	}

@@ -67,14 +67,14 @@ func TestCheckTaint(t *testing.T) {
 		violation{"another boot", "S11", "boot-2", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.BootID = "boot-2" }},
 		violation{"nodes of which nothing is heard, and which are called Ready", "S6", "5 of 10", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.Unnoticed = 5 }},
 		violation{"an unknown cluster", "S6", "of 0", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster = fencing.ClusterFacts{} }},
-		violation{"a provider that was wrong while the node was well", "S6", "while it ran", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		violation{"a provider that was wrong while the node was well", "S6", "when it was running", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].WrongSince = at(10)
 		}},
-		violation{"no reading", "S1", "no clean Off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
-		violation{"no streak", "S1", "no clean Off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		violation{"no reading", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
+		violation{"no streak", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Streak = fencing.Streak{}
 		}},
-		violation{"too few readings", "S1", "8 consecutive", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Readings = 9 }},
+		violation{"too few readings", "S1", "8 of the required 9 consecutive", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Readings = 9 }},
 		violation{"too short a span", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Hold = 35 * time.Second }},
 		violation{"readings older than the streak", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Streak.First = c.Witnesses[0].Readings[3].AnsweredAt
@@ -86,11 +86,11 @@ func TestCheckTaint(t *testing.T) {
 			*c = c.TakenOver()
 		}},
 		violation{"stale", "S1", "old", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(60.1) }},
-		violation{"from the future", "S1", "old", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(49.9) }},
-		violation{"the identity not the expected one", "S1", "no clean Off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		violation{"from the future", "S1", "dated in the future", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(49.9) }},
+		violation{"the identity not the expected one", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = otherUUID
 		}},
-		violation{"the UUID shared by now", "S1", "no clean Off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		violation{"the UUID shared by now", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.SharedUUID = true
 		}},
 	)
@@ -99,7 +99,7 @@ func TestCheckTaint(t *testing.T) {
 	}
 	for _, power := range []fencing.PowerState{fencing.Unknown, fencing.On, fencing.PoweringOn, fencing.PoweringOff, fencing.Suspended} {
 		edit(power.String()+" in between", 4, "span", func(e *fencing.Evidence) { e.Power = power })
-		edit(power.String()+" at last", last, "no clean Off", func(e *fencing.Evidence) { e.Power = power })
+		edit(power.String()+" at last", last, "does not show the correct machine as off", func(e *fencing.Evidence) { e.Power = power })
 	}
 	edit("a failure in between", 4, "span", func(e *fencing.Evidence) { e.Failure.Kind = fencing.TimedOut })
 	edit("a conflict in between", 4, "span", func(e *fencing.Evidence) { e.Hints.Conflict = "the chassis is On" })

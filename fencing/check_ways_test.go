@@ -42,21 +42,21 @@ func TestCheckWays(t *testing.T) {
 		{"all: both prove it", "", func(p pol, _ cas, _ obse) { all(p) }},
 		{"any: the second is silent", "", func(_ pol, c cas, _ obse) { silent(c) }},
 		{"any: the first is silent", "", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
-		{"all: the second is silent", "hv: the newest reading is no clean Off", func(p pol, c cas, _ obse) { all(p); silent(c) }},
-		{"all: the first is silent", "bmc: the newest reading is no clean Off", func(p pol, c cas, _ obse) { all(p); c.Witnesses[0].Readings = nil }},
-		{"all: the second was never asked", "hv: the newest reading is no clean Off", func(p pol, c cas, _ obse) { all(p); c.Witnesses = c.Witnesses[:1] }},
-		{"all: the second cannot be asked", "hv: the newest reading is no clean Off", func(p pol, _ cas, o obse) { all(p); o.Sources[1].Unaddressed = "no address" }},
+		{"all: the second is silent", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); silent(c) }},
+		{"all: the first is silent", "bmc: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses[0].Readings = nil }},
+		{"all: the second was never asked", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses = c.Witnesses[:1] }},
+		{"all: the second cannot be asked", "hv: the latest reading does not show the correct machine as off", func(p pol, _ cas, o obse) { all(p); o.Sources[1].Unaddressed = "no address" }},
 		{"a combination that there is not is as careful as all", "hv", func(p pol, c cas, _ obse) { p.Combine = 9; silent(c) }},
-		{"nobody can be asked", "cannot be asked", func(_ pol, _ cas, o obse) { o.Sources = nil }},
+		{"nobody can be asked", "cannot be queried", func(_ pol, _ cas, o obse) { o.Sources = nil }},
 		{"the node has no group", "no group", func(_ pol, _ cas, o obse) { o.Unaddressed = "no group" }},
-		{"the second said On after the first said Off", "S2: hv said On, after bmc first said Off", func(_ pol, c cas, _ obse) { says(c, fencing.On, 20) }},
-		{"the second is asleep", "S2: hv said Suspended", func(_ pol, c cas, _ obse) { says(c, fencing.Suspended, 50) }},
-		{"the second is on its way down", "S2: hv said PoweringOff", func(_ pol, c cas, _ obse) { says(c, fencing.PoweringOff, 50) }},
-		{"the second says Off, and its chassis On", "S2: hv said Off its chassis says On", func(_ pol, c cas, _ obse) {
+		{"the second said On after the first said Off", "S2: hv reported On after bmc first reported Off", func(_ pol, c cas, _ obse) { says(c, fencing.On, 20) }},
+		{"the second is asleep", "S2: hv reported Suspended", func(_ pol, c cas, _ obse) { says(c, fencing.Suspended, 50) }},
+		{"the second is on its way down", "S2: hv reported PoweringOff", func(_ pol, c cas, _ obse) { says(c, fencing.PoweringOff, 50) }},
+		{"the second says Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ pol, c cas, _ obse) {
 			says(c, fencing.Off, 50)
 			c.Witnesses[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
 		}},
-		{"its chassis always says so, and the second may have restarted", "S2: hv: the chassis says On for ever", func(_ pol, c cas, o obse) {
+		{"its chassis always says so, and the second may have restarted", "S2: hv: the chassis always reports On", func(_ pol, c cas, o obse) {
 			o.Sources[1].ChassisOn = true
 			for i, e := range c.Witnesses[1].Readings {
 				again := *e
@@ -67,15 +67,15 @@ func TestCheckWays(t *testing.T) {
 		{"the second does not know", "", func(_ pol, c cas, _ obse) { says(c, fencing.Unknown, 50) }},
 		{"the second said On before", "", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings = nil; says2(c, fencing.On, 15) }},
 		{"an outlet is on", "", func(_ pol, c cas, o obse) { o.Sources[1].Supply = true; says(c, fencing.On, 50) }},
-		{"the second said On of a machine that it cannot prove to be the node's", "S2: hv said On", func(_ pol, c cas, o obse) {
+		{"the second said On of a machine that it cannot prove to be the node's", "S2: hv reported On", func(_ pol, c cas, o obse) {
 			says(c, fencing.On, 50)
 			o.Sources[1].Expected = fencing.Expectation{}
 		}},
-		{"the same, of one that need not be proved", "S2: hv said On", func(_ pol, c cas, o obse) {
+		{"the same, of one that need not be proved", "S2: hv reported On", func(_ pol, c cas, o obse) {
 			says(c, fencing.On, 50)
 			o.Sources[1].Expected, o.Sources[1].AllowUnproved = fencing.Expectation{}, true
 		}},
-		{"the second leads to another machine", "S3: hv: another machine", func(_ pol, _ cas, o obse) {
+		{"the second leads to another machine", "S3: hv: a different machine", func(_ pol, _ cas, o obse) {
 			o.Sources[1].Expected.UUID = otherUUID
 		}},
 	} {
@@ -113,15 +113,15 @@ func TestCheckPowerOffBy(t *testing.T) {
 	}
 	last := len(w.Readings) - 1
 	for _, v := range []violation{
-		{"not one of the node's", "S5", "none of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "ilo" }},
-		{"none", "S5", "none of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "" }},
-		{"read only", "S5", "read only", func(_ pol, _ cas, o obse) { o.Sources[1].ReadOnly = true }},
-		{"it was not read", "S5", "never read by pdu", func(_ pol, c cas, _ obse) { c.Witnesses = c.Witnesses[:1] }},
+		{"not one of the node's", "S5", "not one of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "ilo" }},
+		{"none", "S5", "not one of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "" }},
+		{"read only", "S5", "read-only", func(_ pol, _ cas, o obse) { o.Sources[1].ReadOnly = true }},
+		{"it was not read", "S5", "pdu has never read", func(_ pol, c cas, _ obse) { c.Witnesses = c.Witnesses[:1] }},
 		{"its own reading failed", "S5", "TimedOut", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings[last].Failure.Kind = fencing.TimedOut }},
 		{"its own reading is old", "S5", "old", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings[last].AskedAt = at(80) }},
 		{"it cannot prove the machine", "S3", "no system UUID", func(_ pol, _ cas, o obse) { o.Sources[1].Expected = fencing.Expectation{} }},
-		{"it leads to another machine", "S3", "another machine", func(_ pol, _ cas, o obse) { o.Sources[1].Expected.UUID = otherUUID }},
-		{"the other one leads to another machine", "S3", "bmc: another machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
+		{"it leads to another machine", "S3", "a different machine", func(_ pol, _ cas, o obse) { o.Sources[1].Expected.UUID = otherUUID }},
+		{"the other one leads to another machine", "S3", "bmc: a different machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
 	} {
 		v.try(t, p, c, o, fencing.ActionPowerOff)
 	}

@@ -39,7 +39,7 @@ func TestDetachForecast(t *testing.T) {
 	}{
 		{"nothing attached", nil, 0, ""},
 		{"a pod that runs", one(user{Pod: "a/runs", Running: true, Tolerates: five}), 0, "a/runs"},
-		{"one that runs and is being deleted", one(running), 0, "removed by force"},
+		{"one that runs and is being deleted", one(running), 0, "force-deleted"},
 		{"one that is being deleted and does not run", one(deleted), 80 + 360, "a/gone was deleted at 12:01:20"},
 		{"the last of two decides", one(user{Pod: "a/b", DeletedAt: at(60)}, deleted), 80 + 360, "a/gone"},
 		{"one of two keeps it", one(deleted, running), 0, "a/runs"},
@@ -48,7 +48,7 @@ func TestDetachForecast(t *testing.T) {
 		{"no pod at all", one(), 50 + 360, "no pod has needed it"},
 		{"not deleted yet: estimated", one(user{Pod: "a/waits", Tolerates: five}), 50 + 300 + 360, "estimated"},
 		{"one that tolerates for good", one(user{Pod: "a/stays", Tolerates: -1}), 0, "a/stays"},
-		{"not known who uses it", []fencing.Volume{{Name: "pv-1", Unknown: true}}, 0, "not known"},
+		{"not known who uses it", []fencing.Volume{{Name: "pv-1", Unknown: true}}, 0, "cannot tell which pods"},
 		{"the earliest of several", append(one(running), fencing.Volume{Name: "pv-2", Users: []user{deleted}}, fencing.Volume{Name: "pv-3"}), 50 + 360, "pv-3"},
 	} {
 		t.Run(k.name, func(t *testing.T) {

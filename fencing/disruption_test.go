@@ -73,7 +73,7 @@ func TestDisruptionIsBounded(t *testing.T) {
 func TestTaintSaysWhatIsHit(t *testing.T) {
 	p, c, _ := tainting(t)
 	for problem, says := range map[string][]string{
-		"":                        {"run by: StatefulSet b/db, Deployment a/web", "disruption budgets without room: b/db (allowed 0 before)"},
+		"":                        {"owners: StatefulSet b/db, Deployment a/web", "exhausted disruption budgets: b/db (allowed 0 before)"},
 		"budgets: not allowed to": {"budgets: not allowed to"},
 	} {
 		d := decide(p, c, 51, func(o *fencing.Observation) {

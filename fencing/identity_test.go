@@ -31,36 +31,36 @@ func TestMatch(t *testing.T) {
 		match     fencing.IdentityMatch
 		why       string
 	}{
-		{"nothing expected", id("", "", ""), id(ourUUID, "", ""), false, unproved, "gives no system UUID"},
-		{"nothing given", id(ourUUID, "", ""), id("", "", ""), false, unproved, "gives no identifier"},
-		{"nothing in common", id(ourUUID, "", ""), id("", "S1", ""), false, unproved, "gives no identifier"},
+		{"nothing expected", id("", "", ""), id(ourUUID, "", ""), false, unproved, "reports no system UUID"},
+		{"nothing given", id(ourUUID, "", ""), id("", "", ""), false, unproved, "reports no identifier"},
+		{"nothing in common", id(ourUUID, "", ""), id("", "S1", ""), false, unproved, "reports no identifier"},
 		{"same UUID", id(ourUUID, "", ""), id(ourUUID, "", ""), false, proved, "matches"},
 		{"upper case", id(ourUUID, "", ""), id(strings.ToUpper(ourUUID), "", ""), false, proved, "matches"},
 		{"fields swapped", id(dellSystem, "", ""), id(dellRaw, "", ""), false, proved, "matches"},
 		{"all bytes reversed", id(dellSystem, "", ""), id(dellReversed, "", ""), false, proved, "matches"},
 		{"reversed against raw", id(dellRaw, "", ""), id(dellReversed, "", ""), false, proved, "matches"},
 		{"vSphere's order", id("743F0E42-84EA-A2F9-8050-c6c04f314733", "", ""), id("420e3f74-ea84-f9a2-8050-c6c04f314733", "", ""), false, proved, "matches"},
-		{"another UUID", id(ourUUID, "", ""), id(otherUUID, "", ""), false, mismatch, "another machine"},
-		{"one digit differs", id(ourUUID, "", ""), id(ourUUID[:35]+"4", "", ""), false, mismatch, "another machine"},
+		{"another UUID", id(ourUUID, "", ""), id(otherUUID, "", ""), false, mismatch, "a different machine"},
+		{"one digit differs", id(ourUUID, "", ""), id(ourUUID[:35]+"4", "", ""), false, mismatch, "a different machine"},
 		{"no UUID at all", id(ourUUID, "", ""), id("not-a-uuid", "", ""), false, unproved, "vendor default"},
 		{"vendor default on both sides", id(vendor, "", ""), id(vendor, "", ""), false, unproved, "vendor default"},
 		{"vendor default expected", id(vendor, "", ""), id(ourUUID, "", ""), false, unproved, "vendor default"},
 		{"zeros", id("00000000-0000-0000-0000-000000000000", "", ""), id("00000000-0000-0000-0000-000000000000", "", ""), false, unproved, "vendor default"},
-		{"shared UUID", id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "more than one Node"},
-		{"shared UUID, and another answers", id(ourUUID, "", ""), id(otherUUID, "", ""), true, mismatch, "another machine"},
-		{"shared UUID, another answers, same serial", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), true, mismatch, "another machine"},
-		{"shared UUID and nothing given", id(ourUUID, "", ""), id("", "", ""), true, unproved, "more than one Node"},
+		{"shared UUID", id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "shared by several Nodes"},
+		{"shared UUID, and another answers", id(ourUUID, "", ""), id(otherUUID, "", ""), true, mismatch, "a different machine"},
+		{"shared UUID, another answers, same serial", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), true, mismatch, "a different machine"},
+		{"shared UUID and nothing given", id(ourUUID, "", ""), id("", "", ""), true, unproved, "shared by several Nodes"},
 		{"shared UUID, same serial", id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), true, proved, "serial S1 matches"},
 		{"same serial", id("", "S1", ""), id("", " s1 ", ""), false, proved, "matches"},
 		{"another serial", id("", "S1", ""), id("", "S2", ""), false, mismatch, `serial is "S2" where "S1" is expected`},
-		{"same UUID, another serial", id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, "another machine"},
-		{"same serial, another UUID", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "another machine"},
+		{"same UUID, another serial", id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, "a different machine"},
+		{"same serial, another UUID", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "a different machine"},
 		{"same UUID, filler serial", id(ourUUID, "S1", ""), id(ourUUID, "To be filled by O.E.M.", ""), false, proved, "matches"},
 		{"filler serial on both sides", id("", "Default string", ""), id("", "Default string", ""), false, unproved, "vendor default"},
 		{"same instance", id("", "", "i-0abc"), id("", "", "i-0abc"), false, proved, "matches"},
-		{"another instance", id("", "", "i-0abc"), id("", "", "i-0abd"), false, mismatch, "another machine"},
-		{"instance in another case", id("", "", "i-0abc"), id("", "", "I-0ABC"), false, mismatch, "another machine"},
-		{"same instance, another UUID", id(ourUUID, "", "i-1"), id(otherUUID, "", "i-1"), false, mismatch, "another machine"},
+		{"another instance", id("", "", "i-0abc"), id("", "", "i-0abd"), false, mismatch, "a different machine"},
+		{"instance in another case", id("", "", "i-0abc"), id("", "", "I-0ABC"), false, mismatch, "a different machine"},
+		{"same instance, another UUID", id(ourUUID, "", "i-1"), id(otherUUID, "", "i-1"), false, mismatch, "a different machine"},
 		{"both match", id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), false, proved, " and UUID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -76,7 +76,7 @@ func TestMatch(t *testing.T) {
 // another node's. Another machine is still another one.
 func TestSharedInstanceID(t *testing.T) {
 	want := fencing.Expectation{Identity: fencing.Identity{InstanceID: "i-1"}, SharedInstanceID: true}
-	if match, why := want.Match(fencing.Identity{InstanceID: "i-1"}); match != fencing.IdentityUnproved || !strings.Contains(why, "more than one Node") {
+	if match, why := want.Match(fencing.Identity{InstanceID: "i-1"}); match != fencing.IdentityUnproved || !strings.Contains(why, "shared by several Nodes") {
 		t.Errorf("%s: %s", match, why)
 	}
 	if match, why := want.Match(fencing.Identity{InstanceID: "i-2"}); match != fencing.IdentityMismatch {

@@ -18,7 +18,7 @@ const vendorUUID = "03000200-0400-0500-0006-000700080009"
 func TestMatchLearned(t *testing.T) {
 	const (
 		proved, unproved, mismatch = fencing.IdentityProved, fencing.IdentityUnproved, fencing.IdentityMismatch
-		then                       = "while the machine was proved to be the Node's"
+		then                       = "the identity recorded for this Node's machine"
 	)
 	for _, c := range []struct {
 		name               string
@@ -35,11 +35,11 @@ func TestMatchLearned(t *testing.T) {
 		{"another board, which the Node runs on", id(otherUUID, "", ""), id(ourUUID, "", ""), id(otherUUID, "", ""), false, mismatch, then},
 		{"same UUID, another serial", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, `serial is "S2" where "S1" is expected`},
 		{"another serial and nothing else", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S2", ""), false, mismatch, then},
-		{"another UUID, the serial as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "another machine"},
-		{"nothing is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "", ""), false, unproved, "gives no identifier"},
-		{"another Node has the UUID now", id(ourUUID, "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "more than one Node"},
+		{"another UUID, the serial as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "a different machine"},
+		{"nothing is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "", ""), false, unproved, "reports no identifier"},
+		{"another Node has the UUID now", id(ourUUID, "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "shared by several Nodes"},
 		{"another Node has the UUID now, the serial is known", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), true, proved, then},
-		{"a filler that somebody wrote there", id("", "", ""), id(vendorUUID, "None", ""), id(vendorUUID, "None", ""), false, unproved, "gives no system UUID"},
+		{"a filler that somebody wrote there", id("", "", ""), id(vendorUUID, "None", ""), id(vendorUUID, "None", ""), false, unproved, "reports no system UUID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			match, why := fencing.Expectation{Identity: c.node, SharedUUID: c.shared, Learned: c.learned}.Match(c.got)

@@ -16,7 +16,7 @@ func TestQuorum(t *testing.T) {
 		facts fencing.QuorumFacts
 		why   string
 	}{
-		{"nothing known", fencing.QuorumFacts{}, "not known"},
+		{"nothing known", fencing.QuorumFacts{}, "members are unknown"},
 		{"one member", fencing.QuorumFacts{Members: 1}, "only API server"},
 		{"two members", fencing.QuorumFacts{Members: 2, Sound: 1, APIServers: 1}, "1 of 2"},
 		{"three members", fencing.QuorumFacts{Members: 3, Sound: 2, APIServers: 2}, ""},

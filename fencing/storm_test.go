@@ -74,14 +74,14 @@ func TestStormNext(t *testing.T) {
 		told    string
 	}{
 		{seen(0, 8, 2), false, time.Time{}, time.Time{}, ""},
-		{seen(1, 3, 3), true, at(1), time.Time{}, "3 of 20 nodes are silent, by topology.kubernetes.io/zone: a 3 of 4; no machine is powered off until it has been calm for 5m0s; those that are proved off are released; cases held: 0"},
+		{seen(1, 3, 3), true, at(1), time.Time{}, "3 of 20 nodes are unresponsive, by topology.kubernetes.io/zone: a 3 of 4; power-offs resume 5m0s after the count is back within the limit; nodes whose machines are proved off are still tainted; cases held: 0"},
 		{seen(2, 9, 3), true, at(2), at(2), ""},
 		{seen(3, 0, 0), true, at(2), at(2), ""},
 		{seen(300, 3, 3), true, at(300), at(2), ""},
-		{seen(301, 3, 0), true, at(300), at(2), "there were too many until 12:05:00 UTC, and no machine is powered off before 12:10:00 UTC"},
+		{seen(301, 3, 0), true, at(300), at(2), "the limit was exceeded until 12:05:00 UTC, so nodefence will not power off any machine before 12:10:00 UTC"},
 		{seen(302, 3, 0), true, at(300), time.Time{}, ""},
 		{seen(599, 3, 0), true, at(300), time.Time{}, ""},
-		{seen(600, 3, 0), false, time.Time{}, time.Time{}, "it began at 12:00:01 UTC; at its height 9 of 20 nodes were silent"},
+		{seen(600, 3, 0), false, time.Time{}, time.Time{}, "the outage began at 12:00:01 UTC; at its peak, 9 of 20 nodes were unresponsive"},
 		{seen(601, 3, 0), false, time.Time{}, time.Time{}, ""},
 	} {
 		before := s
