@@ -171,7 +171,7 @@ func (d *decider) overBudget() (Reason, string) {
 		inDomain = domain.full(most, b.PerDomain.Limit(domain.Nodes))
 	}
 	if why == "" && inDomain != "" {
-		why = "in " + b.PerDomain.named(domain.Name) + " " + inDomain
+		why = "in " + b.PerDomain.named(domain.Name) + ", " + inDomain
 	}
 	if d.c.InAction() {
 		return budgetReason(why), why // it has its place, and nobody is to wait for it while it waits
@@ -208,7 +208,7 @@ func budgetReason(why string) Reason {
 func (c Counts) full(mostInAction, mostUnhealthy int) string {
 	switch unhealthy := c.unhealthy() + c.Fenced; {
 	case c.InAction >= mostInAction:
-		return fmt.Sprintf("%d other power-offs are in progress, and the budget allows %d", c.InAction, mostInAction)
+		return fmt.Sprintf("the power-off budget is in use (%d in progress, %d allowed)", c.InAction, mostInAction)
 	case unhealthy > mostUnhealthy:
 		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, and the budget allows %d", unhealthy, c.Nodes, mostUnhealthy)
 	}

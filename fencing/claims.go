@@ -56,11 +56,11 @@ var Claimants = []Claimant{
 	{Name: "openshift-two-node-fencing", Who: "OpenShift two-node fencing (Pacemaker)",
 		Annotation: "node.kubernetes.io/out-of-service-applied-by", Value: "pacemaker",
 		Source: "openshift/machine-config-operator, pull request 6092"},
-	{Name: "cluster-autoscaler", Who: "the cluster autoscaler, which deletes the node", TaintKey: "ToBeDeletedByClusterAutoscaler",
+	{Name: "cluster-autoscaler", Who: "the cluster autoscaler (which deletes the node)", TaintKey: "ToBeDeletedByClusterAutoscaler",
 		Source: "kubernetes/autoscaler, cluster-autoscaler/utils/taints"},
-	{Name: "karpenter", Who: "Karpenter, which replaces or deletes the node", TaintKey: "karpenter.sh/disrupted",
+	{Name: "karpenter", Who: "Karpenter (which replaces or deletes the node)", TaintKey: "karpenter.sh/disrupted",
 		Source: "Karpenter's documentation, concepts/disruption"},
-	{Name: "karpenter-before-v1", Who: "Karpenter before version 1, which replaces or deletes the node", TaintKey: "karpenter.sh/disruption",
+	{Name: "karpenter-before-v1", Who: "Karpenter before version 1 (which replaces or deletes the node)", TaintKey: "karpenter.sh/disruption",
 		Source: "Karpenter's documentation of v0.32, concepts/disruption"},
 }
 

@@ -52,7 +52,7 @@ func TestMatch(t *testing.T) {
 		{"shared UUID and nothing given", id(ourUUID, "", ""), id("", "", ""), true, unproved, "shared by several Nodes"},
 		{"shared UUID, same serial", id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), true, proved, "serial S1 matches"},
 		{"same serial", id("", "S1", ""), id("", " s1 ", ""), false, proved, "matches"},
-		{"another serial", id("", "S1", ""), id("", "S2", ""), false, mismatch, `serial is "S2" where "S1" is expected`},
+		{"another serial", id("", "S1", ""), id("", "S2", ""), false, mismatch, `serial is "S2", but "S1" is expected`},
 		{"same UUID, another serial", id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, "a different machine"},
 		{"same serial, another UUID", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "a different machine"},
 		{"same UUID, filler serial", id(ourUUID, "S1", ""), id(ourUUID, "To be filled by O.E.M.", ""), false, proved, "matches"},

@@ -33,7 +33,7 @@ func TestMatchLearned(t *testing.T) {
 		{"the Node has lost its UUID", id("", "", ""), id(ourUUID, "S1", ""), id(dellReversed, "S2", ""), false, mismatch, then},
 		{"the Node has lost its UUID, and the machine is the same", id("", "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), false, proved, then},
 		{"another board, which the Node runs on", id(otherUUID, "", ""), id(ourUUID, "", ""), id(otherUUID, "", ""), false, mismatch, then},
-		{"same UUID, another serial", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, `serial is "S2" where "S1" is expected`},
+		{"same UUID, another serial", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, `serial is "S2", but "S1" is expected`},
 		{"another serial and nothing else", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S2", ""), false, mismatch, then},
 		{"another UUID, the serial as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "a different machine"},
 		{"nothing is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "", ""), false, unproved, "reports no identifier"},

@@ -266,7 +266,7 @@ var texts = map[Reason]wording{
 		sentence: "Fencing is paused for this node.",
 		why:      "An operator asked nodefence to leave the node alone.",
 		first:    "When it is safe to fence the node again, end the pause.",
-		then:     "If the message names an annotation, remove it. Otherwise run the following, or use --group or --all if the pause did: nodefence resume NODE",
+		then:     "If the message names an annotation, remove it. If a group or all nodes are paused, use nodefence resume with --group or --all. For a single node, run: nodefence resume NODE",
 	},
 	ReasonOwnNode: {
 		sentence: "The nodefence leader is running on the unresponsive node.",

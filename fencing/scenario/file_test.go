@@ -9,7 +9,7 @@ import (
 
 func TestParseRefusesWithPlace(t *testing.T) {
 	for file, want := range map[string]string{
-		"# why\n----\n":        "line 2: a transcript without commands",
+		"# why\n----\n":        "line 2: the transcript has no commands before it",
 		"run 1m\n\nrun 2m\n":   "line 3: the last commands are not followed by ----",
 		"run 1m\n----\n\nrun ": "line 4: the last commands are not followed by ----",
 		"run 1m\n----\n\n# " + strings.Repeat("x", longestLine): "line 4 is longer than 8388608 bytes",
@@ -44,10 +44,10 @@ func TestStoriesEnd(t *testing.T) {
 		crowd += fmt.Sprintf("another m%d\n", i)
 	}
 	for commands, want := range map[string]string{
-		"run 1m\nrun 8784h\n":     "a story lasts 366 days at most",
-		"another n2\nrun 5000h\n": "a story lasts 366 days at most",
-		"run 2562047h\n":          "a story lasts 366 days at most",
-		crowd:                     "a story has 20 nodes at most",
+		"run 1m\nrun 8784h\n":     "a scenario can last at most 366 days",
+		"another n2\nrun 5000h\n": "a scenario can last at most 366 days",
+		"run 2562047h\n":          "a scenario can last at most 366 days",
+		crowd:                     "a scenario can have at most 20 nodes",
 	} {
 		if _, err := New().Exec(commands); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40q: %v, want %s", commands, err, want)
