@@ -28,7 +28,7 @@ func TestMatchLearned(t *testing.T) {
 		why                string
 	}{
 		{"all as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), false, proved, "UUID"},
-		{"only the serial is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S1", ""), false, proved, "serial S1 matches, as it was " + then},
+		{"only the serial is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S1", ""), false, proved, "serial S1 matches, according to " + then},
 		{"only the instance is told now", id(ourUUID, "", ""), id("", "", "i-1"), id("", "", "i-1"), false, proved, then},
 		{"the Node has lost its UUID", id("", "", ""), id(ourUUID, "S1", ""), id(dellReversed, "S2", ""), false, mismatch, then},
 		{"the Node has lost its UUID, and the machine is the same", id("", "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), false, proved, then},
