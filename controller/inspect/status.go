@@ -148,7 +148,8 @@ func next(fc *v1alpha1.FencingCase) string {
 	s := &fc.Status
 	switch {
 	case s.Hold != nil:
-		return firstSentence(s.Hold.Remedy)
+		// A later version may have stored a reason that this one does not know.
+		return strings.TrimSuffix(cmp.Or(fencing.Reason(s.Hold.Why()).FirstStep(fc.Spec.NodeName), s.Hold.Remedy), ".")
 	case s.State == "Distrusted":
 		return fencing.ReasonContradiction.Remedy(fc.Spec.NodeName)
 	case s.State == "Suspected" && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():

@@ -118,9 +118,9 @@ func TestOthersTellOfAFailure(t *testing.T) {
 	says := func(p *player, text string) func() bool {
 		return func() bool { return strings.Contains(fmt.Sprint(p.all()), text) }
 	}
-	await(t, "the other one tells of it", says(good, "People are not reached by the channel bad."))
+	await(t, "the other one tells of it", says(good, `Notifications to channel "bad" are failing.`))
 	bad.behave(takes)
-	await(t, "and that it is over", says(good, "People are reached by the channel bad again."))
+	await(t, "and that it is over", says(good, `Notifications to channel "bad" are working again.`))
 	if says(bad, "channel bad")() {
 		t.Error("the channel tells of itself")
 	}

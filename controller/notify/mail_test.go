@@ -184,14 +184,14 @@ func TestMail(t *testing.T) {
 	b := start(t, serveMail(t, m, "oncall@example.com"))
 	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
 	await(t, "a mail has come", func() bool { return len(m.all()) == 1 })
-	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The machine is powered on, though its node is silent. Repair it") || !strings.Contains(mail, "nodefence fence node-1") {
+	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The node is unresponsive, but its machine is powered on. Repair the machine") || !strings.Contains(mail, "nodefence fence node-1") {
 		t.Errorf("the mail is\n%s", mail)
 	}
 	for i := range 20 {
 		b.Tell(message.OfDecision(held(fmt.Sprintf("node-%d", i+2), time.Now()))...)
 	}
 	await(t, "all are told", func() bool { return len(m.all()) == 2 })
-	if mail := m.all()[1].text; !strings.Contains(mail, "20 notices about 20 nodes") {
+	if mail := m.all()[1].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
 		t.Errorf("the mail is\n%s", mail)
 	}
 }

@@ -47,10 +47,10 @@ func tellOwners(t *testing.T, x *world, s *station, id string) {
 	b.Tell(message.OfDecision(dec)...)
 	tell(lossOf("blog", dec, now))
 	tell(loss)
-	await(t, "it waits for a person", func() bool { return p.said("It waits for") })
+	await(t, "it waits for a person", func() bool { return p.said("Failover needs") })
 	loss.ReleasedAt = now
 	tell(loss)
-	await(t, "it moves", func() bool { return p.said("its machine is off") })
+	await(t, "it moves", func() bool { return p.said("the machine is off") })
 	loss.RunsSince, loss.RunsOn = now.Add(time.Second), fencing.Names{Total: 1, First: []string{"node-2"}}
 	tell(loss)
 	if s.alerts {

@@ -126,7 +126,7 @@ func TestChannelProvesItself(t *testing.T) {
 		if _, opened := p.open(); p.station.alerts && p.station.name != "Alertmanager" && opened > 0 {
 			t.Errorf("somebody is paged: %v", p.all())
 		}
-		if all := fmt.Sprint(p.all()); !p.station.alerts && !strings.Contains(all, "People are reached by the channel it again.") {
+		if all := fmt.Sprint(p.all()); !p.station.alerts && !strings.Contains(all, `Notifications to channel "it" are working again.`) {
 			t.Errorf("people are told %s", all)
 		}
 	})

@@ -116,7 +116,7 @@ func weaknesses(nodes []nodeView, needs []need) []weakness {
 			index[n.Reason] = i
 			text, _ := fencing.Reason(n.Reason).Text()
 			text.Sentence = cmp.Or(text.Sentence, n.Reason)
-			text.Remedy, _, _ = strings.Cut(text.Remedy, ". ") // the rest is for nodes that are silent
+			text.Remedy = fencing.Reason(n.Reason).FirstStep("")
 			if slices.ContainsFunc(needs, func(above need) bool { return above.reason == n.Reason }) {
 				text = fencing.Text{Sentence: n.Reason + " (explained above)"}
 			}
@@ -127,7 +127,7 @@ func weaknesses(nodes []nodeView, needs []need) []weakness {
 			all[i].More++
 			continue
 		}
-		n.Why = strings.TrimSpace(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Remedy(n.Name)))
+		n.Why = strings.TrimSpace(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Mend(n.Name)))
 		all[i].Nodes = append(all[i].Nodes, n)
 	}
 	slices.SortStableFunc(all, func(a, b weakness) int { return len(b.Nodes) + b.More - len(a.Nodes) - a.More })

@@ -22,7 +22,7 @@ import (
 func nightSite(t *testing.T) *site {
 	t.Helper()
 	c := night.Cluster(t)
-	api := &apiServer{cases: c.Cases, machines: map[string]string{"node-8": "", "node-9": "no route. " + fencing.ReasonUnreachable.Remedy("node-9")}}
+	api := &apiServer{cases: c.Cases, machines: map[string]string{"node-8": "", "node-9": "no route. " + fencing.ReasonUnreachable.Mend("node-9")}}
 	begin := metav1.NewMicroTime(night.Now.Add(-30 * 60e9))
 	var nodes []Node
 	for _, fc := range c.Cases {
@@ -59,8 +59,8 @@ func inOrder(t *testing.T, body string, wanted ...string) {
 func TestNight(t *testing.T) {
 	_, body := nightSite(t).get(t, "/fleet")
 	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
-		"The machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
-		"provider cannot be reached", "node-3", "shop statefulset/db-of-node-3", `<code class="command">nodefence confirm-off node-3 --reason WHY</code>`,
+		"its machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
+		"provider is unreachable", "node-3", "shop statefulset/db-of-node-3", `<code class="command">nodefence confirm-off node-3 --reason WHY</code>`,
 		"Workloads that have not restarted", "shop statefulset/db-of-node-6", "node-6", "waiting for a place on a node", `<code class="command">kubectl -n shop describe statefulset/db-of-node-6</code>`,
 		"Can wait until working hours", "repair the machine", "node-2", "If these nodes failed now", "node-9", "Node health", "Recently closed cases", "node-1")
 	if strings.Contains(body, "db-of-node-2") {
@@ -168,7 +168,7 @@ func TestTrust(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	for _, path := range []string{"/fleet", "/fleet/cases/" + fc.Name} {
 		_, body := s.get(t, path)
-		inOrder(t, body, "The evidence contradicts itself", `<code class="command">nodefence trust bmc/node-1 --reason WHY</code>`)
+		inOrder(t, body, "Possible split brain", `<code class="command">nodefence trust bmc/node-1 --reason WHY</code>`)
 	}
 }
 

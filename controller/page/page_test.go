@@ -53,7 +53,7 @@ func TestBrokenCase(t *testing.T) {
 	if status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	contains(t, body, "<title>2 nodes need attention", "Repair the path", "More nodes need attention", "node-2-0123456789")
+	contains(t, body, "<title>2 nodes need attention", "Restore the network connection", "More nodes need attention", "node-2-0123456789")
 }
 
 // TestOutages: a channel that fails is on the first page, with what to do, and nothing that a service says becomes markup.
@@ -68,8 +68,8 @@ func TestOutages(t *testing.T) {
 		{Channel: "mail", Partly: true, Since: at, Tried: at, Answer: "code 550", Remedy: "Look for it."},
 	}
 	_, body := newSite(t, api).get(t, "/fleet")
-	contains(t, body, "<title>Notifications are failing", "oncall", "02:10:00", "Nobody is reached.", "status 403 &lt;script&gt;", "3 messages are queued", "Look at the Secret.",
-		"nodefence notify test oncall", "Not everybody is reached")
+	contains(t, body, "<title>Notifications are failing", "oncall", "02:10:00", "No notifications are being delivered.", "status 403 &lt;script&gt;", "3 messages are queued", "Look at the Secret.",
+		"nodefence notify test oncall", "Some notifications are not being delivered")
 }
 
 // TestNobodyLeads: silent nodes without a case are no good news.
@@ -115,7 +115,7 @@ func TestCase(t *testing.T) {
 	if status != http.StatusOK || strings.Contains(body, "<script") {
 		t.Errorf("status %d, and what a BMC says is taken for a part of the page: %s", status, body)
 	}
-	contains(t, body, "Case for node-1", "The machine&#39;s provider cannot be reached.", "Warning: ", "no route", "nodefence report "+c.Name)
+	contains(t, body, "Case for node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)
 	for _, path := range []string{"/fleet/cases/none", "/fleet/cases/..%2f..%2fsecrets", "/fleet/none"} {
 		if status, _ := s.get(t, path); status != http.StatusNotFound {
 			t.Errorf("%s: status %d", path, status)

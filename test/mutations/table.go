@@ -249,7 +249,7 @@ var ofOne = []mutation{
 	{"S10", "only our own taint", []edit{
 		{checkFile, "k.require(!n.Taint.Present || n.Taint.Case == k.c.Name,", "k.require(true,"},
 		{decideFile, "return d.o.Node.Taint.Present && d.o.Node.Taint.Case == d.c.Name", "return d.o.Node.Taint.Present"},
-		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node carries an out-of-service taint already\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
+		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node already has an out-of-service taint\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
 	}},
 	{"S10", "stable before the taint goes", []edit{
 		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) &&", "return"},

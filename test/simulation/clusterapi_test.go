@@ -130,7 +130,7 @@ func TestManagementIsAway(t *testing.T) {
 			w.run(20 * time.Second)
 			w.machine("node-1").set(func(m *machine) { m.failure = fencing.Failure{} })
 			w.run(5 * time.Minute)
-			if w.machine("node-1").state() != fencing.On || away != (w.logged("Cluster API is not heard") > 0) {
+			if w.machine("node-1").state() != fencing.On || away != (w.logged("failed to read or update Cluster API") > 0) {
 				t.Fatalf("powered off by an order that nobody can read, or the log is wrong: %s", w.describe())
 			}
 			if err := w.processes[0].stop(); err != nil {

@@ -110,7 +110,7 @@ func TestSickMember(t *testing.T) {
 		w.run(30 * time.Second)
 		w.hang("node-1")
 		w.run(4 * time.Minute)
-		if n := w.machine("node-1").timesPoweredOff(); n != 0 || !strings.Contains(w.describe(), "1 of 3 members of etcd") {
+		if n := w.machine("node-1").timesPoweredOff(); n != 0 || !strings.Contains(w.describe(), "1 of 3 etcd members") {
 			t.Errorf("%d power-offs: %s", n, w.describe())
 		}
 	})

@@ -84,7 +84,7 @@ func TestToldBeforeDetach(t *testing.T) {
 		}
 		w.run(3 * time.Minute)
 		told := w.eventsOf("Node", "node-1", string(fencing.ReasonDetachAhead))
-		if len(told) != 2 || !strings.Contains(told[1].message, "Power the machine off by hand") { // the entry, and what can be done
+		if len(told) != 2 || !strings.Contains(told[1].message, "Power the machine off yourself") { // the entry, and what can be done
 			t.Fatalf("told %d times: %v; %s", len(told), told, w.describe())
 		}
 		if ahead := at.Sub(told[0].at); ahead > 2*time.Minute || ahead < 2*time.Minute-5*time.Second {
@@ -123,7 +123,7 @@ func TestVolumeCannotBeRead(t *testing.T) {
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
-		w.await(4*time.Minute, "said that it is not known", func() bool { return strings.Contains(w.detach("node-1").Message, "not known which pods") })
+		w.await(4*time.Minute, "said that it is not known", func() bool { return strings.Contains(w.detach("node-1").Message, "cannot tell which pods") })
 		w.crash("node-1")
 		w.await(time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 	})

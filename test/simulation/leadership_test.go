@@ -90,7 +90,7 @@ func TestLeaseTooShortForTheAction(t *testing.T) {
 				if n := tt.sent(w); n != 0 {
 					t.Errorf("%d actions were sent", n)
 				}
-				if p.ended() || w.logged("the leader's lease does not last") == 0 {
+				if p.ended() || w.logged("the leader's lease expires before") == 0 {
 					t.Errorf("the refusal is not logged, or the leader has ended: %v", p.ended())
 				}
 				w.await(2*time.Minute, "done once the lease is renewed", func() bool { return tt.sent(w) == 1 })

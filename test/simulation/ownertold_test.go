@@ -69,9 +69,9 @@ func TestOwnersOfAWorkloadThatMoves(t *testing.T) {
 		w.moveShop()
 		w.expectSaid("shop", "Moves", "RunsAgain")
 		for _, e := range w.toldOwners("StatefulSet", "shop") {
-			want := "shop-0 ran on node-1, which has been silent since 12:00:"
+			want := "shop-0 ran on node-1, which has been unresponsive since 12:00:"
 			if e.Reason == "RunsAgain" {
-				want = "shop-0 runs on node-3 with its disk, "
+				want = "shop-0 is running on node-3 with its volumes, "
 			}
 			if !strings.HasPrefix(e.Message, want) {
 				t.Errorf("%s: %s", e.Reason, e.Message)
@@ -171,7 +171,7 @@ func TestOwnersCannotBeTold(t *testing.T) {
 				p := w.start()
 				w.mainRoad("node-1")
 				w.run(time.Hour)
-				if said := p.logs.FilterMessageSnippet("config/rbac/owners.yaml permits it").Len(); said != tt.said {
+				if said := p.logs.FilterMessageSnippet("config/rbac/owners.yaml to allow it").Len(); said != tt.said {
 					t.Errorf("it was said %d times what is missing", said)
 				}
 				if tried == 0 || tried > 10 {

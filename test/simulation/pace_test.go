@@ -159,7 +159,7 @@ func TestTaintThatIsThere(t *testing.T) {
 		w.crash("node-1")
 		w.await(2*time.Minute, "tainted", func() bool { return w.tainted("node-1") })
 		w.run(25 * time.Second)
-		if n := w.logged("turn failed") + w.logged("last look forbids"); n != 1 || !lost {
+		if n := w.logged("reconcile failed") + w.logged("blocked by the final safety check"); n != 1 || !lost {
 			t.Errorf("%d lines warn, want one, of the answer that was lost", n)
 		}
 	})

@@ -201,7 +201,7 @@ func (w *world) nonsense(p *process, name string) {
 	if len(w.eventsOf("FencingCase", name, "CaseUnusable")) == 0 {
 		w.t.Error("no Event tells that the case is unusable")
 	}
-	if p.metric("nodefence_unusable_cases") < 1 || w.logged("case cannot be used") == 0 {
+	if p.metric("nodefence_unusable_cases") < 1 || w.logged("case is unusable") == 0 {
 		w.t.Error("neither metrics nor log tell that the case is unusable")
 	}
 	w.remove(v1alpha1.FencingCases, "", name)

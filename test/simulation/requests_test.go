@@ -108,7 +108,7 @@ func TestRequestsRefused(t *testing.T) {
 			why  string
 		}{
 			"runs":    {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-1", Force: true}, "no open case"},
-			"unknown": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-77"}, "none of that name"},
+			"unknown": {v1alpha1.FencingRequestSpec{Action: "ConfirmOff", NodeName: "node-77"}, "the node does not exist"},
 		} {
 			asked := w.ask(tt.spec)
 			w.await(5*time.Second, "answered", func() bool { return w.answered(asked).Answer != "" })

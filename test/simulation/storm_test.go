@@ -57,7 +57,7 @@ func TestStormIsOneAlert(t *testing.T) {
 		if len(told) != 2 || told[1].at.Sub(told[0].at) < 5*time.Minute {
 			t.Fatalf("told %d times: %+v", len(told), told)
 		}
-		if !strings.Contains(told[1].message, "6 of 10 nodes are silent, by topology.kubernetes.io/zone: a 5 of 5") || !strings.Contains(told[1].message, fencing.ReasonStorm.Remedy("")) {
+		if !strings.Contains(told[1].message, "6 of 10 nodes are unresponsive, by topology.kubernetes.io/zone: a 5 of 5") || !strings.Contains(told[1].message, fencing.ReasonStorm.Remedy("")) {
 			t.Errorf("told %q", told[1].message)
 		}
 		if n := p.metric("nodefence_alerts_total", "reason", string(fencing.ReasonStorm)); n != 2 || w.logged("ALERT: ") != 2 {

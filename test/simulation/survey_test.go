@@ -75,7 +75,7 @@ func TestNotFenceable(t *testing.T) {
 				w.machine("node-2").set(spoil)
 				w.run(22 * time.Minute)
 				events := w.eventsOf("Node", "node-2", "NotFenceable")
-				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.Remedy("node-2")) || events[0].severity != "Warning" {
+				if len(events) != 1 || !strings.Contains(events[0].message, string(reason)) || !strings.Contains(events[0].message, reason.Mend("node-2")) || events[0].severity != "Warning" {
 					t.Errorf("Events: %+v", events)
 				}
 				if got := p.metric("nodefence_unfenceable_machines", "reason", string(reason)); got != 1 {

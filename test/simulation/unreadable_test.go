@@ -50,16 +50,16 @@ func TestUnreadableObjects(t *testing.T) {
 		stops bool
 		says  string
 	}{
-		"an open case":  {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Suspected", "openedAt": int64(5)}}), true, "case cannot be used"},
+		"an open case":  {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Suspected", "openedAt": int64(5)}}), true, "case is unusable"},
 		"a closed case": {v1alpha1.FencingCases, broken("FencingCase", fields{"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "timeline": "long"}}), false, ""},
 		"a closed case with a later version's words": {v1alpha1.FencingCases, broken("FencingCase", fields{
 			"spec": fields{"nodeName": "node-1"}, "status": fields{"state": "Closed", "verdict": fields{"kind": "Off", "reason": "TooHot"}}}), false, ""},
-		"a machine": {v1alpha1.FencingMachines, broken("FencingMachine", fields{"status": fields{"providers": "all"}}), false, "what was learned of a machine cannot be read"},
+		"a machine": {v1alpha1.FencingMachines, broken("FencingMachine", fields{"status": fields{"providers": "all"}}), false, "a FencingMachine is unreadable"},
 		"a pause": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
-			"spec": fields{"action": "Pause", "nodeName": "node-1", "until": fields{"shift": "night"}}}), true, "a request cannot be read"},
+			"spec": fields{"action": "Pause", "nodeName": "node-1", "until": fields{"shift": "night"}}}), true, "a request is unreadable"},
 		"a pause of nobody knows whom": {v1alpha1.FencingRequests, broken("FencingRequest", fields{
-			"spec": fields{"action": "Pause", "nodeName": int64(1), "until": "2999-01-01T00:00:00Z"}}), false, "a request cannot be read"},
-		"a request without a form": {v1alpha1.FencingRequests, broken("FencingRequest", fields{"spec": "off"}), false, "a request cannot be read"},
+			"spec": fields{"action": "Pause", "nodeName": int64(1), "until": "2999-01-01T00:00:00Z"}}), false, "a request is unreadable"},
+		"a request without a form": {v1alpha1.FencingRequests, broken("FencingRequest", fields{"spec": "off"}), false, "a request is unreadable"},
 		"the Lease of storms": {leasesResource, &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{
 			Name: kube.StormLease, Namespace: electionNamespace, Annotations: map[string]string{"nodefence.io/told": strings.Repeat("{[", 50_000)}}}, false, ""},
 	} {

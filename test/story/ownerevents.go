@@ -41,8 +41,8 @@ func (o *owner) readsEvents(ctx context.Context, app, from, to string) error {
 	for _, reason := range []string{"Moves", "RunsAgain"} {
 		w.Timeline.Add("owner", "%s: %s", reason, said[reason])
 	}
-	moves := fmt.Sprintf("%s-0 ran on %s, which has been silent since ", app, from)
-	runs := fmt.Sprintf("%s-0 runs on %s with its disk, ", app, to)
+	moves := fmt.Sprintf("%s-0 ran on %s, which has been unresponsive since ", app, from)
+	runs := fmt.Sprintf("%s-0 is running on %s with its volumes, ", app, to)
 	if len(said) > 4 || !strings.HasPrefix(said["Moves"], moves) || !strings.HasPrefix(said["RunsAgain"], runs) {
 		return wrong("the owner reads %v", said)
 	}

@@ -75,7 +75,7 @@ func Rights(ctx context.Context, w *World, node string) error {
 		return wrong("who may only pause has ended somebody else's pause: %v", err)
 	}
 	err = otto.asks(ctx, "pause", "--group", "nobody", "--for", "1h", "--reason", "because")
-	if err == nil || !strings.Contains(err.Error(), "no group of that name") {
+	if err == nil || !strings.Contains(err.Error(), "no group with that name") {
 		return wrong("a pause of a group that there is not was taken: %v", err)
 	}
 	err = otto.asks(ctx, "confirm-off", node, "--reason", "why not", "--timeout", "1s")

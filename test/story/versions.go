@@ -166,7 +166,8 @@ func (w *World) takenOver(offset int64) (resumed map[string]bool, refused string
 		switch l.Msg {
 		case "case resumed":
 			resumed[l.Case] = true
-		case "case cannot be used; nothing is done about its node until it is deleted":
+		case "case cannot be used; nothing is done about its node until it is deleted", // the released wording
+			"case is unusable; its node will not be fenced until the case is deleted":
 			refused = l.Case + ": " + l.Error
 		}
 	}

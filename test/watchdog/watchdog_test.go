@@ -139,7 +139,7 @@ func (r *room) rackWithoutPower(rack []*machine) {
 	if took := r.released(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
 		r.t.Errorf("released after %s; the goal is 90 s", took)
 	}
-	r.want(0, "its watchdog had reset the machine", "nodefence explain "+rack[0].name)
+	r.want(0, "the watchdog had reset the machine", "nodefence explain "+rack[0].name)
 	for _, m := range rack {
 		m.powerOn()
 	}

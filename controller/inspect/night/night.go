@@ -80,7 +80,7 @@ func machine(node string, fenceable bool) *v1alpha1.FencingMachine {
 	c := metav1.Condition{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", LastTransitionTime: metav1.NewTime(Now.Add(-26 * time.Hour))}
 	if !fenceable {
 		why := fencing.ReasonUnreachable
-		c.Status, c.Reason, c.Message = metav1.ConditionFalse, string(why), "redfish at https://bmc-3: connection refused. "+why.Remedy(node)
+		c.Status, c.Reason, c.Message = metav1.ConditionFalse, string(why), "redfish at https://bmc-3: connection refused. "+why.Mend(node)
 	}
 	return &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: node}, Status: v1alpha1.FencingMachineStatus{Group: "workers", Mode: "Confirm", Conditions: []metav1.Condition{c}}}
 }
