@@ -21,15 +21,15 @@ func ServerAddress(address, port, product, example string) (string, error) {
 	if !strings.Contains(address, "://") {
 		address = "https://" + address
 	}
-	advice := "give a host, host:port or https URL without path, such as " + example
+	advice := "use a host, host:port or an https URL without a path, such as " + example
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("the address is no URL: %s", advice)
+		return "", fmt.Errorf("the address is not a valid URL: %s", advice)
 	case u.User != nil:
-		return "", errors.New("the address holds credentials; put them into the Secret")
+		return "", errors.New("the address contains credentials; move them to the Secret")
 	case u.Scheme != "https", u.Hostname() == "", strings.HasSuffix(u.Host, ":"), strings.Trim(u.Path, "/") != "", u.RawQuery != "", u.Fragment != "":
-		return "", fmt.Errorf("the address is not one of %s: %s", product, advice)
+		return "", fmt.Errorf("the address is not valid for %s: %s", product, advice)
 	case u.Port() != "":
 		return u.Host, nil
 	}

@@ -12,7 +12,7 @@ import (
 const DefaultGather = 50 * time.Millisecond
 
 // ErrNoAnswer is what Batch.Get gives for a key that the call's answer lacks.
-var ErrNoAnswer = errors.New("the answer says nothing of it")
+var ErrNoAnswer = errors.New("the response does not include the machine")
 
 // Batch answers many questions with few calls, for APIs that tell of many machines at
 // once and throttle who asks for each: a failing zone has all its machines read within

@@ -65,13 +65,13 @@ func noCertificate(ctx context.Context, err error) error {
 	var op *net.OpError
 	switch {
 	case err == nil:
-		return errors.New("the endpoint shows no certificate")
+		return errors.New("the endpoint presented no certificate")
 	case errors.As(err, &noTLS):
-		return fmt.Errorf("the endpoint speaks no TLS; is this the port of plain HTTP? %w", err)
+		return fmt.Errorf("the endpoint does not use TLS; check whether this is a plain HTTP port: %w", err)
 	case ctx.Err() != nil:
-		return fmt.Errorf("the endpoint did not show a certificate in time: %w", ctx.Err())
+		return fmt.Errorf("the endpoint did not present a certificate in time: %w", ctx.Err())
 	case errors.As(err, &alert), errors.As(err, &op) && op.Op == "remote error":
-		return fmt.Errorf("the endpoint ended the handshake without showing a certificate; it may have none, or speak nothing newer than TLS 1.1: %w", err)
+		return fmt.Errorf("the endpoint ended the handshake without presenting a certificate; it may have none, or support only TLS 1.1 or older: %w", err)
 	}
 	return err
 }

@@ -58,9 +58,9 @@ func CheckEndpoint(option, endpoint, example string, insecure bool) error {
 	u, err := url.Parse(endpoint)
 	switch {
 	case err != nil, u.Host == "", u.User != nil, u.RawQuery != "", u.Fragment != "":
-		return fmt.Errorf("options.%s: give a URL such as %s", option, example)
+		return fmt.Errorf("options.%s: must be a URL such as %s", option, example)
 	case u.Scheme != "https" && !insecure:
-		return fmt.Errorf("options.%s: must begin with https://: whoever can answer in its place gets the credentials, and can call a running machine off", option)
+		return fmt.Errorf("options.%s: must begin with https://, or an attacker could impersonate the API, steal the credentials and report a running machine as off", option)
 	}
 	return nil
 }
@@ -78,9 +78,9 @@ func CheckCallsPerSecond(calls float64) error {
 func (m Machine) NamedByAddress(what string) error {
 	switch {
 	case m.System != "":
-		return Problemf(fencing.Misconfigured, "system is set, but %s is named by its address alone", what)
+		return Problemf(fencing.Misconfigured, "system is set, but %s is identified by its address alone; remove system", what)
 	case m.Fingerprint != "":
-		return Problemf(fencing.Misconfigured, "a fingerprint is set for the machine, but all share one API: set the provider's tls.caFile or tls.fingerprint")
+		return Problemf(fencing.Misconfigured, "a fingerprint is set for the machine, but all machines share one API: set the provider's tls.caFile or tls.fingerprint instead")
 	}
 	return nil
 }

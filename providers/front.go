@@ -47,7 +47,7 @@ func (f Front) Read(ctx context.Context, m Machine, ask func(context.Context) (S
 		r.Power = said.Power
 		err = said.Doubt
 		if err == nil && r.Power == fencing.Unknown {
-			err = Problemf(fencing.Malformed, "the state is not known")
+			err = Problemf(fencing.Malformed, "the power state is unknown")
 		}
 	}
 	if err != nil {
@@ -70,7 +70,7 @@ func (f Front) Command(ctx context.Context, m Machine, op string, run func(conte
 func (f Front) Fail(m Machine, op string, err error) *Error {
 	p := ProblemOf(err)
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
-		p.Text = "the log-in is refused; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, as long messages lose their end
+		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, as long messages lose their end
 	}
 	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Err: p}
 }

@@ -36,7 +36,7 @@ const (
 )
 
 // ErrBodyTooLong is the cause when an answer does not end within the limit.
-var ErrBodyTooLong = errors.New("the answer is too long")
+var ErrBodyTooLong = errors.New("the response is too long")
 
 // HTTP makes the requests of one exchange with one endpoint. It is made for one call
 // of a driver, or for one session that a driver keeps, and closed with it: so nothing

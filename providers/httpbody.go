@@ -22,7 +22,7 @@ func (h *HTTP) read(resp *http.Response) ([]byte, error) {
 	}
 	unpacked, err := gzip.NewReader(bytes.NewReader(b))
 	if err != nil {
-		return nil, fmt.Errorf("the answer cannot be unpacked: %w", err)
+		return nil, fmt.Errorf("the response cannot be decompressed: %w", err)
 	}
 	resp.Header.Del("Content-Encoding") // for who hands the answer on
 	return h.bounded(unpacked)

@@ -25,21 +25,21 @@ func ExplainTLS(err error) (string, bool) {
 	)
 	switch {
 	case errors.Is(err, ErrFingerprint):
-		return fmt.Sprintf("%s. If the certificate was renewed, pin the new one; if not, somebody stands between", pinWords(err)), true
+		return fmt.Sprintf("%s. The connection may be intercepted; only if the certificate was renewed, pin the new one", pinWords(err)), true
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
-		return "the certificate has expired or is not valid yet; renew it, or set the clock right: " + invalid.Error(), true
+		return "the certificate has expired or is not valid yet; renew it, or correct the clock: " + invalid.Error(), true
 	case errors.As(err, &invalid):
 		return "the certificate is not valid: " + invalid.Error(), true
 	case errors.Is(err, errNegativeSerial):
-		return "the certificate has a negative serial number, which RFC 5280 forbids; renew it, or pin its fingerprint: `nodefence pin` shows it", true
+		return "the certificate has a negative serial number, which RFC 5280 forbids; renew it, or pin the fingerprint that `nodefence pin` prints", true
 	case errors.As(err, &hostname):
-		return "the certificate is for another name; use a name that it has, renew it, or pin its fingerprint: " + hostname.Error(), true
+		return "the certificate was issued for another name; use a name that it lists, renew it, or pin its fingerprint: " + hostname.Error(), true
 	case errors.As(err, &unknown):
-		return "the certificate is signed by an unknown authority; give its CA, or pin its fingerprint", true
+		return "the certificate is signed by an unknown authority; set tls.caFile to its CA, or pin its fingerprint", true
 	case errors.As(err, &roots):
-		return "there are no system roots to verify the certificate against; give a CA, or pin the fingerprint", true
+		return "there are no system root certificates to verify the certificate; set tls.caFile, or pin the fingerprint", true
 	case isAlert(err) && !noCommonCipher(err):
-		return "the endpoint broke off the TLS handshake (" + err.Error() + "); it may know no TLS 1.2 or no cipher that is still considered safe", true
+		return "the endpoint aborted the TLS handshake (" + err.Error() + "); it may not support TLS 1.2 or any secure cipher suite", true
 	case errors.As(err, &verify):
 		return "the certificate could not be verified: " + verify.Err.Error(), true
 	}
@@ -77,19 +77,19 @@ func ExplainHTTP(err error) (fencing.FailureKind, string) {
 	var noTLS tls.RecordHeaderError
 	switch kind := ClassifyNetwork(err); {
 	case kind == fencing.TimedOut:
-		return kind, "no complete answer within the deadline"
+		return kind, "no complete response within the deadline"
 	case kind == fencing.Unreachable:
-		return kind, "no connection: " + err.Error()
+		return kind, "cannot connect: " + err.Error()
 	case noCommonCipher(err):
-		return fencing.Failed, "the endpoint shares no cipher suite with nodefence, or wants a client certificate; if it knows only the exchange of keys by RSA, update its firmware or set tls.allowRSAKeyExchange"
+		return fencing.Failed, "the endpoint shares no cipher suite with nodefence, or requires a client certificate; if it supports only RSA key exchange, update its firmware or set tls.allowRSAKeyExchange"
 	case errors.Is(err, http.ErrSchemeMismatch), errors.As(err, &noTLS):
-		return fencing.Malformed, "the endpoint does not speak TLS on this port"
+		return fencing.Malformed, "the endpoint does not use TLS on this port"
 	case errors.Is(err, ErrBodyTooLong), errors.Is(err, ErrNoJSON):
 		return fencing.Malformed, err.Error()
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return fencing.Failed, "the endpoint closed the connection before its answer was complete"
+		return fencing.Failed, "the endpoint closed the connection before its response was complete"
 	case isMalformed(err):
-		return fencing.Malformed, "the endpoint does not speak HTTP as it should: " + err.Error()
+		return fencing.Malformed, "the endpoint sent an invalid HTTP response: " + err.Error()
 	}
 	return fencing.Failed, err.Error()
 }

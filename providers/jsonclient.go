@@ -12,7 +12,7 @@ import (
 
 // ErrNoJSON is the cause when something other than the API answers, or when an answer ends
 // half-way. SDKs take some of that for an answer that says nothing.
-var ErrNoJSON = errors.New("the answer is no JSON: a proxy answers, and not the API, or it ended half-way")
+var ErrNoJSON = errors.New("the response is not JSON: it is truncated, or came from a proxy instead of the API")
 
 // maxJSON bounds one answer of a cloud. A list of many machines has some megabytes.
 const maxJSON = 16 << 20

@@ -49,7 +49,7 @@ func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 		k.take(ctx, key, p, do)
 		return nil
 	case <-ctx.Done():
-		return Refusedf(fencing.TimedOut, "nothing was sent: an earlier call to the same endpoint was still under way, and one waits for the other")
+		return Refusedf(fencing.TimedOut, "nothing was sent: timed out waiting for an earlier request to the same endpoint")
 	}
 }
 

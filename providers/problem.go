@@ -45,7 +45,7 @@ func ProblemOf(err error) *Problem {
 		own := *p
 		return &own
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return Problemf(fencing.TimedOut, "no complete answer within the deadline (%v)", err)
+		return Problemf(fencing.TimedOut, "no complete response within the deadline (%v)", err)
 	}
 	return Problemf(fencing.Failed, "%v", err)
 }

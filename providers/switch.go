@@ -53,7 +53,7 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 		return nil
 	}
 	if !p.Refused {
-		p.Text += "; the command may have been carried out all the same: only readings can tell"
+		p.Text += "; the command may still have been executed: only later readings can confirm it"
 	}
 	return p
 }
@@ -77,4 +77,4 @@ func (t Target) forbids(m Machine) *Problem {
 }
 
 // ByProviderID is the Proof of machines that the cloud names in the Nodes' spec.providerID.
-const ByProviderID = "the Node needs its spec.providerID, or the machine an instanceID"
+const ByProviderID = "set the Node's spec.providerID, or the machine's instanceID"

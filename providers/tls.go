@@ -46,7 +46,7 @@ func suitesWithRSA() []uint16 {
 
 // ErrFingerprint is the cause when an endpoint shows another certificate than
 // the pinned one.
-var ErrFingerprint = errors.New("the certificate is not the pinned one")
+var ErrFingerprint = errors.New("the certificate does not match the pinned fingerprint")
 
 // Config gives the client configuration for one machine: TLS 1.2 or newer, and
 // the machine's own pin before the provider's settings.
@@ -74,7 +74,7 @@ func (t TLS) Config(m Machine) (*tls.Config, error) {
 	case len(t.CA) > 0:
 		cfg.RootCAs = x509.NewCertPool()
 		if !cfg.RootCAs.AppendCertsFromPEM(t.CA) {
-			return nil, errors.New("the CA bundle holds no certificate in PEM form")
+			return nil, errors.New("the CA bundle contains no PEM certificate")
 		}
 		cfg.VerifyConnection = checkSerials
 	default:
@@ -99,7 +99,7 @@ func checkSerials(s tls.ConnectionState) error {
 
 func checkPin(s tls.ConnectionState, want []byte) error {
 	if len(s.PeerCertificates) == 0 {
-		return fmt.Errorf("%w: the endpoint shows none", ErrFingerprint)
+		return fmt.Errorf("%w: the endpoint presented none", ErrFingerprint)
 	}
 	got := sha256.Sum256(s.PeerCertificates[0].Raw)
 	if !bytes.Equal(got[:], want) {
@@ -134,7 +134,7 @@ func TrustedUntil(s *tls.ConnectionState) (until time.Time) {
 func ParseFingerprint(s string) ([]byte, error) {
 	b, err := hex.DecodeString(strings.ReplaceAll(strings.TrimSpace(s), ":", ""))
 	if err != nil || len(b) != sha256.Size {
-		return nil, fmt.Errorf("%q is no SHA-256 fingerprint: 64 hexadecimal digits are expected, colons allowed", s)
+		return nil, fmt.Errorf("%q is not a SHA-256 fingerprint: use 64 hexadecimal digits, with or without colons", s)
 	}
 	return b, nil
 }

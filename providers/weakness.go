@@ -35,14 +35,14 @@ func Audit(ctx context.Context, d Driver, m Machine) ([]Weakness, error) {
 // Unverified is the weakness of an endpoint that need not prove itself.
 var Unverified = Weakness{
 	Name:    "Unverified",
-	Message: "the certificate is not verified: whoever can answer in the machine's place gets the password, and may say that the machine is off",
-	Remedy:  "give tls.caFile, or the fingerprint that `nodefence pin` shows, instead of tls.insecureSkipVerify",
+	Message: "the certificate is not verified: an attacker who impersonates the endpoint can steal the password and report the machine as off",
+	Remedy:  "replace tls.insecureSkipVerify with tls.caFile, or with the fingerprint that `nodefence pin` prints",
 }
 
 // Recorded is the weakness of an endpoint that may be spoken to without forward secrecy.
 var Recorded = Weakness{
 	Name:    "RecordedTraffic",
-	Message: "keys may be exchanged by RSA: whoever records the traffic and gets the endpoint's key later can read the password in it",
+	Message: "RSA key exchange is allowed: an attacker who records the traffic and later obtains the endpoint's key can read the password",
 	Remedy:  "update the BMC's firmware, and remove tls.allowRSAKeyExchange",
 }
 

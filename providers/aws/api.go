@@ -63,7 +63,7 @@ type api struct {
 func (a *api) client(ctx context.Context, who access, asked *time.Time) (*ec2.Client, error) {
 	cfg, err := a.config(ctx, who.region)
 	if err != nil {
-		return nil, providers.Problemf(fencing.Misconfigured, "the AWS configuration of the environment cannot be used: %v", err)
+		return nil, providers.Problemf(fencing.Misconfigured, "cannot use the AWS configuration in the environment: %v", err)
 	}
 	if who.creds != (providers.Credentials{}) {
 		cfg.Credentials = credentials.NewStaticCredentialsProvider(who.creds.Username, who.creds.Password, "")
@@ -72,7 +72,7 @@ func (a *api) client(ctx context.Context, who access, asked *time.Time) (*ec2.Cl
 		if kind == fencing.Failed {
 			kind = fencing.Unauthorized
 		}
-		return nil, providers.Problemf(kind, "there are no AWS credentials: give the pod's ServiceAccount a role, or the provider a Secret: %v", err)
+		return nil, providers.Problemf(kind, "no AWS credentials found: assign a role to the pod's ServiceAccount, or configure a Secret for the provider: %v", err)
 	}
 	return ec2.NewFromConfig(cfg, func(o *ec2.Options) {
 		o.Region = who.region
@@ -132,14 +132,14 @@ func (a *api) describe(ctx context.Context, who access, ids []string) (map[strin
 		}
 		if _, ok := middleware.GetRequestIDMetadata(out.ResultMetadata); !ok {
 			// To the SDK a log-in page is an answer without instances.
-			return nil, providers.Problemf(fencing.Malformed, "%s: the answer has no request ID: a proxy answers, and not EC2", what)
+			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no request ID, so it came from a proxy and not from EC2", what)
 		}
 		for _, r := range out.Reservations {
 			for _, i := range r.Instances {
 				one := parseInstance(i, aws.ToString(r.OwnerId))
 				one.askedAt, one.answeredAt = first, a.now()
 				if _, twice := found[one.id]; twice {
-					return nil, providers.Problemf(fencing.Malformed, "%s: the answer has %s twice", what, one.id)
+					return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", what, one.id)
 				}
 				found[one.id] = a.starts.see(one)
 			}
@@ -149,7 +149,7 @@ func (a *api) describe(ctx context.Context, who access, ids []string) (map[strin
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the answer does not end after %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
 }
 
 // stop stops an instance as fast as EC2 can: SkipOsShutdown leaves out the guest's own

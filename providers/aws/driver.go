@@ -120,7 +120,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	i, err := get(ctx, who, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
 		// So EC2 answers for the instances of other accounts.
-		err = providers.Problemf(fencing.NotFound, "EC2 in %s says nothing of %s: %s", p.region, p.id, notFoundAdvice)
+		err = providers.Problemf(fencing.NotFound, "EC2 in %s did not return %s: %s", p.region, p.id, notFoundAdvice)
 	}
 	if err != nil {
 		return instance{}, who, err
@@ -171,7 +171,7 @@ func permission(err error) fencing.Access {
 	return fencing.Access{}
 }
 
-const instanceStoreWords = "its root device is an instance store, and EC2 can stop only instances with an EBS root volume"
+const instanceStoreWords = "its root device is an instance store, and EC2 can only stop instances with an EBS root volume"
 
 // PowerOff stops the instance. It never terminates one.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {

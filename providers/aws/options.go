@@ -40,10 +40,10 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 		return o, err
 	}
 	if region, zone := splitZone(o.Region); o.Region != "" && (region == "" || zone != "") {
-		return o, fmt.Errorf("options.region: %q is no region, such as eu-west-1", o.Region)
+		return o, fmt.Errorf("options.region: %q is not a region such as eu-west-1", o.Region)
 	}
 	if o.Account != "" && !accountForm.MatchString(o.Account) {
-		return o, fmt.Errorf("options.account: %q is no account: 12 digits are expected, in quotes", o.Account)
+		return o, fmt.Errorf("options.account: %q is not an account ID: use 12 digits, in quotes", o.Account)
 	}
 	if err := providers.CheckCallsPerSecond(o.CallsPerSecond); err != nil {
 		return o, err
@@ -61,7 +61,7 @@ type place struct {
 	id     string
 }
 
-var errAddress = errors.New("give aws:///ZONE/i-…, as in a Node's spec.providerID, or REGION/i-…")
+var errAddress = errors.New("use aws:///ZONE/i-…, as in a Node's spec.providerID, or REGION/i-…")
 
 // parseAddress reads Machine.Address.
 func parseAddress(address, region string) (place, error) {
@@ -69,14 +69,14 @@ func parseAddress(address, region string) (place, error) {
 	p := place{region: region, id: parts[len(parts)-1]}
 	switch {
 	case strings.Contains(address, "/fargate-"):
-		return place{}, errors.New("the address is that of a Fargate node, which has no EC2 instance of its own: leave such nodes out of the group")
+		return place{}, errors.New("the address refers to a Fargate node, which has no EC2 instance: exclude Fargate nodes from the group")
 	case !instanceForm.MatchString(p.id), len(parts) > 2:
-		return place{}, fmt.Errorf("the address names no EC2 instance: %w", errAddress)
+		return place{}, fmt.Errorf("the address does not name an EC2 instance: %w", errAddress)
 	}
 	if len(parts) == 2 && parts[0] != "" {
 		p.region, p.zone = splitZone(parts[0])
 		if p.region == "" {
-			return place{}, fmt.Errorf("the address has no zone and no region before the instance: %w", errAddress)
+			return place{}, fmt.Errorf("the address has no zone or region before the instance ID: %w", errAddress)
 		}
 	}
 	if p.region == "" {
@@ -107,7 +107,7 @@ func (d *driver) locate(m providers.Machine) (place, access, error) {
 	case shared != nil:
 		return p, access{}, shared
 	case (m.Credentials.Username == "") != (m.Credentials.Password == ""):
-		return p, access{}, providers.Problemf(fencing.Misconfigured, "the credentials lack the access key ID (username) or the secret access key (password)")
+		return p, access{}, providers.Problemf(fencing.Misconfigured, "the credentials are missing the access key ID (username) or the secret access key (password)")
 	}
 	return p, access{region: p.region, zone: p.zone, creds: m.Credentials}, nil
 }

@@ -130,9 +130,9 @@ func (i instance) said() providers.Said {
 	}
 	switch {
 	case !i.outdated.IsZero():
-		s.Doubt = providers.Problemf(fencing.Busy, "EC2 tells of %s as it was before its start at %s; it passes", i.id, i.outdated.UTC().Format(time.RFC3339))
+		s.Doubt = providers.Problemf(fencing.Busy, "EC2 returned a stale state for %s, from before it was started at %s; this is temporary", i.id, i.outdated.UTC().Format(time.RFC3339))
 	case i.power == fencing.Unknown:
-		s.Doubt = providers.Problemf(fencing.Malformed, "%s has the state %q, which is not known; update nodefence", i.id, i.state)
+		s.Doubt = providers.Problemf(fencing.Malformed, "%s has the unrecognized state %q; update nodefence", i.id, i.state)
 	}
 	return s
 }
@@ -141,9 +141,9 @@ func (i instance) said() providers.Said {
 func (i instance) against(off bool) error {
 	switch {
 	case off && i.power == fencing.Suspended:
-		return providers.Problemf(fencing.Failed, "%s is hibernated, or may be, and EC2 cannot stop it any more than that: start or terminate it", i.id)
+		return providers.Problemf(fencing.Failed, "%s is or may be hibernated, so EC2 cannot stop it: start or terminate it", i.id)
 	case off && i.instanceStore && i.power != fencing.Off:
-		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s; it can only be terminated, by you", i.id, instanceStoreWords)
+		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s; you must terminate it yourself", i.id, instanceStoreWords)
 	}
 	return nil
 }
@@ -153,9 +153,9 @@ func (i instance) against(off bool) error {
 func (i instance) belongs(p place, account string) error {
 	switch {
 	case p.zone != "" && i.zone != "" && i.zone != p.zone:
-		return providers.Problemf(fencing.WrongMachine, "%s is in the zone %s, and not in %s as the address says: correct the address", i.id, i.zone, p.zone)
+		return providers.Problemf(fencing.WrongMachine, "%s is in zone %s, but the address specifies %s: correct the address", i.id, i.zone, p.zone)
 	case account != "" && i.account != account:
-		return providers.Problemf(fencing.WrongMachine, "%s belongs to the account %q, and not to %s as options.account says", i.id, i.account, account)
+		return providers.Problemf(fencing.WrongMachine, "%s belongs to account %q, but options.account is %s", i.id, i.account, account)
 	}
 	return nil
 }

@@ -25,27 +25,27 @@ var codes = map[string]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	"AuthFailure":                  {fencing.Unauthorized, "correct the credentials, or give the pod's role"},
+	"AuthFailure":                  {fencing.Unauthorized, "correct the credentials, or use the pod's role"},
 	"InvalidClientTokenId":         {fencing.Unauthorized, "the access key does not exist: correct the credentials"},
 	"SignatureDoesNotMatch":        {fencing.Unauthorized, "correct the secret access key"},
 	"IncompleteSignature":          {fencing.Unauthorized, "correct the credentials"},
-	"MissingAuthenticationToken":   {fencing.Unauthorized, "give credentials, or the pod a role"},
+	"MissingAuthenticationToken":   {fencing.Unauthorized, "configure credentials, or assign a role to the pod"},
 	"UnrecognizedClientException":  {fencing.Unauthorized, "correct the credentials"},
-	"ExpiredToken":                 {fencing.Unauthorized, "the credentials have expired: a Secret needs a lasting access key"},
-	"ExpiredTokenException":        {fencing.Unauthorized, "the credentials have expired: a Secret needs a lasting access key"},
+	"ExpiredToken":                 {fencing.Unauthorized, "the credentials have expired: the Secret must contain a long-term access key"},
+	"ExpiredTokenException":        {fencing.Unauthorized, "the credentials have expired: the Secret must contain a long-term access key"},
 	"RequestExpired":               {fencing.Unauthorized, "the credentials have expired, or this host's clock is wrong"},
 	"OptInRequired":                {fencing.Unauthorized, "the account has not enabled this region or service"},
 	"Blocked":                      {fencing.Unauthorized, "AWS has blocked the account"},
-	"UnauthorizedOperation":        {fencing.Forbidden, "add the action to the role's policy; docs/providers/aws.md has one"},
-	"AccessDenied":                 {fencing.Forbidden, "add the action to the role's policy; docs/providers/aws.md has one"},
+	"UnauthorizedOperation":        {fencing.Forbidden, "add the action to the role's policy; see docs/providers/aws.md"},
+	"AccessDenied":                 {fencing.Forbidden, "add the action to the role's policy; see docs/providers/aws.md"},
 	"InvalidInstanceID.NotFound":   {fencing.NotFound, notFoundAdvice},
 	"InvalidInstanceID.Malformed":  {fencing.Misconfigured, "correct the machine's address"},
-	"InsufficientInstanceCapacity": {fencing.Busy, "the zone has no room for this instance type now"},
-	"ServiceUnavailable":           {fencing.Busy, "it passes"},
-	"Unavailable":                  {fencing.Busy, "it passes"},
+	"InsufficientInstanceCapacity": {fencing.Busy, "the zone currently has no capacity for this instance type"},
+	"ServiceUnavailable":           {fencing.Busy, "this is temporary"},
+	"Unavailable":                  {fencing.Busy, "this is temporary"},
 }
 
-const notFoundAdvice = "is it the right region and account? A terminated instance is forgotten within an hour. Not found is not off"
+const notFoundAdvice = "check the region and account. EC2 stops listing a terminated instance within an hour. Not found does not mean powered off"
 
 // explain puts an error of the SDK into words without secrets.
 func explain(what string, err error, secret string, now time.Time) *providers.Problem {
@@ -67,7 +67,7 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 	if _, throttled := retry.DefaultThrottleErrorCodes[p.Code]; throttled {
 		p.Kind = fencing.Busy
 		p.RetryAfter = throttledFor
-		p.Text += "; the account asks EC2 too often, by whatever tool"
+		p.Text += "; the account has exceeded EC2's rate limit, which all its clients share"
 	}
 	var answer *smithyhttp.ResponseError
 	if errors.As(err, &answer) && answer.Response != nil && answer.Response.Response != nil {
@@ -88,7 +88,7 @@ func explainNetwork(what string, err error, secret string) *providers.Problem {
 	kind, words := providers.ExplainHTTP(err)
 	if kind == fencing.Failed && errors.As(err, &unreadable) {
 		kind = fencing.Malformed
-		words = "the answer is not what EC2's API gives: a proxy or another service answers, or it ended half-way: " + unreadable.Err.Error()
+		words = "the response is truncated, or came from a proxy or another service instead of EC2: " + unreadable.Err.Error()
 	}
 	return providers.Problemf(kind, "%s: %s", what, providers.WithoutSecrets(words, secret))
 }

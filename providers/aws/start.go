@@ -49,8 +49,8 @@ func (a *api) start(ctx context.Context, who access, id string) error {
 		case i.power == fencing.PoweringOn:
 			begun = true
 		case begun && i.reason == failedStart:
-			return providers.Refusedf(fencing.Forbidden, "EC2 has given up the start of %s (%s): most often the account may not use the KMS key of an encrypted volume: "+
-				"add kms:CreateGrant for that key to the role's policy; docs/providers/aws.md has one", id, i.reason)
+			return providers.Refusedf(fencing.Forbidden, "EC2 aborted the start of %s (%s). Usually the account cannot use the KMS key of an encrypted volume: "+
+				"add kms:CreateGrant for that key to the role's policy; see docs/providers/aws.md", id, i.reason)
 		case i.power == fencing.On:
 			return nil
 		}

@@ -84,16 +84,16 @@ func (a *api) get(ctx context.Context, c providers.Credentials, p place) (machin
 	} else {
 		client, err := armcompute.NewVirtualMachineScaleSetVMsClient(p.subscription, q.login, q.opts)
 		if err != nil {
-			return m, a.failed(ctx, "read the machine of the scale set", err, c, p)
+			return m, a.failed(ctx, "read the scale set instance", err, c, p)
 		}
 		v, err := client.Get(ctx, p.group, p.set, p.name, &armcompute.VirtualMachineScaleSetVMsClientGetOptions{Expand: view})
 		if err != nil {
-			return m, a.failed(ctx, "read the machine of the scale set", err, c, p)
+			return m, a.failed(ctx, "read the scale set instance", err, c, p)
 		}
 		m = parseMember(v.VirtualMachineScaleSetVM)
 	}
 	if m.id != p.id() {
-		return machine{}, providers.Problemf(fencing.Malformed, "the answer is about %q, and not about the machine that was asked for", m.id)
+		return machine{}, providers.Problemf(fencing.Malformed, "the response describes %q instead of the requested machine", m.id)
 	}
 	m.askedAt, m.answeredAt, m.older = q.at, a.now(), a.opts.version() != ""
 	return m, nil
@@ -133,7 +133,7 @@ func (f fleet) member(name string) place { return place{f.subscription, f.group,
 
 // list asks for all machines of a scale set.
 func (a *api) list(ctx context.Context, f fleet) (map[string]found, error) {
-	const what = "list the machines of the scale set"
+	const what = "list the scale set instances"
 	q := a.ask(f.creds)
 	client, err := armcompute.NewVirtualMachineScaleSetVMsClient(f.subscription, q.login, q.opts)
 	if err != nil {
@@ -160,10 +160,10 @@ func (a *api) list(ctx context.Context, f fleet) (map[string]found, error) {
 			m := parseMember(*v)
 			p, err := parseAddress(m.id)
 			if err != nil || p != f.member(p.name) {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the answer has a machine of another one: %q", what, m.id)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes a machine from another scale set: %q", what, m.id)
 			}
 			if _, twice := out[p.name]; twice {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the answer has the machine %s twice", what, p.name)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists machine %s twice", what, p.name)
 			}
 			m.askedAt, m.answeredAt, m.older = first, a.now(), a.opts.version() != ""
 			out[p.name] = found{machine: m}
@@ -172,7 +172,7 @@ func (a *api) list(ctx context.Context, f fleet) (map[string]found, error) {
 			return out, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the answer does not end after %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
 }
 
 // stop powers a machine off without asking its operating system. The machine keeps its host.
@@ -246,7 +246,7 @@ func (a *api) grants(ctx context.Context, c providers.Credentials, p place) ([]g
 		return nil, a.failed(ctx, what, err, c, p)
 	}
 	if answer.NextLink != "" {
-		return answer.Value, providers.Problemf(fencing.Malformed, "%s: there are more than fit into one answer", what)
+		return answer.Value, providers.Problemf(fencing.Malformed, "%s: the list is too long for one response", what)
 	}
 	return answer.Value, nil
 }

@@ -24,9 +24,9 @@ const name = "azure"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "Azure virtual machines and those of scale sets, as in AKS", Identity: "resource ID and SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
+	Machines: "Azure virtual machines and scale set instances, including AKS", Identity: "resource ID and SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead:     "Microsoft.Compute/virtualMachines/read, …/virtualMachineScaleSets/virtualMachines/read",
-	ToPowerOff: "the same with …/powerOff/action, …/start/action",
+	ToPowerOff: "also …/powerOff/action, …/start/action",
 }
 
 type driver struct {
@@ -43,7 +43,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	if s.TLS.Fingerprint != "" {
-		return nil, errors.New("tls.fingerprint: the log-in and the Resource Manager have different certificates: give tls.caFile")
+		return nil, errors.New("tls.fingerprint: cannot be used, because the login service and Resource Manager have different certificates: set tls.caFile")
 	}
 	cfg, err := s.TLS.Config(providers.Machine{})
 	if err != nil {
@@ -142,7 +142,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + action}
 }
 
-const hibernatesWords = "hibernation is enabled for it, so that a power-off could not be told from a hibernation: deallocate it by hand, or disable hibernation"
+const hibernatesWords = "hibernation is enabled, so a power-off cannot be distinguished from hibernation: deallocate the machine manually, or disable hibernation"
 
 // PowerOff powers the machine off. It keeps its host, its disks and its addresses.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -170,7 +170,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 				Send: func(ctx context.Context) error { return send(ctx, m.Credentials, p) },
 			}
 			if power == fencing.Suspended && slices.Contains(to, fencing.Off) {
-				t.Against = providers.Problemf(fencing.Failed, "the machine is hibernated, or may be, and a power-off would not change that: start it, or deallocate it")
+				t.Against = providers.Problemf(fencing.Failed, "the machine is or may be hibernated, and a power-off would not change that: start or deallocate it")
 			}
 			return t, err
 		})

@@ -105,7 +105,7 @@ func (l *login) refused(err error) *providers.Problem {
 	var failed *azidentity.AuthenticationFailedError
 	switch {
 	case !errors.As(err, &failed):
-		return providers.Problemf(fencing.Unauthorized, "there are no Azure credentials: give the pod's ServiceAccount a workload identity, or the provider a Secret: %s", providers.WithoutSecrets(err.Error(), l.secret))
+		return providers.Problemf(fencing.Unauthorized, "no Azure credentials found: assign a workload identity to the pod's ServiceAccount, or configure a Secret for the provider: %s", providers.WithoutSecrets(err.Error(), l.secret))
 	case failed.RawResponse == nil && l.net.err != nil:
 		kind, words := providers.ExplainHTTP(l.net.err)
 		return providers.Problemf(kind, "log in to Azure: %s", providers.WithoutSecrets(words, l.secret))
@@ -124,7 +124,7 @@ func (l *login) refused(err error) *providers.Problem {
 		// What follows is for Microsoft's support.
 		words, _, _ = strings.Cut(answer.Description, " Trace ID:")
 	}
-	return providers.Problemf(kind, "Azure refuses the log-in: %s", providers.WithoutSecrets(words, l.secret))
+	return providers.Problemf(kind, "Azure rejected the login: %s", providers.WithoutSecrets(words, l.secret))
 }
 
 // witness remembers why a request failed: the SDK's errors of a log-in have it as text only.

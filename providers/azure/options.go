@@ -59,13 +59,13 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 		return o, err
 	}
 	if o.Tenant != "" && !tenantForm.MatchString(o.Tenant) {
-		return o, errors.New("options.tenant: give the directory's ID or one of its domains")
+		return o, errors.New("options.tenant: must be the directory's ID or one of its domains")
 	}
 	if _, ok := clouds[o.Cloud]; !ok {
-		return o, errors.New("options.cloud: give public, china or government")
+		return o, errors.New("options.cloud: must be public, china or government")
 	}
 	if o.APIVersion != "" && !versionForm.MatchString(o.APIVersion) {
-		return o, errors.New("options.apiVersion: give a version of Microsoft.Compute, such as " + settledVersion)
+		return o, errors.New("options.apiVersion: must be a Microsoft.Compute API version, such as " + settledVersion)
 	}
 	if err := providers.CheckCallsPerSecond(o.CallsPerSecond); err != nil {
 		return o, err
@@ -112,7 +112,7 @@ type place struct {
 var addressForm = regexp.MustCompile(`(?i)^(?:azure://)?/subscriptions/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})/resourceGroups/([-\w.()]{1,90})` +
 	`/providers/Microsoft\.Compute/(?:virtualMachineScaleSets/([-\w.]{1,64})/)?virtualMachines/([-\w.]{1,64})$`)
 
-var errAddress = errors.New("the address names no virtual machine: give azure:///subscriptions/…/resourceGroups/…/providers/Microsoft.Compute/virtualMachines/…, as in a Node's spec.providerID")
+var errAddress = errors.New("the address does not name a virtual machine: use azure:///subscriptions/…/resourceGroups/…/providers/Microsoft.Compute/virtualMachines/…, as in a Node's spec.providerID")
 
 // parseAddress reads Machine.Address. Azure's names have no case, and its answers and
 // Kubernetes write them in different ones.
@@ -151,9 +151,9 @@ func (d *driver) locate(m providers.Machine) (place, error) {
 	case shared != nil:
 		return p, shared
 	case (m.Credentials.Username == "") != (m.Credentials.Password == ""):
-		return p, providers.Problemf(fencing.Misconfigured, "the credentials lack the client ID (username) or the client secret (password)")
+		return p, providers.Problemf(fencing.Misconfigured, "the credentials are missing the client ID (username) or the client secret (password)")
 	case m.Credentials.Username != "" && d.opts.Tenant == "":
-		return p, providers.Problemf(fencing.Misconfigured, "a client secret needs options.tenant, the ID of the directory that knows the client")
+		return p, providers.Problemf(fencing.Misconfigured, "a client secret requires options.tenant, the ID of the client's directory")
 	}
 	return p, nil
 }

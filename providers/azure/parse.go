@@ -98,9 +98,9 @@ func (m machine) power() (fencing.PowerState, error) {
 	provisioning, _, _ := strings.Cut(s.provisioning, "/")
 	switch {
 	case s.twice:
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance view contradicts itself: %s", s)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance view has conflicting statuses: %s", s)
 	case s.power == "":
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance view has no power state, as happens now and then; the next reading may have one")
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance view has no power state; this happens occasionally, and the next reading may have one")
 	}
 	switch s.power {
 	case "creating", "starting":
@@ -111,7 +111,7 @@ func (m machine) power() (fencing.PowerState, error) {
 		return fencing.PoweringOff, nil
 	case "stopped", "deallocated":
 	default:
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the power state %q is not known; update nodefence", s.power)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the power state %q is not recognized; update nodefence", s.power)
 	}
 	switch {
 	case s.hibernation != "", m.hibernates && (s.power == "stopped" || m.older):
@@ -123,10 +123,10 @@ func (m machine) power() (fencing.PowerState, error) {
 		return fencing.Off, nil
 	case provisioning == "failed":
 		// Stopped means that it still has its host, and the last operation on it went wrong.
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "it is called stopped, but the last operation on it failed (%s): deallocate it, or reapply its state", s.provisioning)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "the machine is reported as stopped, but its last operation failed (%s): deallocate it, or reapply its state", s.provisioning)
 	}
 	// A machine that is being started is called stopped for a moment.
-	return fencing.Unknown, providers.Problemf(fencing.Busy, "it is called %s while an operation on it is under way (%q)", s.power, s.provisioning)
+	return fencing.Unknown, providers.Problemf(fencing.Busy, "the machine is reported as %s while an operation is in progress (%q)", s.power, s.provisioning)
 }
 
 func (m machine) identity() fencing.Identity {

@@ -18,10 +18,10 @@ import (
 const throttledFor = 5 * time.Second
 
 const (
-	notFoundAdvice = "is the address right, and the identity of the same directory? Not found is not off"
-	roomAdvice     = "Azure has no room for it now"
-	versionAdvice  = "this cloud does not have the version of the API that was asked for: give one that it has as options.apiVersion"
-	roleAdvice     = "give the identity a role with this action; docs/providers/azure.md has one"
+	notFoundAdvice = "check the address, and that the identity belongs to the same directory. Not found does not mean powered off"
+	roomAdvice     = "Azure currently has no capacity for the machine"
+	versionAdvice  = "this cloud does not support the requested API version: set options.apiVersion to a supported one"
+	roleAdvice     = "assign the identity a role with this action; see docs/providers/azure.md"
 )
 
 // codes are the error codes that say more than the HTTP status, with what to do
@@ -32,10 +32,10 @@ var codes = map[string]struct {
 }{
 	"AuthorizationFailed":               {fencing.Forbidden, roleAdvice},
 	"LinkedAuthorizationFailed":         {fencing.Forbidden, roleAdvice},
-	"DenyAssignmentAuthorizationFailed": {fencing.Forbidden, "a deny assignment protects the resource group, as that of an AKS cluster with lockdown"},
+	"DenyAssignmentAuthorizationFailed": {fencing.Forbidden, "a deny assignment protects the resource group, for example AKS node resource group lockdown"},
 	"ScopeLocked":                       {fencing.Forbidden, "remove the lock from the machine or its resource group"},
-	"InvalidAuthenticationTokenTenant":  {fencing.Unauthorized, "the subscription belongs to another directory than the identity"},
-	"ExpiredAuthenticationToken":        {fencing.Unauthorized, "is this host's clock right?"},
+	"InvalidAuthenticationTokenTenant":  {fencing.Unauthorized, "the subscription and the identity belong to different directories"},
+	"ExpiredAuthenticationToken":        {fencing.Unauthorized, "check this host's clock"},
 	"NoRegisteredProviderFound":         {fencing.Misconfigured, versionAdvice},
 	"InvalidResourceType":               {fencing.Misconfigured, versionAdvice},
 	"InvalidApiVersionParameter":        {fencing.Misconfigured, versionAdvice},
@@ -93,7 +93,7 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 	if api.StatusCode == http.StatusTooManyRequests {
 		p.Kind = fencing.Busy
 		p.RetryAfter = max(p.RetryAfter, throttledFor)
-		p.Text += "; the subscription is asked too often, by whatever tool"
+		p.Text += "; the subscription has exceeded Azure's rate limit, which all its clients share"
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secret)
 	return p

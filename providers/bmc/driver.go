@@ -37,7 +37,7 @@ const (
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers whose BMC needs a vendor's own protocol", Identity: "serial number", PowerOff: true, PowerOn: true,
+	Machines: "servers whose BMC needs a vendor-specific driver", Identity: "serial number", PowerOff: true, PowerOn: true,
 	ToRead: "Redfish role ReadOnly", ToPowerOff: "Redfish role Operator",
 }
 
@@ -61,7 +61,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	// With this variable bmclib prints every request and answer, the log-in
 	// with its password included (S13).
 	if os.Getenv("DEBUG_BMCLIB") == "true" {
-		return nil, errors.New("the environment has DEBUG_BMCLIB=true, with which bmclib prints passwords; unset it")
+		return nil, errors.New("DEBUG_BMCLIB=true is set in the environment, which makes bmclib print passwords; unset it")
 	}
 	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
 }
@@ -142,7 +142,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 		case match == fencing.IdentityMismatch:
 			return problemf(fencing.WrongMachine, "%s; nothing was sent", why)
 		case match != fencing.IdentityProved && !m.AllowUnproved:
-			return problemf(fencing.Ambiguous, "nothing was sent: %s; of identities this driver tells only the serial number: configure the machine's, or use the driver redfish or ipmi", why)
+			return problemf(fencing.Ambiguous, "nothing was sent: %s; this driver identifies a machine only by its serial number: configure that, or use the redfish or ipmi driver", why)
 		}
 		if err := ctx.Err(); err != nil {
 			return err
@@ -185,7 +185,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 		defer cancel()
 	}
 	if err := ctx.Err(); err != nil {
-		return answer{}, problemf(fencing.TimedOut, "nothing was asked: %v", err)
+		return answer{}, problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
 	type result struct {
 		a   answer
@@ -197,7 +197,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 		var r result
 		defer func() {
 			if p := recover(); p != nil {
-				r.err = problemf(fencing.Failed, "bmclib panicked on what the controller sent (%T)", p)
+				r.err = problemf(fencing.Failed, "bmclib panicked on the BMC's response (%T)", p)
 			}
 			done <- r
 		}()
@@ -222,7 +222,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	if ctx.Err() == nil || r.err != nil {
 		return r.a, r.err
 	}
-	return answer{}, problemf(fencing.TimedOut, "no complete answer in time: %v; an answer that comes later is discarded", ctx.Err())
+	return answer{}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
 }
 
 // inOrder tries the configured drivers until one fits the controller.
@@ -239,7 +239,7 @@ func (d *driver) inOrder(ctx context.Context, try func(driver string, left int) 
 			break
 		}
 	}
-	return problemf(fencing.Failed, "none of the drivers fits this controller: %s", strings.Join(misfits, "; "))
+	return problemf(fencing.Failed, "none of the configured drivers supports this BMC: %s", strings.Join(misfits, "; "))
 }
 
 // newSession makes one driver of bmclib. Its client would make all nine, with what they import.

@@ -33,8 +33,8 @@ const (
 )
 
 var (
-	errTooMuch = errors.New("the controller sends too much")
-	errGivenUp = errors.New("given up after an earlier failure")
+	errTooMuch = errors.New("the BMC sent too much data")
+	errGivenUp = errors.New("aborted after an earlier failure")
 )
 
 // exchange is the network of one call. bmclib's drivers keep to no context, bound
@@ -82,7 +82,7 @@ func (x *exchange) client() *http.Client {
 			TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, // bmclib expects one; TLS is spoken by providers.HTTP
 			DialTLSContext:  func(context.Context, string, string) (net.Conn, error) { return x.dial() },
 			DialContext: func(context.Context, string, string) (net.Conn, error) {
-				return nil, errors.New("no connection without TLS")
+				return nil, errors.New("connections without TLS are not allowed")
 			},
 			DisableCompression: true,
 			IdleConnTimeout:    time.Second,
@@ -222,7 +222,7 @@ func isObject(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), 
 
 func noObject(path string) []byte {
 	b, _ := json.Marshal(map[string]any{"error": map[string]string{
-		"code": codeNoObject, "message": "GET " + path + ": the answer is no JSON object, but a web page, null, or nothing",
+		"code": codeNoObject, "message": "GET " + path + ": expected a JSON object, but got a web page, null or an empty response",
 	}}) // texts always encode
 	return b
 }

@@ -30,12 +30,12 @@ type options struct {
 
 // refusedDrivers are those of bmclib that cannot be used, with the reason.
 var refusedDrivers = map[string]string{
-	"ipmitool": "it starts a process for each question and takes any output for an answer; use the driver ipmi",
-	"IntelAMT": "it reports sleep and hibernation as off, keeps no deadline, and speaks plain HTTP",
+	"ipmitool": "it starts a process for each request and accepts any output as a valid response; use the ipmi driver",
+	"IntelAMT": "it reports sleep and hibernation as off, ignores deadlines, and uses plain HTTP",
 	// An absent number is 0 to it, and 0 is off.
-	"asrockrack": "it takes an answer without a power state, even {} or null, for off; use the driver redfish or ipmi",
+	"asrockrack": "it treats a response without a power state, even {} or null, as off; use the redfish or ipmi driver",
 	// It drops the HTTP client that it is given.
-	"supermicro": "it sends the password to any certificate, and a wrong one twice; use the driver redfish or ipmi",
+	"supermicro": "it sends the password without verifying the certificate, and sends a wrong password twice; use the redfish or ipmi driver",
 }
 
 func parseOptions(raw json.RawMessage) (options, error) {
@@ -44,24 +44,24 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, err
 	}
 	if len(o.Drivers) == 0 {
-		return o, fmt.Errorf("options.drivers: name at least one of %q; bmclib would otherwise log in with all of them at once", drivers)
+		return o, fmt.Errorf("options.drivers: list at least one of %q; otherwise bmclib would log in with all of them concurrently", drivers)
 	}
 	for i, name := range o.Drivers {
 		if reason, ok := refusedDrivers[name]; ok {
 			return o, fmt.Errorf("options.drivers[%d]: %s is not supported: %s", i, name, reason)
 		}
 		if !slices.Contains(drivers, name) {
-			return o, fmt.Errorf("options.drivers[%d]: %q is none of %q", i, name, drivers)
+			return o, fmt.Errorf("options.drivers[%d]: %q is not one of %q", i, name, drivers)
 		}
 		if slices.Contains(o.Drivers[:i], name) {
-			return o, fmt.Errorf("options.drivers[%d]: %s is there twice", i, name)
+			return o, fmt.Errorf("options.drivers[%d]: %s is listed twice", i, name)
 		}
 	}
 	if o.Port < 1 || o.Port > 65535 {
-		return o, fmt.Errorf("options.port: %d is no port", o.Port)
+		return o, fmt.Errorf("options.port: %d is not a valid port", o.Port)
 	}
 	if !slices.Contains([]string{"expected", "always", "never"}, o.Inventory) {
-		return o, fmt.Errorf(`options.inventory: %q is none of "expected", "always", "never"`, o.Inventory)
+		return o, fmt.Errorf(`options.inventory: %q is not one of "expected", "always", "never"`, o.Inventory)
 	}
 	return o, nil
 }
@@ -78,14 +78,14 @@ func (o options) endpoint(address string) (host, port string, err error) {
 	case strings.Contains(host, ":"):
 		host, port, err = net.SplitHostPort(host)
 		if err != nil {
-			return "", "", fmt.Errorf("%q is no host or host:port", address)
+			return "", "", fmt.Errorf("%q is not a valid host or host:port", address)
 		}
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", "", fmt.Errorf("%q has no usable port", address)
+		return "", "", fmt.Errorf("%q has an invalid port", address)
 	}
 	if host == "" || strings.ContainsAny(host, "/@ \t\r\n") || strings.Contains(host, ":") && net.ParseIP(host) == nil {
-		return "", "", fmt.Errorf("%q is no host or host:port", address)
+		return "", "", fmt.Errorf("%q is not a valid host or host:port", address)
 	}
 	return host, port, nil
 }
@@ -94,12 +94,12 @@ func (o options) endpoint(address string) (host, port string, err error) {
 func checkMachine(m providers.Machine) error {
 	switch {
 	case m.Credentials.Username == "" || m.Credentials.Password == "":
-		return problemf(fencing.Misconfigured, "the Secret has no user name or no password")
+		return problemf(fencing.Misconfigured, "the Secret is missing the username or the password")
 	case m.System != "":
 		// bmclib chooses by the system's Name, which vendors give to all alike,
 		// and anew for each question: serial number and power state could be those
 		// of two machines.
-		return problemf(fencing.Misconfigured, "system is set, and bmclib cannot tell systems behind one address apart; use the driver redfish")
+		return problemf(fencing.Misconfigured, "system is set, but bmclib cannot distinguish systems behind one address; use the redfish driver")
 	}
 	return nil
 }

@@ -31,9 +31,9 @@ func parseRefusal(e *common.Error) (fencing.FailureKind, string) {
 
 // advice is what a person can do about a failure, where its words do not say.
 var advice = map[fencing.FailureKind]string{
-	fencing.Unauthorized: "check name and password",
+	fencing.Unauthorized: "check the username and password",
 	fencing.Forbidden:    "the account lacks the privilege, or is locked",
-	fencing.NotFound:     "the controller may still build its inventory, or is not of this driver's kind",
-	fencing.Busy:         "it asks to come again later",
-	fencing.Malformed:    "nothing is concluded from it; read again, or use the driver redfish or ipmi",
+	fencing.NotFound:     "the BMC may still be building its inventory, or this driver may not support it",
+	fencing.Busy:         "the BMC is busy and requested a retry later",
+	fencing.Malformed:    "the reading is inconclusive; try again, or use the redfish or ipmi driver",
 }

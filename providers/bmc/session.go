@@ -88,7 +88,7 @@ func (s *session) close() {
 func (s *session) power(ctx context.Context, a *answer) error {
 	getter, ok := s.driver.(lib.PowerStateGetter)
 	if !ok {
-		return problemf(fencing.Failed, "bmclib's driver %s reads no power state", s.name)
+		return problemf(fencing.Failed, "bmclib's driver %s cannot read the power state", s.name)
 	}
 	word, err := getter.PowerStateGet(ctx)
 	a.done = s.now()
@@ -97,7 +97,7 @@ func (s *session) power(ctx context.Context, a *answer) error {
 	}
 	a.word, a.power = word, redfishapi.PowerState(word)
 	if a.power == fencing.Unknown {
-		return problemf(fencing.Malformed, "the power state is %q, which is none that is known", providers.CleanRaw(word))
+		return problemf(fencing.Malformed, "the power state %q is not recognized", providers.CleanRaw(word))
 	}
 	return nil
 }
@@ -113,7 +113,7 @@ func (s *session) command(ctx context.Context, a *answer, c command) error {
 	if err == nil && done {
 		return nil
 	}
-	refused := error(problemf(fencing.Failed, "the command was not accepted, and no reason given"))
+	refused := error(problemf(fencing.Failed, "the command was rejected without a reason"))
 	if err != nil {
 		refused = s.explain(ctx, c.op, err)
 	}

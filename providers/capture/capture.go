@@ -111,11 +111,11 @@ func Load(name string) (*Capture, error) {
 			return c, nil
 		}
 		if under.Over != filepath.Base(under.Over) {
-			return nil, fmt.Errorf("%s: over must name a file in the same folder", name)
+			return nil, fmt.Errorf("%s: \"over\" must name a file in the same directory", name)
 		}
 		name = filepath.Join(filepath.Dir(name), under.Over)
 	}
-	return nil, fmt.Errorf("%s: more than %d files lie over each other", name, most)
+	return nil, fmt.Errorf("%s: the chain of \"over\" references has more than %d files", name, most)
 }
 
 // stdin is the name that stands for the standard input.
@@ -136,10 +136,10 @@ func read(name string) (*Capture, error) {
 	d.DisallowUnknownFields()
 	c := &Capture{}
 	if err := d.Decode(c); err != nil {
-		return nil, fmt.Errorf("%s: is no capture: %w", name, err)
+		return nil, fmt.Errorf("%s: is not a capture file: %w", name, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, fmt.Errorf("%s: more follows after the capture", name)
+		return nil, fmt.Errorf("%s: unexpected data after the capture", name)
 	}
 	return c, nil
 }

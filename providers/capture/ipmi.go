@@ -91,7 +91,7 @@ func (e *ipmiEndpoint) answer(c types.Command) func(context.Context, *handlers.H
 func (a Answer) bytes() (types.CompletionCode, []byte, error) {
 	b, err := hex.DecodeString(strings.ReplaceAll(a.Text, " ", ""))
 	if err != nil || len(b) == 0 {
-		return types.CodeUnspecifiedError, nil, fmt.Errorf("%q is no completion code with data, as hexadecimal bytes", a.Text)
+		return types.CodeUnspecifiedError, nil, fmt.Errorf("%q is not a completion code followed by data, in hexadecimal bytes", a.Text)
 	}
 	return types.CompletionCode(b[0]), b[1:], nil
 }

@@ -41,7 +41,7 @@ type Played struct {
 func Play(ctx context.Context, c *Capture, drivers providers.Registry) (p Played, err error) {
 	factory := drivers[c.Driver]
 	if factory == nil {
-		return p, fmt.Errorf("there is no driver %q", c.Driver)
+		return p, fmt.Errorf("unknown driver %q", c.Driver)
 	}
 	e, err := open(c)
 	if err != nil {
@@ -82,7 +82,7 @@ func Drivers() []string { return slices.Sorted(maps.Keys(players)) }
 func open(c *Capture) (endpoint, error) {
 	player := players[c.Driver]
 	if player == nil {
-		return nil, fmt.Errorf("what the driver %s asks cannot be played; %s can", c.Driver, strings.Join(Drivers(), ", "))
+		return nil, fmt.Errorf("captures of the %s driver cannot be replayed; supported drivers: %s", c.Driver, strings.Join(Drivers(), ", "))
 	}
 	return player(c)
 }
@@ -92,22 +92,22 @@ func (r Right) Wrong(p Played) (wrong []string) {
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	got := p.Reading
 	if got.Power != r.Power {
-		add("the power state is %v, and %v is right", got.Power, r.Power)
+		add("the power state is %v, expected %v", got.Power, r.Power)
 	}
 	if p.Match != r.Identity {
-		add("the identity is %v, and %v is right", p.Match, r.Identity)
+		add("the identity is %v, expected %v", p.Match, r.Identity)
 	}
 	if got.Failure.Kind != r.Failure {
-		add("the failure is %v, and %v is right: %s", got.Failure.Kind, r.Failure, got.Failure.Message)
+		add("the failure is %v, expected %v: %s", got.Failure.Kind, r.Failure, got.Failure.Message)
 	}
 	if (got.Hints.Conflict != "") != r.Conflict {
 		add("the conflict is %q", got.Hints.Conflict)
 	}
 	if !strings.Contains(got.Failure.Message+got.Hints.Conflict, r.Says) {
-		add("the message does not name %s: %s", r.Says, got.Failure.Message+got.Hints.Conflict)
+		add("the message does not contain %s: %s", r.Says, got.Failure.Message+got.Hints.Conflict)
 	}
 	if r.Command != "" && (p.PowerOff != nil || !slices.Contains(p.Asked, r.Command)) {
-		add("the power-off did not ask %s: %v", r.Command, p.PowerOff)
+		add("the power-off did not send %s: %v", r.Command, p.PowerOff)
 	}
 	return wrong
 }

@@ -33,8 +33,8 @@ const (
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "whatever a ClusterLabs fence agent speaks to, such as the outlets of a PDU", Identity: "nothing: the address must be certain",
-	PowerOff: true, PowerOn: true, ToRead: "as the agent says", ToPowerOff: "as the agent says",
+	Machines: "any device with a ClusterLabs fence agent, such as PDU outlets", Identity: "none: you must verify the address",
+	PowerOff: true, PowerOn: true, ToRead: "depends on the agent", ToPowerOff: "depends on the agent",
 }
 
 type driver struct {
@@ -55,7 +55,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure {
-		return nil, errors.New("tls: an agent verifies certificates by itself, or not, as its parameters say (ssl_secure, ssl_insecure). Remove it")
+		return nil, errors.New("tls: does not apply to fence agents, whose own parameters control certificate verification (ssl_secure, ssl_insecure). Remove it")
 	}
 	d := &driver{front: providers.Front{Provider: s.Name, Driver: name + "/" + o.Agent, Now: s.Now}, opts: o, runner: newRunner(s.Now)}
 	if _, err := os.Stat(d.path()); err != nil {
@@ -104,13 +104,13 @@ func trustworthy(path string) error {
 		st, err := os.Stat(p)
 		switch {
 		case errors.Is(err, os.ErrNotExist):
-			return providers.Refusedf(fencing.Misconfigured, "%s is not there: use the image with fence agents, or install the package fence-agents", p)
+			return providers.Refusedf(fencing.Misconfigured, "%s does not exist: use the image with fence agents, or install the fence-agents package", p)
 		case err != nil:
 			return providers.Refusedf(fencing.Misconfigured, "%v", err)
 		case p == path && (!st.Mode().IsRegular() || st.Mode().Perm()&0o111 == 0):
-			return providers.Refusedf(fencing.Misconfigured, "%s is no program", p)
+			return providers.Refusedf(fencing.Misconfigured, "%s is not an executable file", p)
 		case st.Mode().Perm()&0o022 != 0 && st.Mode()&os.ModeSticky == 0:
-			return providers.Refusedf(fencing.Misconfigured, "%s can be changed by others than its owner (chmod go-w), and it would get the password", p)
+			return providers.Refusedf(fencing.Misconfigured, "%s is writable by users other than its owner, who could steal the password; run chmod go-w on it", p)
 		}
 	}
 	return nil
@@ -172,7 +172,7 @@ func (d *driver) confirm(ctx context.Context, m providers.Machine, plug string) 
 	case out.code != 0:
 		return explain(out, m.Credentials)
 	case !listed(out.stdout, plug, string(d.opts.Parameters["switch"])):
-		return providers.Refusedf(fencing.NotFound, "the agent calls plug %q off, and does not list it: correct the machine's system. Not found is not off", plug)
+		return providers.Refusedf(fencing.NotFound, "the agent reports plug %q as off, but does not list that plug: correct the machine's system. Not found does not mean powered off", plug)
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	defer cancel()
 	// S3, S5: an agent tells nothing by which the machine could be known.
 	if _, why := m.Expected.Match(fencing.Identity{}); !m.AllowUnproved {
-		return d.front.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent proves no identity: allow that for this way (supply or allowUnproved), if the address is certain", why))
+		return d.front.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent cannot prove identity. If you have verified the address, set supply or allowUnproved for this path", why))
 	}
 	var err error
 	for _, plug := range plugs(m) {
@@ -208,7 +208,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	}
 	p := providers.ProblemOf(err)
 	if !p.Refused {
-		p.Text += "; the command may have been carried out all the same: only readings can tell"
+		p.Text += "; the command may still have been executed: only later readings can confirm it"
 	}
 	return d.front.Fail(m, op, p)
 }
@@ -232,6 +232,6 @@ func (d *driver) Audit(context.Context, providers.Machine) ([]providers.Weakness
 		return nil, nil
 	}
 	w := providers.Unverified
-	w.Remedy = "leave out the parameter ssl_insecure, and add the device's CA to the image's certificates"
+	w.Remedy = "remove the ssl_insecure parameter, and add the device's CA to the image's certificates"
 	return []providers.Weakness{w}, nil
 }

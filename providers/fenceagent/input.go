@@ -38,7 +38,7 @@ func (d *driver) input(meta *metadata, m providers.Machine, plug, action string)
 		host, port := splitPort(m.Address)
 		add(p, host)
 		if port != "" && meta.find("ipport") == nil {
-			return nil, providers.Refusedf(fencing.Misconfigured, "the address has a port, and %s takes none", d.opts.Agent)
+			return nil, providers.Refusedf(fencing.Misconfigured, "the address has a port, but %s does not accept one", d.opts.Agent)
 		}
 		add(meta.find("ipport"), port)
 	}
@@ -69,12 +69,12 @@ func join(lines [][2]string) ([]byte, error) {
 	var b strings.Builder
 	for _, l := range lines {
 		if strings.ContainsFunc(l[1], unicode.IsControl) {
-			return nil, providers.Refusedf(fencing.Misconfigured, "what is given as %s holds a line break or another control character", l[0])
+			return nil, providers.Refusedf(fencing.Misconfigured, "the value of %s contains a line break or another control character", l[0])
 		}
 		fmt.Fprintf(&b, "%s=%s\n", l[0], quoted(l[1]))
 	}
 	if b.Len() > maxInput {
-		return nil, providers.Refusedf(fencing.Misconfigured, "the parameters have more than %d bytes", maxInput)
+		return nil, providers.Refusedf(fencing.Misconfigured, "the parameters exceed %d bytes", maxInput)
 	}
 	return []byte(b.String()), nil
 }
@@ -105,15 +105,15 @@ func checkMachine(meta *metadata, m providers.Machine) error {
 	case m.Address == "":
 		return providers.Refusedf(fencing.Misconfigured, "the address is empty")
 	case m.Fingerprint != "":
-		return providers.Refusedf(fencing.Misconfigured, "a certificate fingerprint is set, which fence agents cannot compare; remove it")
+		return providers.Refusedf(fencing.Misconfigured, "a certificate fingerprint is set, but fence agents cannot verify fingerprints; remove it")
 	case m.System != "" && meta.address() == nil:
-		return providers.Refusedf(fencing.Misconfigured, "system is set, but for this agent the address alone names the machine")
+		return providers.Refusedf(fencing.Misconfigured, "system is set, but this agent identifies the machine by its address alone; remove system")
 	case m.System != "" && meta.single():
-		return providers.Refusedf(fencing.Misconfigured, "system is set, but a device of this agent has one machine only; remove it")
+		return providers.Refusedf(fencing.Misconfigured, "system is set, but this agent's devices control only one machine; remove it")
 	case m.System == "" && !meta.single() && meta.address() != nil && meta.plug().Required == "1":
-		return providers.Refusedf(fencing.Misconfigured, "the machine has no system: it must name the machine's plug, or several as 3%s4", plugSeparator)
+		return providers.Refusedf(fencing.Misconfigured, "system is not set: set it to the machine's plug, or to several plugs such as 3%s4", plugSeparator)
 	case m.System != "" && slices.Contains(plugs(m), ""):
-		return providers.Refusedf(fencing.Misconfigured, "system has an empty plug between its commas")
+		return providers.Refusedf(fencing.Misconfigured, "system has an empty entry in its list of plugs")
 	}
 	return nil
 }

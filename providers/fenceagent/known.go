@@ -15,8 +15,8 @@ var never = map[string]string{
 	"fence_brocade":             cutOff,
 	"fence_cisco_mds":           cutOff,
 	"fence_compute":             givenUp,
-	"fence_crosslink":           "it calls a machine off that answers no ping",
-	"fence_dummy":               "it switches nothing",
+	"fence_crosslink":           "it reports a machine as off if the machine does not respond to ping",
+	"fence_dummy":               "it does not control any real device",
 	"fence_evacuate":            givenUp,
 	"fence_heuristics_ping":     mute,
 	"fence_heuristics_resource": mute,
@@ -27,24 +27,24 @@ var never = map[string]string{
 	"fence_ovh_cloud_rest":      rescued,
 	"fence_rcd_serial":          mute,
 	"fence_sanbox2":             cutOff,
-	"fence_sbd":                 "it leaves a message to the node, and calls it off while nobody knows whether it was read",
+	"fence_sbd":                 "it leaves a message for the node and reports it as off without knowing whether the message was read",
 	"fence_scsi":                cutOff,
 }
 
 const (
-	mute    = "it reads no power state"
+	mute    = "it does not read a power state"
 	cutOff  = "it cuts the machine off from its storage or network, and leaves it running"
-	givenUp = "it reads whether Nova has given the host up, not whether it is off"
-	rescued = "its off starts another operating system on the machine"
+	givenUp = "it reads whether Nova has marked the host as down, not whether the host is off"
+	rescued = "its off action boots another operating system on the machine"
 
-	notOn      = "everything that is not on"
-	hibernated = "a machine that is hibernated"
+	notOn      = "every state other than on"
+	hibernated = "a hibernated machine"
 )
 
 // loose lists agents that also call off what may still write, or may wake with its old memory (S12).
 var loose = map[string]string{
 	"fence_aliyun":        hibernated,
-	"fence_amt":           "a machine that sleeps",
+	"fence_amt":           "a sleeping machine",
 	"fence_aws":           hibernated,
 	"fence_azure_arm":     hibernated,
 	"fence_cisco_ucs":     "a server whose power state is unknown",
@@ -56,22 +56,22 @@ var loose = map[string]string{
 	"fence_ilo4_ssh":      notOn,
 	"fence_ilo5_ssh":      notOn,
 	"fence_kubevirt":      "a virtual machine whose instance is not found",
-	"fence_lpar":          "a partition in the state Error",
+	"fence_lpar":          "a partition in the Error state",
 	"fence_nova":          notOn,
-	"fence_nutanix_ahv":   "a virtual machine that is paused",
-	"fence_openstack":     "a server that was evacuated, and may still run on the host that it had",
-	"fence_ovm":           "a virtual machine that is suspended",
+	"fence_nutanix_ahv":   "a paused virtual machine",
+	"fence_openstack":     "an evacuated server that may still be running on its previous host",
+	"fence_ovm":           "a suspended virtual machine",
 	"fence_pve":           hibernated,
 	"fence_rhevm":         "a virtual machine without a status",
 	"fence_skalar":        "a virtual machine that is suspended, or whose host is offline",
 	"fence_vbox":          notOn,
 	"fence_virsh":         "a domain that is shutting down or suspended",
-	"fence_virt":          "a domain that the host does not have, or that is saved",
+	"fence_virt":          "a domain that is saved or is not on the host",
 	"fence_vmware":        "a virtual machine that is suspended or not found",
-	"fence_vmware_rest":   "a virtual machine that is suspended",
-	"fence_vmware_soap":   "a virtual machine that is suspended",
-	"fence_vmware_vcloud": "a virtual machine that is suspended",
-	"fence_xvm":           "a domain that the host does not have, or that is saved",
+	"fence_vmware_rest":   "a suspended virtual machine",
+	"fence_vmware_soap":   "a suspended virtual machine",
+	"fence_vmware_vcloud": "a suspended virtual machine",
+	"fence_xvm":           "a domain that is saved or is not on the host",
 	"fence_zvmip":         "a guest that is not found",
 }
 
@@ -82,7 +82,7 @@ func judge(o options) error {
 		return fmt.Errorf("options.agent: %s cannot prove that a machine is off: %s", o.Agent, why)
 	}
 	if also, ok := loose[o.Agent]; ok && !o.AcceptLooseOff {
-		return fmt.Errorf("options.agent: %s also calls off %s. Use another driver or agent; or take its word all the same with options.acceptLooseOff: true", o.Agent, also)
+		return fmt.Errorf("options.agent: %s also reports Off for %s. Use another driver or agent, or accept the risk with options.acceptLooseOff: true", o.Agent, also)
 	}
 	return nil
 }

@@ -38,10 +38,10 @@ type parameter struct {
 func parseMetadata(o outcome) (*metadata, error) {
 	m := &metadata{}
 	if o.code != 0 {
-		return nil, providers.Refusedf(fencing.Misconfigured, "the agent does not say which parameters it has: exit code %d: %s", o.code, lastWords(o.stderr))
+		return nil, providers.Refusedf(fencing.Misconfigured, "the agent failed to print its metadata: exit code %d: %s", o.code, lastWords(o.stderr))
 	}
 	if err := xml.Unmarshal([]byte(o.stdout), m); err != nil {
-		return nil, providers.Refusedf(fencing.Misconfigured, "what the agent says of its parameters is no metadata: %v", err)
+		return nil, providers.Refusedf(fencing.Misconfigured, "the agent's metadata is not valid XML: %v", err)
 	}
 	return m, nil
 }
@@ -94,9 +94,9 @@ func (m *metadata) fabric() bool {
 func (m *metadata) check(o options) error {
 	switch {
 	case !m.has("status") || !m.has("off"):
-		return optionf("options.agent: %s has no action status or off, so it cannot prove that a machine is off", o.Agent)
+		return optionf("options.agent: %s lacks the status or off action, so it cannot prove that a machine is off", o.Agent)
 	case m.fabric():
-		return optionf("options.agent: %s cuts a machine off from its storage or network, and leaves it running: that is not off", o.Agent)
+		return optionf("options.agent: %s only cuts a machine off from its storage or network and leaves it running, so it cannot prove that the machine is off", o.Agent)
 	}
 	for key, v := range o.Parameters {
 		p := m.find(key)
@@ -118,7 +118,7 @@ func (m *metadata) check(o options) error {
 			continue
 		}
 		if _, ok := o.Parameters[key]; !ok {
-			return optionf("options.parameters.%s: is missing, and %s needs it", key, o.Agent)
+			return optionf("options.parameters.%s: is missing, but %s requires it", key, o.Agent)
 		}
 	}
 	return nil

@@ -46,7 +46,7 @@ func (v *value) UnmarshalJSON(data []byte) error {
 	case bytes.ContainsAny(data[:1], "-0123456789"):
 		*v = value(data)
 	default:
-		return errors.New("a parameter must be text, a number, true or false")
+		return errors.New("a parameter must be a string, a number, true or false")
 	}
 	return nil
 }
@@ -95,7 +95,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	o.Parameters = parameters
 	for i, key := range o.PasswordAs {
 		if !parameterForm.MatchString(key) || taken[plain(key)] != "" && !secret(plain(key)) {
-			return o, fmt.Errorf("options.passwordAs[%d]: is no parameter that takes a password", i)
+			return o, fmt.Errorf("options.passwordAs[%d]: is not a parameter that takes a password", i)
 		}
 		o.PasswordAs[i] = plain(key)
 	}
@@ -107,12 +107,12 @@ func plain(key string) string { return strings.ReplaceAll(key, "-", "_") }
 
 // Why a parameter may not be set.
 const (
-	byDriver   = "nodefence sets it itself"
+	byDriver   = "nodefence sets this parameter itself"
 	byMachine  = "it comes from the machine's address and system"
-	bySecret   = "passwords do not belong here: put it into the Secret, and name the parameter in options.passwordAs"
-	writesDown = "it makes the agent write passwords down"
-	runs       = "it would run a program of this file's choice: only agents are run, and what the image has for them"
-	notOff     = "what is not found, or has lost its network, is not off"
+	bySecret   = "do not put passwords here: store the password in the Secret, and list the parameter in options.passwordAs"
+	writesDown = "it makes the agent log passwords"
+	runs       = "it would let the configuration run an arbitrary program; only agents and their helper programs in the image may run"
+	notOff     = "a machine that is missing or has lost its network is not necessarily off"
 )
 
 var taken = map[string]string{
@@ -134,7 +134,7 @@ func secret(key string) bool {
 
 func checkParameter(key string, v value) error {
 	if !parameterForm.MatchString(key) {
-		return errors.New("options.parameters: a name has letters, digits, hyphens and underscores")
+		return errors.New("options.parameters: names may contain only letters, digits, hyphens and underscores")
 	}
 	why := taken[plain(key)]
 	switch {
@@ -144,7 +144,7 @@ func checkParameter(key string, v value) error {
 	case secret(key):
 		why = bySecret
 	case strings.ContainsFunc(string(v), unicode.IsControl):
-		why = "the value holds a line break or another control character"
+		why = "the value contains a line break or another control character"
 	}
 	if why != "" {
 		return fmt.Errorf("options.parameters.%s: %s", key, why)

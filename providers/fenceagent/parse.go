@@ -31,7 +31,7 @@ func powerOf(o outcome, c providers.Credentials) (fencing.PowerState, error) {
 	case o.code == codeOff && word == "OFF;":
 		return fencing.Off, nil
 	}
-	return fencing.Unknown, providers.Refusedf(fencing.Malformed, "the agent ended with code %d, and did not say the state that belongs to it (Status: ON with 0, Status: OFF with 2): %s", o.code, hide(lastWords(o.stderr), c))
+	return fencing.Unknown, providers.Refusedf(fencing.Malformed, "the agent exited with code %d without the matching status line (Status: ON for 0, Status: OFF for 2): %s", o.code, hide(lastWords(o.stderr), c))
 }
 
 // absent are what net-snmp's tools say of a table that the device does not have (snmpwalk(1)).
@@ -63,18 +63,18 @@ var known = []struct {
 	kind   fencing.FailureKind
 	words  string
 }{
-	{"Unable to connect/login to fencing device", fencing.Unreachable, "the agent could not connect, or was not let in: look at the address, the port, the user name and the password"},
+	{"Unable to connect/login to fencing device", fencing.Unreachable, "the agent could not connect or log in: check the address, port, username and password"},
 	{"Connection lost", fencing.Unreachable, "the device closed the connection"},
-	{"Connection timed out", fencing.TimedOut, "the device did not answer the agent in time"},
-	{"Failed: Timed out waiting to power OFF", fencing.Failed, "the agent has given the command, and the device does not show the machine off"},
-	{"Failed: Timed out waiting to power ON", fencing.Failed, "the agent has given the command, and the device does not show the machine on"},
-	{"Failed: Unable to obtain correct plug status", fencing.Failed, "the agent could not read the state: the device may be out of reach, have refused the password, or not have this plug"},
-	{"Failed: Either unable to obtain correct plug status", fencing.Failed, "the agent could not read the state: wrong partition, or wrong parameter hmc_version"},
-	{"Failed: You have to set login name", fencing.Misconfigured, "the agent needs a user name: give the provider credentials"},
-	{"Failed: You have to set login password", fencing.Misconfigured, "the agent needs a password: give the provider credentials"},
-	{"Failed: You have to enter password", fencing.Misconfigured, "the agent needs a password: give the provider credentials"},
-	{"Failed: The user does not have the correct privileges", fencing.Forbidden, "the account may not do this"},
-	{"Failed: Can not find VM UUID", fencing.NotFound, "the device has no machine of that name: correct the machine's system. Not found is not off"},
+	{"Connection timed out", fencing.TimedOut, "the device did not respond to the agent in time"},
+	{"Failed: Timed out waiting to power OFF", fencing.Failed, "the agent sent the command, but the device does not report the machine as off"},
+	{"Failed: Timed out waiting to power ON", fencing.Failed, "the agent sent the command, but the device does not report the machine as on"},
+	{"Failed: Unable to obtain correct plug status", fencing.Failed, "the agent could not read the state: the device may be unreachable, may have rejected the password, or may not have this plug"},
+	{"Failed: Either unable to obtain correct plug status", fencing.Failed, "the agent could not read the state: check the partition and the hmc_version parameter"},
+	{"Failed: You have to set login name", fencing.Misconfigured, "the agent needs a username: configure credentials for the provider"},
+	{"Failed: You have to set login password", fencing.Misconfigured, "the agent needs a password: configure credentials for the provider"},
+	{"Failed: You have to enter password", fencing.Misconfigured, "the agent needs a password: configure credentials for the provider"},
+	{"Failed: The user does not have the correct privileges", fencing.Forbidden, "the account lacks the required privileges"},
+	{"Failed: Can not find VM UUID", fencing.NotFound, "the device has no machine with that name: correct the machine's system. Not found does not mean powered off"},
 	{"Ipmitool not found", fencing.Misconfigured, "ipmitool is not installed: use the image with fence agents"},
 	{"Unable to run", fencing.Misconfigured, "a program that the agent needs is not installed"},
 }
@@ -88,7 +88,7 @@ func explain(o outcome, c providers.Credentials) *providers.Problem {
 		}
 	}
 	if words == "" {
-		words = "it does not say why"
+		words = "no error message"
 	}
 	return providers.Problemf(fencing.Failed, "the agent failed with exit code %d: %s", o.code, hide(words, c))
 }

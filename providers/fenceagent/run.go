@@ -40,7 +40,7 @@ type outcome struct {
 	askedAt        time.Time
 }
 
-var errFlood = errors.New("the agent writes without end")
+var errFlood = errors.New("the agent produced too much output")
 
 // run starts an agent with its input, and returns when it and all that it has started are gone.
 func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, error) {
@@ -48,11 +48,11 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	case r.free <- struct{}{}:
 		defer func() { <-r.free }()
 	case <-ctx.Done():
-		return outcome{}, providers.Refusedf(fencing.TimedOut, "%d agents run already, and none ended before the deadline", mostAgents)
+		return outcome{}, providers.Refusedf(fencing.TimedOut, "%d agents are already running, and none finished before the deadline", mostAgents)
 	}
 	stdin, err := filled(input)
 	if err != nil {
-		return outcome{}, providers.Refusedf(fencing.Failed, "no pipe for the agent: %v", err)
+		return outcome{}, providers.Refusedf(fencing.Failed, "cannot create a pipe for the agent: %v", err)
 	}
 	defer func() { _ = stdin.Close() }()
 	inner, cancel := context.WithCancelCause(ctx)
@@ -74,7 +74,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	out := outcome{askedAt: r.now()}
 	if err := cmd.Start(); err != nil {
 		if ctx.Err() != nil {
-			return out, providers.Refusedf(fencing.TimedOut, "nothing was asked: %v", ctx.Err())
+			return out, providers.Refusedf(fencing.TimedOut, "nothing was sent: %v", ctx.Err())
 		}
 		return out, providers.Refusedf(fencing.Misconfigured, "the agent cannot be started: %v", err)
 	}
@@ -83,11 +83,11 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	out.code, out.stdout, out.stderr = cmd.ProcessState.ExitCode(), stdout.text.String(), stderr.text.String()
 	switch {
 	case stdout.total > mostOutput, stderr.total > mostOutput:
-		return out, providers.Problemf(fencing.Malformed, "the agent wrote more than %d bytes, and was ended", mostOutput)
+		return out, providers.Problemf(fencing.Malformed, "the agent wrote more than %d bytes and was killed", mostOutput)
 	case ctx.Err() != nil:
-		return out, providers.Problemf(fencing.TimedOut, "the agent gave no answer within the deadline, and was ended")
+		return out, providers.Problemf(fencing.TimedOut, "the agent did not respond within the deadline and was killed")
 	case out.code < 0:
-		return out, providers.Problemf(fencing.Failed, "the agent was ended by a signal: %s", cmd.ProcessState)
+		return out, providers.Problemf(fencing.Failed, "the agent was killed by a signal: %s", cmd.ProcessState)
 	}
 	return out, nil
 }

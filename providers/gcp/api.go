@@ -70,7 +70,7 @@ func (a *api) get(ctx context.Context, z zone, name string) (instance, error) {
 		return instance{}, a.failed(ctx, what, err, z)
 	}
 	if !z.has(r, name) {
-		return instance{}, providers.Problemf(fencing.Malformed, "%s: the answer is about %q, and not about the instance that was asked for", what, r.SelfLink)
+		return instance{}, providers.Problemf(fencing.Malformed, "%s: the response describes %q instead of the requested instance", what, r.SelfLink)
 	}
 	out := parseInstance(r)
 	out.askedAt, out.answeredAt = at, a.rest.now()
@@ -106,10 +106,10 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 		}
 		for _, r := range part.Items {
 			if !z.has(r, r.Name) {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the answer has an instance that is not in the zone", what)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes an instance from another zone", what)
 			}
 			if _, twice := out[r.Name]; twice {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the answer has %s twice", what, r.Name)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", what, r.Name)
 			}
 			one := parseInstance(r)
 			one.askedAt, one.answeredAt = first, a.rest.now()
@@ -120,7 +120,7 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 		}
 		query.Set("pageToken", part.Next)
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the answer does not end after %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
 }
 
 // stop stops an instance. Google signals its operating system and, a short time later, ends it

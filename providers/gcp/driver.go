@@ -24,7 +24,7 @@ const name = "gcp"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "Google Compute Engine instances, as in GKE", Identity: "project, zone, name and numeric ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
+	Machines: "Google Compute Engine instances, including GKE", Identity: "project, zone, name and numeric ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "compute.instances.get, compute.instances.list", ToPowerOff: "compute.instances.stop, compute.instances.start",
 }
 
@@ -41,7 +41,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	if s.TLS.Fingerprint != "" {
-		return nil, errors.New("tls.fingerprint: the log-in and the API have different certificates: give tls.caFile")
+		return nil, errors.New("tls.fingerprint: cannot be used, because the login service and the API have different certificates: set tls.caFile")
 	}
 	cfg, err := s.TLS.Config(providers.Machine{})
 	if err != nil {
@@ -121,7 +121,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + stopPermission}
 }
 
-const localSSDWords = "it has a local SSD, and Google stops such an instance only for who decides whether to discard its data: stop it by hand"
+const localSSDWords = "it has a local SSD, and stopping it requires a decision on whether to discard that data: stop it manually"
 
 // PowerOff stops the instance. It never deletes one.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {

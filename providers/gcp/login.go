@@ -83,15 +83,15 @@ func (l *login) find(ctx context.Context) (*auth.Credentials, error) {
 		Email string `json:"client_email"`
 	}
 	if json.Unmarshal([]byte(l.key), &file) != nil || file.Email == "" {
-		return nil, providers.Problemf(fencing.Misconfigured, "the password is no key file of a service account: give the JSON file as it was downloaded")
+		return nil, providers.Problemf(fencing.Misconfigured, "the password is not a service account key file: use the JSON file exactly as downloaded")
 	}
 	if file.Email != l.user {
-		return nil, providers.Problemf(fencing.Misconfigured, "the key file belongs to another service account than the username says")
+		return nil, providers.Problemf(fencing.Misconfigured, "the key file belongs to a different service account than the username")
 	}
 	creds, err := credentials.NewCredentialsFromJSON(credentials.ServiceAccount, []byte(l.key), opts)
 	if err != nil {
 		// The error may quote the file.
-		return nil, providers.Problemf(fencing.Misconfigured, "the key file of the service account cannot be used: download a new one")
+		return nil, providers.Problemf(fencing.Misconfigured, "the service account key file is unusable: download a new one")
 	}
 	return creds, nil
 }
@@ -111,7 +111,7 @@ func ambient(ctx context.Context, opts *credentials.DetectOptions) (*auth.Creden
 	select {
 	case r := <-done:
 		if r.err != nil {
-			return nil, providers.Problemf(fencing.Unauthorized, "there are no Google credentials: give the pod's ServiceAccount a workload identity, or the provider a Secret: %v", r.err)
+			return nil, providers.Problemf(fencing.Unauthorized, "no Google credentials found: assign a workload identity to the pod's ServiceAccount, or configure a Secret for the provider: %v", r.err)
 		}
 		return r.creds, nil
 	case <-ctx.Done():
@@ -138,5 +138,5 @@ func noToken(err error, key string) *providers.Problem {
 	if json.Unmarshal(answer.Body, &said) == nil && said.Code != "" {
 		words = said.Code + ": " + said.Description
 	}
-	return providers.Problemf(kind, "Google refuses the log-in: %s", providers.WithoutSecrets(words, key))
+	return providers.Problemf(kind, "Google rejected the login: %s", providers.WithoutSecrets(words, key))
 }

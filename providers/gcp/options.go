@@ -41,7 +41,7 @@ type place struct{ project, zone, name string }
 // of sovereign clouds to one, too; the zones of these begin with u- (u-france-east1-a).
 var addressForm = regexp.MustCompile(`^gce://((?:[a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9])/((?:u-)?[a-z]+-[a-z]+[0-9]+-[a-z0-9]+)/([a-z](?:[a-z0-9-]{0,61}[a-z0-9])?)$`)
 
-var errAddress = errors.New("the address names no instance: give gce://PROJECT/ZONE/NAME, as in a Node's spec.providerID")
+var errAddress = errors.New("the address does not name an instance: use gce://PROJECT/ZONE/NAME, as in a Node's spec.providerID")
 
 // parseAddress reads Machine.Address.
 func parseAddress(address string) (place, error) {
@@ -65,7 +65,7 @@ func locate(m providers.Machine) (place, error) {
 	case shared != nil:
 		return p, shared
 	case (m.Credentials.Username == "") != (m.Credentials.Password == ""):
-		return p, providers.Problemf(fencing.Misconfigured, "the credentials lack the service account's e-mail address (username) or its key file (password)")
+		return p, providers.Problemf(fencing.Misconfigured, "the credentials are missing the service account's email address (username) or its key file (password)")
 	}
 	return p, nil
 }

@@ -70,11 +70,11 @@ func (i instance) doubt() error {
 	}
 	switch i.status {
 	case "":
-		return providers.Problemf(fencing.Malformed, "the answer has no status of %s", i.name)
+		return providers.Problemf(fencing.Malformed, "the response has no status for %s", i.name)
 	case "REPAIRING":
-		return providers.Problemf(fencing.Busy, "Google is repairing %s or its host (REPAIRING), and does not say whether it runs", i.name)
+		return providers.Problemf(fencing.Busy, "Google is repairing %s or its host (REPAIRING) and does not report whether it is running", i.name)
 	}
-	return providers.Problemf(fencing.Malformed, "%s has the status %q, which is not known; update nodefence", i.name, i.status)
+	return providers.Problemf(fencing.Malformed, "%s has the unrecognized status %q; update nodefence", i.name, i.status)
 }
 
 // said is all that counts for a reading.
@@ -112,7 +112,7 @@ func (i instance) raw() string {
 		words = append(words, "a Spot VM")
 	}
 	if i.restartsByItself {
-		words = append(words, "restarts automatically after a failure of its host")
+		words = append(words, "restarts automatically after a host failure")
 	}
 	return strings.Join(words, ", ")
 }

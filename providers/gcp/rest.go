@@ -136,7 +136,7 @@ func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time
 // quotas are for a minute.
 const throttledFor = 10 * time.Second
 
-const notFoundAdvice = "is the address right? An instance that was deleted is forgotten at once. Not found is not off"
+const notFoundAdvice = "check the address. Google stops listing a deleted instance immediately. Not found does not mean powered off"
 
 // statuses say what an HTTP status means, with what to do
 // (https://cloud.google.com/compute/docs/troubleshooting/troubleshooting-api-errors).
@@ -144,11 +144,11 @@ var statuses = map[int]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	http.StatusUnauthorized:       {fencing.Unauthorized, "correct the credentials, or this host's clock"},
-	http.StatusForbidden:          {fencing.Forbidden, "give the account a role with this permission; docs/providers/gcp.md has one"},
+	http.StatusUnauthorized:       {fencing.Unauthorized, "check the credentials and this host's clock"},
+	http.StatusForbidden:          {fencing.Forbidden, "grant the account a role with this permission; see docs/providers/gcp.md"},
 	http.StatusNotFound:           {fencing.NotFound, notFoundAdvice},
-	http.StatusTooManyRequests:    {fencing.Busy, "the project is asked too often, by whatever tool"},
-	http.StatusServiceUnavailable: {fencing.Busy, "it passes"},
+	http.StatusTooManyRequests:    {fencing.Busy, "the project has exceeded Google's rate limit, which all its clients share"},
+	http.StatusServiceUnavailable: {fencing.Busy, "this is temporary"},
 }
 
 // throttling are reasons that come with the status 403.
@@ -160,7 +160,7 @@ func refused(resp *http.Response, text []byte, now time.Time) *providers.Problem
 	var said refusal
 	if json.Unmarshal(text, &said) != nil || said.Error.Message == "" {
 		// A page of a proxy says nothing about an instance.
-		p.Text += ", in words that are not those of Google's API"
+		p.Text += ", with a body that is not a Google API error"
 		return p
 	}
 	status := resp.StatusCode

@@ -66,7 +66,7 @@ func (c *cloud) call(ctx context.Context, who providers.Credentials, method, pat
 	r, err := client.NewRequest(ctx, method, path, nil)
 	if err != nil {
 		// The SDK says only that the token cannot be sent.
-		return nil, asked, providers.Problemf(fencing.Misconfigured, "the API token (password) has characters that no token has")
+		return nil, asked, providers.Problemf(fencing.Misconfigured, "the API token (password) contains invalid characters")
 	}
 	resp, err := client.Do(r, into)
 	if err == nil && resp.StatusCode >= 300 {
@@ -104,7 +104,7 @@ func (c *cloud) servers(ctx context.Context, who providers.Credentials, ids []in
 		case err != nil:
 			return nil, err
 		case resp.Meta.Pagination == nil:
-			return nil, providers.Problemf(fencing.Malformed, "GET /servers: the answer has no page numbers: a proxy answers, and not Hetzner")
+			return nil, providers.Problemf(fencing.Malformed, "GET /servers: the response has no pagination data, so it came from a proxy and not from Hetzner")
 		}
 		for _, s := range out.Servers {
 			s.askedAt, s.answeredAt = asked, c.now()
@@ -116,7 +116,7 @@ func (c *cloud) servers(ctx context.Context, who providers.Credentials, ids []in
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "GET /servers: the answer does not end after %d pages", mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "GET /servers: the response has more than %d pages", mostPages)
 }
 
 func (c *cloud) server(ctx context.Context, who providers.Credentials, id int64) (map[int64]server, error) {
@@ -132,7 +132,7 @@ func (c *cloud) server(ctx context.Context, who providers.Credentials, id int64)
 	case err != nil:
 		return nil, err
 	case s.ID != id:
-		return nil, providers.Problemf(fencing.Malformed, "GET /servers/%d: the answer is about another server, or none: a proxy answers, and not Hetzner", id)
+		return nil, providers.Problemf(fencing.Malformed, "GET /servers/%d: the response does not describe this server, so it came from a proxy and not from Hetzner", id)
 	}
 	return map[int64]server{id: s}, nil
 }

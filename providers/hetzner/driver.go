@@ -26,8 +26,8 @@ const name = "hetzner"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers of Hetzner Cloud; dedicated ones are only read", Identity: "server ID", PowerOff: true, PowerOn: true, Batch: true,
-	ToRead: "an API token with the permission Read", ToPowerOff: "an API token with the permission Read & Write",
+	Machines: "Hetzner Cloud servers; dedicated servers are read-only", Identity: "server ID", PowerOff: true, PowerOn: true, Batch: true,
+	ToRead: "an API token with Read permission", ToPowerOff: "an API token with Read & Write permission",
 }
 
 type driver struct {
@@ -123,7 +123,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 
 // dedicatedWords say why a dedicated server is left alone: cutting its power without ever
 // being able to prove it would stop its workloads, and free nothing.
-const dedicatedWords = "it is a dedicated server, and Robot cannot prove afterwards that it is off"
+const dedicatedWords = "it is a dedicated server, and Hetzner Robot cannot prove that it is off after a power-off"
 
 // PowerOff cuts the power of a cloud server.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -146,7 +146,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 				Send: func(ctx context.Context) error { return d.cloud.act(ctx, m.Credentials, p.id, action) },
 			}
 			if p.dedicated {
-				t.Against = providers.Problemf(fencing.Failed, "%s; do it by hand, and confirm it", dedicatedWords)
+				t.Against = providers.Problemf(fencing.Failed, "%s; power it off manually, verify that it is off, then run nodefence confirm-off", dedicatedWords)
 			}
 			return t, err
 		})

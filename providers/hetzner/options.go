@@ -61,7 +61,7 @@ var addressForm = regexp.MustCompile(`^(hcloud://|hrobot://|hcloud://bm-)([1-9][
 func parseAddress(address string) (place, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
-		return place{}, errors.New("the address names no server: give hcloud://ID or hrobot://NUMBER, as in a Node's spec.providerID")
+		return place{}, errors.New("the address does not name a server: use hcloud://ID or hrobot://NUMBER, as in a Node's spec.providerID")
 	}
 	id, err := strconv.ParseInt(m[2], 10, 64)
 	return place{dedicated: m[1] != "hcloud://", id: id}, err

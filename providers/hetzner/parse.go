@@ -37,15 +37,15 @@ func (s server) power(p place) (fencing.PowerState, error) {
 	case hcloud.ServerStatusOff:
 		if s.Locked {
 			// What is under way may be its start.
-			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is off, and locked: Hetzner is at work on it. It passes; if not, look in the Hetzner Console", p)
+			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is off but locked by a Hetzner action in progress. If this persists, check the Hetzner Console", p)
 		}
 		return fencing.Off, nil
 	case hcloud.ServerStatusMigrating, hcloud.ServerStatusRebuilding:
-		return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is %s; it passes", p, s.Status)
+		return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is %s; this is temporary", p, s.Status)
 	case hcloud.ServerStatusUnknown:
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "Hetzner itself does not know the state of %s: look in the Hetzner Console and at https://status.hetzner.com", p)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "Hetzner reports the state of %s as unknown: check the Hetzner Console and https://status.hetzner.com", p)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the status %q, which is not known; update nodefence", p, s.Status)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized status %q; update nodefence", p, s.Status)
 }
 
 // dedicatedPower reads operating_status. The documentation has two words for it, running
@@ -56,9 +56,10 @@ func (s server) dedicatedPower(p place) (fencing.PowerState, error) {
 	case "running":
 		return fencing.On, nil
 	case "not supported":
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "Robot cannot tell the power state of %s: its hardware does not support it", p)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "Robot cannot report the power state of %s, because its hardware does not support that", p)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Failed, "Robot says %q of %s. Hetzner documents no word for a server that is off, so this proves nothing: look at the server, and confirm it", s.Status, p)
+	return fencing.Unknown, providers.Problemf(fencing.Failed, "Robot reports %q for %s. Hetzner documents no status for off, so this proves nothing. "+
+		"Check the server yourself; only if it is off, run nodefence confirm-off", s.Status, p)
 }
 
 // said is all that counts for a reading.

@@ -18,7 +18,7 @@ import (
 // second (https://docs.hetzner.cloud/reference/cloud#rate-limiting).
 const throttledFor = 5 * time.Second
 
-const notFoundAdvice = "is it the right project, or account? A deleted server is forgotten at once. Not found is not off"
+const notFoundAdvice = "check the project or account. Hetzner stops listing a deleted server immediately. Not found does not mean powered off"
 
 // codes are the error codes that say more than that it failed, with what to do
 // (https://docs.hetzner.cloud/reference/cloud#errors).
@@ -27,14 +27,14 @@ var codes = map[hcloud.ErrorCode]struct {
 	advice string
 }{
 	hcloud.ErrorCodeUnauthorized:        {fencing.Unauthorized, "the API token is wrong, or was deleted"},
-	hcloud.ErrorCodeForbidden:           {fencing.Forbidden, "the API token needs the permission Read & Write"},
-	"token_readonly":                    {fencing.Forbidden, "the API token needs the permission Read & Write"},
+	hcloud.ErrorCodeForbidden:           {fencing.Forbidden, "the API token needs Read & Write permission"},
+	"token_readonly":                    {fencing.Forbidden, "the API token needs Read & Write permission"},
 	hcloud.ErrorCodeNotFound:            {fencing.NotFound, notFoundAdvice},
-	hcloud.ErrorCodeRateLimitExceeded:   {fencing.Busy, "the project asks too often, by whatever tool"},
-	hcloud.ErrorCodeLocked:              {fencing.Busy, "another action is under way; it passes"},
-	hcloud.ErrorCodeConflict:            {fencing.Busy, "it passes"},
-	hcloud.ErrorCodeMaintenance:         {fencing.Busy, "it passes"},
-	hcloud.ErrorCodeResourceUnavailable: {fencing.Busy, "Hetzner has no room for the server now"},
+	hcloud.ErrorCodeRateLimitExceeded:   {fencing.Busy, "the project has exceeded Hetzner's rate limit, which all its clients share"},
+	hcloud.ErrorCodeLocked:              {fencing.Busy, "another action is in progress; this is temporary"},
+	hcloud.ErrorCodeConflict:            {fencing.Busy, "this is temporary"},
+	hcloud.ErrorCodeMaintenance:         {fencing.Busy, "this is temporary"},
+	hcloud.ErrorCodeResourceUnavailable: {fencing.Busy, "Hetzner currently has no capacity for the server"},
 }
 
 // explainCloud puts an error of the SDK into words without secrets.
@@ -48,7 +48,7 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 	case ctx.Err() != nil:
 		// What the deadline cuts off looks like half an answer.
 		p.Kind = fencing.TimedOut
-		p.Text = what + ": no complete answer within the deadline"
+		p.Text = what + ": no complete response within the deadline"
 	case errors.As(err, &api):
 		p.Refused, p.Text = true, fmt.Sprintf("%s: %s: %s", what, api.Code, providers.CleanRaw(api.Message))
 		p.Code = string(api.Code)
@@ -57,7 +57,7 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 			p.Text += "; " + known.advice
 		}
 	case errors.Is(err, hcloud.ErrStatusCode):
-		p.Refused, p.Text = true, fmt.Sprintf("%s: HTTP %d without Hetzner's words: a proxy answers, or the API is disturbed", what, resp.StatusCode)
+		p.Refused, p.Text = true, fmt.Sprintf("%s: HTTP %d without a Hetzner error message: a proxy responded, or the API has an outage", what, resp.StatusCode)
 		switch {
 		case resp.StatusCode == http.StatusServiceUnavailable:
 			p.Kind = fencing.Busy
@@ -65,7 +65,7 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 			p.Kind = fencing.Malformed
 		}
 	case errors.As(err, &syntax), errors.As(err, &wrongType), errors.As(err, &long):
-		p.Kind, p.Text = fencing.Malformed, what+": the answer is not what Hetzner's API gives: a proxy or another service answers: "+err.Error()
+		p.Kind, p.Text = fencing.Malformed, what+": the response came from a proxy or another service instead of Hetzner's API: "+err.Error()
 	default:
 		kind, words := providers.ExplainHTTP(err)
 		p.Kind = kind

@@ -90,7 +90,7 @@ func (r *robot) permit(who providers.Credentials) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if left := lockout - r.now().Sub(r.refused[who]); left > 0 {
-		p := providers.Problemf(fencing.Unauthorized, "nothing was sent: Robot refused this user or password, and blocks who tries thrice: correct the credentials, or wait %s", left.Round(time.Second))
+		p := providers.Problemf(fencing.Unauthorized, "nothing was sent: Robot rejected this username or password, and blocks a client after 3 failed logins: correct the credentials, or wait %s", left.Round(time.Second))
 		p.RetryAfter = left
 		return p
 	}
@@ -119,21 +119,21 @@ func parseRobot(what string, status int, body []byte, number int64) (server, *pr
 	}
 	switch {
 	case status == http.StatusUnauthorized:
-		return fail(fencing.Unauthorized, "correct the webservice user's name and password, which are not those of your Hetzner account")
+		return fail(fencing.Unauthorized, "correct the webservice user's name and password, which differ from those of your Hetzner account")
 	case out.Error.Code == "RATE_LIMIT_EXCEEDED":
-		s, p := fail(fencing.Busy, "the account asks Robot too often, by whatever tool")
+		s, p := fail(fencing.Busy, "the account has exceeded Robot's rate limit, which all its clients share")
 		p.RetryAfter = min(time.Duration(max(out.Error.Interval, 60))*time.Second, 5*time.Minute)
 		return s, p
 	case status == http.StatusServiceUnavailable:
-		return fail(fencing.Busy, "Robot is in maintenance; it passes")
+		return fail(fencing.Busy, "Robot is under maintenance; this is temporary")
 	case out.Error.Code == "SERVER_NOT_FOUND":
 		return fail(fencing.NotFound, notFoundAdvice)
 	case status != http.StatusOK:
-		return fail(fencing.Failed, "look at the server in Robot")
+		return fail(fencing.Failed, "check the server in Robot")
 	case err != nil || out.Reset.Number != number:
-		return fail(fencing.Malformed, "the answer is about another server, or none: a proxy answers, and not Robot")
+		return fail(fencing.Malformed, "the response does not describe this server, so it came from a proxy and not from Robot")
 	case out.Reset.Status == "":
-		return fail(fencing.Malformed, "the answer has no operating status")
+		return fail(fencing.Malformed, "the response has no operating status")
 	}
 	return server{ID: number, Status: out.Reset.Status}, nil
 }

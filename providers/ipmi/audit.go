@@ -21,27 +21,27 @@ const question = 2500 * time.Millisecond
 var (
 	weakCipherZero = providers.Weakness{
 		Name:    "CipherSuiteZero",
-		Message: "the BMC accepts cipher suite 0: whoever knows a user name logs in without the password, and may power the machine off",
-		Remedy:  "disable cipher suite 0 for the BMC's LAN channel, in its console or by `ipmitool lan set CHANNEL cipher_privs`",
+		Message: "the BMC accepts cipher suite 0: anyone who knows a username can log in without the password and power the machine off",
+		Remedy:  "disable cipher suite 0 for the BMC's LAN channel, in its console or with `ipmitool lan set CHANNEL cipher_privs`",
 	}
 	weakAnonymous = providers.Weakness{
 		Name:    "AnonymousLogin",
-		Message: "the BMC has a user without name and password: anybody may log in",
-		Remedy:  "disable that user on the BMC (usually user 1): `ipmitool user disable 1` on the machine",
+		Message: "the BMC has a user with no name and no password: anyone can log in",
+		Remedy:  "disable that user on the BMC (usually user 1): run `ipmitool user disable 1` on the machine",
 	}
 	weakNullUser = providers.Weakness{
 		Name:    "NullUser",
-		Message: "the BMC has a user without a name: somebody who guesses needs the password only",
-		Remedy:  "disable that user on the BMC (usually user 1): `ipmitool user disable 1` on the machine",
+		Message: "the BMC has a user with no name: an attacker only needs to guess the password",
+		Remedy:  "disable that user on the BMC (usually user 1): run `ipmitool user disable 1` on the machine",
 	}
 	weakNoAuthentication = providers.Weakness{
 		Name:    "NoAuthentication",
-		Message: `the BMC accepts IPMI 1.5 sessions with the authentication type "none": their commands are not proved to be anybody's`,
+		Message: `the BMC accepts IPMI 1.5 sessions with the authentication type "none": their commands are not authenticated`,
 		Remedy:  "disable IPMI 1.5 on the BMC, or its authentication type NONE for every privilege level",
 	}
 	weakOldProtocol = providers.Weakness{
 		Name:    "OnlyIPMI15",
-		Message: "the BMC speaks only IPMI 1.5, which encrypts nothing; nodefence does not speak it",
+		Message: "the BMC supports only IPMI 1.5, which is unencrypted and which nodefence does not support",
 		Remedy:  "update the BMC's firmware, or use another driver",
 	}
 	weakSuites = providers.Weakness{
@@ -50,8 +50,8 @@ var (
 	}
 	weakPasswordHash = providers.Weakness{
 		Name:     "PasswordHash",
-		Message:  "by design of IPMI 2.0 a BMC gives a salted hash of the password to whoever knows a user name, and passwords can be guessed from it at leisure",
-		Remedy:   "use a long random password that nothing else uses, and a network for the BMCs that only administrators reach",
+		Message:  "every IPMI 2.0 BMC reveals a salted hash of the password to anyone who knows a username, which allows offline password cracking",
+		Remedy:   "use a long, random, unique password, and put the BMCs on a network that only nodefence and administrators can reach",
 		Inherent: true,
 	}
 )
@@ -60,16 +60,16 @@ var (
 func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	address, err := d.opts.endpoint(m.Address)
 	if err != nil {
-		return nil, d.front.Fail(m, "look for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	l, err := dial(ctx, address)
 	if err != nil {
-		return nil, d.front.Fail(m, "look for weaknesses", err)
+		return nil, d.front.Fail(m, "check for weaknesses", err)
 	}
 	defer l.close()
 	found, err := l.audit(ctx)
 	if err != nil {
-		return found, d.front.Fail(m, "look for weaknesses", err)
+		return found, d.front.Fail(m, "check for weaknesses", err)
 	}
 	return found, nil
 }
@@ -115,7 +115,7 @@ func judgeSuites(listed []byte) (providers.Weakness, bool) {
 		strong = strong || id == 17
 	}
 	w := weakSuites
-	w.Message = fmt.Sprintf("the BMC offers the cipher suites %d and not 17: sessions are protected by SHA-1 or less", listed)
+	w.Message = fmt.Sprintf("the BMC offers cipher suites %d but not 17: sessions are protected by SHA-1 or weaker", listed)
 	return w, len(listed) > 0 && !strong
 }
 
@@ -160,7 +160,7 @@ func (l *link) suites(ctx context.Context) ([]byte, error) {
 		case code != codeOK:
 			return nil, commandProblem(cmdCipherSuites, code)
 		case len(data) == 0:
-			return nil, providers.Problemf(fencing.Malformed, "%s: an answer without data", cmdCipherSuites.name)
+			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no data", cmdCipherSuites.name)
 		}
 		records = append(records, data[1:]...) // after the channel's number
 		if len(data)-1 < chunk {

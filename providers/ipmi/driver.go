@@ -29,7 +29,7 @@ const name = "ipmi"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers whose BMC speaks IPMI 2.0", Identity: "system GUID", PowerOff: true, PowerOn: true,
+	Machines: "servers whose BMC supports IPMI 2.0", Identity: "system GUID", PowerOff: true, PowerOn: true,
 	ToRead: "privilege level User", ToPowerOff: "privilege level Operator",
 }
 
@@ -45,7 +45,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure || s.TLS.AllowRSAKeyExchange {
-		return nil, errors.New("tls: IPMI has no TLS; the password proves both ends to each other. Remove it")
+		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
 	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o}, nil
 }
@@ -80,7 +80,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 // late, and what to set.
 func (d *driver) foresee(ctx context.Context, s *session, power fencing.PowerState) string {
 	if s.silent != 0 {
-		return fmt.Sprintf("the controller does not answer cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
+		return fmt.Sprintf("the BMC does not respond to cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
 	}
 	if power != fencing.On || d.opts.IgnoreACPIPowerState {
 		return ""
@@ -89,7 +89,7 @@ func (d *driver) foresee(ctx context.Context, s *session, power fencing.PowerSta
 	case providers.KindOf(err) == fencing.Malformed:
 		return err.Error()
 	case err == nil && state.power == fencing.Suspended:
-		return fmt.Sprintf("the controller says ACPI %s of a machine that runs, and would say it of one that is off; set ignoreACPIPowerState", state.word)
+		return fmt.Sprintf("the BMC reports ACPI %s for a running machine, and would also report it when the machine is off; set ignoreACPIPowerState", state.word)
 	}
 	return ""
 }
@@ -204,7 +204,7 @@ func (d *driver) with(ctx context.Context, m providers.Machine, level types.Priv
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
 	if err := ctx.Err(); err != nil {
-		return providers.Problemf(fencing.TimedOut, "nothing was asked: %v", err)
+		return providers.Problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
 	l, err := dial(ctx, address)
 	if err != nil {
@@ -271,7 +271,8 @@ func (s *session) acpi(ctx context.Context) (acpiState, error) {
 	}
 	state := parseACPI(data)
 	if state.power == fencing.Unknown {
-		return state, providers.Problemf(fencing.Malformed, "%s: the state %#02x is none of IPMI 2.0, so the machine may sleep; update the controller's firmware, or set ignoreACPIPowerState if it always says so", cmdACPIState.name, data[0])
+		return state, providers.Problemf(fencing.Malformed, "%s: state %#02x is not defined in IPMI 2.0, so the machine may be sleeping; update the BMC's "+
+			"firmware, or set ignoreACPIPowerState if it always reports this state", cmdACPIState.name, data[0])
 	}
 	return state, nil
 }
@@ -283,7 +284,7 @@ func (s *session) control(ctx context.Context, c control) error {
 	if err != nil {
 		var p *providers.Problem
 		if errors.As(err, &p) {
-			p.Text += "; the command may have been carried out all the same"
+			p.Text += "; the command may still have been executed"
 		}
 		return err
 	}

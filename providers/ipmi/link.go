@@ -35,7 +35,7 @@ func dial(ctx context.Context, address string) (*link, error) {
 	var d net.Dialer
 	conn, err := d.DialContext(ctx, "udp", address)
 	if err != nil {
-		return nil, providers.Problemf(providers.ClassifyNetwork(err), "no way to the controller; check the address and the network: %v", err)
+		return nil, providers.Problemf(providers.ClassifyNetwork(err), "cannot reach the BMC; check the address and the network: %v", err)
 	}
 	return &link{conn: conn}, nil
 }
@@ -120,7 +120,7 @@ func (l *link) broken(ctx context.Context, what string, err error) error {
 	case ended(ctx) != nil:
 		return silence(ctx, what, 1, 0, nil)
 	case errors.Is(err, syscall.ECONNREFUSED):
-		return providers.Problemf(fencing.Unreachable, "%s: nothing listens on the controller's port; check address and port, and that IPMI over LAN is enabled: %v", what, err)
+		return providers.Problemf(fencing.Unreachable, "%s: nothing is listening on the BMC's port; check the address and port, and that IPMI over LAN is enabled: %v", what, err)
 	}
 	kind := providers.ClassifyNetwork(err)
 	if kind == fencing.Failed {
@@ -131,9 +131,9 @@ func (l *link) broken(ctx context.Context, what string, err error) error {
 
 // silence says what did not come in time.
 func silence(ctx context.Context, what string, sent, junked int, junk error) error {
-	p := providers.Problemf(fencing.TimedOut, "%s: sent %d times, no answer in time; check that the controller has power and network, and that IPMI over LAN is enabled", what, sent)
+	p := providers.Problemf(fencing.TimedOut, "%s: no response in time after %d attempts; check that the BMC has power and a network connection, and that IPMI over LAN is enabled", what, sent)
 	if junked > 0 {
-		p = providers.Problemf(fencing.Malformed, "%s: sent %d times; %d datagrams came back that are no answer (the last one: %v)", what, sent, junked, junk)
+		p = providers.Problemf(fencing.Malformed, "%s: sent %d times; received %d datagrams, but no valid response (the last one: %v)", what, sent, junked, junk)
 	}
 	if cause := ended(ctx); cause != nil {
 		p.Text += ": " + cause.Error()

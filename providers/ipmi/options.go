@@ -40,24 +40,24 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, err
 	}
 	if o.Port < 1 || o.Port > 65535 {
-		return o, fmt.Errorf("options.port: %d is no port", o.Port)
+		return o, fmt.Errorf("options.port: %d is not a valid port", o.Port)
 	}
 	if len(o.CipherSuites) == 0 {
-		return o, errors.New("options.cipherSuites: give at least one of 17 and 3")
+		return o, errors.New("options.cipherSuites: list at least one of 17 and 3")
 	}
 	for i, id := range o.CipherSuites {
 		if _, ok := suites[id]; !ok {
-			return o, fmt.Errorf("options.cipherSuites[%d]: %d is not supported; 17 and 3 are (others lack integrity or encryption)", i, id)
+			return o, fmt.Errorf("options.cipherSuites[%d]: %d is not supported; use 17 or 3 (other suites lack integrity protection or encryption)", i, id)
 		}
 		if slices.Contains(o.CipherSuites[:i], id) {
-			return o, fmt.Errorf("options.cipherSuites[%d]: %d is there twice", i, id)
+			return o, fmt.Errorf("options.cipherSuites[%d]: %d is listed twice", i, id)
 		}
 	}
 	if _, ok := levels[o.Privilege]; !ok {
-		return o, fmt.Errorf("options.privilege: %q is none of User, Operator, Administrator", o.Privilege)
+		return o, fmt.Errorf("options.privilege: %q is not one of User, Operator, Administrator", o.Privilege)
 	}
 	if o.PowerOffPrivilege != "Operator" && o.PowerOffPrivilege != "Administrator" {
-		return o, fmt.Errorf("options.powerOffPrivilege: %q is none of Operator, Administrator", o.PowerOffPrivilege)
+		return o, fmt.Errorf("options.powerOffPrivilege: %q is not one of Operator, Administrator", o.PowerOffPrivilege)
 	}
 	return o, nil
 }
@@ -74,20 +74,20 @@ func (o options) endpoint(address string) (string, error) {
 	case strings.HasPrefix(address, "[") && strings.HasSuffix(address, "]"):
 		host = address[1 : len(address)-1]
 		if net.ParseIP(zoneless(host)) == nil {
-			return "", fmt.Errorf("%q is no IPv6 address in brackets", address)
+			return "", fmt.Errorf("%q is not a valid IPv6 address in brackets", address)
 		}
 	case strings.Contains(address, ":") && net.ParseIP(zoneless(address)) == nil:
 		var err error
 		host, port, err = net.SplitHostPort(address)
 		if err != nil {
-			return "", fmt.Errorf("%q is no host or host:port", address)
+			return "", fmt.Errorf("%q is not a valid host or host:port", address)
 		}
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", fmt.Errorf("%q has no usable port", address)
+		return "", fmt.Errorf("%q has an invalid port", address)
 	}
 	if host == "" || strings.ContainsAny(host, "/@ \t\r\n") {
-		return "", fmt.Errorf("%q is no host or host:port (no URL)", address)
+		return "", fmt.Errorf("%q is not a valid host or host:port (URLs are not accepted)", address)
 	}
 	return net.JoinHostPort(host, port), nil
 }
@@ -102,17 +102,17 @@ func checkMachine(m providers.Machine) error {
 	c := m.Credentials
 	switch {
 	case len(c.Username) > maxName:
-		return providers.Problemf(fencing.Misconfigured, "the user name has %d bytes; IPMI allows %d", len(c.Username), maxName)
+		return providers.Problemf(fencing.Misconfigured, "the username has %d bytes; IPMI allows %d", len(c.Username), maxName)
 	case len(c.Password) > maxPassword:
 		return providers.Problemf(fencing.Misconfigured, "the password is longer than the %d bytes that IPMI 2.0 allows (IPMI 1.5 accounts: 16)", maxPassword)
 	case strings.ContainsRune(c.Username, 0), strings.ContainsRune(c.Password, 0):
-		return providers.Problemf(fencing.Misconfigured, "user name and password may not contain a NUL byte")
+		return providers.Problemf(fencing.Misconfigured, "the username and password must not contain a NUL byte")
 	case c.Username == "" && c.Password == "":
-		return providers.Problemf(fencing.Misconfigured, "the Secret has neither user name nor password; anonymous IPMI is not supported")
+		return providers.Problemf(fencing.Misconfigured, "the Secret has neither a username nor a password; anonymous IPMI is not supported")
 	case m.System != "":
-		return providers.Problemf(fencing.Misconfigured, "system is set to %q, and an IPMI controller has one machine only; remove it", providers.CleanRaw(m.System))
+		return providers.Problemf(fencing.Misconfigured, "system is set to %q, but an IPMI BMC controls only one machine; remove it", providers.CleanRaw(m.System))
 	case m.Fingerprint != "":
-		return providers.Problemf(fencing.Misconfigured, "a certificate fingerprint is set, and IPMI has no certificates; remove it")
+		return providers.Problemf(fencing.Misconfigured, "a certificate fingerprint is set, but IPMI has no certificates; remove it")
 	}
 	return nil
 }

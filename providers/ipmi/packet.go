@@ -37,7 +37,7 @@ const (
 
 // errNotOurs is for datagrams that are no answer to what was asked: noise,
 // somebody else's, or late. The real answer may still come.
-var errNotOurs = errors.New("not an answer to this request")
+var errNotOurs = errors.New("not a response to this request")
 
 // suite is a set of algorithms with authentication, integrity and encryption.
 type suite struct {
@@ -82,11 +82,11 @@ func openPacket(msg []byte) []byte {
 func openMessage(pkt []byte) ([]byte, error) {
 	const start = 14
 	if len(pkt) < start || pkt[0] != version || pkt[3]&0x1f != classIPMI || !bytes.Equal(pkt[4:13], make([]byte, 9)) {
-		return nil, fmt.Errorf("%w: no packet outside a session", errNotOurs)
+		return nil, fmt.Errorf("%w: not a sessionless packet", errNotOurs)
 	}
 	end := start + int(pkt[13])
 	if len(pkt) < end { // more may follow: old network chips want some lengths padded
-		return nil, fmt.Errorf("%w: cut short", errNotOurs)
+		return nil, fmt.Errorf("%w: truncated", errNotOurs)
 	}
 	return pkt[start:end], nil
 }
@@ -94,7 +94,7 @@ func openMessage(pkt []byte) ([]byte, error) {
 func checkRMCP(pkt []byte) error {
 	const formatRMCPPlus = 0x06
 	if len(pkt) < payloadStart || pkt[0] != version || pkt[3]&0x1f != classIPMI || pkt[4] != formatRMCPPlus {
-		return fmt.Errorf("%w: no RMCP+ packet", errNotOurs)
+		return fmt.Errorf("%w: not an RMCP+ packet", errNotOurs)
 	}
 	return nil
 }
@@ -137,9 +137,9 @@ func (k *keys) open(pkt []byte) ([]byte, error) {
 	codeLen, known := crypto.IntegrityAuthCodeLen(k.suite.integrity)
 	switch {
 	case !ok || !known:
-		return nil, fmt.Errorf("%w: cut short", errNotOurs)
+		return nil, fmt.Errorf("%w: truncated", errNotOurs)
 	case id != k.consoleID:
-		return nil, fmt.Errorf("%w: of another session", errNotOurs)
+		return nil, fmt.Errorf("%w: it belongs to another session", errNotOurs)
 	case payload != uint8(types.PayloadTypeIPMI) || flags&(flagEncrypted|flagAuthenticated) != flagEncrypted|flagAuthenticated:
 		return nil, fmt.Errorf("%w: not encrypted and signed", errNotOurs)
 	case len(pkt) < payloadStart+len(data)+2+codeLen:
@@ -206,7 +206,7 @@ func (c command) reply(msg []byte, rqSeq uint8) (code uint8, data []byte, err er
 	// The requester's address (byte 0) is not looked at: some controllers put
 	// their own there, and the session and its numbers say more.
 	if msg[1]>>2 != c.netFn|1 || msg[4]>>2 != rqSeq || msg[5] != c.cmd {
-		return 0, nil, fmt.Errorf("%w: it answers another command", errNotOurs)
+		return 0, nil, fmt.Errorf("%w: it responds to another command", errNotOurs)
 	}
 	if checksum(msg[:3]) != 0 || checksum(msg[3:]) != 0 {
 		return 0, nil, fmt.Errorf("%w: its checksum is wrong", errNotOurs)

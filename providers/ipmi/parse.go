@@ -28,7 +28,7 @@ type status struct {
 // other length the first byte is not the power state, even if there is one.
 func parseStatus(data []byte) (status, error) {
 	if len(data) != 3 && len(data) != 4 {
-		return status{}, fmt.Errorf("chassis status has %d bytes (%s) where 3 or 4 are due", len(data), hexOf(data))
+		return status{}, fmt.Errorf("the chassis status has %d bytes (%s), expected 3 or 4", len(data), hexOf(data))
 	}
 	s := status{power: fencing.Off}
 	if data[0]&1 != 0 {
@@ -42,9 +42,9 @@ func parseStatus(data []byte) (status, error) {
 		word      string
 	}{
 		{0, 1, "power overload"}, {0, 2, "interlock active"}, {0, 3, "power fault"}, {0, 4, "power control fault"},
-		{1, 0, "last event: mains failed"}, {1, 1, "last event: down by overload"},
-		{1, 2, "last event: down by interlock"}, {1, 3, "last event: down by power fault"},
-		{1, 4, "last event: on by command"}, {2, 0, "chassis intrusion"}, {2, 3, "fan fault"},
+		{1, 0, "last event: mains failed"}, {1, 1, "last event: powered down by an overload"},
+		{1, 2, "last event: powered down by the interlock"}, {1, 3, "last event: powered down by a power fault"},
+		{1, 4, "last event: powered on by a command"}, {2, 0, "chassis intrusion"}, {2, 3, "fan fault"},
 	} {
 		if data[w.byte]>>w.bit&1 != 0 {
 			s.words = append(s.words, w.word)
@@ -58,7 +58,7 @@ func parseStatus(data []byte) (status, error) {
 // package fencing compares in all of them.
 func parseGUID(data []byte) (string, error) {
 	if len(data) != 16 {
-		return "", fmt.Errorf("the system GUID has %d bytes (%s) where 16 are due", len(data), hexOf(data))
+		return "", fmt.Errorf("the system GUID has %d bytes (%s), expected 16", len(data), hexOf(data))
 	}
 	u := [16]byte(data)
 	swapped := u // as SMBIOS keeps it in memory; the most common
@@ -91,7 +91,7 @@ type doors struct {
 // parseDoors reads the data of Get Channel Authentication Capabilities (table 22-15).
 func parseDoors(data []byte) (doors, error) {
 	if len(data) < 4 {
-		return doors{}, fmt.Errorf("the authentication capabilities have %d bytes (%s) where 8 are due", len(data), hexOf(data))
+		return doors{}, fmt.Errorf("the authentication capabilities have %d bytes (%s), expected 8", len(data), hexOf(data))
 	}
 	kinds := data[1]
 	users := data[2]
@@ -134,8 +134,8 @@ const (
 
 var codeWords = map[uint8]string{
 	codeNodeBusy: "node busy", codeInvalidCommand: "invalid command", codeInvalidForLUN: "command invalid for this LUN",
-	codeTimeout: "timeout within the controller", codeOutOfSpace: "out of space", codeBadReservation: "reservation cancelled",
-	codeUpdating: "firmware update in progress", codeInitializing: "controller initialization in progress",
+	codeTimeout: "timeout within the BMC", codeOutOfSpace: "out of space", codeBadReservation: "reservation cancelled",
+	codeUpdating: "firmware update in progress", codeInitializing: "BMC initialization in progress",
 	codePrivilege: "insufficient privilege", codeNotInPresentState: "not supported in the present state",
 	codeDisabled: "sub-function disabled", codeUnspecified: "unspecified error",
 }
@@ -154,16 +154,16 @@ func commandProblem(c command, code uint8) error {
 	switch code {
 	case codeNodeBusy, codeTimeout, codeOutOfSpace, codeUpdating, codeInitializing:
 		kind = fencing.Busy
-		advice = "; the controller is not ready, ask again later"
+		advice = "; the BMC is not ready, try again later"
 	case codePrivilege:
 		kind = fencing.Forbidden
-		advice = "; give the account the level Operator, or set privilege and powerOffPrivilege"
+		advice = "; grant the account the Operator privilege level, or set privilege and powerOffPrivilege"
 	}
 	// The command's own codes.
 	if c == cmdPrivilege && code >= 0x80 && code <= 0x82 {
 		kind = fencing.Forbidden
 		word = "privilege level refused"
-		advice = "; give the account the level Operator, or set privilege and powerOffPrivilege"
+		advice = "; grant the account the Operator privilege level, or set privilege and powerOffPrivilege"
 	}
 	return providers.Problemf(kind, "%s: completion code %#02x (%s)%s", c.name, code, word, advice)
 }
@@ -181,10 +181,10 @@ func setupProblem(what string, code types.RmcpStatusCode) error {
 	switch code {
 	case types.RmcpStatusCodeNoResToCreateSess, types.RmcpStatusCodeNoResToCreateSessAtRole:
 		p.Kind = fencing.Busy
-		p.Text += "; the controller has no session left"
+		p.Text += "; the BMC has no free sessions"
 	case types.RmcpStatusCodeInvalidSessionID, types.RmcpStatusCodeInactiveSessionID:
 		p.Kind = fencing.Busy
-		p.Text += "; the controller dropped the session while it was set up, as it does when too many are opened at once"
+		p.Text += "; the BMC dropped the session during setup, which happens when too many sessions are opened concurrently"
 	case types.RmcpStatusCodeInvalidAuthAlg, types.RmcpStatusCodeInvalidIntegrityAlg, types.RmcpStatusCodeInvalidConfidentAlg,
 		types.RmcpStatusCodeNoCipherSuiteMatch, types.RmcpStatusCodeInvalidPayloadType,
 		types.RmcpStatusCodeNoMatchingAuthPayload, types.RmcpStatusCodeNoMatchingIntegrityPayload:
@@ -192,10 +192,10 @@ func setupProblem(what string, code types.RmcpStatusCode) error {
 		p.Text += ": " + suiteRefused
 	case types.RmcpStatusCodeInvalidRole, types.RmcpStatusCodeUnauthorizedRoleOfPriLevel:
 		p.Kind = fencing.Forbidden
-		p.Text += "; give the account the level Operator, or set privilege and powerOffPrivilege"
+		p.Text += "; grant the account the Operator privilege level, or set privilege and powerOffPrivilege"
 	case types.RmcpStatusCodeInvalidNameLength, types.RmcpStatusCodeUnauthorizedName, types.RmcpStatusCodeInvalidIntegrityCheckValue:
 		p.Kind = fencing.Unauthorized
-		p.Text += "; check user and password, and that the user may use the LAN channel"
+		p.Text += "; check the username and password, and that the user has access to the LAN channel"
 	}
 	return p
 }

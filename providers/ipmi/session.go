@@ -78,7 +78,7 @@ func openSession(ctx context.Context, l *link, creds providers.Credentials, leve
 			})
 		}
 	}
-	return nil, providers.Problemf(fencing.Failed, "the controller takes none of the cipher suites %v (the last refusal: %v); enable 17 or 3 on it, or set cipherSuites", order, refused)
+	return nil, providers.Problemf(fencing.Failed, "the BMC accepts none of the cipher suites %v (last error: %v); enable 17 or 3 on the BMC, or set cipherSuites", order, refused)
 }
 
 // propose asks for a session. Unless it is the last suite, an answer must come while there is
@@ -128,10 +128,10 @@ func (s *session) request(ctx context.Context) error {
 		}
 		var res rmcpplus.OpenSessionResponse
 		if err := res.Unpack(data); err != nil || res.RemoteConsoleSessionID != s.keys.consoleID {
-			return fmt.Errorf("%w: no answer to Open Session", errNotOurs)
+			return fmt.Errorf("%w: not a response to Open Session", errNotOurs)
 		}
 		if res.AuthAlg != auth.AuthAlg || res.IntegrityAlg != integrity.IntegrityAlg || res.CryptAlg != crypt.CryptAlg || res.ManagedSystemSessionID == 0 {
-			return providers.Problemf(fencing.Malformed, "Open Session: asked for cipher suite %d, the controller answers with algorithms %d/%d/%d", s.keys.suite.id, res.AuthAlg, res.IntegrityAlg, res.CryptAlg)
+			return providers.Problemf(fencing.Malformed, "Open Session: requested cipher suite %d, but the BMC responded with algorithms %d/%d/%d", s.keys.suite.id, res.AuthAlg, res.IntegrityAlg, res.CryptAlg)
 		}
 		s.keys.bmcID = res.ManagedSystemSessionID
 		return nil
@@ -177,7 +177,7 @@ func (s *session) rakp12(ctx context.Context) error {
 		// number for each, and log-in by an older one would fail as if the
 		// password were wrong.
 		if err := res.Unpack(data); err != nil || res.MessageTag != s.tag {
-			return fmt.Errorf("%w: no answer to the last RAKP 1", errNotOurs)
+			return fmt.Errorf("%w: not a response to the last RAKP 1", errNotOurs)
 		}
 		if res.RemoteConsoleSessionID != s.keys.consoleID {
 			return fmt.Errorf("%w: RAKP 2 of another session", errNotOurs)
@@ -185,7 +185,7 @@ func (s *session) rakp12(ctx context.Context) error {
 		want, err := crypto.RAKP2AuthCode(s.keys.suite.auth, s.keys.consoleID, s.keys.bmcID, s.consoleRand[:],
 			res.ManagedSystemRandomNumber[:], res.ManagedSystemGUID[:], s.role, s.creds.Username, s.kuid)
 		if err != nil || !crypto.Equal(want, res.KeyExchangeAuthenticationCode) {
-			return providers.Problemf(fencing.Unauthorized, "the controller does not know this user and password; check the Secret (some controllers keep only the first 16 bytes of a password)")
+			return providers.Problemf(fencing.Unauthorized, "the BMC rejected the username or password; check the Secret (some BMCs store only the first 16 bytes of a password)")
 		}
 		s.bmcRand = res.ManagedSystemRandomNumber
 		s.guid = res.ManagedSystemGUID
@@ -220,11 +220,11 @@ func (s *session) rakp34(ctx context.Context) error {
 		}
 		res := rmcpplus.RAKPMessage4{AuthAlg: alg}
 		if err := res.Unpack(data); err != nil {
-			return fmt.Errorf("%w: no answer to RAKP 3", errNotOurs)
+			return fmt.Errorf("%w: not a response to RAKP 3", errNotOurs)
 		}
 		want, err := crypto.RAKP4ICV(alg, s.consoleRand[:], s.keys.bmcID, s.guid[:], sik)
 		if err != nil || res.MgmtConsoleSessionID != s.keys.consoleID || !crypto.Equal(want, res.IntegrityCheckValue) {
-			return providers.Problemf(fencing.Malformed, "log in: the controller's last message fails its integrity check (a controller with a separate BMC key, K_G, is not supported)")
+			return providers.Problemf(fencing.Malformed, "log in: the BMC's last message failed its integrity check (a separate BMC key, K_G, is not supported)")
 		}
 		return nil
 	})

@@ -141,7 +141,7 @@ func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, nam
 // Decode reads an object that came with another answer.
 func Decode(what string, o *unstructured.Unstructured, into any) error {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, into); err != nil {
-		return providers.Problemf(fencing.Malformed, "%s: a field is not of the type that it should be: %v", what, err)
+		return providers.Problemf(fencing.Malformed, "%s: a field has an unexpected type: %v", what, err)
 	}
 	return nil
 }
@@ -197,7 +197,7 @@ type Clients struct {
 // NewClients refuses settings that a kubeconfig has its own of.
 func NewClients(s providers.Settings) (*Clients, error) {
 	if s.TLS.Insecure || s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 {
-		return nil, errors.New("tls: is not used here: the kubeconfig says how the API server proves itself")
+		return nil, errors.New("tls: is not used by this driver, because the kubeconfig specifies how to verify the API server")
 	}
 	return &Clients{now: s.Now}, nil
 }
@@ -216,7 +216,7 @@ func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 	made, err := newClient(cfg, c.now)
 	if err != nil {
 		// The cause may quote the kubeconfig.
-		return nil, providers.Problemf(fencing.Misconfigured, "the certificates or keys of the kubeconfig cannot be used")
+		return nil, providers.Problemf(fencing.Misconfigured, "the certificates or keys in the kubeconfig are unusable")
 	}
 	if c.current != nil {
 		c.current.transport.CloseIdleConnections()

@@ -69,7 +69,7 @@ func ParseName(scheme, address string, others ...string) (Name, error) {
 		bad = bad || !nameForm.MatchString(p)
 	}
 	if bad {
-		return Name{}, providers.Problemf(fencing.Misconfigured, "the address names no object: give NAMESPACE/NAME, or %s://NAMESPACE/NAME as in a Node's spec.providerID", scheme)
+		return Name{}, providers.Problemf(fencing.Misconfigured, "the address does not name an object: use NAMESPACE/NAME, or %s://NAMESPACE/NAME as in a Node's spec.providerID", scheme)
 	}
 	return Name{parts[0], parts[1], strings.Join(parts[2:], "")}, nil
 }
@@ -108,7 +108,7 @@ func (*Driver) AmbientCredentials() string { return "the pod's own ServiceAccoun
 func (*Driver) CredentialsKey() string { return credentialsKey }
 
 // ManagedBy names what speaks for all machines.
-func (*Driver) ManagedBy() string { return "the API server of the machines" }
+func (*Driver) ManagedBy() string { return "the management cluster's API server" }
 
 // Read asks for the machine's objects.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
@@ -125,9 +125,9 @@ func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machin
 	case err != nil:
 		return nil, Machine{}, err
 	case m.System != "":
-		return nil, Machine{}, providers.Problemf(fencing.Misconfigured, "system is set, but an object is named by its address alone")
+		return nil, Machine{}, providers.Problemf(fencing.Misconfigured, "system is set, but an object is identified by its address alone; remove system")
 	case m.Fingerprint != "":
-		return nil, Machine{}, providers.Problemf(fencing.Misconfigured, "a fingerprint is set for the machine, but the kubeconfig says how the API server proves itself")
+		return nil, Machine{}, providers.Problemf(fencing.Misconfigured, "a fingerprint is set for the machine, but the kubeconfig specifies how to verify the API server; remove the fingerprint")
 	}
 	c, err := d.clients.Get(m.Credentials)
 	if err != nil {
@@ -157,7 +157,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	if err := d.mayProve(ctx, c, name); err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "prove the machine off, if it were", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "check the permissions needed for a proof", err).Failure()
 		return r, fencing.Access{}
 	}
 	if !powerOff {
@@ -167,9 +167,9 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	resource := strings.TrimSuffix(needs.Resource+"/"+needs.Subresource, "/")
 	switch p := c.may(ctx, needs); p {
 	case fencing.Permitted:
-		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("it may %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
+		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("can %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
 	case fencing.Denied:
-		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("it must not %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
+		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("cannot %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
 	}
 	return r, fencing.Access{}
 }
@@ -182,7 +182,7 @@ func (d *Driver) mayProve(ctx context.Context, c *Client, at Name) error {
 	}
 	for _, needs := range p.OffNeeds(at) {
 		if c.may(ctx, needs) == fencing.Denied {
-			return providers.Problemf(fencing.Forbidden, "the account must not %s %s, by which a machine is proved off; the driver's page has the roles that are needed", needs.Verb, needs.Resource)
+			return providers.Problemf(fencing.Forbidden, "the account cannot %s %s, which is required to prove a machine off; see the driver's page for the required roles", needs.Verb, needs.Resource)
 		}
 	}
 	return nil

@@ -23,7 +23,7 @@ func configFor(creds providers.Credentials) (*rest.Config, error) {
 	cfg, err := clientcmd.NewNonInteractiveDeferredLoadingClientConfig(
 		clientcmd.NewDefaultClientConfigLoadingRules(), &clientcmd.ConfigOverrides{}).ClientConfig()
 	if err != nil {
-		return nil, providers.Problemf(fencing.Misconfigured, "there is no ServiceAccount of a pod here, and no kubeconfig: give the provider credentials")
+		return nil, providers.Problemf(fencing.Misconfigured, "no kubeconfig is configured, and nodefence is not running with a pod's ServiceAccount: configure credentials for the provider")
 	}
 	return cfg, nil
 }
@@ -37,7 +37,7 @@ func parseKubeconfig(text string) (*rest.Config, error) {
 	}
 	k, err := clientcmd.Load([]byte(text))
 	if err != nil {
-		return wrong("cannot be read: it is no YAML of the kind Config")
+		return wrong("cannot be parsed: it is not YAML of kind Config")
 	}
 	context := k.Contexts[k.CurrentContext]
 	if context == nil {
@@ -51,17 +51,17 @@ func parseKubeconfig(text string) (*rest.Config, error) {
 	case !strings.HasPrefix(cluster.Server, "https://"):
 		return wrong("names a server that does not begin with https://")
 	case cluster.InsecureSkipTLSVerify:
-		return wrong("has insecure-skip-tls-verify: whoever can answer in the server's place can call a running machine off; give certificate-authority-data")
+		return wrong("has insecure-skip-tls-verify, so an attacker could impersonate the server and report a running machine as off; use certificate-authority-data")
 	case user.Exec != nil || user.AuthProvider != nil:
-		return wrong("gets its credentials from a program: give a ServiceAccount's token, or a client certificate")
+		return wrong("gets its credentials from a program: use a ServiceAccount token or a client certificate")
 	case namesFiles(cluster, user):
-		return wrong("names files: make one that holds all by itself with `kubectl config view --raw --flatten --minify`")
+		return wrong("refers to files: create a self-contained one with `kubectl config view --raw --flatten --minify`")
 	case user.Token == "" && len(user.ClientCertificateData) == 0:
 		return wrong("has neither a token nor a client certificate")
 	}
 	cfg, err := clientcmd.NewDefaultClientConfig(*k, &clientcmd.ConfigOverrides{}).ClientConfig()
 	if err != nil {
-		return wrong("is not complete")
+		return wrong("is incomplete")
 	}
 	return cfg, nil
 }

@@ -44,7 +44,7 @@ type busyError struct {
 }
 
 func (e *busyError) Error() string {
-	return fmt.Sprintf("the API server answers %d and asks to be left alone for %s", e.status, e.after)
+	return fmt.Sprintf("the API server returned %d and requested a retry after %s", e.status, e.after)
 }
 
 // Explain puts an error of client-go into words.
@@ -61,14 +61,14 @@ func Explain(what string, err error) error {
 	case errors.As(err, &done):
 		return done
 	case errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		return providers.Problemf(fencing.TimedOut, "%s: no complete answer within the deadline", what)
+		return providers.Problemf(fencing.TimedOut, "%s: no complete response within the deadline", what)
 	case errors.As(err, &busy):
 		p := providers.Problemf(fencing.Busy, "%s: %v", what, busy)
 		p.Refused = true
 		p.RetryAfter = busy.after
 		return p
 	case errors.As(err, &tooLong):
-		return providers.Problemf(fencing.Malformed, "%s: the answer is longer than %d bytes", what, tooLong.Limit)
+		return providers.Problemf(fencing.Malformed, "%s: the response is longer than %d bytes", what, tooLong.Limit)
 	case errors.As(err, &status):
 		return explainStatus(what, status)
 	}
@@ -76,7 +76,7 @@ func Explain(what string, err error) error {
 	if kind == fencing.Failed {
 		// It came, and it is no object.
 		kind = fencing.Malformed
-		words = "the answer is not what a Kubernetes API gives: a proxy or another service answers, or it ended half-way"
+		words = "the response is truncated, or came from a proxy or another service instead of a Kubernetes API server"
 	}
 	return providers.Problemf(kind, "%s: %s", what, words)
 }
@@ -90,13 +90,13 @@ func explainStatus(what string, answer apierrors.APIStatus) *providers.Problem {
 	switch s.Code {
 	case http.StatusUnauthorized:
 		p.Kind = fencing.Unauthorized
-		p.Text = what + ": the API server does not know the account: the token or certificate is wrong or has expired"
+		p.Text = what + ": the API server rejected the credentials: the token or certificate is wrong or has expired"
 	case http.StatusForbidden:
 		p.Kind = fencing.Forbidden
-		p.Text += "; the driver's page has the roles that are needed"
+		p.Text += "; see the driver's page for the required roles"
 	case http.StatusNotFound:
 		p.Kind = fencing.NotFound
-		p.Text += "; is it the right cluster and namespace? Not found is not off"
+		p.Text += "; check the cluster and namespace. Not found does not mean powered off"
 	case http.StatusTooManyRequests, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		p.Kind = fencing.Busy
 	}

@@ -25,7 +25,7 @@ const name = "kubevirt"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "virtual machines of KubeVirt in another cluster", Identity: "SMBIOS UUID",
+	Machines: "KubeVirt virtual machines in another cluster", Identity: "SMBIOS UUID",
 	SteadyOff: true, PowerOff: true, PowerOn: true,
 	ToRead: "get virtualmachines and virtualmachineinstances, list pods, get and list nodes", ToPowerOff: "update virtualmachines/stop and virtualmachines/start",
 }
@@ -134,13 +134,13 @@ func doubt(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi)
 		var n node
 		err := c.Get(ctx, nodes, "", i.Status.NodeName, &n)
 		if kubeapi.IsNotFound(err) {
-			return providers.Problemf(fencing.Failed, "its node %s is gone, and nobody can tell what became of it", i.Status.NodeName), nil
+			return providers.Problemf(fencing.Failed, "the machine's host node %s no longer exists, so its state is unknown", i.Status.NodeName), nil
 		}
 		if err != nil {
 			return nil, err
 		}
 		if why := n.silent(c.Now()); why != "" {
-			return providers.Problemf(fencing.Failed, "what is told of it is from before: its node %s is silent: %s", i.Status.NodeName, why), nil
+			return providers.Problemf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
 		}
 		return nil, nil
 	}
@@ -151,7 +151,7 @@ func doubt(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi)
 			return err
 		}
 		if why := n.silent(c.Now()); why != "" && !n.declaredOff() && found == nil {
-			found = providers.Problemf(fencing.Failed, "it may still run on the node %s, which is silent: %s; when that node is certainly off, give it the taint %s", o.GetName(), why, outOfService)
+			found = providers.Problemf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s to it", o.GetName(), why, outOfService)
 		}
 		return nil
 	})
@@ -182,7 +182,7 @@ func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, o
 	}
 	if m.Power == fencing.Suspended {
 		if i, err := instance(ctx, c, m.Name); err != nil || i == nil {
-			return providers.Refusedf(fencing.Failed, "nothing was sent: the machine is hibernated, and cannot be stopped any more than that: start it, or discard its saved state")
+			return providers.Refusedf(fencing.Failed, "nothing was sent: the machine is hibernated, so it cannot be stopped: start it, or discard its saved state")
 		}
 	}
 	err := c.Put(ctx, path+"stop", `{"gracePeriod":0}`)

@@ -134,19 +134,19 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 		return fencing.On, nil
 	case "Succeeded", "Failed":
 		if i.Status.Reason == "NodeUnresponsive" {
-			return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt has given up on it because its node %s is silent: it may still run there", i.Status.NodeName)
+			return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt marked the instance as failed because its host node %s is unresponsive: it may still be running there", i.Status.NodeName)
 		}
 		if i.left() {
-			return fencing.Unknown, providers.Problemf(fencing.NotFound, "the machine was migrated to another namespace or cluster, and may run there: correct its address")
+			return fencing.Unknown, providers.Problemf(fencing.NotFound, "the machine was migrated to another namespace or cluster and may be running there: correct its address")
 		}
 		if i.Status.Phase == "Failed" && v.strategy() == "RerunOnFailure" {
 			return fencing.PoweringOn, nil
 		}
 		return v.stopped()
 	case "Unknown":
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt does not know its state: its node %s cannot be reached", i.Status.NodeName)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt reports the state as unknown, because host node %s is unreachable", i.Status.NodeName)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance has the phase %q, which is not known; update nodefence", i.Status.Phase)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance has the unrecognized phase %q; update nodefence", i.Status.Phase)
 }
 
 // stopped says what a machine is of which nothing runs. It is off only when KubeVirt will not
@@ -162,7 +162,7 @@ func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
 		return fencing.PoweringOn, nil
 	case "Halted", "Manual", "RerunOnFailure", "Once":
 	default:
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine has the run strategy %q, which is not known; update nodefence", strategy)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine has the unrecognized run strategy %q; update nodefence", strategy)
 	}
 	switch s := v.Status.PrintableStatus; s {
 	case "Stopped":
@@ -176,7 +176,7 @@ func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
 		"ErrorUnschedulable", "ErrImagePull", "ImagePullBackOff", "ErrorPvcNotFound", "DataVolumeError":
 		return fencing.PoweringOn, nil // it runs as soon as it can
 	default:
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine is called %q, which says nothing of its power", s)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine has the status %q, which does not indicate a power state", s)
 	}
 }
 
@@ -187,7 +187,7 @@ func raw(v vm, i *vmi) string {
 		words += fmt.Sprintf(", instance %s on node %s", i.Status.Phase, i.Status.NodeName)
 	}
 	if id := identity(v, i); id.UUID == "" {
-		words += ", its UUID is made from its name and identifies nothing"
+		words += ", its UUID is derived from its name and does not identify it"
 	}
 	return words
 }
@@ -227,7 +227,7 @@ func (n node) silent(now time.Time) string {
 		}
 	}
 	if ready != "True" {
-		return "its condition Ready is " + ready
+		return "its Ready condition is " + ready
 	}
 	text, ok := n.Metadata.Annotations[heartbeat]
 	at, err := time.Parse(time.RFC3339, text)
@@ -237,7 +237,7 @@ func (n node) silent(now time.Time) string {
 	case err != nil:
 		return "its heartbeat cannot be read"
 	case age > heartbeatFor:
-		return "virt-handler gave its last sign " + age.Round(time.Second).String() + " ago"
+		return "the last virt-handler heartbeat was " + age.Round(time.Second).String() + " ago"
 	}
 	return ""
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const transientWords = "the domain is transient: powered off it would be gone, and nothing could prove it off; define it (virsh define)"
+const transientWords = "the domain is transient, so it would disappear when powered off and could not be proved off; make it persistent (virsh define)"
 
 // PowerOff ends the domain's process at once, as if its plug were pulled
 // (https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainDestroy). Its definition and
@@ -74,9 +74,9 @@ func (d domain) against(to fencing.PowerState, everywhere bool) error {
 	case doubt != nil:
 		return doubt
 	case to == fencing.On && power == fencing.Suspended:
-		return providers.Problemf(fencing.Failed, "the domain %s is suspended or saved, and would go on with its old memory", d.name)
+		return providers.Problemf(fencing.Failed, "the domain %s is suspended or saved, and would resume with its previous memory", d.name)
 	case to == fencing.Off && power == fencing.Suspended && !d.active():
-		return providers.Problemf(fencing.Failed, "the domain %s is saved, and can be no more off than that: start it, or remove its saved memory (virsh managedsave-remove)", d.name)
+		return providers.Problemf(fencing.Failed, "the domain %s is saved, so it cannot be powered off: start it, or remove its saved memory (virsh managedsave-remove)", d.name)
 	case to == fencing.Off && d.transient:
 		return providers.Problemf(fencing.Failed, "%s", transientWords)
 	}

@@ -83,7 +83,8 @@ func (d dialer) overTLS(ctx context.Context, who access, raw net.Conn) (io.ReadW
 	}
 	var accepted [1]byte
 	if _, err := io.ReadFull(secure, accepted[:]); err != nil || accepted[0] != 1 {
-		return nil, time.Time{}, providers.Problemf(fencing.Unauthorized, "%s does not accept the client: it wants a certificate that its CA has signed (options.certificateFile), and may have a list of names (tls_allowed_dn_list)", who.host)
+		return nil, time.Time{}, providers.Problemf(fencing.Unauthorized, "%s rejected the client: it requires a certificate signed by its CA "+
+			"(options.certificateFile), and may restrict names (tls_allowed_dn_list)", who.host)
 	}
 	state := secure.ConnectionState()
 	return secure, providers.TrustedUntil(&state), nil
@@ -107,7 +108,7 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	cfg := &ssh.ClientConfig{User: who.creds.Username}
 	switch {
 	case who.fingerprint != "":
-		return nil, providers.Problemf(fencing.Misconfigured, "a fingerprint is that of a certificate; hosts prove themselves to SSH by options.knownHostsFile")
+		return nil, providers.Problemf(fencing.Misconfigured, "a fingerprint applies only to TLS certificates; use options.knownHostsFile to verify SSH hosts")
 	case len(d.opts.HostKeys) > 0:
 		cfg.HostKeyCallback = d.opts.pinned
 		cfg.HostKeyAlgorithms = keyOrder
@@ -123,7 +124,7 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	case d.tls.Insecure:
 		cfg.HostKeyCallback = ssh.InsecureIgnoreHostKey()
 	default:
-		return nil, providers.Problemf(fencing.Misconfigured, "options.knownHostsFile is missing: without it anybody could answer in the host's place")
+		return nil, providers.Problemf(fencing.Misconfigured, "options.knownHostsFile is missing: without it, an attacker could impersonate the host")
 	}
 	switch {
 	case d.opts.KeyFile != "":
@@ -139,13 +140,13 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	case who.creds.Password != "":
 		cfg.Auth = []ssh.AuthMethod{ssh.Password(who.creds.Password)}
 	default:
-		return nil, providers.Problemf(fencing.Misconfigured, "there is nothing to log in with: give the provider credentials, or options.keyFile")
+		return nil, providers.Problemf(fencing.Misconfigured, "no SSH password or key is configured: configure credentials for the provider, or set options.keyFile")
 	}
 	if cfg.User == "" {
 		cfg.User = d.opts.User
 	}
 	if cfg.User == "" {
-		return nil, providers.Problemf(fencing.Misconfigured, "there is no user name for SSH: give options.user, or the provider credentials")
+		return nil, providers.Problemf(fencing.Misconfigured, "no SSH username is configured: set options.user, or configure credentials for the provider")
 	}
 	return cfg, nil
 }
@@ -158,11 +159,11 @@ func parseKey(key []byte, password string) (ssh.Signer, error) {
 		return signer, err
 	}
 	if password == "" {
-		return nil, errors.New("it is encrypted, and there are no credentials with its password")
+		return nil, errors.New("the key is encrypted, and no credentials provide its password")
 	}
 	signer, err = ssh.ParsePrivateKeyWithPassphrase(key, []byte(password))
 	if err != nil {
-		return nil, errors.New("it is encrypted, and the password of the credentials does not open it")
+		return nil, errors.New("the key is encrypted, and the password in the credentials does not decrypt it")
 	}
 	return signer, nil
 }

@@ -27,8 +27,8 @@ const mostDomains = 50
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "virtual machines of KVM or Xen hosts with libvirt", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
-	ToRead: "the read-only socket", ToPowerOff: "the socket that may write",
+	Machines: "libvirt virtual machines on KVM or Xen hosts", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
+	ToRead: "the read-only socket", ToPowerOff: "the read-write socket",
 }
 
 type driver struct {
@@ -52,14 +52,14 @@ func New(s providers.Settings) (providers.Driver, error) {
 
 // AmbientCredentials: a password is needed for SSH without a key alone.
 func (*driver) AmbientCredentials() string {
-	return "the client certificate or SSH key of its options, or the right to open the local socket"
+	return "the client certificate or SSH key in its options, or permission to open the local socket"
 }
 
 // TLSEndpoint is where a daemon shows its certificate.
 func (d *driver) TLSEndpoint(address string) (string, error) {
 	e, err := parseAddress(address, d.opts.Socket)
 	if err == nil && e.by != overTLS {
-		err = errors.New("the address is not asked by TLS, so there is no certificate")
+		err = errors.New("the address does not use TLS, so there is no certificate")
 	}
 	return e.host, err
 }
@@ -200,7 +200,7 @@ func (d *driver) locate(m providers.Machine) ([]access, wanted, error) {
 	case err != nil:
 		return nil, w, providers.Problemf(fencing.Misconfigured, "%v", err)
 	case w.system == "" && !fencing.UsableUUID(w.uuid):
-		return nil, w, providers.Problemf(fencing.Misconfigured, "nothing says which domain the machine is: the Node has no system UUID of its own, and the machine no `system`")
+		return nil, w, providers.Problemf(fencing.Misconfigured, "cannot identify the domain: the Node has no unique system UUID, and the machine's `system` is not set")
 	}
 	hosts := []access{{endpoint: first, creds: m.Credentials, fingerprint: m.Fingerprint}}
 	for _, h := range d.opts.Hosts {

@@ -21,7 +21,7 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	case err != nil:
 		return "", "", err
 	case e.by != overSSH:
-		return "", "", errors.New("the address is not asked by SSH, so there is no host key")
+		return "", "", errors.New("the address does not use SSH, so there is no host key")
 	}
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -33,7 +33,7 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	shown := make(chan ssh.PublicKey, 1)
 	_, _, _, err = ssh.NewClientConn(raw, e.host, &ssh.ClientConfig{HostKeyAlgorithms: keyOrder, HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
 		shown <- key
-		return errors.New("the key is only looked at")
+		return errors.New("the connection was opened only to read the host key")
 	}})
 	select {
 	case key := <-shown:
@@ -60,6 +60,6 @@ func (o options) pinned(host string, _ net.Addr, key ssh.PublicKey) error {
 			return nil
 		}
 	}
-	return providers.Problemf(fencing.Untrusted, "%s shows the %s key %s, which options.hostKeys does not have for it: "+
-		"compare it on the host (ssh-keygen -l) before you write it there", host, key.Type(), shown)
+	return providers.Problemf(fencing.Untrusted, "%s presented the %s key %s, which is not its key in options.hostKeys: verify the key "+
+		"on the host (ssh-keygen -l) before you add it", host, key.Type(), shown)
 }

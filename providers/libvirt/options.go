@@ -58,26 +58,26 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	}
 	for name, file := range map[string]string{"socket": o.Socket, "keyFile": o.KeyFile, "certificateFile": o.CertificateFile, "knownHostsFile": o.KnownHostsFile} {
 		if file != "" && !fileForm.MatchString(file) {
-			return o, fmt.Errorf("options.%s: %q is no absolute path", name, file)
+			return o, fmt.Errorf("options.%s: %q is not an absolute path", name, file)
 		}
 	}
 	switch {
 	case o.Socket == "":
-		return o, errors.New("options.socket: is empty: give it a value or remove it")
+		return o, errors.New("options.socket: is empty: set a value or remove it")
 	case o.User != "" && !userForm.MatchString(o.User):
-		return o, fmt.Errorf("options.user: %q is no user name", o.User)
+		return o, fmt.Errorf("options.user: %q is not a valid username", o.User)
 	case o.CertificateFile != "" && o.KeyFile == "":
-		return o, errors.New("options.keyFile: is missing, and the certificate is of no use without its key")
+		return o, errors.New("options.keyFile: is missing, but the certificate requires its key")
 	case len(o.HostKeys) > 0 && o.KnownHostsFile != "":
-		return o, errors.New("options.hostKeys: takes the place of options.knownHostsFile: remove one")
+		return o, errors.New("options.hostKeys: cannot be combined with options.knownHostsFile: remove one")
 	case len(o.Hosts) > maxHosts:
 		return o, fmt.Errorf("options.hosts: has %d hosts, more than %d", len(o.Hosts), maxHosts)
 	case len(o.Hosts) > 0 && o.FixedHost:
-		return o, errors.New("options.fixedHost: says that machines never move, and options.hosts where they may move to: remove one")
+		return o, errors.New("options.fixedHost: means that machines never move, so it cannot be combined with options.hosts: remove one")
 	}
 	for i, h := range o.Hosts {
 		if !hostForm.MatchString(h) {
-			return o, fmt.Errorf("options.hosts[%d]: %q is no host and no URI in lower case", i, h)
+			return o, fmt.Errorf("options.hosts[%d]: %q is not a lowercase host or URI", i, h)
 		}
 		if _, err := o.endpoint(h); err != nil {
 			return o, fmt.Errorf("options.hosts[%d]: %w", i, err)
@@ -86,7 +86,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	for address, key := range o.HostKeys {
 		e, err := parseAddress(address, o.Socket)
 		if err != nil || e.by != overSSH || !keyForm.MatchString(key) {
-			return o, errors.New("options.hostKeys: each entry is an address such as qemu+ssh://kvm-1.example.com/system with what ssh-keygen -l prints, SHA256:…")
+			return o, errors.New("options.hostKeys: each entry must map an address such as qemu+ssh://kvm-1.example.com/system to the fingerprint that ssh-keygen -l prints, SHA256:…")
 		}
 	}
 	return o, nil
@@ -96,7 +96,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 func (o options) endpoint(address string) (endpoint, error) {
 	e, err := parseAddress(address, o.Socket)
 	if err == nil && o.PlainQEMU && !strings.HasPrefix(e.uri, "qemu://") {
-		err = errors.New("the address is of another hypervisor than QEMU, whose machines may read Off while they restart: remove options.plainQEMU")
+		err = errors.New("the address is for a hypervisor other than QEMU, which may report Off while a machine restarts: remove options.plainQEMU")
 	}
 	return e, err
 }
@@ -120,7 +120,7 @@ type endpoint struct {
 }
 
 var (
-	errAddress = errors.New("give a host, host:port, or a URI of libvirt such as qemu+ssh://kvm-1.example.com/system")
+	errAddress = errors.New("use a host, host:port, or a libvirt URI such as qemu+ssh://kvm-1.example.com/system")
 	schemeForm = regexp.MustCompile(`^([a-z]+)(?:\+([a-z0-9]+))?$`)
 )
 
@@ -135,16 +135,16 @@ func parseAddress(address, socket string) (endpoint, error) {
 	}
 	u, err := url.Parse(address)
 	if err != nil {
-		return endpoint{}, fmt.Errorf("the address is no URI: %w", errAddress)
+		return endpoint{}, fmt.Errorf("the address is not a valid URI: %w", errAddress)
 	}
 	scheme := schemeForm.FindStringSubmatch(u.Scheme)
 	switch {
 	case scheme == nil, u.Opaque != "", u.Fragment != "", u.Path == "", u.Path == "/":
-		return endpoint{}, fmt.Errorf("the address is no URI of libvirt: %w", errAddress)
+		return endpoint{}, fmt.Errorf("the address is not a libvirt URI: %w", errAddress)
 	case u.User != nil:
-		return endpoint{}, errors.New("the address holds a user name: put it into the Secret or into options.user")
+		return endpoint{}, errors.New("the address contains a username: move it to the Secret or to options.user")
 	case u.RawQuery != "" || u.ForceQuery:
-		return endpoint{}, errors.New("the address has parameters (?…): options.socket, keyFile and knownHostsFile take their place")
+		return endpoint{}, errors.New("the address has parameters (?…): use options.socket, keyFile and knownHostsFile instead")
 	}
 	e := endpoint{by: transport(scheme[2]), uri: scheme[1] + "://" + u.Path}
 	switch e.by {
@@ -157,12 +157,12 @@ func parseAddress(address, socket string) (endpoint, error) {
 		e.by = overSSH
 	case overTLS, overSSH, overUnix:
 	case "tcp":
-		return endpoint{}, errors.New("the address asks for plain TCP, where whoever stands between can call a running machine off: use tls or ssh")
+		return endpoint{}, errors.New("the address uses plain TCP, so an attacker on the network could report a running machine as off: use tls or ssh")
 	default:
 		return endpoint{}, fmt.Errorf("the address has a transport other than tls, ssh and unix: %w", errAddress)
 	}
 	if (e.by == overUnix) != (u.Host == "") {
-		return endpoint{}, fmt.Errorf("the address has a host where a socket is meant, or none where one is needed: %w", errAddress)
+		return endpoint{}, fmt.Errorf("the address must have a host for tls and ssh, and no host for a local socket: %w", errAddress)
 	}
 	e.host = socket
 	if e.by == overUnix {

@@ -91,7 +91,7 @@ func (d domain) power(everywhere bool) (fencing.PowerState, error) {
 	case shutoff:
 		return d.shutoffPower(everywhere)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s has the state %s, which says nothing", d.name, word(stateWords, d.state))
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s has the state %s, which does not indicate a power state", d.name, word(stateWords, d.state))
 }
 
 func pausedPower(reason uint32) fencing.PowerState {
@@ -118,18 +118,18 @@ func (d domain) shutoffPower(everywhere bool) (fencing.PowerState, error) {
 		return fencing.Suspended, nil
 	case shutoffMigrated:
 		// Also when all hosts were asked: had one of them got it, that one would have the last word.
-		return fencing.Unknown, providers.Problemf(fencing.NotFound, "the domain %s was migrated to a host that was not asked, and may run there: "+
-			"correct the address, or list all hosts in options.hosts instead of options.fixedHost", d.name)
+		return fencing.Unknown, providers.Problemf(fencing.NotFound, "the domain %s was migrated to a host that nodefence did not query, and may be running "+
+			"there: correct the address, or list all hosts in options.hosts instead of options.fixedHost", d.name)
 	case shutoffUnknown:
 		// A daemon that restarts forgets the reason, and with it that a domain was
 		// migrated away.
 		if everywhere {
 			return fencing.Off, nil
 		}
-		return fencing.Unknown, providers.Problemf(fencing.Misconfigured, "the domain %s is shut off here, and the daemon does not know why: it may run on another host. "+
-			"List all hosts in options.hosts, or set options.fixedHost if machines never move", d.name)
+		return fencing.Unknown, providers.Problemf(fencing.Misconfigured, "the domain %s is shut off on this host for an unknown reason, and may be running "+
+			"on another host. List all hosts in options.hosts, or set options.fixedHost if machines never move", d.name)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s is shut off for the reason %d, which is not known; update nodefence", d.name, d.reason)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s is shut off with the unrecognized reason %d; update nodefence", d.name, d.reason)
 }
 
 // active tells whether a process of the domain lives on the host.
@@ -154,7 +154,7 @@ func (d domain) raw() string {
 		s += ", with a managed save image"
 	}
 	if d.transient {
-		s += ", transient: it vanishes when it ends"
+		s += ", transient: it disappears when it stops"
 	}
 	return s
 }
@@ -186,7 +186,7 @@ func join(said []domain) (domain, error) {
 			found = d
 		case d.weight() == runs && found.weight() == runs:
 			// Two copies write to the same disks, or two machines have one UUID.
-			return domain{}, providers.Problemf(fencing.Ambiguous, "the domain %s runs on %s and on %s at once", d.name, found.at.host, d.at.host)
+			return domain{}, providers.Problemf(fencing.Ambiguous, "the domain %s is running on both %s and %s", d.name, found.at.host, d.at.host)
 		}
 	}
 	switch {
@@ -234,7 +234,7 @@ func find(at endpoint, all []domain, w wanted) (domain, error) {
 	case len(found) == 1:
 		return found[0], nil
 	case len(found) > 1:
-		return domain{}, providers.Problemf(fencing.Ambiguous, "%d domains on %s could be the machine: name it in `system`", len(found), at.host)
+		return domain{}, providers.Problemf(fencing.Ambiguous, "%d domains on %s match the machine: name the right one in `system`", len(found), at.host)
 	case w.system != "":
 		return domain{}, providers.Problemf(fencing.NotFound, "%s has no domain %q among %d: %s", at.host, w.system, len(all), notFoundAdvice)
 	}

@@ -40,21 +40,21 @@ var codes = map[uint32]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	codeOperationDenied:  {fencing.Forbidden, "the socket is the read-only one: give options.socket the one that may write"},
-	codeAccessDenied:     {fencing.Forbidden, "the daemon's access rules (access_drivers) deny it: docs/providers/libvirt.md has what is needed"},
+	codeOperationDenied:  {fencing.Forbidden, "the socket is read-only: set options.socket to the read-write socket"},
+	codeAccessDenied:     {fencing.Forbidden, "the daemon's access rules (access_drivers) deny this; see docs/providers/libvirt.md for the required permissions"},
 	codeNoDomain:         {fencing.NotFound, notFoundAdvice},
-	codeAuthFailed:       {fencing.Unauthorized, "the daemon lets nobody in that way: look at auth_tls and auth_unix_rw in its configuration"},
-	codeAuthCancelled:    {fencing.Unauthorized, "polkit wants to ask a person: put the user into the group libvirt"},
-	codeAuthUnavailable:  {fencing.Unauthorized, "polkit has nobody to ask: put the user into the group libvirt"},
-	codeOperationTimeout: {fencing.Busy, "another operation holds the domain"},
-	codeResourceBusy:     {fencing.Busy, "it passes, or the domain's process is stuck in the host's kernel"},
+	codeAuthFailed:       {fencing.Unauthorized, "the daemon rejected this authentication method: check auth_tls and auth_unix_rw in its configuration"},
+	codeAuthCancelled:    {fencing.Unauthorized, "polkit requires interactive authentication: add the user to the libvirt group"},
+	codeAuthUnavailable:  {fencing.Unauthorized, "polkit has no authentication agent: add the user to the libvirt group"},
+	codeOperationTimeout: {fencing.Busy, "another operation has locked the domain"},
+	codeResourceBusy:     {fencing.Busy, "this is temporary, unless the domain's process is stuck in the host's kernel"},
 }
 
-const notFoundAdvice = "is it the right host? A domain that was migrated away or was transient is not there any more. Not found is not off"
+const notFoundAdvice = "check the host. A migrated or transient domain is no longer listed there. Not found does not mean powered off"
 
 // refused puts an error of the daemon into words.
 func refused(code uint32, message string) *providers.Problem {
-	p := providers.Problemf(fencing.Failed, "libvirt says: %s (error %d)", providers.CleanRaw(message), code)
+	p := providers.Problemf(fencing.Failed, "libvirt reports: %s (error %d)", providers.CleanRaw(message), code)
 	p.Code = strconv.FormatUint(uint64(code), 10)
 	p.Refused = true
 	if known, ok := codes[code]; ok {
@@ -88,21 +88,22 @@ func explain(ctx context.Context, at endpoint, err error, secret string) error {
 	p := providers.Problemf(providers.ClassifyNetwork(err), "%s: %s", at.host, err)
 	switch {
 	case errors.As(err, &key) && len(key.Want) > 0:
-		p = providers.Problemf(fencing.Untrusted, "%s shows another SSH host key than options.knownHostsFile has. If the host was installed anew, correct the file; if not, somebody stands between", at.host)
+		p = providers.Problemf(fencing.Untrusted, "%s presented an SSH host key that differs from options.knownHostsFile. The connection may be intercepted; only if the host was reinstalled, update the file", at.host)
 	case errors.As(err, &key):
-		p = providers.Problemf(fencing.Untrusted, "%s is not in options.knownHostsFile: add what `ssh-keyscan` shows, after you have compared it on the host", at.host)
+		p = providers.Problemf(fencing.Untrusted, "%s is not in options.knownHostsFile: verify the output of `ssh-keyscan` against the key on the host, then add it", at.host)
 	case errors.As(err, &file):
-		p = providers.Problemf(fencing.Misconfigured, "a file of the options cannot be read: %s", err)
+		p = providers.Problemf(fencing.Misconfigured, "cannot read a file named in the options: %s", err)
 	case says("unable to authenticate"):
-		p = providers.Problemf(fencing.Unauthorized, "%s refuses the SSH log-in: correct the user name, and its password or key", at.host)
+		p = providers.Problemf(fencing.Unauthorized, "%s rejected the SSH login: correct the username, password or key", at.host)
 	case says("administratively prohibited"):
 		p = providers.Problemf(fencing.Forbidden, "%s does not forward to the daemon's socket: the SSH server needs AllowStreamLocalForwarding yes", at.host)
 	case says("connect failed"), says("open failed"):
-		p = providers.Problemf(fencing.Unreachable, "%s lets in by SSH, but the daemon's socket does not: is libvirtd running, may this user open the socket, and is options.socket right? %s", at.host, err)
+		p = providers.Problemf(fencing.Unreachable, "%s accepted the SSH login, but the daemon's socket cannot be opened: check that libvirtd is running, "+
+			"that this user can open the socket, and that options.socket is correct: %s", at.host, err)
 	case errors.As(err, &noTLS):
-		p = providers.Problemf(fencing.Malformed, "%s does not speak TLS on this port", at.host)
+		p = providers.Problemf(fencing.Malformed, "%s does not use TLS on this port", at.host)
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		p = providers.Problemf(fencing.Failed, "%s closed the connection before its answer was complete", at.host)
+		p = providers.Problemf(fencing.Failed, "%s closed the connection before its response was complete", at.host)
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secret)
 	return p

@@ -80,7 +80,7 @@ func (l *link) call(procedure uint32, args body) (*reply, error) {
 		}
 		switch {
 		case head.procedure != procedure:
-			return nil, providers.Problemf(fencing.Malformed, "the reply is to procedure %d, and %d was called", head.procedure, procedure)
+			return nil, providers.Problemf(fencing.Malformed, "the reply is for procedure %d, but %d was called", head.procedure, procedure)
 		case head.status == statusError:
 			return nil, parseError(rest)
 		case head.status != statusOK:
@@ -88,12 +88,12 @@ func (l *link) call(procedure uint32, args body) (*reply, error) {
 		}
 		return &reply{rest: rest}, nil
 	}
-	return nil, providers.Problemf(fencing.Malformed, "there is no reply among %d packets", maxStray)
+	return nil, providers.Problemf(fencing.Malformed, "no reply was found in %d packets", maxStray)
 }
 
 type header struct{ procedure, kind, serial, status uint32 }
 
-var errNotLibvirt = providers.Problemf(fencing.Malformed, "what answers does not speak libvirt's protocol")
+var errNotLibvirt = providers.Problemf(fencing.Malformed, "the endpoint does not use the libvirt protocol")
 
 // readPacket reads one packet whole, if it is one.
 func readPacket(in io.Reader) (header, []byte, error) {
@@ -177,7 +177,7 @@ func (r *reply) domain() (d domain) {
 // ended tells whether the reply was exactly as long as what was read of it.
 func (r *reply) ended() error {
 	if r.short || len(r.rest) > 0 {
-		return providers.Problemf(fencing.Malformed, "the reply is not as long as it should be")
+		return providers.Problemf(fencing.Malformed, "the reply has an unexpected length")
 	}
 	return nil
 }
@@ -192,7 +192,7 @@ func parseError(b []byte) error {
 		message = r.text()
 	}
 	if r.short {
-		return providers.Problemf(fencing.Malformed, "the daemon refuses, and does not say why")
+		return providers.Problemf(fencing.Malformed, "the daemon rejected the request without a reason")
 	}
 	return refused(code, message)
 }

@@ -61,7 +61,7 @@ func (s *session) greet() error {
 			return err
 		}
 	case kinds[authSASL]:
-		return providers.Problemf(fencing.Unauthorized, "the daemon wants SASL, which this driver does not speak: use a client certificate (auth_tls = \"none\") or SSH")
+		return providers.Problemf(fencing.Unauthorized, "the daemon requires SASL, which this driver does not support: use a client certificate (auth_tls = \"none\") or SSH")
 	}
 	_, err = s.call(procOpen, body(nil).uint(1).text(s.at.uri).uint(0))
 	return err
@@ -117,7 +117,7 @@ func (s *session) ask(procedure uint32, args body) (bool, error) {
 		return false, err
 	}
 	if yes > 1 {
-		return false, providers.Problemf(fencing.Malformed, "the answer is %d, and neither yes nor no", yes)
+		return false, providers.Problemf(fencing.Malformed, "the reply is %d, which is not a boolean", yes)
 	}
 	return yes == 1, nil
 }
@@ -135,5 +135,5 @@ func (s *session) mayWrite() fencing.Access {
 	case p.Code == operationDenied:
 		return fencing.Access{PowerOff: fencing.Denied, Account: providers.CleanRaw(p.Text)}
 	}
-	return fencing.Access{PowerOff: fencing.Permitted, Account: "the connection may write"}
+	return fencing.Access{PowerOff: fencing.Permitted, Account: "the connection is read-write"}
 }

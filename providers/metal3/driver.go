@@ -29,7 +29,7 @@ const openshift = "baremetalhost:///"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "bare-metal hosts that Metal3 manages", Identity: "host and machine in the provider ID, serial number",
+	Machines: "bare-metal hosts managed by Metal3", Identity: "host and machine in the provider ID, serial number",
 	SteadyOff: true, PowerOff: true, PowerOn: true,
 	ToRead: "get baremetalhosts and one lease", ToPowerOff: "patch baremetalhosts",
 }
@@ -108,7 +108,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 	}
 	var l lease
 	if err := c.Get(ctx, leases, a.lease.Namespace, a.lease.Object, &l); kubeapi.IsNotFound(err) {
-		m.Doubt = providers.Problemf(fencing.Misconfigured, "there is no Lease %s, so that nobody can tell whether the baremetal-operator works: set options.operatorLease", a.lease)
+		m.Doubt = providers.Problemf(fencing.Misconfigured, "the Lease %s does not exist, so nodefence cannot verify that the baremetal-operator is running: set options.operatorLease", a.lease)
 	} else if err != nil {
 		return m, err
 	} else {

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-var errLease = errors.New("options.operatorLease: give NAMESPACE/NAME of the Lease that the baremetal-operator renews")
+var errLease = errors.New("options.operatorLease: must be the NAMESPACE/NAME of the Lease that the baremetal-operator renews")
 
 // host is a BareMetalHost, as far as it counts
 // (https://github.com/metal3-io/baremetal-operator/blob/main/docs/api.md).
@@ -112,23 +112,23 @@ func (h host) doubt() *providers.Problem {
 	_, isDetached := h.Metadata.Annotations[detached]
 	switch {
 	case isPaused:
-		return providers.Problemf(fencing.Failed, "the host is paused (annotation %s): its status is from before", paused)
+		return providers.Problemf(fencing.Failed, "the host is paused (annotation %s), so its status is stale", paused)
 	case isDetached, s.OperationalStatus == "detached":
-		return providers.Problemf(fencing.Failed, "the host is detached (annotation %s): the operator does not look at it", detached)
+		return providers.Problemf(fencing.Failed, "the host is detached (annotation %s), so the baremetal-operator does not monitor it", detached)
 	case s.OperationalStatus == "error", s.ErrorType != "":
-		return providers.Problemf(fencing.Failed, "the operator has trouble with the host: %s: %s", cmp.Or(s.ErrorType, "error"), s.ErrorMessage)
+		return providers.Problemf(fencing.Failed, "the baremetal-operator reports an error for the host: %s: %s", cmp.Or(s.ErrorType, "error"), s.ErrorMessage)
 	case s.OperationalStatus != "OK":
-		return providers.Problemf(fencing.Failed, "the host's operational status is %q, and only with OK is its power told", s.OperationalStatus)
+		return providers.Problemf(fencing.Failed, "the host's operational status is %q; its power state is reliable only when that is OK", s.OperationalStatus)
 	case !monitored[s.Provisioning.State]:
-		return providers.Problemf(fencing.Failed, "the host is %q: the operator switches it as it needs to, and it runs no node", s.Provisioning.State)
+		return providers.Problemf(fencing.Failed, "the host is %q: it is not running a node, and the baremetal-operator may power it on or off at any time", s.Provisioning.State)
 	case s.PoweredOn == nil:
 		return providers.Problemf(fencing.Malformed, "the host has no status.poweredOn")
 	case !*s.PoweredOn && h.Spec.DisablePowerOff:
-		return providers.Problemf(fencing.Failed, "the host is called off, and has spec.disablePowerOff: the operator only restarts it")
+		return providers.Problemf(fencing.Failed, "the host is reported as off, but has spec.disablePowerOff, so the baremetal-operator only restarts it")
 	}
 	for _, c := range s.Conditions {
 		if c.Type == "Manageable" && c.Status != "True" {
-			return providers.Problemf(fencing.Failed, "the operator cannot manage the host: %s: %s", c.Reason, c.Message)
+			return providers.Problemf(fencing.Failed, "the baremetal-operator cannot manage the host: %s: %s", c.Reason, c.Message)
 		}
 	}
 	return nil
@@ -155,7 +155,7 @@ func (h host) raw() string {
 	}
 	words := fmt.Sprintf("poweredOn %s, online %t, %s, %s", on, h.Spec.Online, h.Status.OperationalStatus, h.Status.Provisioning.State)
 	if who := h.heldBy(); who != "" {
-		words += ", held off by the annotation " + reboot + "/" + who
+		words += ", kept off by the annotation " + reboot + "/" + who
 	}
 	return words
 }
@@ -166,7 +166,7 @@ func (h host) change(m kubeapi.Machine, on bool) (map[string]any, error) {
 	metadata := map[string]any{"resourceVersion": h.Metadata.ResourceVersion}
 	fields := map[string]any{"metadata": metadata, "spec": map[string]any{"online": on}}
 	if h.identity(m.Name) != m.Identity {
-		return nil, providers.Refusedf(fencing.WrongMachine, "nothing was sent: the host was given to another machine just now")
+		return nil, providers.Refusedf(fencing.WrongMachine, "nothing was sent: the host has just been assigned to another machine")
 	}
 	if !on {
 		if h.Spec.DisablePowerOff {
@@ -177,7 +177,7 @@ func (h host) change(m kubeapi.Machine, on bool) (map[string]any, error) {
 		return fields, nil
 	}
 	if who := h.heldBy(); who != "" {
-		return nil, providers.Refusedf(fencing.Failed, "nothing was sent: somebody holds the host off by the annotation %s/%s", reboot, who)
+		return nil, providers.Refusedf(fencing.Failed, "nothing was sent: another client is keeping the host off with the annotation %s/%s", reboot, who)
 	}
 	if h.Spec.Online {
 		return nil, nil
@@ -203,13 +203,13 @@ func (l lease) stale(at kubeapi.Name, now time.Time) *providers.Problem {
 	renewed, err := time.Parse(time.RFC3339, l.Spec.RenewTime)
 	switch age := now.Sub(renewed); {
 	case l.Spec.HolderIdentity == "":
-		return providers.Problemf(fencing.Failed, "the baremetal-operator does not run: nobody holds the Lease %s", at)
+		return providers.Problemf(fencing.Failed, "the baremetal-operator is not running: the Lease %s has no holder", at)
 	case err != nil:
-		return providers.Problemf(fencing.Malformed, "the Lease %s has no time of renewal", at)
+		return providers.Problemf(fencing.Malformed, "the Lease %s has no renewal time", at)
 	case age > silentFor:
-		return providers.Problemf(fencing.Failed, "the baremetal-operator is silent: it has not renewed the Lease %s for %s, and the host's status is from before", at, age.Round(time.Second))
+		return providers.Problemf(fencing.Failed, "the baremetal-operator is unresponsive: it has not renewed the Lease %s for %s, so the host's status is stale", at, age.Round(time.Second))
 	case age < -silentFor:
-		return providers.Problemf(fencing.Failed, "the Lease %s was renewed %s from now: the clocks differ, and nobody can tell whether the operator is silent", at, (-age).Round(time.Second))
+		return providers.Problemf(fencing.Failed, "the renewal time of the Lease %s is %s in the future: the clocks differ, so nodefence cannot verify that the baremetal-operator is running", at, (-age).Round(time.Second))
 	}
 	return nil
 }

@@ -45,9 +45,9 @@ func parseSystem(system string) (wanted, error) {
 		parsed, err := uuid.Parse(id)
 		return wanted{id: parsed}, err
 	case system == "":
-		return wanted{}, errors.New("nothing says which virtual machine it is: the Node has neither a provider ID nor a system UUID, and the machine no `system`")
+		return wanted{}, errors.New("cannot identify the virtual machine: the Node has no provider ID or system UUID, and the machine's `system` is not set")
 	case strings.Contains(system, "://"), len([]rune(system)) > mostName:
-		return wanted{}, errors.New("`system` is neither nutanix://UUID, nor the UUID or the name of a virtual machine")
+		return wanted{}, errors.New("`system` must be nutanix://UUID, or the UUID or name of a virtual machine")
 	}
 	return wanted{name: system}, nil
 }
@@ -92,7 +92,7 @@ func locate(m providers.Machine) (access, wanted, error) {
 	case err != nil:
 		return access{}, w, providers.Problemf(fencing.Misconfigured, "%v", err)
 	case m.Credentials.Username == "", m.Credentials.Password == "":
-		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials lack the user name or the password; for an API key the user name is %s", keyHeader)
+		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; for an API key, the username is %s", keyHeader)
 	}
 	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
 }

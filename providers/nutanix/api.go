@@ -74,7 +74,7 @@ func (r *rests) forbid(who access, now time.Time) error {
 	if !now.Before(last.until) {
 		return nil
 	}
-	p := providers.Refusedf(last.why.Kind, "nothing was sent, as this was said a moment ago: %s", last.why.Text)
+	p := providers.Refusedf(last.why.Kind, "nothing was sent, because of a recent failure: %s", last.why.Text)
 	p.RetryAfter = last.until.Sub(now)
 	return p
 }
@@ -164,7 +164,7 @@ func list[T any](ctx context.Context, t *talk, what, path string, filters ...str
 		case a.Metadata.Total == nil:
 			return nil, malformed(what)
 		case page > 0 && *a.Metadata.Total != total:
-			return nil, providers.Problemf(fencing.Busy, "%s: the list has changed between two of its pages", what)
+			return nil, providers.Problemf(fencing.Busy, "%s: the list changed while its pages were being read", what)
 		}
 		total = *a.Metadata.Total
 		all = append(all, a.Data...)

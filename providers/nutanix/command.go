@@ -42,7 +42,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			s := found[w]
 			power, against := s.power()
 			if power == fencing.Suspended && to == fencing.On {
-				against = providers.Problemf(fencing.Failed, "%s is paused, and would go on with its old memory: power it off first", s.Name)
+				against = providers.Problemf(fencing.Failed, "%s is paused, and would resume with its previous memory: power it off first", s.Name)
 			}
 			return providers.Target{
 				Name: s.Name, Identity: s.identity(m.Expected), Proof: providers.ByProviderID, Against: against, Done: power == to,
@@ -64,7 +64,7 @@ func (t *talk) send(ctx context.Context, v vm, action string) error {
 		p.Refused = true
 		return p
 	case now.Data.ID != v.ID, now.etag == "":
-		return providers.Refusedf(fencing.Malformed, "nothing was sent: Prism Central gives no ETag of %s; does a proxy stand before it?", v.Name)
+		return providers.Refusedf(fencing.Malformed, "nothing was sent: Prism Central returned no ETag for %s; check whether a proxy is in between", v.Name)
 	}
 	begun, err := call[reference](ctx, t, action, http.MethodPost, path+"/$actions/"+action, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
 	switch {

@@ -22,8 +22,8 @@ const name = "nutanix"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "virtual machines of Nutanix AHV", Identity: "VM UUID, BIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
-	ToRead: "role Prism Viewer", ToPowerOff: "the operations that power a VM off and on",
+	Machines: "Nutanix AHV virtual machines", Identity: "VM UUID, BIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
+	ToRead: "the Prism Viewer role", ToPowerOff: "a role with the VM power-off and power-on operations",
 }
 
 const (

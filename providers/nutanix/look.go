@@ -79,7 +79,7 @@ func (t *talk) lookCloser(ctx context.Context, all []*sighting) error {
 		alike := names[i].among(vms)
 		self := slices.IndexFunc(alike, func(v vm) bool { return v.ID == s.ID })
 		if self < 0 {
-			s.err = providers.Problemf(fencing.Busy, "%s was renamed or deleted while it was read", s.Name)
+			s.err = providers.Problemf(fencing.Busy, "%s was renamed or deleted during the reading", s.Name)
 			continue
 		}
 		s.vm = alike[self]

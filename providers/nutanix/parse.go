@@ -88,12 +88,12 @@ func only(w wanted, all []vm) (vm, error) {
 	found := w.among(all)
 	switch len(found) {
 	case 0:
-		return vm{}, providers.Problemf(fencing.NotFound, "Prism Central shows this account no virtual machine with %s. One that was failed over or imported "+
-			"has a new UUID: give that as `system`. Not found is not off", w)
+		return vm{}, providers.Problemf(fencing.NotFound, "this account sees no virtual machine with %s in Prism Central. A failed-over or imported machine "+
+			"has a new UUID: set `system` to it. Not found does not mean powered off", w)
 	case 1:
 		return found[0], nil
 	}
-	return vm{}, providers.Problemf(fencing.Ambiguous, "%d virtual machines have %s: give the UUID as `system`", len(found), w)
+	return vm{}, providers.Problemf(fencing.Ambiguous, "%d virtual machines have %s: set `system` to the UUID", len(found), w)
 }
 
 // doneTo names the tasks that may be about a machine. The API has no list of operations, so none is
@@ -118,17 +118,17 @@ func (s sighting) power() (fencing.PowerState, error) {
 	case paused:
 		return fencing.Suspended, nil // S12
 	case undetermined:
-		return fencing.Unknown, providers.Problemf(fencing.Busy, "Prism Central cannot determine the power state of %s: look at its host", s.Name)
+		return fencing.Unknown, providers.Problemf(fencing.Busy, "Prism Central cannot determine the power state of %s: check its host", s.Name)
 	case off:
 		if len(s.doing) > 0 {
-			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is OFF in the middle of a task that may start it: wait for %s, or cancel it", s.Name, strings.Join(s.doing, ", "))
+			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is OFF, but a task in progress may start it: wait for %s, or cancel it", s.Name, strings.Join(s.doing, ", "))
 		}
 		if err := s.elsewhere(); err != nil {
 			return fencing.Unknown, err
 		}
 		return fencing.Off, nil
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the power state %q, which says nothing", s.Name, s.State)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %q", s.Name, s.State)
 }
 
 // stale tells why the record of a machine proves nothing: Prism Central goes on showing the last that it
@@ -139,13 +139,13 @@ func (s sighting) stale(v vm) error {
 	case c.err != nil:
 		return c.err
 	case !c.Config.Available:
-		return providers.Problemf(fencing.Unreachable, "Prism Central has no contact with the cluster %s, and %q is the last that it knew of %s: look in Prism Element", c.Name, v.State, v.Name)
+		return providers.Problemf(fencing.Unreachable, "Prism Central has lost contact with cluster %s, so %q is only the last known state of %s: check Prism Element", c.Name, v.State, v.Name)
 	case len(c.hosts) == 0:
-		return providers.Problemf(fencing.Forbidden, "Prism Central shows this account no host of the cluster %s: give it the role Prism Viewer", c.Name)
+		return providers.Problemf(fencing.Forbidden, "this account sees no hosts of cluster %s in Prism Central: grant it the Prism Viewer role", c.Name)
 	}
 	for _, h := range c.hosts {
 		if h.reference == v.Host && !h.connected() {
-			return providers.Problemf(fencing.Unreachable, "the cluster %s has lost the host %s, and %q is the last that it knew of %s: wait for HA, or look at that host", c.Name, h.Name, v.State, v.Name)
+			return providers.Problemf(fencing.Unreachable, "cluster %s has lost contact with host %s, so %q is only the last known state of %s: wait for HA, or check that host", c.Name, h.Name, v.State, v.Name)
 		}
 	}
 	return nil
@@ -170,13 +170,13 @@ func (h host) settled() bool {
 func (s sighting) elsewhere() error {
 	for _, v := range append([]vm{s.vm}, s.namesakes...) {
 		if v.ID != s.ID && (v.State != off || s.stale(v) != nil) {
-			return providers.Problemf(fencing.Ambiguous, "OFF proves nothing while another virtual machine is named %s and may run (%s): "+
-				"if the Node was failed over to it, give its UUID as `system`; else rename one", s.Name, v.ID)
+			return providers.Problemf(fencing.Ambiguous, "OFF proves nothing while another virtual machine named %s may be running (%s): if the Node failed "+
+				"over to it, set `system` to its UUID; otherwise rename one", s.Name, v.ID)
 		}
 		for _, h := range s.clusters[v.Cluster.ID].hosts {
 			if !h.settled() {
-				return providers.Problemf(fencing.Unreachable, "OFF proves nothing while the host %s is %q and %q: it may run %s unseen, or HA may start that. "+
-					"Repair or remove the host", h.Name, h.Hypervisor.Connection, h.Hypervisor.State, s.Name)
+				return providers.Problemf(fencing.Unreachable, "OFF proves nothing while host %s is %q and %q: %s may still be running there, or "+
+					"HA may start it. Repair or remove the host", h.Name, h.Hypervisor.Connection, h.Hypervisor.State, s.Name)
 			}
 		}
 	}

@@ -31,7 +31,7 @@ func (all messages) String() string {
 }
 
 func malformed(what string) error {
-	return providers.Problemf(fencing.Malformed, "%s: the answer is not what Prism Central gives", what)
+	return providers.Problemf(fencing.Malformed, "%s: the response is not a valid Prism Central response", what)
 }
 
 // refused puts an answer that is no success into words, which may quote it.
@@ -47,11 +47,11 @@ func refused(what string, a providers.Answer, now time.Time) *providers.Problem 
 	switch {
 	case a.Status == http.StatusUnauthorized:
 		p.Kind = fencing.Unauthorized
-		p.Text += ": correct the account; for an API key the user name is " + keyHeader
+		p.Text += ": correct the credentials; for an API key, the username is " + keyHeader
 		p.RetryAfter = max(p.RetryAfter, refusedFor)
 	case a.Status == http.StatusForbidden:
 		p.Kind = fencing.Forbidden
-		p.Text += ": docs/providers/nutanix.md has the roles that are needed"
+		p.Text += ": see docs/providers/nutanix.md for the required roles"
 	case a.Status == http.StatusTooManyRequests:
 		p.Kind = fencing.Busy
 		p.RetryAfter = max(p.RetryAfter, throttledFor)
@@ -61,7 +61,7 @@ func refused(what string, a providers.Answer, now time.Time) *providers.Problem 
 		p.Kind = fencing.NotFound
 	case a.Status == http.StatusNotFound, a.Status < http.StatusBadRequest:
 		p.Kind = fencing.Malformed
-		p.Text += ": it takes Prism Central 2024.3 or later, and not Prism Element"
+		p.Text += ": Prism Central 2024.3 or later is required; Prism Element is not supported"
 	}
 	if words != "" {
 		p.Text += " (" + words + ")"

@@ -141,7 +141,7 @@ func (a *api) get(ctx context.Context, who access, id string) (server, error) {
 		return nova.Get(ctx, c, id).ExtractInto(&s)
 	})
 	if err == nil && s.ID != id {
-		err = providers.Problemf(fencing.Malformed, "%s: the answer is about another server, or none: a proxy answers, and not Nova", what)
+		err = providers.Problemf(fencing.Malformed, "%s: the response does not describe this server, so it came from a proxy and not from Nova", what)
 	}
 	s.askedAt, s.answeredAt = asked, a.now()
 	return s, err
@@ -185,7 +185,7 @@ func (a *api) list(ctx context.Context, who access, ids []string) (map[string]se
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the answer does not end after %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
 }
 
 // stop stops a server (https://docs.openstack.org/api-ref/compute/#stop-server-os-stop-action).

@@ -24,8 +24,8 @@ const name = "openstack"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers of an OpenStack cloud (Nova)", Identity: "server ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
-	ToRead: "an application credential with the role reader", ToPowerOff: "an application credential with the role member",
+	Machines: "OpenStack (Nova) servers", Identity: "server ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
+	ToRead: "an application credential with the reader role", ToPowerOff: "an application credential with the member role",
 }
 
 type driver struct {
@@ -104,7 +104,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	s, err := get(ctx, who, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
 		// So Nova answers for the servers of other projects.
-		err = providers.Problemf(fencing.NotFound, "Nova knows no server %s: %s", p.id, notFoundAdvice)
+		err = providers.Problemf(fencing.NotFound, "Nova has no server %s: %s", p.id, notFoundAdvice)
 	}
 	return s, who, err
 }
@@ -134,14 +134,14 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	d.wells.note(s.ID, r.AskedAt)
 	_, who, _ := d.locate(m) // it was good for the reading
 	if err := d.api.mayList(ctx, who, s.ID); err != nil {
-		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read what was done to the server", err).Failure()
+		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read the server's action history", err).Failure()
 		return r, fencing.Access{}
 	}
 	// Who is told host_status is an administrator, for whom a lock is none.
 	if !powerOff || !s.Locked || s.Host.told {
 		return r, fencing.Access{}
 	}
-	return r, fencing.Access{PowerOff: fencing.Denied, Account: "the server is locked, and only an administrator can stop it: unlock it (`openstack server unlock`)"}
+	return r, fencing.Access{PowerOff: fencing.Denied, Account: "the server is locked, so only an administrator can stop it: unlock it (`openstack server unlock`)"}
 }
 
 // PowerOff stops the server. Nova asks the guest first, and cuts the power when it has not
@@ -171,7 +171,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 				Send: func(ctx context.Context) error { return send(ctx, who, s.ID) },
 			}
 			if power == fencing.Suspended {
-				t.Against = providers.Problemf(fencing.Failed, "%s is %s, and Nova neither stops nor starts such a server: resume or unpause it, or delete it", s.ID, s.Status)
+				t.Against = providers.Problemf(fencing.Failed, "%s is %s, so Nova cannot stop or start it: resume, unpause or delete it", s.ID, s.Status)
 			}
 			return t, err
 		})

@@ -62,7 +62,8 @@ func leftBehind(actions []action, well time.Time) error {
 		}
 		at, err := time.Parse(actionTime, a.Start)
 		if err != nil || well.Before(at.Add(settled)) {
-			return providers.Problemf(fencing.Failed, "the server was evacuated (%s), and may still run on the host that it had: when that host is certainly off, confirm the machine off, or start the server", a.Start)
+			return providers.Problemf(fencing.Failed, "the server was evacuated (%s) and may still be running on its previous host. Only if you have verified "+
+				"that this host is off, run nodefence confirm-off or start the server", a.Start)
 		}
 	}
 	return nil
@@ -85,7 +86,7 @@ func (a *api) actions(ctx context.Context, who access, id string) ([]action, err
 	case err != nil:
 		return nil, err
 	case out.Actions == nil:
-		return nil, providers.Problemf(fencing.Malformed, "%s: the answer is not Nova's: it has no list", what)
+		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no list of actions, so it did not come from Nova", what)
 	}
 	return *out.Actions, nil
 }

@@ -34,13 +34,13 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 		return o, err
 	}
 	if o.Region != "" && !regionForm.MatchString(o.Region) {
-		return o, fmt.Errorf("options.region: %q is no region, such as RegionOne", o.Region)
+		return o, fmt.Errorf("options.region: %q is not a region such as RegionOne", o.Region)
 	}
 	if o.Interface != "public" && o.Interface != "internal" {
 		return o, fmt.Errorf("options.interface: %q is neither public nor internal", o.Interface)
 	}
 	if o.AuthURL == "" {
-		return o, errors.New("options.authURL: is missing: give Keystone's address, such as https://keystone.example.com:5000/v3")
+		return o, errors.New("options.authURL: is missing: set it to Keystone's address, such as https://keystone.example.com:5000/v3")
 	}
 	if err := providers.CheckEndpoint("authURL", o.AuthURL, "https://keystone.example.com:5000/v3", insecure); err != nil {
 		return o, err
@@ -67,7 +67,7 @@ type place struct {
 	id     string
 }
 
-var errAddress = errors.New("the address names no server: give openstack:///UUID or openstack://REGION/UUID, as in a Node's spec.providerID, or REGION/UUID")
+var errAddress = errors.New("the address does not name a server: use openstack:///UUID or openstack://REGION/UUID, as in a Node's spec.providerID, or REGION/UUID")
 
 // parseProviderID reads what the cloud's controller writes into spec.providerID
 // (https://github.com/kubernetes/cloud-provider-openstack).
@@ -101,7 +101,7 @@ func (d *driver) locate(m providers.Machine) (place, access, error) {
 	case shared != nil:
 		return p, access{}, shared
 	case m.Credentials.Username == "" || m.Credentials.Password == "":
-		return p, access{}, providers.Problemf(fencing.Misconfigured, "the credentials lack the ID (username) or the secret (password) of an application credential")
+		return p, access{}, providers.Problemf(fencing.Misconfigured, "the credentials are missing the ID (username) or the secret (password) of an application credential")
 	}
 	if p.region == "" {
 		p.region = d.opts.Region

@@ -67,9 +67,9 @@ var starting = map[string]bool{
 func (s server) power() (fencing.PowerState, error) {
 	switch {
 	case !s.VM.told || !s.Task.told || s.Power == nil:
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "Nova says nothing of the state of %s: the part of the cloud that keeps it may be down", s.ID)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "Nova returned no state for %s: the part of the cloud that stores it may be down", s.ID)
 	case s.stale():
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "what Nova knows of %s may be old: its service on the server's host is %q, and not UP; ask the cloud's operator about that host", s.ID, s.Host.text)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova's record of %s may be stale: the compute service on its host is %q instead of UP; ask the cloud's operator about that host", s.ID, s.Host.text)
 	case s.VM.text == "paused", s.VM.text == "suspended":
 		// The memory is kept (S12). The hypervisor calls a suspended server shut down.
 		return fencing.Suspended, nil
@@ -88,11 +88,11 @@ func (s server) power() (fencing.PowerState, error) {
 		if s.VM.text == "building" {
 			return fencing.PoweringOn, nil
 		}
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "the hypervisor did not know %s when Nova asked last: ask the cloud's operator, or stop it (`openstack server stop`)", s.ID)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "the hypervisor did not know %s when Nova last checked: ask the cloud's operator, or stop the server (`openstack server stop`)", s.ID)
 	case powerCrashed:
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "%s has crashed, and may still hold its volumes: stop it (`openstack server stop`)", s.ID)
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "%s has crashed and may still have its volumes open: stop it (`openstack server stop`)", s.ID)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the power state %d, which is not known; update nodefence", s.ID, *s.Power)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %d; update nodefence", s.ID, *s.Power)
 }
 
 // shutDown judges a server that the hypervisor calls shut down. It is off only if Nova has
@@ -104,7 +104,7 @@ func (s server) shutDown() (fencing.PowerState, error) {
 	case task == taskPoweringOff:
 		return fencing.PoweringOff, nil
 	case task != "":
-		return fencing.Unknown, providers.Problemf(fencing.Busy, "Nova is busy with %s (task %q); it passes", s.ID, task)
+		return fencing.Unknown, providers.Problemf(fencing.Busy, "Nova is busy with %s (task %q); this is temporary", s.ID, task)
 	}
 	switch s.VM.text {
 	case "stopped", "shelved", "shelved_offloaded":
@@ -117,7 +117,7 @@ func (s server) shutDown() (fencing.PowerState, error) {
 	}
 	// A server in ERROR, or a deleted one, may have been given up while its host was out
 	// of reach.
-	return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova calls %s %s, which proves nothing: look at it, and stop it (`openstack server stop`)", s.ID, s.Status)
+	return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova reports %s as %s, which does not prove that it is off: check the server, and stop it (`openstack server stop`)", s.ID, s.Status)
 }
 
 // stale tells whether the record may be older than it looks. UP is the only good word:

@@ -19,7 +19,7 @@ import (
 // throttledFor is how long a cloud that throttles is left alone when it does not say.
 const throttledFor = 5 * time.Second
 
-const notFoundAdvice = "is it the right region, and the project of the application credential? Nova forgets a deleted server at once, even one that still runs on a host out of reach. Not found is not off"
+const notFoundAdvice = "check the region and the application credential's project. Nova stops listing a deleted server even if it is still running on an unreachable host. Not found does not mean powered off"
 
 // Codes of problems, which are HTTP statuses.
 const (
@@ -32,13 +32,13 @@ var statuses = map[int]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	http.StatusUnauthorized:          {fencing.Unauthorized, "the application credential is wrong or has expired, or its access rules lack this call"},
-	http.StatusForbidden:             {fencing.Forbidden, "the application credential lacks the role; docs/providers/openstack.md says which"},
+	http.StatusUnauthorized:          {fencing.Unauthorized, "the application credential is wrong or has expired, or its access rules do not allow this call"},
+	http.StatusForbidden:             {fencing.Forbidden, "the application credential lacks the required role; see docs/providers/openstack.md"},
 	http.StatusNotFound:              {fencing.NotFound, notFoundAdvice},
 	http.StatusNotAcceptable:         {fencing.Failed, "Nova is older than microversion " + microversion},
-	http.StatusRequestEntityTooLarge: {fencing.Busy, "the cloud throttles the account"},
-	http.StatusTooManyRequests:       {fencing.Busy, "the cloud throttles the account"},
-	http.StatusServiceUnavailable:    {fencing.Busy, "it passes"},
+	http.StatusRequestEntityTooLarge: {fencing.Busy, "the cloud is throttling the account"},
+	http.StatusTooManyRequests:       {fencing.Busy, "the cloud is throttling the account"},
+	http.StatusServiceUnavailable:    {fencing.Busy, "this is temporary"},
 }
 
 // explain puts an error of the SDK into words without secrets.
@@ -52,11 +52,11 @@ func explain(ctx context.Context, what string, err error, now time.Time, secrets
 	case ctx.Err() != nil:
 		// What the deadline cuts off looks like half an answer.
 		p.Kind = fencing.TimedOut
-		p.Text = what + ": no complete answer within the deadline"
+		p.Text = what + ": no complete response within the deadline"
 	case errors.As(err, &answer):
 		p = explainStatus(what, answer, now)
 	case isNoJSON(err):
-		p.Kind, p.Text = fencing.Malformed, what+": the answer is not what OpenStack's API gives: a proxy or another service answers: "+err.Error()
+		p.Kind, p.Text = fencing.Malformed, what+": the response came from a proxy or another service instead of OpenStack's API: "+err.Error()
 	default:
 		kind, words := providers.ExplainHTTP(err)
 		p.Kind = kind
@@ -76,7 +76,7 @@ func explainStatus(what string, answer gophercloud.ErrUnexpectedResponseCode, no
 		p.Text += "; " + known.advice
 	case answer.Actual < 400:
 		p.Kind = fencing.Malformed
-		p.Text += "; a proxy or another service answers, or the address is an old one"
+		p.Text += "; a proxy or another service responded, or the address is outdated"
 	}
 	if p.Kind == fencing.Busy {
 		p.RetryAfter = providers.RetryAfter(answer.ResponseHeader, now)

@@ -73,7 +73,7 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 		if p.Code == notFound {
 			// So Keystone answers for a credential that it does not have.
 			p.Kind = fencing.Unauthorized
-			p.Text += "; there is no such application credential, or options.authURL is not Keystone's"
+			p.Text += "; the application credential does not exist, or options.authURL does not point to Keystone"
 		}
 		return nil, p
 	}
@@ -89,7 +89,7 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 		}
 	}
 	if err != nil || s.token == "" || s.expires.IsZero() {
-		return nil, providers.Problemf(fencing.Malformed, "%s: the answer is not Keystone's: it holds no token", what)
+		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no token, so it did not come from Keystone", what)
 	}
 	return s, nil
 }
@@ -113,20 +113,21 @@ func (s *session) compute(region, face string, insecure bool) (string, error) {
 	case len(regions) == 0:
 		return "", providers.Problemf(fencing.Misconfigured, "the cloud's catalog has no compute service with a %s endpoint for this application credential", face)
 	case len(found) == 0:
-		return "", providers.Problemf(fencing.Misconfigured, "the cloud has no compute service in the region %q, only in %q: correct the address or options.region", region, regions)
+		return "", providers.Problemf(fencing.Misconfigured, "the cloud has no compute service in region %q, only in %q: correct the address or options.region", region, regions)
 	case region == "" && len(regions) > 1:
-		return "", providers.Problemf(fencing.Misconfigured, "the cloud has the regions %q: set options.region", regions)
+		return "", providers.Problemf(fencing.Misconfigured, "the cloud has several regions, %q: set options.region", regions)
 	}
 	u, err := url.Parse(found[0])
 	if err != nil || u.Host == "" || u.Scheme != "https" && !insecure {
-		return "", providers.Problemf(fencing.Untrusted, "the cloud's catalog has %s for the compute service, which is no https:// address: whoever can answer in its place can call a running machine off", shownURL(u))
+		return "", providers.Problemf(fencing.Untrusted, "the cloud's catalog lists %s for the compute service, which is not an https:// address: an "+
+			"attacker could impersonate it and report a running machine as off", shownURL(u))
 	}
 	return versioned(found[0], "v2.1"), nil
 }
 
 func shownURL(u *url.URL) string {
 	if u == nil {
-		return "no URL"
+		return "an invalid URL"
 	}
 	return fmt.Sprintf("%s://%s", u.Scheme, u.Host)
 }

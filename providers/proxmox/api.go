@@ -64,10 +64,10 @@ func (t *talk) ask(ctx context.Context, method, path string, data any) (provider
 		Data json.RawMessage `json:"data"`
 	}{}
 	if err := json.Unmarshal(a.Body, &answer); err != nil || len(answer.Data) == 0 || string(answer.Data) == "null" {
-		return a, providers.Problemf(fencing.Malformed, "%s: the answer is not what Proxmox VE gives", what)
+		return a, providers.Problemf(fencing.Malformed, "%s: the response is not a valid Proxmox VE response", what)
 	}
 	if err := json.Unmarshal(answer.Data, data); err != nil {
-		return a, t.clean(providers.Problemf(fencing.Malformed, "%s: the answer is not what Proxmox VE gives: %v", what, err))
+		return a, t.clean(providers.Problemf(fencing.Malformed, "%s: the response is not a valid Proxmox VE response: %v", what, err))
 	}
 	return a, nil
 }

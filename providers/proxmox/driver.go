@@ -22,7 +22,7 @@ const name = "proxmox"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "virtual machines of Proxmox VE", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
+	Machines: "Proxmox VE virtual machines", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "Sys.Audit on /, VM.Audit", ToPowerOff: "VM.PowerMgmt",
 }
 
@@ -139,7 +139,7 @@ func (d *driver) look(ctx context.Context, t *talk, w wanted, get func(context.C
 	}
 	if w.uuid != "" && !fencing.SameUUID(id, w.uuid) {
 		d.index.forget(t.who, v)
-		return state{}, providers.Problemf(fencing.Failed, "the virtual machine %d had %s and has it no more; the next reading looks for it anew", v.ID, w)
+		return state{}, providers.Problemf(fencing.Failed, "virtual machine %d no longer has %s; the next reading searches for the machine again", v.ID, w)
 	}
 	s, err := t.state(ctx, v)
 	s.uuid = id
@@ -190,7 +190,7 @@ func locate(m providers.Machine) (access, wanted, error) {
 	case err != nil:
 		return access{}, w, providers.Problemf(fencing.Misconfigured, "%v", err)
 	case m.Credentials.Username == "", m.Credentials.Password == "":
-		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials lack the API token's name (username) or its secret (password)")
+		return access{}, w, providers.Problemf(fencing.Misconfigured, "the credentials are missing the API token's name (username) or its secret (password)")
 	}
 	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
 }

@@ -70,7 +70,7 @@ func (x *index) learn(ctx context.Context, t *talk, c cluster) error {
 		}
 		if err := c.mayBelieve(v); err != nil {
 			_ = g.Wait()
-			return providers.Problemf(providers.KindOf(err), "the virtual machine %d may be the one that is meant: %v; give the VM ID as `system` to look no further", v.ID, err)
+			return providers.Problemf(providers.KindOf(err), "virtual machine %d could not be ruled out as a match: %v; set `system` to the VM ID to skip the search", v.ID, err)
 		}
 		g.Go(func() error {
 			at := t.now()

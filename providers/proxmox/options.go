@@ -47,12 +47,12 @@ func parseSystem(system, nodeUUID string) (wanted, error) {
 	if id, ok := strings.CutPrefix(system, "proxmox://"); ok {
 		system = id[strings.LastIndexByte(id, '/')+1:]
 		if !vmidForm.MatchString(system) && !uuidForm.MatchString(system) {
-			return wanted{}, errors.New("`system` begins with proxmox://, and names neither a VM ID nor a UUID")
+			return wanted{}, errors.New("`system` begins with proxmox://, but contains neither a VM ID nor a UUID")
 		}
 	}
 	switch {
 	case system == "" && !fencing.UsableUUID(nodeUUID):
-		return wanted{}, errors.New("nothing says which virtual machine it is: the Node has no system UUID of its own, and the machine no `system`")
+		return wanted{}, errors.New("cannot identify the virtual machine: the Node has no unique system UUID, and the machine's `system` is not set")
 	case system == "":
 		return wanted{uuid: nodeUUID}, nil
 	case vmidForm.MatchString(system):
@@ -63,7 +63,7 @@ func parseSystem(system, nodeUUID string) (wanted, error) {
 	case nameForm.MatchString(system):
 		return wanted{name: system}, nil
 	}
-	return wanted{}, errors.New("`system` is no VM ID, no name and no UUID of a virtual machine")
+	return wanted{}, errors.New("`system` must be the VM ID, name or UUID of a virtual machine")
 }
 
 func (w wanted) String() string {

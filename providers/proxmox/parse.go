@@ -49,7 +49,7 @@ func parseCluster(members []member, vms []vm) (cluster, error) {
 		}
 	}
 	if len(c.online) == 0 {
-		return c, providers.Problemf(fencing.Malformed, "/cluster/status names no node")
+		return c, providers.Problemf(fencing.Malformed, "/cluster/status lists no nodes")
 	}
 	for _, v := range vms {
 		if v.Type == "qemu" && v.Template == 0 {
@@ -73,22 +73,22 @@ func (c cluster) find(w wanted) (vm, error) {
 func only(found []vm, w wanted, among int) (vm, error) {
 	switch len(found) {
 	case 0:
-		return vm{}, providers.Problemf(fencing.NotFound, "the cluster shows no virtual machine with %s among %d: %s", w, among, notFoundAdvice)
+		return vm{}, providers.Problemf(fencing.NotFound, "the cluster lists no virtual machine with %s among %d: %s", w, among, notFoundAdvice)
 	case 1:
 		return found[0], nil
 	}
-	return vm{}, providers.Problemf(fencing.Ambiguous, "the virtual machines %d and %d have %s: give the VM ID as `system`", found[0].ID, found[1].ID, w)
+	return vm{}, providers.Problemf(fencing.Ambiguous, "virtual machines %d and %d both have %s: set `system` to the VM ID", found[0].ID, found[1].ID, w)
 }
 
-const notFoundAdvice = "is it the right cluster, and has the token VM.Audit on it? Not found is not off"
+const notFoundAdvice = "check that this is the right cluster and that the token has VM.Audit on the machine. Not found does not mean powered off"
 
 // mayBelieve tells what stands against believing a node's word about a virtual machine.
 func (c cluster) mayBelieve(v vm) error {
 	switch {
 	case !c.quorate:
-		return providers.Problemf(fencing.Failed, "the node that answers has lost its cluster: what it says may be out of date, and the machines may run elsewhere")
+		return providers.Problemf(fencing.Failed, "the Proxmox node that responded has lost quorum: its data may be stale, and the machines may be running elsewhere")
 	case !c.online[v.Node]:
-		return providers.Problemf(fencing.Unreachable, "the hypervisor %s is offline, and nobody knows what still runs on it: prove %s off by its BMC, or wait until HA has moved the virtual machine %d", v.Node, v.Node, v.ID)
+		return providers.Problemf(fencing.Unreachable, "the hypervisor %s is offline, but its machines may still be running: check by its BMC whether %s is off, or wait until HA has moved virtual machine %d", v.Node, v.Node, v.ID)
 	}
 	return nil
 }
@@ -132,7 +132,7 @@ func (s state) power() (fencing.PowerState, error) {
 	case s.Status == "running" && powers[s.QMP] != fencing.Unknown:
 		return powers[s.QMP], nil
 	case s.Status != "stopped", s.QMP != "" && s.QMP != "stopped":
-		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the virtual machine %d has the status %q and %q, which says nothing", s.vm.ID, s.Status, s.QMP)
+		return fencing.Unknown, providers.Problemf(fencing.Malformed, "virtual machine %d has an unrecognized combination of statuses, %q and %q", s.vm.ID, s.Status, s.QMP)
 	}
 	switch s.Lock {
 	case "":
@@ -140,7 +140,7 @@ func (s state) power() (fencing.PowerState, error) {
 	case "suspended", "suspending":
 		return fencing.Suspended, nil // S12: hibernated
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Busy, "the virtual machine %d is stopped, and locked (%s): an operation has not ended, or has left its lock behind (qm unlock %d)", s.vm.ID, s.Lock, s.vm.ID)
+	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped but locked (%s): an operation is still running, or left a stale lock. Only if none is running, run qm unlock %d", s.vm.ID, s.Lock, s.vm.ID)
 }
 
 // ha is what the HA manager does with a stopped virtual machine, by the state in which it has it
@@ -163,7 +163,7 @@ func (s state) stopped() (fencing.PowerState, error) {
 	}
 	// fence, freeze, migrate and relocate end in one of the others; none is there yet when HA has just
 	// been given the machine.
-	return fencing.Unknown, providers.Problemf(fencing.Busy, "the virtual machine %d is stopped, and HA has it in the state %q, from which it may start it: it passes, or `ha-manager status` tells why not", s.vm.ID, s.HA.State)
+	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped, but HA may start it from its state %q. If this persists, check `ha-manager status`", s.vm.ID, s.HA.State)
 }
 
 // said is all that counts for a reading.
@@ -178,9 +178,9 @@ func (s state) against(to fencing.PowerState) error {
 	case doubt != nil:
 		return doubt
 	case to == fencing.On && power == fencing.Suspended:
-		return providers.Problemf(fencing.Failed, "the virtual machine %d is suspended, and would go on with its old memory", s.vm.ID)
+		return providers.Problemf(fencing.Failed, "virtual machine %d is suspended, and would resume with its previous memory", s.vm.ID)
 	case to == fencing.Off && power == fencing.Suspended && s.Status == "stopped":
-		return providers.Problemf(fencing.Failed, "the virtual machine %d is hibernated, and can be no more off than that: start it, or discard its saved memory", s.vm.ID)
+		return providers.Problemf(fencing.Failed, "virtual machine %d is hibernated, so it cannot be powered off: start it, or discard its saved memory", s.vm.ID)
 	}
 	return nil
 }
@@ -195,7 +195,7 @@ func (s state) raw() string {
 		text += fmt.Sprintf(", lock %q", s.Lock)
 	}
 	if s.HA.Managed == 1 {
-		text += fmt.Sprintf(", in the hands of HA (%s)", s.HA.State)
+		text += fmt.Sprintf(", managed by HA (%s)", s.HA.State)
 	}
 	return text
 }

@@ -24,23 +24,23 @@ func refused(path string, a providers.Answer, now time.Time) *providers.Problem 
 	switch {
 	case a.Status == 401:
 		kind = fencing.Unauthorized
-		advice = "; the user name must be an API token's, such as nodefence@pve!fence, and the password its secret, which may have expired"
+		advice = "; the username must be an API token name such as nodefence@pve!fence, and the password its secret; the token may also have expired"
 	case a.Status == 403:
 		kind = fencing.Forbidden
-		advice = "; docs/providers/proxmox.md has the privileges that are needed"
+		advice = "; see docs/providers/proxmox.md for the required privileges"
 	case a.Status == 429, a.Status == 503:
 		kind = fencing.Busy
 	case a.Status >= 595 && a.Status <= 599:
 		// The node that was asked could not ask the virtual machine's.
 		kind = fencing.Unreachable
-		advice = "; the node that answers cannot reach the one that has the virtual machine"
+		advice = "; the Proxmox node that responded cannot reach the node that hosts the virtual machine"
 	case a.Status >= 300 && a.Status < 400, a.Status == 404:
 		kind = fencing.Malformed
-		advice = "; is this the API of Proxmox VE?"
+		advice = "; check that this address is the Proxmox VE API"
 	case strings.Contains(words, "does not exist"):
 		// The words change the kind of a failure, never whether it is one.
 		kind = fencing.NotFound
-		advice = "; it may just have moved to another node"
+		advice = "; the machine may have just moved to another node"
 	}
 	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.CleanRaw(words), advice)
 	p.Refused, p.RetryAfter = a.Status < 500, providers.RetryAfter(a.Header, now)

@@ -63,7 +63,7 @@ func (d *driver) permission(ctx context.Context, l *link) (fencing.Permission, s
 	if len(found) == 0 {
 		return fencing.PermissionUnknown, ""
 	}
-	return fencing.Denied, strings.Join(found, "; ") + "; " + mayReset + " is needed"
+	return fencing.Denied, strings.Join(found, "; ") + "; " + mayReset + " is required"
 }
 
 // rolesOfSession gives the roles that the session names, where it does: it is the one

@@ -13,8 +13,8 @@ import (
 
 var plainHTTP = providers.Weakness{
 	Name:    "PlainHTTP",
-	Message: "the address is an http URL: the password crosses the network in clear",
-	Remedy:  "use https, and pin the certificate that `nodefence pin` shows",
+	Message: "the address is an http URL, so the password is sent unencrypted",
+	Remedy:  "use https, and pin the certificate that `nodefence pin` prints",
 }
 
 // Audit looks at the settings alone: what protects the way to a Redfish service is its
@@ -22,7 +22,7 @@ var plainHTTP = providers.Weakness{
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	e, err := parseAddress(m.Address, d.tls.Insecure)
 	if err != nil {
-		return nil, d.front.Fail(m, "look for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	if strings.HasPrefix(e.base, "http:") {
 		return []providers.Weakness{plainHTTP}, nil

@@ -34,13 +34,13 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 		s, err := l.system(ctx, path)
 		switch {
 		case errors.Is(err, errNotSystem):
-			others = append(others, path+" (no ComputerSystem)")
+			others = append(others, path+" (not a ComputerSystem)")
 			continue
 		case err != nil && (ctx.Err() != nil || providers.KindOf(err) == fencing.Unauthorized):
 			return system{}, err // the next would fare no better
 		case err != nil && (d.isStranger(who) || slices.Contains(strings.Fields(m.Strangers), path)):
 			d.meet(who, true)
-			others = append(others, path+" (another machine when it could be read)")
+			others = append(others, path+" (a different machine when last read)")
 			continue
 		case err != nil:
 			unread = err
@@ -53,18 +53,18 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 		d.meet(who, match == fencing.IdentityMismatch)
 		others = append(others, fmt.Sprintf("%s (UUID %q, serial %q: %s)", path, s.identity.UUID, s.identity.Serial, match))
 	}
-	const remedy = "set `system` to the path of the machine's"
+	const remedy = "set `system` to the path of the machine's ComputerSystem"
 	switch {
 	case len(proved) == 1 && unread == nil:
 		return proved[0], nil
 	case len(proved) > 1:
 		return system{}, providers.Problemf(fencing.Ambiguous, "%d of %d systems have the expected identity; %s: %s", len(proved), len(members), remedy, strings.Join(others, ", "))
 	case unread != nil && len(proved) == 1:
-		return system{}, providers.Problemf(fencing.Ambiguous, "%s has the expected identity, but another of the %d systems could not be read and may have it too; %s: %v", proved[0].path, len(members), remedy, unread)
+		return system{}, providers.Problemf(fencing.Ambiguous, "%s has the expected identity, but another of the %d systems could not be read and may share it; %s: %v", proved[0].path, len(members), remedy, unread)
 	case unread != nil:
 		return system{}, unread
 	}
-	return system{}, providers.Problemf(fencing.Ambiguous, "none of %d systems is proved to be the machine; %s, or correct the expected identity: %s", len(members), remedy, strings.Join(others, ", "))
+	return system{}, providers.Problemf(fencing.Ambiguous, "none of the %d systems has the expected identity; %s, or correct the expected identity: %s", len(members), remedy, strings.Join(others, ", "))
 }
 
 func (d *driver) isStranger(who stranger) bool {

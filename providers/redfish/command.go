@@ -50,7 +50,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 					return providers.Target{}, err
 				}
 				return providers.Target{
-					Name: s.path, Identity: s.identity, Proof: "give the machine's serial number, or allow it for the group",
+					Name: s.path, Identity: s.identity, Proof: "configure the machine's serial number, or set identity.allowUnproved for the group",
 					Against: l.offers(ctx, s, c), Done: slices.Contains(c.states, s.power), Repeat: true, // it may be in a power cycle
 					Send: func(ctx context.Context) error { return l.command(ctx, s, c) },
 				}, nil
@@ -62,10 +62,10 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 // offers finds what stands against the command before it is sent.
 func (l *link) offers(ctx context.Context, s system, c command) error {
 	if s.reset.target == "" {
-		return providers.Problemf(fencing.Failed, "%s offers no Reset; it may be no machine of its own, or the account may not see it", s.path)
+		return providers.Problemf(fencing.Failed, "%s offers no Reset action; it may not be a separate machine, or the action may be hidden from this account", s.path)
 	}
 	if !s.reset.own(s.path) {
-		return providers.Problemf(fencing.Malformed, "the Reset of %s has the target %q, which is not its own", s.path, clip(s.reset.target, 100))
+		return providers.Problemf(fencing.Malformed, "the Reset action of %s has the target %q, which does not belong to that system", s.path, clip(s.reset.target, 100))
 	}
 	allowed := s.reset.allowed
 	if allowed == nil && s.reset.info != "" {
@@ -75,7 +75,7 @@ func (l *link) offers(ctx context.Context, s system, c command) error {
 		}
 	}
 	if allowed != nil && !slices.Contains(allowed, string(c.reset)) {
-		return providers.Problemf(fencing.Failed, "the Reset of %s does not offer %s, only %s; update its firmware, or use another provider for it", s.path, c.reset, clip(strings.Join(allowed, ", "), 150))
+		return providers.Problemf(fencing.Failed, "the Reset action of %s does not offer %s, only %s; update the firmware, or use another provider for this machine", s.path, c.reset, clip(strings.Join(allowed, ", "), 150))
 	}
 	return nil
 }

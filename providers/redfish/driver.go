@@ -27,8 +27,8 @@ const name = "redfish"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers whose BMC speaks Redfish", Identity: "SMBIOS UUID, serial number", PowerOff: true, PowerOn: true,
-	ToRead: "role ReadOnly", ToPowerOff: "role Operator",
+	Machines: "servers whose BMC supports Redfish", Identity: "SMBIOS UUID, serial number", PowerOff: true, PowerOn: true,
+	ToRead: "the ReadOnly role", ToPowerOff: "the Operator role",
 }
 
 // driver keeps sessions, because a log-in costs a BMC two requests and an entry in its log. It subscribes to no events: they
@@ -125,7 +125,7 @@ func (d *driver) observe(ctx context.Context, l *link, s *system, r *fencing.Rea
 	r.Hints.BootProgress = l.clean(s.hints.BootProgress)
 	r.Raw = providers.CleanRaw(l.clean(s.raw))
 	if s.power == fencing.Unknown {
-		return providers.Problemf(fencing.Malformed, "GET %s: %s; it may not have looked at the host yet, so read again", s.path, l.clean(s.powerFault))
+		return providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.path, l.clean(s.powerFault))
 	}
 	r.Power = s.power
 	d.cross(ctx, l, s, r)

@@ -51,12 +51,12 @@ func idsOf(messages []message) (ids []string) {
 
 // advice is what a person can do about a refusal.
 var advice = map[fencing.FailureKind]string{
-	fencing.Failed:       "look at the endpoint's log",
-	fencing.Unauthorized: "check name and password. There is one attempt per call, because controllers lock accounts",
-	fencing.Busy:         "it asks to come again later, or has no session left",
+	fencing.Failed:       "check the BMC's log",
+	fencing.Unauthorized: "check the username and password. nodefence tries only once per call, because BMCs lock accounts",
+	fencing.Busy:         "the BMC requested a retry later, or has no free sessions",
 	fencing.Forbidden:    "the account lacks the privilege, or is locked",
-	fencing.NotFound:     "check the address and `system`, or the endpoint is still building its inventory",
-	fencing.Malformed:    "another status is due",
+	fencing.NotFound:     "check the address and `system`; the BMC may also still be building its inventory",
+	fencing.Malformed:    "unexpected status",
 }
 
 // parseFault classifies an answer whose status is not the one that was hoped

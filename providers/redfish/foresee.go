@@ -32,7 +32,8 @@ func (d *driver) foresee(s system) string {
 			continue
 		}
 		if c.power == fencing.On && c.holdsOnly(s) {
-			return fmt.Sprintf("the chassis %s may say On for ever, as those of %s are known to, and then stands against each Off; power the machine off once and look: set ignoreChassis to true if it says On then, and to false if not", c.path, whose)
+			return fmt.Sprintf("chassis %s may always report On, like others from %s, and would then block every proof. Power the machine off once: set "+
+				"ignoreChassis to true if the chassis still reports On, otherwise to false", c.path, whose)
 		}
 	}
 	return ""

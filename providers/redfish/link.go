@@ -114,11 +114,11 @@ func (l *link) get(ctx context.Context, path string) (providers.Answer, error) {
 		}
 		path = to
 	}
-	return providers.Answer{}, providers.Problemf(fencing.Malformed, "GET %s: redirected in circles", path)
+	return providers.Answer{}, providers.Problemf(fencing.Malformed, "GET %s: redirect loop", path)
 }
 
 func redirectProblem(what string, status int, host string) *providers.Problem {
-	return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s, which is not followed: the credentials are for this endpoint only; set the machine's address to the right host", what, status, host)
+	return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s; nodefence does not send credentials to another endpoint: set the machine's address to the right host", what, status, host)
 }
 
 // clean removes from text of the outside what must not leave the driver (S13),

@@ -87,16 +87,16 @@ func (d *driver) search(ctx context.Context, l *link, m providers.Machine) (syst
 		return system{}, err
 	}
 	if root.systems == "" {
-		return system{}, providers.Problemf(fencing.NotFound, "GET %s: the service root names no Systems; set `system` to the path of the ComputerSystem", serviceRoot)
+		return system{}, providers.Problemf(fencing.NotFound, "GET %s: the service root has no Systems link; set `system` to the path of the ComputerSystem", serviceRoot)
 	}
 	members, err := l.members(ctx, root.systems)
 	switch {
 	case err != nil:
 		return system{}, err
 	case len(members) == 0:
-		return system{}, providers.Problemf(fencing.NotFound, "GET %s: there is no system; the endpoint may still build its inventory", root.systems)
+		return system{}, providers.Problemf(fencing.NotFound, "GET %s: no systems are listed; the BMC may still be building its inventory", root.systems)
 	case len(members) == 1 && members[0] == "":
-		return system{}, providers.Problemf(fencing.Malformed, "GET %s: its only member is no link to a system; set `system` to the path of the ComputerSystem", root.systems)
+		return system{}, providers.Problemf(fencing.Malformed, "GET %s: the only member is not a link to a system; set `system` to the path of the ComputerSystem", root.systems)
 	case len(members) == 1:
 		return l.system(ctx, members[0])
 	}
@@ -122,15 +122,15 @@ func (l *link) members(ctx context.Context, path string) ([]string, error) {
 		count = max(count, c.count)
 		switch {
 		case len(all) > maxMembers:
-			return nil, providers.Problemf(fencing.Ambiguous, "GET %s: more than %d systems; set `system` to the path of the machine's", path, maxMembers)
+			return nil, providers.Problemf(fencing.Ambiguous, "GET %s: more than %d systems; set `system` to the path of the machine's ComputerSystem", path, maxMembers)
 		case c.next == "" && count > len(all):
-			return nil, providers.Problemf(fencing.Malformed, "GET %s: it lists %d systems and says that there are %d", path, len(all), count)
+			return nil, providers.Problemf(fencing.Malformed, "GET %s: the collection lists %d systems, but its count is %d", path, len(all), count)
 		case c.next == "":
 			return all, nil
 		}
 		path = c.next
 	}
-	return nil, providers.Problemf(fencing.Malformed, "GET %s: the collection has no end", path)
+	return nil, providers.Problemf(fencing.Malformed, "GET %s: the collection has too many pages", path)
 }
 
 // notSystem is errNotSystem with its kind.
@@ -150,9 +150,9 @@ func (l *link) system(ctx context.Context, path string) (system, error) {
 			p.Kind = fencing.Busy
 			return system{}, p // "not ready", with a status of 200
 		}
-		p := providers.Problemf(fencing.Malformed, "GET %s: the answer %s", path, strings.TrimPrefix(err.Error(), "it "))
+		p := providers.Problemf(fencing.Malformed, "GET %s: the response %s", path, strings.TrimPrefix(err.Error(), "it "))
 		if errors.Is(err, errNotSystem) {
-			p.Text = fmt.Sprintf("GET %s: %v; nothing is concluded from it", path, err)
+			p.Text = fmt.Sprintf("GET %s: %v; the reading is inconclusive", path, err)
 			return system{}, notSystem{p}
 		}
 		return system{}, p

@@ -57,10 +57,10 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	}
 	for name, value := range fields {
 		if !slices.Contains(optionNames, name) { // encoding/json would take any case
-			return o, fmt.Errorf("options.%s: no such option; there are %s", name, strings.Join(optionNames, ", "))
+			return o, fmt.Errorf("options.%s: no such option; valid options are %s", name, strings.Join(optionNames, ", "))
 		}
 		if string(value) == "null" {
-			return o, fmt.Errorf("options.%s: is empty: give it a value or remove it", name)
+			return o, fmt.Errorf("options.%s: is empty: set a value or remove it", name)
 		}
 	}
 	if err := json.Unmarshal(raw, &o); err != nil {
@@ -80,7 +80,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, fmt.Errorf("options.maxBodyBytes: %d is not between %d and %d", o.MaxBodyBytes, minBody, maxBody)
 	}
 	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > mostKeep {
-		return o, fmt.Errorf("options.keepSession: %q is no time from 0s to %s, such as 30s", o.KeepSession, mostKeep)
+		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 30s", o.KeepSession, mostKeep)
 	}
 	return o, nil
 }
@@ -94,7 +94,7 @@ func (o options) keep() time.Duration {
 func systemPath(s string) (string, error) {
 	p, ok := redfishapi.LocalPath(s)
 	if !ok || strings.Trim(p, "/") == "redfish/v1" {
-		return "", fmt.Errorf("%q is no path of a ComputerSystem, such as /redfish/v1/Systems/1", s)
+		return "", fmt.Errorf("%q is not a ComputerSystem path such as /redfish/v1/Systems/1", s)
 	}
 	return p, nil
 }
@@ -107,7 +107,7 @@ type endpoint struct {
 	host string
 }
 
-var errAddress = errors.New("give a host, host:port or https URL without path, such as bmc-1.example.com or https://[2001:db8::1]:8443")
+var errAddress = errors.New("use a host, host:port or an https URL without a path, such as bmc-1.example.com or https://[2001:db8::1]:8443")
 
 // parseAddress reads Machine.Address. Its errors do not repeat the address: it
 // may hold a password that somebody put there.
@@ -118,17 +118,17 @@ func parseAddress(address string, insecure bool) (endpoint, error) {
 	if strings.Contains(address, "://") {
 		u, err := url.Parse(address)
 		if err != nil {
-			return endpoint{}, fmt.Errorf("the address is no URL: %w", errAddress)
+			return endpoint{}, fmt.Errorf("the address is not a valid URL: %w", errAddress)
 		}
 		switch {
 		case u.User != nil:
-			return endpoint{}, errors.New("the address holds credentials; put them into the Secret")
+			return endpoint{}, errors.New("the address contains credentials; move them to the Secret")
 		case u.Scheme == "http" && !insecure:
-			return endpoint{}, errors.New("the address is an http URL: the password would cross the network in clear; use https, or set tls.insecure if you accept that")
+			return endpoint{}, errors.New("the address is an http URL, so the password would be sent unencrypted; use https, or accept the risk with tls.insecureSkipVerify")
 		case u.Scheme != "https" && u.Scheme != "http":
 			return endpoint{}, fmt.Errorf("the address has a scheme other than https: %w", errAddress)
 		case u.Path != "" && u.Path != "/", u.RawQuery != "", u.Fragment != "", u.Opaque != "":
-			return endpoint{}, fmt.Errorf("the address has a path: services behind a path prefix are not supported; name the ComputerSystem in `system`: %w", errAddress)
+			return endpoint{}, fmt.Errorf("the address has a path, but services behind a path prefix are not supported; put the ComputerSystem's path in `system`: %w", errAddress)
 		}
 		scheme = u.Scheme
 		host = u.Hostname()
@@ -140,27 +140,27 @@ func parseAddress(address string, insecure bool) (endpoint, error) {
 		var ok bool
 		host, port, ok = splitHost(address)
 		if !ok {
-			return endpoint{}, fmt.Errorf("the address cannot be read: %w", errAddress)
+			return endpoint{}, fmt.Errorf("the address cannot be parsed: %w", errAddress)
 		}
 	}
 	if host == "" || strings.ContainsFunc(host, func(r rune) bool { return r <= ' ' || r > '~' || strings.ContainsRune(`/@?#\`, r) }) {
-		return endpoint{}, fmt.Errorf("the address has no usable host: %w", errAddress)
+		return endpoint{}, fmt.Errorf("the address has an invalid host: %w", errAddress)
 	}
 	if strings.Contains(host, ":") {
 		if net.ParseIP(withoutZone(host)) == nil {
-			return endpoint{}, fmt.Errorf("the address has no usable host: %w", errAddress)
+			return endpoint{}, fmt.Errorf("the address has an invalid host: %w", errAddress)
 		}
 		host = "[" + strings.ReplaceAll(host, "%", "%25") + "]"
 	}
 	if port != "" {
 		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-			return endpoint{}, fmt.Errorf("the address has no usable port: %w", errAddress)
+			return endpoint{}, fmt.Errorf("the address has an invalid port: %w", errAddress)
 		}
 		host += ":" + port
 	}
 	e := endpoint{base: scheme + "://" + host, host: host}
 	if _, err := url.Parse(e.base); err != nil {
-		return endpoint{}, fmt.Errorf("the address has no usable host: %w", errAddress)
+		return endpoint{}, fmt.Errorf("the address has an invalid host: %w", errAddress)
 	}
 	return e, nil
 }
@@ -183,7 +183,7 @@ func splitHost(s string) (host, port string, ok bool) {
 func withoutZone(host string) string { h, _, _ := strings.Cut(host, "%"); return h }
 
 // decodeObject: see object.
-var errDuplicate = errors.New("a name is given twice")
+var errDuplicate = errors.New("duplicate key")
 
 // object splits a JSON object into its members, by exact name. A name that is
 // there twice is an error: parsers disagree about which one counts.
@@ -194,7 +194,7 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 		return nil, notJSON(b, err)
 	}
 	if first != json.Delim('{') {
-		return nil, fmt.Errorf("is JSON, but no object: %s", clip(string(bytes.TrimSpace(b)), 40))
+		return nil, fmt.Errorf("is JSON, but not an object: %s", clip(string(bytes.TrimSpace(b)), 40))
 	}
 	out := map[string]json.RawMessage{}
 	for d.More() {
@@ -216,7 +216,7 @@ func object(b []byte) (map[string]json.RawMessage, error) {
 		return nil, notJSON(b, err)
 	}
 	if _, err := d.Token(); !errors.Is(err, io.EOF) {
-		return nil, errors.New("more follows after the JSON object")
+		return nil, errors.New("has unexpected data after the JSON object")
 	}
 	return out, nil
 }
@@ -227,11 +227,11 @@ func notJSON(b []byte, err error) error {
 	case head == "":
 		return errors.New("is empty")
 	case strings.HasPrefix(head, "<"):
-		return errors.New("is a web page and no JSON: a log-in page, a proxy, or no Redfish service")
+		return errors.New("is a web page instead of JSON: it came from a login page, a proxy, or a service other than Redfish")
 	case errors.Is(err, io.EOF), errors.Is(err, io.ErrUnexpectedEOF):
-		return errors.New("is JSON that ends half-way")
+		return errors.New("is truncated JSON")
 	}
-	return fmt.Errorf("is no JSON: %w", err)
+	return fmt.Errorf("is not valid JSON: %w", err)
 }
 
 func clip(s string, n int) string {

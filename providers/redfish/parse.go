@@ -54,25 +54,25 @@ type resetAction struct {
 
 // errNotSystem: the document is something else than the ComputerSystem that was
 // asked for.
-var errNotSystem = errors.New("it is not the ComputerSystem that was asked for")
+var errNotSystem = errors.New("it is not the requested ComputerSystem")
 
 // parsePower reads a PowerState. raw is nil when the property is missing. The text
 // says why the result is Unknown.
 func parsePower(raw json.RawMessage) (fencing.PowerState, string) {
 	if raw == nil {
-		return fencing.Unknown, "there is no PowerState"
+		return fencing.Unknown, "PowerState is missing"
 	}
 	var word string
 	switch err := json.Unmarshal(raw, &word); {
 	case err != nil:
-		return fencing.Unknown, "PowerState is no text: " + clip(string(raw), 40)
+		return fencing.Unknown, "PowerState is not a string: " + clip(string(raw), 40)
 	case string(bytes.TrimSpace(raw)) == "null":
-		return fencing.Unknown, "PowerState is null: the endpoint does not know it now"
+		return fencing.Unknown, "PowerState is null: the BMC does not currently know it"
 	}
 	if power := redfishapi.PowerState(word); power != fencing.Unknown {
 		return power, ""
 	}
-	return fencing.Unknown, fmt.Sprintf("PowerState is %q, which is no power state of the Redfish schema", clip(word, 40))
+	return fencing.Unknown, fmt.Sprintf("PowerState is %q, which is not defined in the Redfish schema", clip(word, 40))
 }
 
 // parseSystem reads the answer to a GET of path. The document must say that it
@@ -189,7 +189,7 @@ type chassis struct {
 	kind, manager string
 }
 
-var errNotChassis = errors.New("it is not the Chassis that was asked for")
+var errNotChassis = errors.New("it is not the requested Chassis")
 
 func parseChassis(path string, body []byte) (chassis, error) {
 	doc, err := resource(path, body, "Chassis", errNotChassis)
@@ -226,7 +226,7 @@ func (c chassis) disagrees(s system) string {
 	if !against {
 		return ""
 	}
-	return fmt.Sprintf("the system %s says %s while its chassis %s says %s; look at the machine, and if this chassis always says so, set ignoreChassis", s.path, s.power, c.path, clip(c.word, 20))
+	return fmt.Sprintf("the system %s reports %s, but its chassis %s reports %s; check the machine, and set ignoreChassis if this chassis always reports that", s.path, s.power, c.path, clip(c.word, 20))
 }
 
 // onlyChassisOn tells whether all that stands against the system's Off are chassis that say On.
@@ -234,7 +234,7 @@ func (s system) onlyChassisOn() bool {
 	return !slices.ContainsFunc(s.seen, func(c chassis) bool { return c.disagrees(s) != "" && c.power != fencing.On })
 }
 
-var errNotManager = errors.New("it is not the Manager that was asked for")
+var errNotManager = errors.New("it is not the requested Manager")
 
 // parseAwake gives for how long a Manager has been running, by its own clock; zero when it does not say, or
 // its clock was set since.
@@ -263,7 +263,7 @@ func parseRoot(body []byte) (rootLinks, error) {
 		return rootLinks{}, err
 	}
 	if t := word(doc["@odata.type"]); !strings.HasPrefix(t, "#ServiceRoot.") {
-		return rootLinks{}, fmt.Errorf("it is no Redfish service root: its @odata.type is %q", t)
+		return rootLinks{}, fmt.Errorf("it is not a Redfish service root: its @odata.type is %q", t)
 	}
 	r := rootLinks{sessions: serviceRoot + "SessionService/Sessions"}
 	r.systems, _ = redfishapi.LocalPath(word(member(doc["Systems"], "@odata.id")))
@@ -292,7 +292,7 @@ func parseCollection(body []byte) (collection, error) {
 	raw := doc["Members"]
 	var members []json.RawMessage
 	if err := json.Unmarshal(raw, &members); err != nil || members == nil {
-		return collection{}, errors.New("it is no collection: it has no Members")
+		return collection{}, errors.New("it is not a collection: it has no Members")
 	}
 	c := collection{count: -1, members: paths(members)}
 	if n, ok := doc["Members@odata.count"]; ok && json.Unmarshal(n, &c.count) != nil {

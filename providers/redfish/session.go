@@ -88,7 +88,7 @@ func (d *driver) access(m providers.Machine) (access, error) {
 		return access{}, providers.Problemf(fencing.Misconfigured, "%v", err)
 	}
 	if m.Credentials.Username == "" || m.Credentials.Password == "" {
-		return access{}, providers.Problemf(fencing.Misconfigured, "the credentials lack a user name or a password; look at the Secret")
+		return access{}, providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
 	}
 	return access{endpoint: e, node: m.Node, fingerprint: m.Fingerprint, creds: m.Credentials}, nil
 }
@@ -97,7 +97,7 @@ func (d *driver) access(m providers.Machine) (access, error) {
 // endpoint knows it no more. There is one log-in at most, because controllers lock accounts.
 func (d *driver) within(ctx context.Context, m providers.Machine, l *link, do func(context.Context, *link) error) (*link, error) {
 	if ctx.Err() != nil {
-		return l, providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier call to the same endpoint left no time")
+		return l, providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier request to the same endpoint used up the deadline")
 	}
 	if l != nil {
 		l.acted = false
@@ -167,7 +167,7 @@ func (d *driver) logIn(ctx context.Context, l *link) error {
 		return ctx.Err() // a log-in for which no time is left would only be closed again
 	}
 	if d.leaks.known(l.base, l.now()) {
-		return providers.Refusedf(fencing.Misconfigured, "nobody was logged in: an earlier log-in has opened a session that cannot be closed, and each would take one more of the few that the endpoint has; set basicAuth")
+		return providers.Refusedf(fencing.Misconfigured, "login skipped: an earlier login opened a session that cannot be closed, and more logins would exhaust the BMC's sessions; set basicAuth")
 	}
 	root, err := d.root(ctx, l)
 	if err != nil {
@@ -233,7 +233,7 @@ func (l *link) logIn(ctx context.Context, path string) error {
 	case <-ctx.Done():
 		close(abandoned)
 		l.adopted = true
-		return providers.Problemf(fencing.TimedOut, "POST %s: no complete answer to the log-in within the deadline", path)
+		return providers.Problemf(fencing.TimedOut, "POST %s: no complete response to the login within the deadline", path)
 	}
 }
 
@@ -250,7 +250,7 @@ func (l *link) createSession(ctx context.Context, path string) error {
 	if err != nil {
 		return err
 	}
-	what := "POST " + path + " (log-in)"
+	what := "POST " + path + " (login)"
 	if _, host, redirected := redirectTarget(l.endpoint, a); redirected {
 		return redirectProblem(what, a.Status, host)
 	}
@@ -263,7 +263,7 @@ func (l *link) createSession(ctx context.Context, path string) error {
 	case token == "":
 		return providers.Problemf(fencing.Malformed, "%s: HTTP %d without X-Auth-Token: no session was opened; if the endpoint's sessions do not work, set basicAuth", what, a.Status)
 	case session == "":
-		p := providers.Problemf(fencing.Malformed, "%s: HTTP %d without the session's Location and Id: it can never be closed; set basicAuth", what, a.Status)
+		p := providers.Problemf(fencing.Malformed, "%s: HTTP %d without the session's Location and Id, so the session cannot be closed; set basicAuth", what, a.Status)
 		p.Code = leakedSession
 		return p
 	}

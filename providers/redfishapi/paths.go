@@ -78,7 +78,7 @@ func Redirect(base string, status int, location string) (path, host string, ok b
 	to, err := from.Parse(location)
 	switch {
 	case err != nil || location == "":
-		return "", "nowhere that can be read", true
+		return "", "an invalid location", true
 	case to.Scheme != from.Scheme || authority(to) != authority(from) || to.User != nil || to.RawQuery != "":
 		return "", to.Scheme + "://" + to.Host, true
 	}

@@ -58,13 +58,13 @@ func bytesFrom(r io.Reader, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("has more than %d bytes", limit)
+		return nil, fmt.Errorf("is larger than %d bytes", limit)
 	}
 	return data, nil
 }
 
 // ErrEncoding is the cause when a text cannot be decoded.
-var ErrEncoding = errors.New("is no text in UTF-8: save it as UTF-8")
+var ErrEncoding = errors.New("is not UTF-8 text: save it as UTF-8")
 
 // Decode gives a text as UTF-8, without a byte order mark. One that has no such mark is given as it is.
 func Decode(data []byte) ([]byte, error) {

@@ -44,7 +44,7 @@ func ask(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, erro
 			var m machine
 			err := c.Get(ctx, machines, bmc.Namespace, bmc.Object, &m)
 			if ctx.Err() != nil {
-				return status{}, providers.Problemf(fencing.TimedOut, "Tinkerbell has not asked the BMC %s in time: is its part Rufio up, and proof.timeout long enough?", bmc)
+				return status{}, providers.Problemf(fencing.TimedOut, "Tinkerbell did not query the BMC %s in time: check that its Rufio component is running and that proof.timeout is long enough", bmc)
 			}
 			if err != nil {
 				return status{}, err

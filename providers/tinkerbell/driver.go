@@ -23,7 +23,7 @@ const name = "tinkerbell"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "servers that Tinkerbell manages", Identity: "hardware in the provider ID", PowerOff: true, PowerOn: true,
+	Machines: "servers managed by Tinkerbell", Identity: "hardware in the provider ID", PowerOff: true, PowerOn: true,
 	ToRead: "get hardware and machines, patch machines/status", ToPowerOff: "create, get and delete jobs",
 }
 
@@ -88,7 +88,7 @@ func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kub
 		a.forced.forget(bmc)
 	case m.Power == fencing.Off && !a.opts.TellsShutdown && !a.wasForced(ctx, c, bmc):
 		m.Power = fencing.PoweringOff
-		m.Raw += ", which many versions also say of a machine that still shuts down (options.tellsShutdown)"
+		m.Raw += ", which many versions also report while a machine is still shutting down (options.tellsShutdown)"
 	}
 	return m, nil
 }
@@ -106,7 +106,7 @@ func (*api) bmc(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeap
 		return kubeapi.Name{}, err
 	}
 	if h.Spec.BMCRef.Name == "" {
-		return kubeapi.Name{}, providers.Problemf(fencing.Misconfigured, "the hardware %s has no spec.bmcRef, so that Tinkerbell knows no BMC of it", at)
+		return kubeapi.Name{}, providers.Problemf(fencing.Misconfigured, "the hardware %s has no spec.bmcRef, so Tinkerbell does not know its BMC", at)
 	}
 	return kubeapi.Name{Namespace: at.Namespace, Object: h.Spec.BMCRef.Name}, nil
 }

@@ -38,7 +38,7 @@ func run(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string
 		case err != nil:
 		case s.is("Failed"):
 			f, _ := find(s.Conditions, "Failed")
-			return "", providers.Refusedf(fencing.Failed, "Tinkerbell's Job %s has failed: %s; its Task says why", name, f.Message)
+			return "", providers.Refusedf(fencing.Failed, "Tinkerbell's Job %s failed: %s; see its Task for details", name, f.Message)
 		case s.is("Running"), s.is("Completed"):
 			return name, nil
 		}
@@ -57,9 +57,9 @@ func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name str
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(end), 100*time.Millisecond))
 	defer cancel()
 	if err := c.Delete(ctx, jobs, bmc.Namespace, name); err != nil && !kubeapi.IsNotFound(err) {
-		return providers.Refusedf(fencing.TimedOut, "Tinkerbell has not taken up the Job %s/%s, and it could not be deleted (%v): delete it, or it is carried out later", bmc.Namespace, name, err)
+		return providers.Refusedf(fencing.TimedOut, "Tinkerbell did not start the Job %s/%s, and nodefence could not delete it (%v): delete it yourself, or it will run later", bmc.Namespace, name, err)
 	}
-	return providers.Refusedf(fencing.TimedOut, "Tinkerbell has not taken up the Job %s in time, and it was withdrawn: is its part Rufio up?", name)
+	return providers.Refusedf(fencing.TimedOut, "Tinkerbell did not start the Job %s in time, so nodefence deleted it: check that Tinkerbell's Rufio component is running", name)
 }
 
 // patience leaves time to withdraw.

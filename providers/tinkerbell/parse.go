@@ -53,9 +53,9 @@ func (s status) power() (fencing.PowerState, *providers.Problem) {
 	case "off":
 		return fencing.Off, nil
 	case "unknown":
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "the BMC says neither on nor off to Tinkerbell: the machine may be shutting down or starting")
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "Tinkerbell reports the power state as unknown: the machine may be shutting down or starting")
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the BMC has the power state %q, which is not known", s.PowerState)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the BMC has the unrecognized power state %q", s.PowerState)
 }
 
 // job is the status of a Job.

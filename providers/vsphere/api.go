@@ -87,7 +87,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 			objects = append(objects, more.Returnval.Objects...)
 			token = more.Returnval.Token
 		}
-		return providers.Problemf(fencing.Malformed, "RetrievePropertiesEx: the answer does not end after %d pages", mostPages)
+		return providers.Problemf(fencing.Malformed, "RetrievePropertiesEx: the response has more than %d pages", mostPages)
 	})
 	return objects, err
 }

@@ -10,7 +10,7 @@ import (
 // Audit looks at the settings alone: what protects the way to vCenter is its certificate.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	if _, err := parseAddress(m.Address); err != nil {
-		return nil, d.front.Fail(m, "look for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
 	return d.tls.Weaknesses(m), nil
 }

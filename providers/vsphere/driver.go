@@ -26,8 +26,8 @@ const name = "vsphere"
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "virtual machines on vSphere (vCenter or ESXi)", Identity: "SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
-	ToRead: "role Read-only", ToPowerOff: privilegeOff + ", " + privilegeOn,
+	Machines: "vSphere virtual machines (vCenter or ESXi)", Identity: "SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
+	ToRead: "the Read-only role", ToPowerOff: privilegeOff + ", " + privilegeOn,
 }
 
 type driver struct {

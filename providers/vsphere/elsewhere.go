@@ -66,13 +66,13 @@ func (i inventory) lost(v vm, ran types.ManagedObjectReference) (name string) {
 // elsewhere tells why a machine that is called off may run all the same.
 func (v vm) elsewhere() error {
 	if v.lost != "" {
-		return providers.Problemf(fencing.Unreachable, "%s is powered off in vCenter, and may still run on the host %s, which vCenter does not hear: "+
-			"when that host is certainly off, confirm the machine off, or start the machine", v.name, v.lost)
+		return providers.Problemf(fencing.Unreachable, "%s is powered off in vCenter, but may still be running on the unreachable host %s. Only if you have "+
+			"verified that this host is off, run nodefence confirm-off or start the machine", v.name, v.lost)
 	}
 	for _, r := range v.replicas {
 		if power, _ := r.power(); power != fencing.Off {
-			return providers.Problemf(fencing.Ambiguous, "%s is powered off, and %s, which has the same BIOS UUID, is not (%q): "+
-				"if the Node runs there now, give the instance UUID of that machine as `system`", v.name, r.name, r.state)
+			return providers.Problemf(fencing.Ambiguous, "%s is powered off, but %s has the same BIOS UUID and is not off (%q): if the Node now runs "+
+				"there, set `system` to that machine's instance UUID", v.name, r.name, r.state)
 		}
 	}
 	return nil

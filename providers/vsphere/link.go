@@ -67,7 +67,7 @@ func (l *link) do(ctx context.Context, what string, call func(context.Context) e
 	defer func() {
 		// govmomi decodes by reflection what the other end says that it is.
 		if p := recover(); p != nil {
-			err = providers.Problemf(fencing.Malformed, "%s: the answer lacks what it must have, or has it in another form: %s", what, providers.WithoutSecrets(fmt.Sprint(p), l.secret))
+			err = providers.Problemf(fencing.Malformed, "%s: the response is incomplete or has an unexpected format: %s", what, providers.WithoutSecrets(fmt.Sprint(p), l.secret))
 		}
 	}()
 	err = call(ctx)

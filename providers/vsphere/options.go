@@ -29,7 +29,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, err
 	}
 	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > mostKeep {
-		return o, fmt.Errorf("options.keepSession: %q is no time from 0s to %s, such as 1m", o.KeepSession, mostKeep)
+		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 1m", o.KeepSession, mostKeep)
 	}
 	return o, nil
 }
@@ -46,14 +46,14 @@ var (
 	uuidForm = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
 	hostForm = regexp.MustCompile(`^[0-9A-Za-z]([0-9A-Za-z._-]*[0-9A-Za-z])?\.?$`)
 
-	errAddress = errors.New("give the host of vCenter or ESXi, host:port or https://host, such as vcenter.example.com")
+	errAddress = errors.New("use the vCenter or ESXi host, host:port or https://host, such as vcenter.example.com")
 )
 
 // parseAddress reads Machine.Address, and gives host:port. Its errors do not repeat the
 // address: it may hold a password that somebody put there.
 func parseAddress(address string) (string, error) {
 	if strings.HasPrefix(address, scheme) {
-		return "", fmt.Errorf("the address is a Node's spec.providerID, which names the virtual machine and not vCenter: %w", errAddress)
+		return "", fmt.Errorf("the address is a Node's spec.providerID, which names the virtual machine instead of vCenter: %w", errAddress)
 	}
 	if ip := net.ParseIP(address); ip != nil {
 		return net.JoinHostPort(address, "443"), nil
@@ -64,22 +64,22 @@ func parseAddress(address string) (string, error) {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil:
-		return "", fmt.Errorf("the address cannot be read: %w", errAddress)
+		return "", fmt.Errorf("the address cannot be parsed: %w", errAddress)
 	case u.User != nil:
-		return "", errors.New("the address holds credentials; put them into the Secret")
+		return "", errors.New("the address contains credentials; move them to the Secret")
 	case u.Scheme != "https":
-		return "", errors.New("the address must begin with https://, or with the host: vCenter's API has no other door")
+		return "", errors.New("the address must be a host or begin with https://, because vCenter's API requires HTTPS")
 	case u.RawQuery != "", u.Fragment != "", strings.Trim(u.Path, "/") != "" && strings.Trim(u.Path, "/") != "sdk":
-		return "", fmt.Errorf("the address has more than a host: %w", errAddress)
+		return "", fmt.Errorf("the address has a path, query or fragment: %w", errAddress)
 	case net.ParseIP(u.Hostname()) == nil && !hostForm.MatchString(u.Hostname()):
-		return "", fmt.Errorf("the address has no usable host: %w", errAddress)
+		return "", fmt.Errorf("the address has an invalid host: %w", errAddress)
 	}
 	port := u.Port()
 	if port == "" {
 		port = "443"
 	}
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 || strings.HasSuffix(u.Host, ":") {
-		return "", fmt.Errorf("the address has no usable port: %w", errAddress)
+		return "", fmt.Errorf("the address has an invalid port: %w", errAddress)
 	}
 	return net.JoinHostPort(u.Hostname(), port), nil
 }
@@ -92,13 +92,13 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 		return access{}, "", providers.Problemf(fencing.Misconfigured, "%v", err)
 	}
 	if m.Credentials.Username == "" || m.Credentials.Password == "" {
-		return access{}, "", providers.Problemf(fencing.Misconfigured, "the credentials lack a user name or a password; look at the Secret")
+		return access{}, "", providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
 	}
 	who := access{host: host, fingerprint: m.Fingerprint, creds: m.Credentials}
 	if m.System != "" {
 		uuid := strings.ToLower(strings.TrimPrefix(m.System, scheme))
 		if !uuidForm.MatchString(uuid) {
-			return who, "", providers.Problemf(fencing.Misconfigured, "system is neither vsphere://UUID nor the UUID of a virtual machine, such as 420e3f74-ea84-f9a2-7736-6106bb5dbf6b")
+			return who, "", providers.Problemf(fencing.Misconfigured, "system must be vsphere://UUID or the UUID of a virtual machine, such as 420e3f74-ea84-f9a2-7736-6106bb5dbf6b")
 		}
 		return who, uuid, nil
 	}
@@ -107,7 +107,7 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 			return who, strings.ToLower(uuid), nil
 		}
 	}
-	return who, "", providers.Problemf(fencing.Misconfigured, "nothing says which virtual machine it is: the Node has no spec.providerID that begins with %s and no usable system UUID; set the machine's system", scheme)
+	return who, "", providers.Problemf(fencing.Misconfigured, "cannot identify the virtual machine: the Node has no spec.providerID that begins with %s and no usable system UUID; set the machine's system", scheme)
 }
 
 // swapped is a UUID with the first three fields in the other byte order, as guests see it

@@ -167,7 +167,7 @@ func (v vm) power() (fencing.PowerState, error) {
 	case types.VirtualMachinePowerStateSuspended:
 		return fencing.Suspended, nil // it resumes with its old memory (S12)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the power state %q, which is not known; update nodefence", v.name, v.state)
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %q; update nodefence", v.name, v.state)
 }
 
 // doubt tells why what vCenter says of the machine's power proves nothing: it goes on
@@ -175,10 +175,11 @@ func (v vm) power() (fencing.PowerState, error) {
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.ConnectionState.html,
 // https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.HostSystem.ConnectionState.html).
 func (v vm) doubt() error {
-	const stale = "its power state %q is the last that vCenter knew, and may be wrong"
+	const stale = "%q is only the last known power state, and may be wrong"
 	switch {
 	case v.twice > 1:
-		return providers.Problemf(fencing.Ambiguous, "%d virtual machines have the UUID %s, %s among them: a copy, a replica or a restored backup. Give copies a UUID of their own, or remove them; where a replica must keep it, give the machine's instance UUID as `system`", v.twice, v.uuid, v.name)
+		return providers.Problemf(fencing.Ambiguous, "%d virtual machines have the UUID %s, including %s. Remove copies and restored backups, or change "+
+			"their UUID. If a replica must keep it, set `system` to the instance UUID", v.twice, v.uuid, v.name)
 	case v.connection == types.VirtualMachineConnectionStateDisconnected:
 		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.hostWords(), v.state)
 	case v.connection != types.VirtualMachineConnectionStateConnected:
@@ -186,9 +187,9 @@ func (v vm) doubt() error {
 	case v.unassigned && v.state == types.VirtualMachinePowerStatePoweredOff:
 		// It needs no host until it is started.
 	case v.unassigned:
-		return providers.Problemf(fencing.Failed, "vCenter calls %s %q, and names no host that runs it", v.name, v.state)
+		return providers.Problemf(fencing.Failed, "vCenter reports %s as %q, but lists no host for it", v.name, v.state)
 	case v.host.connection == "":
-		return providers.Problemf(fencing.Forbidden, "vCenter does not tell this account whether it has a connection to the host of %s: give the account the role Read-only on the hosts, too", v.name)
+		return providers.Problemf(fencing.Forbidden, "this account cannot see whether vCenter is connected to the host of %s: grant it the Read-only role on the hosts too", v.name)
 	case v.host.connection != types.HostSystemConnectionStateConnected:
 		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.hostWords(), v.state)
 	}
@@ -200,7 +201,7 @@ func (v vm) hostWords() string {
 	case v.unassigned:
 		return "no host"
 	case v.host.name == "":
-		return "a host which this account may not read"
+		return "a host that this account cannot read"
 	}
 	return fmt.Sprintf("%s, %s", v.host.name, v.host.connection)
 }
@@ -214,7 +215,7 @@ func (v vm) raw() string {
 		words += ", protected by vSphere HA"
 	}
 	if len(v.doing) > 0 {
-		words += ", in the middle of " + strings.Join(v.doing, ", ")
+		words += ", in progress: " + strings.Join(v.doing, ", ")
 	}
 	return words
 }
@@ -259,7 +260,7 @@ func (v vm) against(off bool) error {
 		return doubt // stale, or one of several: vCenter could not do it either
 	}
 	if power == fencing.Suspended && !off {
-		return providers.Problemf(fencing.Failed, "%s is suspended, and would go on with its old memory: power it off first", v.name)
+		return providers.Problemf(fencing.Failed, "%s is suspended, and would resume with its previous memory: power it off first", v.name)
 	}
 	return nil
 }

@@ -18,7 +18,8 @@ import (
 )
 
 func notFound(uuid string) *providers.Problem {
-	return providers.Problemf(fencing.NotFound, "vCenter knows no virtual machine with the UUID %s that this account may read: is it the right vCenter, and has the account the role Read-only there? Not found is not off", uuid)
+	return providers.Problemf(fencing.NotFound, "this account sees no virtual machine with the UUID %s: check that this is the right vCenter and that the "+
+		"account has the Read-only role. Not found does not mean powered off", uuid)
 }
 
 // lostOnTheWire is the code of problems without an answer that could be understood.
@@ -36,19 +37,19 @@ var faults = map[string]struct {
 	kind   fencing.FailureKind
 	advice string
 }{
-	"InvalidLogin":                 {fencing.Unauthorized, "correct the credentials; a locked account is refused in the same way"},
+	"InvalidLogin":                 {fencing.Unauthorized, "correct the credentials; a locked account causes the same error"},
 	"InvalidLocale":                {fencing.Unauthorized, "correct the credentials"},
-	"PasswordExpired":              {fencing.Unauthorized, "the password has expired: give the account a new one"},
-	"NoPermission":                 {fencing.Forbidden, "add the privilege to the account's role; docs/providers/vsphere.md lists them"},
-	"RestrictedVersion":            {fencing.Forbidden, "the free edition of ESXi only lets itself be read"},
+	"PasswordExpired":              {fencing.Unauthorized, "the password has expired: set a new one for the account"},
+	"NoPermission":                 {fencing.Forbidden, "add the privilege to the account's role; see docs/providers/vsphere.md"},
+	"RestrictedVersion":            {fencing.Forbidden, "the API of the free ESXi edition is read-only"},
 	notAuthenticated:               {fencing.Unauthorized, "the session has ended"},
-	"TaskInProgress":               {fencing.Busy, "something else is being done with the machine"},
-	"VmWareToolsUpgradeInProgress": {fencing.Busy, "it passes"},
-	"TooManyHosts":                 {fencing.Busy, "it passes"},
+	"TaskInProgress":               {fencing.Busy, "another task is in progress on the machine"},
+	"VmWareToolsUpgradeInProgress": {fencing.Busy, "this is temporary"},
+	"TooManyHosts":                 {fencing.Busy, "this is temporary"},
 	"HostNotConnected":             {fencing.Unreachable, "vCenter has no connection to the host"},
 	"HostNotReachable":             {fencing.Unreachable, "vCenter has no connection to the host"},
 	"HostCommunication":            {fencing.Unreachable, "vCenter has no connection to the host"},
-	"ManagedObjectNotFound":        {fencing.NotFound, "the machine has just been deleted or registered anew. Not found is not off"},
+	"ManagedObjectNotFound":        {fencing.NotFound, "the machine has just been deleted or re-registered. Not found does not mean powered off"},
 }
 
 // explain puts an error of govmomi into words without secrets.
@@ -71,7 +72,7 @@ func explain(what string, err error, secret string) *providers.Problem {
 		return p
 	case kind == fencing.Failed && !errors.As(err, &sent) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
 		kind = fencing.Malformed
-		words = "the answer is not what vSphere's API gives: a proxy or another service answers, or it ended half-way: " + words
+		words = "the response is truncated, or came from a proxy or another service instead of vSphere's API: " + words
 	}
 	return &providers.Problem{Kind: kind, Text: what + ": " + providers.WithoutSecrets(words, secret), Code: lostOnTheWire}
 }
@@ -92,7 +93,7 @@ func (e *statusError) problem(what string) *providers.Problem {
 		p.Kind = fencing.Busy
 		p.Text += ": vCenter is starting, or its API is down"
 	case e.location != "":
-		p.Text += fmt.Sprintf(" redirects to %s, which is not followed: the credentials are for this host only; set the machine's address to the right one", e.location)
+		p.Text += fmt.Sprintf(" redirects to %s; nodefence does not send credentials to another host: set the machine's address to the right host", e.location)
 	case e.status == http.StatusNotFound:
 		p.Kind = fencing.Malformed
 		p.Text += ": there is no vSphere API at this address"

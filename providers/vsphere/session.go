@@ -166,7 +166,7 @@ func (s *sessions) refusal(who access) *providers.Problem {
 		return nil
 	}
 	return &providers.Problem{Kind: r.why.Kind, Code: r.why.Code, Refused: true, RetryAfter: left,
-		Text: fmt.Sprintf("nothing was sent: this was refused a moment ago, and is tried again in %s, so that vCenter does not lock the account: %s", left, r.why.Text)}
+		Text: fmt.Sprintf("nothing was sent: the login was just rejected, and nodefence waits %s before retrying so that vCenter does not lock the account: %s", left, r.why.Text)}
 }
 
 // leave notes that a caller has done with a session. After a failure of the wire nobody
@@ -281,7 +281,7 @@ func (l *link) greet(ctx context.Context) error {
 		return err
 	}
 	if c := l.client.ServiceContent; c.SessionManager == nil || c.SearchIndex == nil {
-		return providers.Problemf(fencing.Malformed, "RetrieveServiceContent: the answer names no session manager or no search index: is it vCenter or an ESXi host?")
+		return providers.Problemf(fencing.Malformed, "RetrieveServiceContent: the response lacks a session manager or a search index: check that the address is vCenter or an ESXi host")
 	}
 	return nil
 }

@@ -27,8 +27,8 @@ const (
 
 // About is for those who choose a driver.
 var About = providers.About{
-	Machines: "whatever a service of your own can switch", Identity: "what the service says: UUID, serial number or instance ID", PowerOff: true, PowerOn: true,
-	ToRead: "a key of the service", ToPowerOff: "a key that may switch",
+	Machines: "any machine that your own HTTPS service controls", Identity: "the UUID, serial number or instance ID that the service reports", PowerOff: true, PowerOn: true,
+	ToRead: "a key for the service", ToPowerOff: "a key that allows power commands",
 }
 
 type driver struct {
@@ -108,7 +108,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			a, _, err := d.ask(ctx, h, m, question{Action: "status"})
 			power, _ := a.state()
 			return providers.Target{
-				Name: "the machine", Identity: a.identity(), Proof: "let the endpoint tell it, or allow that for the group",
+				Name: "the machine", Identity: a.identity(), Proof: "make the endpoint report the identity, or set identity.allowUnproved for the group",
 				Done: power == to, Repeat: true, // the endpoint may know better
 				Send: func(ctx context.Context) error {
 					_, _, err := d.ask(ctx, h, m, question{Action: action, Identity: a.Identity})
@@ -151,7 +151,7 @@ func (d *driver) ask(ctx context.Context, h *providers.HTTP, m providers.Machine
 	}
 	if ctx.Err() != nil {
 		// An endpoint may end its half of an answer as the connection closes.
-		return answer{}, web, providers.Problemf(fencing.TimedOut, "no complete answer within the deadline")
+		return answer{}, web, providers.Problemf(fencing.TimedOut, "no complete response within the deadline")
 	}
 	if web.Status != http.StatusOK {
 		return answer{}, web, refusal(web, m.Credentials, d.front.Now())

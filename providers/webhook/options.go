@@ -22,7 +22,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	}
 	u, err := url.Parse(o.URL)
 	if err != nil || u.Scheme != "https" || u.Host == "" || u.User != nil || u.Fragment != "" {
-		return o, errors.New("options.url: must be a URL such as https://power.example.com/nodefence, without a user name or password")
+		return o, errors.New("options.url: must be a URL such as https://power.example.com/nodefence, without a username or password")
 	}
 	return o, nil
 }
@@ -33,9 +33,9 @@ func checkMachine(m providers.Machine) error {
 	case m.Address == "":
 		return providers.Problemf(fencing.Misconfigured, "the address is empty: it must be the machine's name at the endpoint")
 	case m.System != "":
-		return providers.Problemf(fencing.Misconfigured, "system is set, but a machine is named by its address alone")
+		return providers.Problemf(fencing.Misconfigured, "system is set, but a machine is identified by its address alone; remove system")
 	case m.Credentials.Username == "" || m.Credentials.Password == "":
-		return providers.Problemf(fencing.Misconfigured, "the credentials lack the name of the key (username) or the key (password)")
+		return providers.Problemf(fencing.Misconfigured, "the credentials are missing the key's name (username) or the key (password)")
 	}
 	return nil
 }

@@ -55,7 +55,7 @@ type answer struct {
 func signed(url string, q question, c providers.Credentials, nonce string, now time.Time) (providers.Request, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
-		return providers.Request{}, providers.Problemf(fencing.Misconfigured, "the question cannot be written: %v", err)
+		return providers.Request{}, providers.Problemf(fencing.Misconfigured, "cannot encode the request: %v", err)
 	}
 	header := providers.SignedHeader(c, "question", nonce, now, body)
 	header.Set("Content-Type", "application/json")
@@ -67,24 +67,24 @@ func verified(web providers.Answer, q question, c providers.Credentials, nonce s
 	at := web.Header.Get(providers.HeaderTime)
 	want := providers.Sign(c.Password, "answer", at, nonce, web.Body)
 	if !hmac.Equal([]byte(want), []byte(web.Header.Get(providers.HeaderSignature))) {
-		return answer{}, untrusted("the answer is not signed with the key for this question: another service answers, or somebody repeats an old answer")
+		return answer{}, untrusted("the response is not signed with the key for this request: another service responded, or an old response was replayed")
 	}
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	if skew := time.Unix(seconds, 0).Sub(web.AnsweredAt).Abs(); err != nil || skew > maxSkew {
-		return answer{}, untrusted("the answer is signed for another time (%s): set the clocks of both ends right", providers.CleanRaw(at))
+		return answer{}, untrusted("the response's timestamp (%s) is invalid or too far from the local time: synchronize the clocks of both ends", providers.CleanRaw(at))
 	}
 	a := answer{raw: string(web.Body)}
 	d := json.NewDecoder(bytes.NewReader(web.Body))
 	if err := d.Decode(&a); err != nil {
-		return answer{}, malformed("the answer is not what the protocol says: %v", err)
+		return answer{}, malformed("the response does not follow the protocol: %v", err)
 	}
 	switch _, err := d.Token(); {
 	case !errors.Is(err, io.EOF):
-		return answer{}, malformed("the answer has more than one JSON value")
+		return answer{}, malformed("the response has more than one JSON value")
 	case a.Version != version:
-		return answer{}, malformed("the answer has version %d, and %d is expected", a.Version, version)
+		return answer{}, malformed("the response has version %d, expected %d", a.Version, version)
 	case a.Nonce != nonce, a.Machine != q.Machine:
-		return answer{}, malformed("the answer is to another question: it must repeat nonce and machine")
+		return answer{}, malformed("the response belongs to another request: it must repeat the nonce and machine fields")
 	}
 	return a, nil
 }
@@ -106,11 +106,11 @@ func (a answer) state() (fencing.PowerState, error) {
 	power, ok := states[a.Power]
 	switch {
 	case a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds():
-		return fencing.Unknown, malformed("the answer does not say how old the state is: ageSeconds must be 0 when the machine was asked just now")
+		return fencing.Unknown, malformed("the response has no valid ageSeconds: set it to 0 if the machine was just queried")
 	case a.Power == "Unknown":
-		return fencing.Unknown, providers.Problemf(fencing.Failed, "the endpoint cannot tell the state")
+		return fencing.Unknown, providers.Problemf(fencing.Failed, "the endpoint reports the state as Unknown")
 	case !ok:
-		return fencing.Unknown, malformed("the answer has the state %q, which is none of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.CleanRaw(a.Power))
+		return fencing.Unknown, malformed("the response has the state %q, which is not one of On, Off, PoweringOn, PoweringOff, Suspended, Unknown", providers.CleanRaw(a.Power))
 	}
 	return power, nil
 }
@@ -149,11 +149,11 @@ func refusal(web providers.Answer, c providers.Credentials, now time.Time) *prov
 		kind   fencing.FailureKind
 		advice string
 	}{
-		http.StatusUnauthorized:       {fencing.Unauthorized, "the endpoint does not take the key, or its clock differs from ours"},
-		http.StatusForbidden:          {fencing.Forbidden, "the key may not do this"},
-		http.StatusNotFound:           {fencing.NotFound, "the endpoint knows no such machine, or the URL is wrong. Not found is not off"},
-		http.StatusConflict:           {fencing.WrongMachine, "another machine is there by now"},
-		http.StatusTooManyRequests:    {fencing.Busy, "the endpoint is asked too often"},
+		http.StatusUnauthorized:       {fencing.Unauthorized, "the endpoint rejected the key, or its clock differs from nodefence's"},
+		http.StatusForbidden:          {fencing.Forbidden, "the key lacks permission for this action"},
+		http.StatusNotFound:           {fencing.NotFound, "the endpoint does not know this machine, or the URL is wrong. Not found does not mean powered off"},
+		http.StatusConflict:           {fencing.WrongMachine, "the address now refers to a different machine"},
+		http.StatusTooManyRequests:    {fencing.Busy, "the endpoint's rate limit was exceeded"},
 		http.StatusServiceUnavailable: {fencing.Busy, "the endpoint is not ready"},
 	}
 	k, ok := kinds[web.Status]
