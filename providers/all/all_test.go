@@ -21,7 +21,7 @@ func TestLeastHold(t *testing.T) {
 		"openstack":  `{"authURL": "https://keystone.example.com/v3"}`,
 		"webhook":    `{"url": "https://power.example.com/nodefence"}`,
 	}
-	said := regexp.MustCompile(`(?i)the\s+driver\s+asks\s+for\s+a\s+hold\s+of\s+at\s+least\s+([0-9]+\s(?:s|min))\*\*`)
+	said := regexp.MustCompile(`(?i)the\s+driver\s+requires\s+a\s+proof\s+window\s+of\s+at\s+least\s+([0-9]+\s(?:seconds|minutes?))\*\*`)
 	for name, factory := range all.Registry() {
 		d, err := factory(providers.Settings{Name: name, Options: []byte(options[name]), Now: time.Now})
 		if err != nil {
@@ -38,7 +38,7 @@ func TestLeastHold(t *testing.T) {
 		}
 		var told time.Duration
 		if m := said.FindSubmatch(page); m != nil {
-			if told, err = time.ParseDuration(strings.NewReplacer(" ", "", "\n", "", "min", "m").Replace(string(m[1]))); err != nil {
+			if told, err = time.ParseDuration(strings.NewReplacer(" ", "", "\n", "", "seconds", "s", "minutes", "m", "minute", "m").Replace(string(m[1]))); err != nil {
 				t.Fatal(err)
 			}
 		}

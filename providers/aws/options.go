@@ -13,15 +13,16 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// The region of machines whose address names none.
+	// The region for addresses that do not specify one.
 	Region string `json:"region"`
-	// The 12 digits of the account that must own the instances, in quotes. Another account's are refused.
+	// The 12-digit ID of the account that must own the instances, in quotes. The driver rejects instances of other
+	// accounts.
 	Account string `json:"account"`
-	// The URL to ask instead of the region's public one, such as that of a VPC endpoint.
+	// A URL that replaces the region's public endpoint, such as a VPC endpoint.
 	Endpoint string `json:"endpoint"`
-	// The most questions to one account in one region, with bursts of 20. EC2
-	// [refills](https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html) what an account may ask by 20
-	// a second, for all its tools together.
+	// The request rate limit per account and region, with bursts of 20. [EC2's
+	// limit](https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html) refills at 20 requests per second,
+	// shared by all of the account's clients.
 	CallsPerSecond float64 `json:"callsPerSecond"`
 }
 

@@ -14,20 +14,20 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// The directory, by its ID or a domain. Required with a client secret.
+	// The directory's ID or domain. Required with a client secret.
 	Tenant string `json:"tenant"`
 	// `public`, `china` or `government`.
 	Cloud string `json:"cloud"`
-	// The URL to ask instead of the cloud's Resource Manager.
+	// A URL that replaces the cloud's Resource Manager endpoint.
 	Endpoint string `json:"endpoint"`
-	// The URL to log in at instead of the cloud's own.
+	// A URL that replaces the cloud's login endpoint.
 	Authority string `json:"authority"`
-	// The version of the Compute API to ask for. Without it, that of the driver; in `china` and `government`
-	// 2022-03-01, because sovereign clouds get new versions years later.
+	// The Compute API version. Defaults to the driver's version, or to 2022-03-01 in `china` and `government`, because
+	// sovereign clouds get new versions years later.
 	APIVersion string `json:"apiVersion"`
-	// The most questions about one subscription, with bursts of 20. Azure
-	// [counts them](https://learn.microsoft.com/azure/azure-resource-manager/management/request-limits-and-throttling)
-	// by subscription and identity.
+	// The request rate limit per subscription, with bursts of 20. [Azure's
+	// limits](https://learn.microsoft.com/azure/azure-resource-manager/management/request-limits-and-throttling) apply
+	// per subscription and identity.
 	CallsPerSecond float64 `json:"callsPerSecond"`
 }
 

@@ -14,17 +14,16 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// bmclib's drivers to use, in this order. Required.
+	// The bmclib drivers to try, in order. Required.
 	Drivers []string `json:"drivers"`
-	// The port of addresses that name none.
+	// The port for addresses that do not specify one.
 	Port int `json:"port"`
-	// Whether the serial number is told: `never` leaves it out. `expected` and `always` are the same; it costs
-	// nothing.
+	// Whether to report the serial number: `never` omits it. `expected` and `always` both report it, at no extra cost.
 	Inventory string `json:"inventory"`
-	// Open no Redfish session. Each request is then an attempt to log in.
+	// Use HTTP basic authentication instead of a Redfish session. Each request then counts as a login attempt.
 	BasicAuth bool `json:"basicAuth"`
-	// Leave out If-Match from the beginning. Without it a power-off that is answered with 412 is repeated once without
-	// If-Match, and one that is answered with 428 with it.
+	// Omit If-Match from the first attempt. By default, the driver repeats a power-off once without If-Match after a 412
+	// response, or with it after a 428 response.
 	DisableEtagMatch bool `json:"disableEtagMatch"`
 }
 

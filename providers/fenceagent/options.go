@@ -19,14 +19,16 @@ import (
 type options struct {
 	// The agent's name, such as `fence_apc_snmp`. Required.
 	Agent string `json:"agent"`
-	// Where the agent is. Nothing outside it is started, and nothing that others than its owner could replace.
+	// The directory that contains the agent. The driver runs nothing outside it, and nothing that users other than the
+	// owner could replace.
 	Directory string `json:"directory"`
-	// The agent's own parameters, as `fence_apc_snmp -o metadata` lists them.
+	// The agent's own parameters, as listed by `fence_apc_snmp -o metadata`, for example.
 	Parameters map[string]value `json:"parameters"`
-	// The parameters that get the password of the Secret, such as `[community]` for SNMP 1 and 2c, or
-	// `[password, snmp_priv_passwd]` for SNMP 3. Without it, the parameter `password`.
+	// The parameters that receive the Secret's password, such as `[community]` for SNMP 1 and 2c, or `[password,
+	// snmp_priv_passwd]` for SNMP 3. Defaults to the `password` parameter.
 	PasswordAs []string `json:"passwordAs"`
-	// Take the Off of an agent that calls other states off, too. The table below says which.
+	// Accept Off from an agent that also reports other states as off. See [Interpret power
+	// states](#interpret-power-states).
 	AcceptLooseOff bool `json:"acceptLooseOff"`
 }
 

@@ -11,12 +11,11 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// The URL to ask instead of `https://compute.googleapis.com/compute/v1/`, such as that of a Private Service
-	// Connect endpoint, or of a [sovereign cloud](https://documentation.s3ns.fr/)
-	// (`https://compute.s3nsapis.fr/compute/v1/`).
+	// A URL that replaces `https://compute.googleapis.com/compute/v1/`, such as a Private Service Connect endpoint or a
+	// [sovereign cloud](https://documentation.s3ns.fr/) (`https://compute.s3nsapis.fr/compute/v1/`).
 	Endpoint string `json:"endpoint"`
-	// The most questions about one project, with bursts of 20. Google
-	// [counts them](https://cloud.google.com/compute/api-quota) by project and minute, for all its tools together.
+	// The request rate limit per project, with bursts of 20. [Google's quota](https://cloud.google.com/compute/api-quota)
+	// applies per project and minute, shared by all of the project's clients.
 	CallsPerSecond float64 `json:"callsPerSecond"`
 }
 

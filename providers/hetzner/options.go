@@ -15,9 +15,9 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// Where Hetzner Cloud's API is asked.
+	// The URL of the Hetzner Cloud API.
 	CloudURL string `json:"cloudURL"`
-	// Where Robot is asked, for dedicated servers.
+	// The URL of Robot, for dedicated servers.
 	RobotURL string `json:"robotURL"`
 }
 

@@ -17,15 +17,16 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// The UDP port of addresses that name none.
+	// The UDP port for addresses that do not specify one.
 	Port int `json:"port"`
-	// The suites to try, in this order; 17 and 3 are supported.
+	// The cipher suites to try, in order. 17 and 3 are supported.
 	CipherSuites []int `json:"cipherSuites"`
-	// The level of sessions that read: User, Operator or Administrator.
+	// The privilege level of sessions that read: User, Operator or Administrator.
 	Privilege string `json:"privilege"`
-	// The level of sessions that power off: Operator or Administrator.
+	// The privilege level of sessions that power off: Operator or Administrator.
 	PowerOffPrivilege string `json:"powerOffPrivilege"`
-	// Do not ask whether a machine that reads off is suspended. Only for BMCs that answer it wrongly.
+	// Do not check whether a machine that reads off is suspended. Use this only if the BMC reports the ACPI state
+	// wrongly.
 	IgnoreACPIPowerState bool `json:"ignoreACPIPowerState"`
 }
 

@@ -42,8 +42,8 @@ const commands = "subresources.kubevirt.io"
 
 // options are a provider entry's options.
 type options struct {
-	// Do not look at the nodes that run the machines, where the account may not. **Then a machine that still runs on a
-	// node which is cut off may be called off** as soon as somebody deletes its pod by force.
+	// Do not check the host nodes, for accounts that cannot read them. **A machine that is still running on an isolated
+	// host node can then be reported as off** as soon as someone force-deletes its pod.
 	TrustNodes bool `json:"trustNodes"`
 }
 

@@ -14,27 +14,26 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// All hosts on which the machines may run, as addresses; at most 64. The one in a machine's address is asked as
-	// well.
+	// The addresses of all hosts that can run the machines, up to 64. The driver also queries the host in a machine's
+	// address.
 	Hosts []string `json:"hosts"`
-	// Machines never move to another host. Then a domain that is shut off for a reason that the daemon has forgotten
-	// counts as off.
+	// Declares that machines never migrate. A domain that is shut off for an unknown reason then counts as off.
 	FixedHost bool `json:"fixedHost"`
-	// The daemon's socket on the host, for SSH and for local addresses. With modular daemons:
+	// The daemon's socket on the host, for SSH and local addresses. With modular daemons, use
 	// `/run/libvirt/virtqemud-sock`.
 	Socket string `json:"socket"`
-	// The user name for SSH, where no `credentials` are configured.
+	// The SSH username, if `credentials` is not set.
 	User string `json:"user"`
-	// The private key for SSH, or that of the client certificate. If it is encrypted, its password is that of the
+	// The private key for SSH or for the client certificate. If the key is encrypted, the driver uses the password from
 	// `credentials`.
 	KeyFile string `json:"keyFile"`
 	// The client certificate for TLS.
 	CertificateFile string `json:"certificateFile"`
-	// The hosts' SSH keys, as OpenSSH keeps them in `known_hosts`.
+	// A file with the hosts' SSH keys, in OpenSSH's `known_hosts` format.
 	KnownHostsFile string `json:"knownHostsFile"`
-	// In its place: each address with its key's fingerprint, `SHA256:…`.
+	// An alternative to `knownHostsFile` that maps each address to its key's fingerprint, `SHA256:…`.
 	HostKeys map[string]string `json:"hostKeys"`
-	// All hosts run QEMU or KVM, and nothing above libvirt restarts machines.
+	// Declares that all hosts run QEMU or KVM, and that no manager above libvirt restarts machines.
 	PlainQEMU bool `json:"plainQEMU"`
 }
 

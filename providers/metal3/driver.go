@@ -41,7 +41,7 @@ var (
 
 // options are a provider entry's options.
 type options struct {
-	// The Lease that the baremetal-operator renews, with its namespace. On OpenShift
+	// The namespace and name of the Lease that the baremetal-operator renews. On OpenShift, use
 	// `openshift-machine-api/baremetal-operator`.
 	OperatorLease string `json:"operatorLease"`
 }

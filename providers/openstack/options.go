@@ -13,11 +13,11 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// Keystone's address, as `openstack catalog list` or your `clouds.yaml` has it. Required.
+	// Keystone's URL, as shown by `openstack catalog list` or in your `clouds.yaml`. Required.
 	AuthURL string `json:"authURL"`
-	// The region of machines whose address names none. Needed only where the cloud has several.
+	// The region for addresses that do not specify one. Needed only if the cloud has several regions.
 	Region string `json:"region"`
-	// Which of the cloud's endpoints are asked: `public` or `internal`.
+	// Which of the cloud's endpoints to use: `public` or `internal`.
 	Interface string `json:"interface"`
 }
 

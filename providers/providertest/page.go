@@ -18,10 +18,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-var writePages = flag.Bool("pages", false, "write the tables of options on the drivers' pages anew")
+var writePages = flag.Bool("pages", false, "regenerate the option tables on the driver pages")
 
 const (
-	optionsBegin = "<!-- made from the code; write it anew with: go test ./providers/NAME -run Page -pages -->\n"
+	optionsBegin = "<!-- Generated from the code. To regenerate: go test ./providers/NAME -run Page -pages -->\n"
 	optionsEnd   = "<!-- end of options -->\n"
 )
 
@@ -45,7 +45,7 @@ func Page(t *testing.T, name string, defaults any) {
 			t.Errorf("the options are not what the code says: go test ./providers/%s -run Page -pages", name)
 		}
 	}
-	_, failures, _ := strings.Cut(page, "\n## When it fails\n")
+	_, failures, _ := strings.Cut(page, "\n## Troubleshoot failures\n")
 	for _, row := range regexp.MustCompile("(?m)^\\| `([^`]+)` \\|").FindAllStringSubmatch(failures, -1) {
 		if !slices.Contains(FailureKinds(), row[1]) {
 			t.Errorf("the page has a row for the failure %s, which does not occur", row[1])
@@ -57,10 +57,10 @@ func Page(t *testing.T, name string, defaults any) {
 // are that list, from the vendor's own SDK where it has one: what it gains is missing on the page then.
 func States[T ~string](t *testing.T, name string, words ...T) {
 	t.Helper()
-	_, states, ok := strings.Cut(pageOf(t, name), "\n## States\n")
+	_, states, ok := strings.Cut(pageOf(t, name), "\n## Interpret power states\n")
 	states, _, _ = strings.Cut(states, "\n## ")
 	if !ok || len(words) == 0 {
-		t.Fatal("the page has no section States, or the list is empty")
+		t.Fatal(`the page has no section "Interpret power states", or the list is empty`)
 	}
 	for _, w := range words {
 		// A state stands in a row of a table, alone or in a list.
@@ -75,7 +75,7 @@ func optionsTable(t *testing.T, defaults any) string {
 	t.Helper()
 	v := reflect.ValueOf(defaults)
 	said := fieldComments(t, v.Type().Name())
-	table := "| option | default | meaning |\n|---|---|---|\n"
+	table := "| Option | Default | Description |\n|---|---|---|\n"
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
 		if said[f.Name] == "" {

@@ -20,17 +20,17 @@ import (
 // options are a provider entry's options. Their names in the configuration are
 // the tags.
 type options struct {
-	// The path of the ComputerSystem, such as `/redfish/v1/Systems/1`, for machines that name none (`machine.system`).
-	// Without it: the only system, or of several the one that is proved to be the machine.
+	// The ComputerSystem path, such as `/redfish/v1/Systems/1`, for machines that do not set `machine.system`. By
+	// default, the driver uses the only system, or the one that matches the machine's identity.
 	System string `json:"system"`
-	// Send name and password with each request instead of opening a session. Only for endpoints whose sessions do not
-	// work.
+	// Send the username and password with each request instead of opening a session. Use this only if the BMC's sessions
+	// do not work.
 	BasicAuth bool `json:"basicAuth"`
-	// Do not ask the chassis. Only for devices whose chassis is known to say something else than the machine.
+	// Do not cross-check the chassis power state. Use this only if the chassis is known to disagree with the machine.
 	IgnoreChassis bool `json:"ignoreChassis"`
-	// The most that one answer may have, 16384 to 16777216.
+	// The maximum size of a response, from 16384 to 16777216 bytes.
 	MaxBodyBytes int64 `json:"maxBodyBytes"`
-	// How long a session is kept for the next reading, from `0s` (log out after each) to `10m`.
+	// How long to keep a session open for the next reading, from `0s` (log out after each reading) to `10m`.
 	KeepSession string `json:"keepSession"`
 }
 

@@ -35,9 +35,9 @@ var (
 
 // options are a provider entry's options.
 type options struct {
-	// This Tinkerbell tells a machine that still shuts down from one that is off. Many versions look for the letters
-	// "off" in what the BMC says, and find them in Redfish's `PoweringOff`. Set it for versions that compare the whole
-	// word, or where all BMCs are asked by IPMI, which has no such state.
+	// Declares that Tinkerbell distinguishes Off from Redfish's `PoweringOff`, which many versions do not because they
+	// search for the substring "off". Set it if your version compares the whole word, or if all BMCs use IPMI, which has
+	// no such state.
 	TellsShutdown bool `json:"tellsShutdown"`
 }
 

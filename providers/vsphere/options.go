@@ -17,7 +17,7 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// How long a session is kept for the next reading, from `0s` (log out at once) to `10m`.
+	// How long to keep a session open for the next reading, from `0s` (log out immediately) to `10m`.
 	KeepSession string `json:"keepSession"`
 }
 

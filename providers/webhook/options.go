@@ -11,7 +11,7 @@ import (
 
 // options are a provider entry's options.
 type options struct {
-	// The endpoint's URL, beginning with `https://`. Required.
+	// The endpoint's URL, which must begin with `https://`. Required.
 	URL string `json:"url"`
 }
 
