@@ -88,7 +88,7 @@ func TestNoCertificate(t *testing.T) {
 	}{
 		"hangs":      {endpoint(t, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }), "in time"},
 		"plain HTTP": {endpoint(t, func(c net.Conn) { _, _ = io.WriteString(c, "HTTP/1.1 400 Bad Request\r\n\r\n") }), "plain HTTP"},
-		"none":       {afterHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without showing a certificate"},
+		"none":       {afterHandshake(t, &tls.Config{GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return nil, errors.New("none") }}, make(chan []byte, 1)), "without presenting a certificate"},
 		"TLS 1.1":    {afterHandshake(t, &tls.Config{Certificates: []tls.Certificate{old}, MinVersion: tls.VersionTLS10, MaxVersion: tls.VersionTLS11}, make(chan []byte, 1)), "TLS 1.1"},
 		"hangs up":   {gone, ""}, /* its own words depend on the moment */
 		"not there":  {"127.0.0.1:1", "refused"},

@@ -215,7 +215,7 @@ func TestDeadlines(t *testing.T) {
 		if took := time.Since(began); took > 300*time.Millisecond {
 			t.Errorf("%s: %v", name, took)
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.TimedOut || words != "no complete answer within the deadline" {
+		if kind, words := providers.ExplainHTTP(err); kind != fencing.TimedOut || words != "no complete response within the deadline" {
 			t.Errorf("%s: %v: %s", name, kind, words)
 		}
 	}
@@ -260,13 +260,13 @@ func raw(t *testing.T, answer string) (addr string) {
 func TestNoHTTP(t *testing.T) {
 	plain := serve(t, func(http.ResponseWriter, *http.Request) {})
 	for name, c := range map[string]struct{ url, says string }{
-		"HTTP where TLS is due": {"https://" + plain.Listener.Addr().String(), "does not speak TLS"},
-		"SSH where TLS is due":  {"https://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not speak TLS"},
-		"SSH":                   {"http://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "HTTP as it should"},
-		"a bad status":          {"http://" + raw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "HTTP as it should"},
-		"a bad header":          {"http://" + raw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "HTTP as it should"},
+		"HTTP where TLS is due": {"https://" + plain.Listener.Addr().String(), "does not use TLS"},
+		"SSH where TLS is due":  {"https://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "does not use TLS"},
+		"SSH":                   {"http://" + raw(t, "SSH-2.0-OpenSSH_9.2\r\n"), "invalid HTTP response"},
+		"a bad status":          {"http://" + raw(t, "HTTP/1.1 2x0 OK\r\n\r\n"), "invalid HTTP response"},
+		"a bad header":          {"http://" + raw(t, "HTTP/1.1 200 OK\r\nno colon\r\n\r\n"), "invalid HTTP response"},
 		"a bad chunk":           {"http://" + raw(t, "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nzz\r\n"), ""},
-		"less than promised":    {"http://" + raw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its answer was complete"},
+		"less than promised":    {"http://" + raw(t, "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf"), "before its response was complete"},
 	} {
 		_, err := do(t, providers.Request{Method: http.MethodPost, URL: c.url}, 0, 3*time.Second)
 		kind, words := providers.ExplainHTTP(err)
@@ -290,7 +290,7 @@ func TestNobodyThere(t *testing.T) {
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, 3*time.Second)
 		var sent *providers.SendError
-		if kind, words := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(words, "no connection") || !errors.As(err, &sent) || sent.Sent {
+		if kind, words := providers.ExplainHTTP(err); kind != fencing.Unreachable || !strings.Contains(words, "cannot connect") || !errors.As(err, &sent) || sent.Sent {
 			t.Errorf("%s: %v: %s", method, kind, words)
 		}
 	}

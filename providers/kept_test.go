@@ -100,7 +100,7 @@ func TestKeptWaits(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), 3*time.Second)
 			defer cancel()
 			_, err := r.use(ctx, "a", 0)
-			if p := ProblemOf(err); p.Kind != fencing.TimedOut || !p.Refused || !strings.Contains(p.Text, "earlier call") {
+			if p := ProblemOf(err); p.Kind != fencing.TimedOut || !p.Refused || !strings.Contains(p.Text, "earlier request") {
 				t.Errorf("who waits in vain is told %v", err)
 			}
 		})

@@ -226,7 +226,7 @@ func TestNegativeSerial(t *testing.T) {
 		if err == nil && c.kind == fencing.NoFailure {
 			continue
 		}
-		if kind, words := providers.ExplainHTTP(err); kind != c.kind || name == "its own CA" && !strings.Contains(words, "pin its fingerprint") {
+		if kind, words := providers.ExplainHTTP(err); kind != c.kind || name == "its own CA" && !strings.Contains(words, "pin the fingerprint") {
 			t.Errorf("%s: %v: %s", name, kind, words)
 		}
 	}

@@ -35,10 +35,10 @@ func TestSwitch(t *testing.T) {
 		"refused, and it is done":         {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: refused, sent: true},
 		"refused":                         {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, answer: refused, sent: true, kind: fencing.Failed, words: "no"},
 		"lost, and it is done":            {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: lost, sent: true},
-		"lost":                            {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, answer: lost, sent: true, kind: fencing.Failed, words: "only readings can tell"},
-		"lost, and its successor is done": {first: providers.Target{Identity: ours}, after: providers.Target{Identity: fencing.Identity{InstanceID: "i-1", Serial: "2"}, Done: true}, answer: lost, sent: true, kind: fencing.Failed, words: "only readings can tell"},
+		"lost":                            {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours}, answer: lost, sent: true, kind: fencing.Failed, words: "only later readings can confirm it"},
+		"lost, and its successor is done": {first: providers.Target{Identity: ours}, after: providers.Target{Identity: fencing.Identity{InstanceID: "i-1", Serial: "2"}, Done: true}, answer: lost, sent: true, kind: fencing.Failed, words: "only later readings can confirm it"},
 		"not allowed, and it is done":     {first: providers.Target{Identity: ours}, after: providers.Target{Identity: ours, Done: true}, answer: providers.Problemf(fencing.Forbidden, "you may not"), sent: true, kind: fencing.Forbidden, words: "you may not"},
-		"out of time":                     {first: providers.Target{Identity: ours}, answer: context.DeadlineExceeded, sent: true, kind: fencing.TimedOut, words: "only readings can tell"},
+		"out of time":                     {first: providers.Target{Identity: ours}, answer: context.DeadlineExceeded, sent: true, kind: fencing.TimedOut, words: "only later readings can confirm it"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := providers.Machine{Node: "n", Expected: fencing.Expectation{Identity: ours}, AllowUnproved: x.unproved}

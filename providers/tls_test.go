@@ -98,10 +98,10 @@ func TestTrust(t *testing.T) {
 		{"another name", other, providers.TLS{CA: otherPEM}, "", "another name"},
 		{"pinned", good, providers.TLS{Fingerprint: goodPin}, "", ""},
 		{"pinned, expired: exactly this one is trusted", old, providers.TLS{Fingerprint: oldPin}, "", ""},
-		{"pinned, another name", other, providers.TLS{Fingerprint: goodPin}, "", "If the certificate was renewed"},
+		{"pinned, another name", other, providers.TLS{Fingerprint: goodPin}, "", "only if the certificate was renewed"},
 		{"the machine's pin comes first", good, providers.TLS{Fingerprint: oldPin}, goodPin, ""},
-		{"the machine's pin before a CA that would do", good, providers.TLS{CA: goodPEM}, oldPin, "If the certificate was renewed"},
-		{"the machine's pin before insecure", good, providers.TLS{Insecure: true}, oldPin, "If the certificate was renewed"},
+		{"the machine's pin before a CA that would do", good, providers.TLS{CA: goodPEM}, oldPin, "only if the certificate was renewed"},
+		{"the machine's pin before insecure", good, providers.TLS{Insecure: true}, oldPin, "only if the certificate was renewed"},
 		{"insecure", old, providers.TLS{Insecure: true}, "", ""},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -56,13 +56,13 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		kind    fencing.FailureKind
 		words   string
 	}{
-		"a vanished instance": {"", func(_ *ec2api.Server, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "right region and account"},
+		"a vanished instance": {"", func(_ *ec2api.Server, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "check the region and account"},
 		"an empty answer": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Intercept(answers(http.StatusOK, "<DescribeInstancesResponse><requestId>1</requestId><reservationSet/></DescribeInstancesResponse>"))
-		}, fencing.NotFound, "eu-west-1 says nothing of " + one},
+		}, fencing.NotFound, "eu-west-1 did not return " + one},
 		"another instance answers": {"", func(s *ec2api.Server, _ *providers.Machine) {
 			s.Intercept(answers(http.StatusOK, described(two, "<instanceState><name>stopped</name></instanceState>")))
-		}, fencing.NotFound, "says nothing of " + one},
+		}, fencing.NotFound, "did not return " + one},
 		"another account": {`, "account": "999999999999"`, nil, fencing.WrongMachine, ec2api.Account},
 		"another zone":    {"", func(_ *ec2api.Server, m *providers.Machine) { m.Address = "eu-west-1b/" + one }, fencing.WrongMachine, zone},
 		"expired credentials": {"", func(s *ec2api.Server, _ *providers.Machine) {
@@ -279,7 +279,7 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine(one))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if got := actions(s); got != "DescribeInstances StopInstances DescribeInstances" {

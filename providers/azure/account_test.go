@@ -70,17 +70,17 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		kind   fencing.FailureKind
 		words  string
 	}{
-		"a machine that is gone": {func(_ *azureapi.Server, m *providers.Machine) { m.Address = other.ID() }, fencing.NotFound, "Not found is not off"},
+		"a machine that is gone": {func(_ *azureapi.Server, m *providers.Machine) { m.Address = other.ID() }, fencing.NotFound, "Not found does not mean powered off"},
 		"another resource group": {func(_ *azureapi.Server, m *providers.Machine) {
 			m.Address = strings.Replace(m.Address, azureapi.Group, "x", 1)
 		}, fencing.NotFound, "ResourceNotFound"},
 		"a subscription of others": {refuse(http.StatusNotFound, "SubscriptionNotFound", "The subscription could not be found."), fencing.NotFound, "directory"},
-		"another directory":        {refuse(http.StatusUnauthorized, "InvalidAuthenticationTokenTenant", "The access token is from the wrong issuer."), fencing.Unauthorized, "another directory"},
+		"another directory":        {refuse(http.StatusUnauthorized, "InvalidAuthenticationTokenTenant", "The access token is from the wrong issuer."), fencing.Unauthorized, "different directories"},
 		"an expired token":         {refuse(http.StatusUnauthorized, "ExpiredAuthenticationToken", "The access token expired."), fencing.Unauthorized, "clock"},
 		"no role":                  {refuse(http.StatusForbidden, "AuthorizationFailed", "The client does not have authorization."), fencing.Forbidden, "docs/providers/azure.md"},
 		"a code of tomorrow":       {refuse(http.StatusConflict, "SomethingNew", "It holds example-secret."), fencing.Failed, "SomethingNew: It holds …"},
 		"the answer for another":   {say(http.StatusOK, `{"id": "`+other.ID()+`"}`), fencing.Malformed, "/two"},
-		"an empty object":          {say(http.StatusOK, "{}"), fencing.Malformed, "not about the machine"},
+		"an empty object":          {say(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested machine"},
 		"nothing":                  {say(http.StatusOK, ""), fencing.Malformed, "proxy"},
 		"a log-in page":            {say(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
 		"a redirect": {func(s *azureapi.Server, _ *providers.Machine) {
@@ -91,7 +91,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 				return c.Name == "Get"
 			})
 		}, fencing.Failed, "302"},
-		"an address of another cloud": {func(_ *azureapi.Server, m *providers.Machine) { m.Address = "gce://a/b/c" }, fencing.Misconfigured, "names no virtual machine"},
+		"an address of another cloud": {func(_ *azureapi.Server, m *providers.Machine) { m.Address = "gce://a/b/c" }, fencing.Misconfigured, "does not name a virtual machine"},
 		"half a secret":               {func(_ *azureapi.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "client secret"},
 		"a system":                    {func(_ *azureapi.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
 		"a pinned machine":            {func(_ *azureapi.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.caFile"},
@@ -343,7 +343,7 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), m)
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if got := names(s); got != "LogIn Get PowerOff Get" {

@@ -85,19 +85,19 @@ var faults = []struct {
 	{"web page", rf.HTMLBody, fencing.Malformed, "web page"},
 	{"web page for the log-in", rf.HTMLBody.At(rf.AreaSessions), fencing.Unauthorized, "not authenticated"},
 	{"web page for the root", rf.HTMLBody.At(rf.AreaRoot), fencing.Malformed, "web page"},
-	{"null", rf.NullBody, fencing.Malformed, "no JSON object"},
-	{"null for the root", rf.NullBody.At(rf.AreaRoot), fencing.Malformed, "no JSON object"},
-	{"null for the collection", rf.NullBody.At(rf.AreaCollection), fencing.Malformed, "no JSON object"},
-	{"nothing", rf.EmptyBody, fencing.Malformed, "no JSON object"},
+	{"null", rf.NullBody, fencing.Malformed, "expected a JSON object"},
+	{"null for the root", rf.NullBody.At(rf.AreaRoot), fencing.Malformed, "expected a JSON object"},
+	{"null for the collection", rf.NullBody.At(rf.AreaCollection), fencing.Malformed, "expected a JSON object"},
+	{"nothing", rf.EmptyBody, fencing.Malformed, "expected a JSON object"},
 	{"empty object", rf.EmptyObject, fencing.Malformed, `""`},
-	{"half", rf.TruncatedJSON, fencing.Malformed, "nothing is concluded"},
+	{"half", rf.TruncatedJSON, fencing.Malformed, "the reading is inconclusive"},
 	{"cut half-way", rf.CutHalfway, fencing.Failed, "closed the connection"},
 	{"endless", rf.EndlessBody, fencing.Malformed, "too long"},
 	{"one megabyte", rf.Megabyte, fencing.Malformed, "too long"},
 	{"cut at once", rf.CutAtOnce, fencing.Failed, "closed the connection"},
-	{"never", rf.HangForever, fencing.TimedOut, "no complete answer"},
-	{"never, after the log-in", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete answer"},
-	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "no complete answer"},
+	{"never", rf.HangForever, fencing.TimedOut, "no complete response"},
+	{"never, after the log-in", rf.HangForever.At(rf.AreaSystem), fencing.TimedOut, "no complete response"},
+	{"slow", rf.Slow(3 * time.Second), fencing.TimedOut, "no complete response"},
 	{"401", rf.Unauthorized, fencing.Unauthorized, "name and password"},
 	{"401 in the session", rf.Unauthorized.At(rf.AreaSystem), fencing.Unauthorized, "name and password"},
 	{"403", rf.Forbidden, fencing.Forbidden, "privilege"},
@@ -113,8 +113,8 @@ var faults = []struct {
 	{"state missing", rf.PowerStateMissing, fencing.Malformed, `""`},
 	{"state Reset", rf.PowerStateText("Reset"), fencing.Malformed, `"Reset"`},
 	{"state off", rf.PowerStateText("off"), fencing.Malformed, `"off"`},
-	{"state a number", rf.PowerStateValue(0), fencing.Malformed, "nothing is concluded"},
-	{"N/A for a number", rf.NotANumber, fencing.Malformed, "nothing is concluded"},
+	{"state a number", rf.PowerStateValue(0), fencing.Malformed, "the reading is inconclusive"},
+	{"N/A for a number", rf.NotANumber, fencing.Malformed, "the reading is inconclusive"},
 	{"root without systems", rf.RootWithoutSystems, fencing.Failed, "no matching redfish system"},
 	{"no system", rf.EmptyCollection, fencing.Failed, "no matching redfish system"},
 	{"member null", rf.MemberNull, fencing.Malformed, ""},
@@ -157,7 +157,7 @@ func TestTheAnsweringDriverIsNamed(t *testing.T) {
 		}
 	}
 	s := newBench(t, `{"drivers":["openbmc","dell"]}`)
-	if r := s.read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the drivers fits") {
+	if r := s.read(); r.Power != fencing.Unknown || !strings.Contains(r.Failure.Message, "none of the configured drivers supports") {
 		t.Errorf("%v: %s", r.Power, r.Failure.Message)
 	}
 }
@@ -311,10 +311,10 @@ func TestOneRequestForEachConnection(t *testing.T) {
 // TestOptions: what cannot work is said before anything is sent.
 func TestOptions(t *testing.T) {
 	for options, says := range map[string]string{
-		``: "name at least one", `{}`: "name at least one", `{"drivers":[]}`: "name at least one", `{"drivers":["Gofish"]}`: "is none of",
-		`{"drivers":["gofish","gofish"]}`: "twice", `{"drivers":["ipmitool"]}`: "use the driver ipmi", `{"drivers":["IntelAMT"]}`: "hibernation",
-		`{"drivers":["asrockrack"]}`: "without a power state", `{"drivers":["supermicro"]}`: "any certificate",
-		`{"drivers":["gofish"],"port":0}`: "no port", `{"drivers":["gofish"],"inventory":"sometimes"}`: "inventory",
+		``: "list at least one", `{}`: "list at least one", `{"drivers":[]}`: "list at least one", `{"drivers":["Gofish"]}`: "is not one of",
+		`{"drivers":["gofish","gofish"]}`: "twice", `{"drivers":["ipmitool"]}`: "use the ipmi driver", `{"drivers":["IntelAMT"]}`: "hibernation",
+		`{"drivers":["asrockrack"]}`: "without a power state", `{"drivers":["supermicro"]}`: "without verifying the certificate",
+		`{"drivers":["gofish"],"port":0}`: "not a valid port", `{"drivers":["gofish"],"inventory":"sometimes"}`: "inventory",
 		`{"drivers":["gofish"],"password":"x"}`: "password", `{"drivers":["gofish"]} {}`: "more than one", `{"drivers":"gofish"}`: "options",
 	} {
 		if _, err := bmc.New(providers.Settings{Options: []byte(options), Now: time.Now}); err == nil || !strings.Contains(err.Error(), says) {

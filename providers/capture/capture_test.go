@@ -101,7 +101,7 @@ func TestProtocolWords(t *testing.T) {
 // TestLoad: what is no capture is refused with its name.
 func TestLoad(t *testing.T) {
 	for text, says := range map[string]string{
-		"": "no capture", "null {}": "more follows", `{"replies":{}}`: "replies", `{"over":"../x.json"}`: "same folder", `{"over":"capture.json"}`: "over each other",
+		"": "not a capture", "null {}": "unexpected data", `{"replies":{}}`: "replies", `{"over":"../x.json"}`: "same directory", `{"over":"capture.json"}`: "references has more than",
 	} {
 		file := filepath.Join(t.TempDir(), "capture.json")
 		if err := os.WriteFile(file, []byte(text), 0o600); err != nil {

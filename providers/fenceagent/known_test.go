@@ -61,7 +61,7 @@ func TestAgentsOff(t *testing.T) {
 // TestAgentsThatNobodyKnows: their metadata tells at least which of them do not switch power.
 func TestAgentsThatNobodyKnows(t *testing.T) {
 	for actions, want := range map[string]string{
-		`<action name="off"/><action name="reboot"/>`:                                                         "no action status",
+		`<action name="off"/><action name="reboot"/>`:                                                         "lacks the status or off action",
 		`<action name="on" automatic="0"/><action name="off"/><action name="status"/>`:                        "leaves it running",
 		`<action name="on" automatic="1"/><action name="off"/><action name="status"/><action name="reboot"/>`: "leaves it running",
 		`<action name="on" automatic="0"/><action name="off"/><action name="status"/><action name="reboot"/>`: "",

@@ -184,8 +184,8 @@ func TestInstalledAgents(t *testing.T) {
 		"fence_wti":             {``, ""},
 		"fence_scsi":            {``, "leaves it running"},
 		"fence_ifmib":           {``, "leaves it running"},
-		"fence_heuristics_ping": {``, "reads no power state"},
-		"fence_kdump":           {``, "reads no power state"},
+		"fence_heuristics_ping": {``, "does not read a power state"},
+		"fence_kdump":           {``, "does not read a power state"},
 		"fence_not_there":       {``, ""},
 	} {
 		t.Run(agent, func(t *testing.T) {

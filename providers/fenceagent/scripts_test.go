@@ -174,14 +174,14 @@ func TestCommandsThatFail(t *testing.T) {
 	m := scripted()
 	d := script(t, `echo "$action" >> "$dir/pids"; echo 'ERROR: Failed: Timed out waiting to power OFF' >&2; exit 1`)
 	err := d.PowerOff(ctx, m)
-	if err == nil || !strings.Contains(err.Error(), "may have been carried out") {
+	if err == nil || !strings.Contains(err.Error(), "may still have been executed") {
 		t.Errorf("power off: %v", err)
 	}
 	if err := d.PowerOn(ctx, m); err == nil {
 		t.Error("power on that failed is no error")
 	}
 	m.AllowUnproved = false
-	if err := d.PowerOff(ctx, m); err == nil || strings.Contains(err.Error(), "carried out") {
+	if err := d.PowerOff(ctx, m); err == nil || strings.Contains(err.Error(), "executed") {
 		t.Errorf("power off of a machine that is not known: %v", err)
 	}
 	if got, _ := os.ReadFile(filepath.Join(dirs[d], "pids")); string(got) != "action=off\naction=on\n" {

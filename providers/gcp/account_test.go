@@ -68,7 +68,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		kind   fencing.FailureKind
 		words  string
 	}{
-		"an instance that is gone": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = address("two") }, fencing.NotFound, "Not found is not off"},
+		"an instance that is gone": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = address("two") }, fencing.NotFound, "Not found does not mean powered off"},
 		"another zone": {func(_ *gceapi.Server, m *providers.Machine) {
 			m.Address = strings.Replace(m.Address, "west1-b", "west1-c", 1)
 		}, fencing.NotFound, "west1-c"},
@@ -76,20 +76,20 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			m.Address = strings.Replace(m.Address, "lab-", "other-", 1)
 		}, fencing.Forbidden, "docs/providers/gcp.md"},
 		"an expired token":            {refuse(http.StatusUnauthorized, "authError", "Invalid Credentials"), fencing.Unauthorized, "clock"},
-		"throttled by a 403":          {refuse(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "too often"},
+		"throttled by a 403":          {refuse(http.StatusForbidden, "rateLimitExceeded", "Quota exceeded."), fencing.Busy, "exceeded Google's rate limit"},
 		"a reason of tomorrow":        {refuse(http.StatusConflict, "somethingNew", "It is new."), fencing.Failed, "somethingNew: It is new"},
 		"the answer for another":      {say(http.StatusOK, described("two", `, "status": "TERMINATED"`)), fencing.Malformed, "/two"},
 		"another zone's of the name":  {say(http.StatusOK, strings.Replace(described("one", `, "status": "TERMINATED"`), gceapi.Zone, "us-east1-b", 1)), fencing.Malformed, "us-east1-b"},
-		"an empty object":             {say(http.StatusOK, "{}"), fencing.Malformed, "not about the instance"},
+		"an empty object":             {say(http.StatusOK, "{}"), fencing.Malformed, "instead of the requested instance"},
 		"a log-in page":               {say(http.StatusOK, "<html>Log in</html>"), fencing.Malformed, "proxy"},
-		"a proxy that finds nothing":  {say(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not those of Google's API"},
-		"an address of another cloud": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/i-01234567" }, fencing.Misconfigured, "names no instance"},
+		"a proxy that finds nothing":  {say(http.StatusNotFound, "<html>Not found</html>"), fencing.Failed, "not a Google API error"},
+		"an address of another cloud": {func(_ *gceapi.Server, m *providers.Machine) { m.Address = "aws:///eu-west-1a/i-01234567" }, fencing.Misconfigured, "does not name an instance"},
 		"half a key":                  {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "key file"},
 		"no key file":                 {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Password = "hunter2" }, fencing.Misconfigured, "JSON file"},
 		"a key file of another kind": {func(_ *gceapi.Server, m *providers.Machine) {
 			m.Credentials.Password = strings.Replace(m.Credentials.Password, "service_account", "external_account", 1)
 		}, fencing.Misconfigured, "download a new one"},
-		"somebody else's key": {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Username = "x@y" }, fencing.Misconfigured, "another service account"},
+		"somebody else's key": {func(_ *gceapi.Server, m *providers.Machine) { m.Credentials.Username = "x@y" }, fencing.Misconfigured, "different service account"},
 		"a system":            {func(_ *gceapi.Server, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
 		"a pinned machine":    {func(_ *gceapi.Server, m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "tls.caFile"},
 		"under repair": {func(s *gceapi.Server, _ *providers.Machine) {
@@ -290,7 +290,7 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		})
 		err := newDriver(t, s, "").PowerOff(t.Context(), machine("one", key))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if got := names(s); got != "token get stop get" {

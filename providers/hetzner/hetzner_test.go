@@ -51,13 +51,13 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		kind   fencing.FailureKind
 		words  string
 	}{
-		"a deleted server, or another project's": {func(_ *hetznerapi.Hetzner, m *providers.Machine) { *m = machine("hcloud://7") }, fencing.NotFound, "Not found is not off"},
-		"another server answers":                 {says(answers(http.StatusOK, `{"server": {"id": 7, "status": "off"}}`)), fencing.Malformed, "another server"},
+		"a deleted server, or another project's": {func(_ *hetznerapi.Hetzner, m *providers.Machine) { *m = machine("hcloud://7") }, fencing.NotFound, "Not found does not mean powered off"},
+		"another server answers":                 {says(answers(http.StatusOK, `{"server": {"id": 7, "status": "off"}}`)), fencing.Malformed, "does not describe this server"},
 		"no server in the answer":                {says(answers(http.StatusOK, `{}`)), fencing.Malformed, "proxy"},
 		"a log-in page":                          {says(answers(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
 		"a redirect":                             {says(answers(http.StatusFound, "{}")), fencing.Malformed, "proxy"},
 		"a bad gateway":                          {says(answers(http.StatusBadGateway, "")), fencing.Failed, "HTTP 502"},
-		"throttled":                              {says(fails(http.StatusTooManyRequests, "rate_limit_exceeded")), fencing.Busy, "too often"},
+		"throttled":                              {says(fails(http.StatusTooManyRequests, "rate_limit_exceeded")), fencing.Busy, "exceeded Hetzner's rate limit"},
 		"a token that is none":                   {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.Credentials.Password = "a\nb" }, fencing.Misconfigured, "characters"},
 		"no token":                               {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "no password"},
 		"a system":                               {func(_ *hetznerapi.Hetzner, m *providers.Machine) { m.System = "1" }, fencing.Misconfigured, "system"},
@@ -176,7 +176,7 @@ func TestLostAnswer(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		})
 		err := newDriver(t, h).PowerOff(t.Context(), machine("hcloud://42"))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if got := calls(h); got != "show, poweroff, show" {
@@ -244,7 +244,7 @@ func TestRobotLocksOut(t *testing.T) {
 	// 50 questions at once are in the budget.
 	for n := range 100 {
 		r := d.Read(t.Context(), machine("hrobot://321"))
-		if r.Failure.Kind == fencing.Busy && strings.Contains(r.Failure.Message, "used up") && n > 40 {
+		if r.Failure.Kind == fencing.Busy && strings.Contains(r.Failure.Message, "reached its rate limit") && n > 40 {
 			return
 		}
 	}

@@ -17,13 +17,13 @@ func TestParseStatus(t *testing.T) {
 		restore fencing.RestorePolicy
 		words   string
 	}{
-		{[]byte{0x21, 0x10, 0x40, 0x00}, fencing.On, fencing.RestoreLastState, "last event: on by command"},
+		{[]byte{0x21, 0x10, 0x40, 0x00}, fencing.On, fencing.RestoreLastState, "last event: powered on by a command"},
 		{[]byte{0x20, 0x00, 0x40}, fencing.Off, fencing.RestoreLastState, ""},
 		{[]byte{0x00, 0x00, 0x00}, fencing.Off, fencing.RestoreAlwaysOff, ""},
 		{[]byte{0x41, 0x00, 0x00}, fencing.On, fencing.RestoreAlwaysOn, ""},
 		{[]byte{0x60, 0x01, 0x00}, fencing.Off, fencing.RestoreUnknown, "last event: mains failed"},
 		{[]byte{0x7e, 0x0e, 0x09}, fencing.Off, fencing.RestoreUnknown, "power overload|interlock active|power fault|power control fault|" +
-			"last event: down by overload|last event: down by interlock|last event: down by power fault|chassis intrusion|fan fault"},
+			"last event: powered down by an overload|last event: powered down by the interlock|last event: powered down by a power fault|chassis intrusion|fan fault"},
 	} {
 		s, err := parseStatus(c.data)
 		if err != nil || s.power != c.power || s.restore != c.restore || strings.Join(s.words, "|") != c.words {

@@ -36,8 +36,8 @@ func TestKubeconfig(t *testing.T) {
 	const server, token = `server: "https://management.example.com:6443"`, "token: " + canary
 	for name, c := range map[string]struct{ text, want string }{
 		"good":              {kubeconfig(), ""},
-		"no YAML":           {"{" + canary, "no YAML"},
-		"a password":        {canary, "no YAML"},
+		"no YAML":           {"{" + canary, "not YAML"},
+		"a password":        {canary, "not YAML"},
 		"no context":        {kubeconfig("current-context: c", "current-context: d"), "no current context"},
 		"no user":           {kubeconfig("user: u}", "user: "+canary+"}"), "lacks"},
 		"plain HTTP":        {kubeconfig("https://", "http://"), "https://"},
@@ -47,7 +47,7 @@ func TestKubeconfig(t *testing.T) {
 		"a CA's file":       {kubeconfig(server, server+", certificate-authority: /etc/"+canary), "flatten"},
 		"a key's file":      {kubeconfig(token, token+", client-key: /etc/"+canary), "flatten"},
 		"nobody":            {kubeconfig(token, ""), "neither a token"},
-		"a bad certificate": {kubeconfig(server, server+", certificate-authority-data: "+"Y0FuQXJZ"), "cannot be used"},
+		"a bad certificate": {kubeconfig(server, server+", certificate-authority-data: "+"Y0FuQXJZ"), "are unusable"},
 	} {
 		cl := Clients{now: time.Now}
 		_, err := cl.Get(providers.Credentials{Username: credentialsKey, Password: c.text})
@@ -65,7 +65,7 @@ func TestNowhere(t *testing.T) {
 	t.Setenv("KUBECONFIG", t.TempDir()+"/none")
 	t.Setenv("KUBERNETES_SERVICE_HOST", "")
 	cl := Clients{now: time.Now}
-	if _, err := cl.Get(providers.Credentials{}); err == nil || !strings.Contains(err.Error(), "give the provider credentials") {
+	if _, err := cl.Get(providers.Credentials{}); err == nil || !strings.Contains(err.Error(), "configure credentials for the provider") {
 		t.Errorf("%v", err)
 	}
 }

@@ -99,7 +99,7 @@ func TestTLS(t *testing.T) {
 		"no client certificate": {`{}`, providers.TLS{CA: ca}, nil, fencing.Unauthorized, "options.certificateFile"},
 		"no such file":          {`{"certificateFile": "/nonexistent", "keyFile": "/nonexistent"}`, providers.TLS{CA: ca}, nil, fencing.Misconfigured, "/nonexistent"},
 		"SSH at the port": {certificate, providers.TLS{CA: ca}, func(m *providers.Machine) { m.Address = "test+tls://" + s.Addr() + "/default" },
-			fencing.Malformed, "does not speak TLS"},
+			fencing.Malformed, "does not use TLS"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			m := m
@@ -159,12 +159,12 @@ func TestSSH(t *testing.T) {
 		"without its password": {keyed, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, locked), nobody, fencing.Misconfigured, "encrypted"},
 		"without a user":       {keyed, byFiles(d) + fmt.Sprintf(`, "keyFile": %q`, plain), nobody, fencing.Misconfigured, "options.user"},
 		"a key that is not let in": {s, byFiles(d) + fmt.Sprintf(`, "user": "fence", "keyFile": %q`, plain), nobody,
-			fencing.Unauthorized, "refuses the SSH log-in"},
+			fencing.Unauthorized, "rejected the SSH login"},
 		"nothing to log in with": {s, byFiles(d), nobody, fencing.Misconfigured, "credentials"},
 		"no known hosts":         {s, `"socket": "/x"`, nil, fencing.Misconfigured, "knownHostsFile"},
 		"an unknown host":        {s, `"knownHostsFile": "/dev/null"`, nil, fencing.Untrusted, "ssh-keyscan"},
-		"another host's key":     {keyed, fmt.Sprintf(`"knownHostsFile": %q`, wrong), nil, fencing.Untrusted, "somebody stands between"},
-		"no daemon":              {s, byFiles(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "is libvirtd running"},
+		"another host's key":     {keyed, fmt.Sprintf(`"knownHostsFile": %q`, wrong), nil, fencing.Untrusted, "may be intercepted"},
+		"no daemon":              {s, byFiles(d) + `, "socket": "/run/libvirt/other-sock"`, nil, fencing.Unreachable, "check that libvirtd is running"},
 		"a pinned machine":       {s, byFiles(d), func(m *providers.Machine) { m.Fingerprint = "00" }, fencing.Misconfigured, "fingerprint"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -229,7 +229,7 @@ func TestSeveralHosts(t *testing.T) {
 	driver := newDriver(t, fmt.Sprintf(`{"knownHostsFile": %q, "hosts": [%q, %q]}`, file, machine(front).Address, machine(back).Address), providers.TLS{})
 	m := machine(front)
 
-	want(t, "on both", driver.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "at once")
+	want(t, "on both", driver.Read(t.Context(), m), fencing.Unknown, fencing.Ambiguous, "is running on both")
 	check(t, a.Do("node-1", libvirthost.Destroy))
 	want(t, "on the other", driver.Read(t.Context(), m), fencing.On, 0, back.Addr())
 	if err := driver.PowerOff(t.Context(), m); err != nil {
@@ -264,7 +264,7 @@ func TestTransient(t *testing.T) {
 		t.Errorf("power off: %v", err)
 	}
 	check(t, d.Do("node-2", libvirthost.Destroy))
-	want(t, "gone", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found is not off")
+	want(t, "gone", driver.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found does not mean powered off")
 }
 
 // TestWhichDomain: by the Node's UUID in any byte order, or by name.
@@ -343,7 +343,7 @@ func TestRefusals(t *testing.T) {
 		}
 		return refuse(38)(procedure, packet)
 	})
-	if err := driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "libvirt says: no") {
+	if err := driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || !strings.Contains(err.Error(), "libvirt reports: no") {
 		t.Errorf("it is refused, and on: %v", err)
 	}
 	s.Change(func(procedure uint32, packet []byte) []byte {
@@ -353,7 +353,7 @@ func TestRefusals(t *testing.T) {
 		return packet
 	})
 	var e *providers.Error
-	if err := driver.PowerOff(t.Context(), m); !errors.As(err, &e) || !strings.Contains(err.Error(), "only readings can tell") {
+	if err := driver.PowerOff(t.Context(), m); !errors.As(err, &e) || !strings.Contains(err.Error(), "only later readings can confirm it") {
 		t.Errorf("the answer is lost: %v", err)
 	}
 	for _, c := range s.Calls() {

@@ -178,15 +178,15 @@ func TestParseAddress(t *testing.T) {
 		"qemu+unix:///system":                "unix /s qemu:///system",
 		"qemu+tcp://kvm-1/system":            "plain TCP",
 		"qemu+ext://kvm-1/system":            "a transport other than",
-		"qemu+ssh://secret@kvm-1/system":     "user name",
+		"qemu+ssh://secret@kvm-1/system":     "contains a username",
 		"qemu+ssh://kvm-1/system?keyfile=/x": "parameters",
-		"qemu+ssh:///system":                 "a host where",
-		"qemu+unix://kvm-1/system":           "a host where",
-		"qemu+ssh://kvm-1":                   "no URI of libvirt",
+		"qemu+ssh:///system":                 "must have a host",
+		"qemu+unix://kvm-1/system":           "must have a host",
+		"qemu+ssh://kvm-1":                   "not a libvirt URI",
 		"qemu+ssh://kvm-1:/system":           "no host, or an empty port",
-		"":                                   "a host where",
-		"secret:x:y":                         "no URI",
-		"QEMU+ssh+x://kvm-1/system":          "no URI of libvirt",
+		"":                                   "must have a host",
+		"secret:x:y":                         "not a valid URI",
+		"QEMU+ssh+x://kvm-1/system":          "not a libvirt URI",
 	} {
 		e, err := parseAddress(address, "/s")
 		got := string(e.by) + " " + e.host + " " + e.uri

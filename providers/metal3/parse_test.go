@@ -86,7 +86,7 @@ func TestDoubt(t *testing.T) {
 		`{"status": {"provisioning": {"state": "deprovisioning"}}}`:                                                     "deprovisioning",
 		`{"status": {"provisioning": {"state": "inspecting"}}}`:                                                         "inspecting",
 		`{"status": {"provisioning": {"state": "powering off before delete"}}}`:                                         "powering off",
-		`{"status": {"provisioning": {"state": ""}}}`:                                                                   "runs no node",
+		`{"status": {"provisioning": {"state": ""}}}`:                                                                   "not running a node",
 		`{"status": {"poweredOn": null}}`:                                                                               "poweredOn",
 		`{"spec": {"disablePowerOff": true}}`:                                                                           "disablePowerOff",
 		`{"status": {"conditions": [{"type": "Manageable", "status": "False", "reason": "PowerFailure"}]}}`:             "PowerFailure",
@@ -162,10 +162,10 @@ func TestStale(t *testing.T) {
 	now := time.Date(2026, 1, 2, 3, 4, 5, 0, time.UTC)
 	for _, c := range []struct{ holder, renewed, want string }{
 		{"a", "2026-01-02T03:04:00.123456Z", ""},
-		{"a", "2026-01-02T03:02:00.123456Z", "silent"},
+		{"a", "2026-01-02T03:02:00.123456Z", "unresponsive"},
 		{"a", "2026-01-02T04:04:00.123456Z", "clocks"},
-		{"", "2026-01-02T03:04:00.123456Z", "does not run"},
-		{"a", "", "no time"},
+		{"", "2026-01-02T03:04:00.123456Z", "is not running"},
+		{"a", "", "no renewal time"},
 	} {
 		var l lease
 		l.Spec.HolderIdentity, l.Spec.RenewTime = c.holder, c.renewed

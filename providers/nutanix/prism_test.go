@@ -282,7 +282,7 @@ func TestRests(t *testing.T) {
 
 func TestCommandsThatFail(t *testing.T) {
 	for want, f := range map[string]fault{
-		"gives no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
+		"returned no ETag":          at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
 		"412 Precondition Failed":   at("/power-off", answers(http.StatusPreconditionFailed, "")),
 		"may have been carried out": at("/power-off", answers(http.StatusAccepted, `{}`)),
 		"FAILED: the host is busy": func(w http.ResponseWriter, r *http.Request) bool {

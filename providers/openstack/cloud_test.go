@@ -66,14 +66,14 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		kind    fencing.FailureKind
 		words   string
 	}{
-		"a deleted server, or another project's": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "Not found is not off"},
-		"another server answers":                 {"", says(loggedIn(answers(http.StatusOK, stopped(two)))), fencing.Malformed, "another server"},
+		"a deleted server, or another project's": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { *m = machine(two) }, fencing.NotFound, "Not found does not mean powered off"},
+		"another server answers":                 {"", says(loggedIn(answers(http.StatusOK, stopped(two)))), fencing.Malformed, "does not describe this server"},
 		"no server in the answer":                {"", says(loggedIn(answers(http.StatusOK, `{"stopped": true}`))), fencing.Malformed, "proxy"},
 		"a region that is not there":             {`, "region": "Mars"`, nil, fencing.Misconfigured, "RegionOne"},
 		"regions, and none is chosen": {"", func(c *openstackapi.Cloud, _ *providers.Machine) { c.Regions("A", "B") },
 			fencing.Misconfigured, "set options.region"},
 		"a credential that is gone": {"", func(_ *openstackapi.Cloud, m *providers.Machine) { m.Credentials.Username = "gone" },
-			fencing.Unauthorized, "no such application credential"},
+			fencing.Unauthorized, "application credential does not exist"},
 		"a log-in page":             {"", says(answers(http.StatusOK, "<html>Log in</html>")), fencing.Malformed, "proxy"},
 		"a redirect":                {"", says(loggedIn(answers(http.StatusFound, ""))), fencing.Malformed, "proxy"},
 		"a token like none":         {"", says(answers(http.StatusCreated, `{"token": {}}`)), fencing.Malformed, "no token"},
@@ -159,7 +159,7 @@ func TestEvacuated(t *testing.T) {
 			}
 			c.Put(stopped)
 			r := d.Read(t.Context(), m)
-			if r.SaysOff() != x.off || !x.off && !strings.Contains(r.Failure.Message, "may still run on the host that it had") {
+			if r.SaysOff() != x.off || !x.off && !strings.Contains(r.Failure.Message, "may still be running on its previous host") {
 				t.Errorf("%s: %s", r.Power, r.Failure.Message)
 			}
 		})
@@ -344,7 +344,7 @@ func TestLostAnswer(t *testing.T) {
 			panic(http.ErrAbortHandler)
 		})
 		err := newDriver(t, c, "").PowerOff(t.Context(), machine(one))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if got := calls(c); got != "log in, show, show" { // the aborted one is not counted

@@ -50,15 +50,15 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 		words  string
 	}{
 		"stopped":                 {pveapi.VM{}, nil, fencing.Off, 0, "stopped"},
-		"HA is about to start it": {pveapi.VM{HA: "started"}, nil, fencing.PoweringOn, 0, "in the hands of HA (started)"},
-		"HA keeps it stopped":     {pveapi.VM{HA: "stopped"}, nil, fencing.Off, 0, "in the hands of HA (stopped)"},
+		"HA is about to start it": {pveapi.VM{HA: "started"}, nil, fencing.PoweringOn, 0, "managed by HA (started)"},
+		"HA keeps it stopped":     {pveapi.VM{HA: "stopped"}, nil, fencing.Off, 0, "managed by HA (stopped)"},
 		"HA moves it":             {pveapi.VM{HA: "migrate"}, nil, fencing.Unknown, fencing.Busy, "ha-manager status"},
 		"hibernated":              {pveapi.VM{Lock: "suspended"}, nil, fencing.Suspended, 0, "suspended"},
 		"in a backup":             {pveapi.VM{Lock: "backup"}, nil, fencing.Unknown, fencing.Busy, "qm unlock 100"},
 		"its hypervisor is offline": {pveapi.VM{}, func(s *pveapi.Server) { s.Offline("pve-2", true) },
-			fencing.Unknown, fencing.Unreachable, "nobody knows what still runs"},
+			fencing.Unknown, fencing.Unreachable, "its machines may still be running"},
 		"who answers is in the minority": {pveapi.VM{}, func(s *pveapi.Server) { s.LoseQuorum(true) },
-			fencing.Unknown, fencing.Failed, "has lost its cluster"},
+			fencing.Unknown, fencing.Failed, "has lost quorum"},
 		"its hypervisor is gone, and the cluster does not know yet": {pveapi.VM{}, func(s *pveapi.Server) {
 			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
 				gone := strings.Contains(r.URL.Path, "/nodes/")
@@ -77,7 +77,7 @@ func TestStoppedIsNotAlwaysOff(t *testing.T) {
 				}
 				return false
 			})
-		}, fencing.Unknown, fencing.NotFound, "just have moved"},
+		}, fencing.Unknown, fencing.NotFound, "have just moved"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c.vm.Status = "stopped"
@@ -115,7 +115,7 @@ func TestPowerOffWithHA(t *testing.T) {
 	if err := d.PowerOff(t.Context(), m); err != nil {
 		t.Fatal(err)
 	}
-	want(t, "powered off", d.Read(t.Context(), m), fencing.Off, 0, "in the hands of HA (stopped)")
+	want(t, "powered off", d.Read(t.Context(), m), fencing.Off, 0, "managed by HA (stopped)")
 }
 
 func TestStandingAlone(t *testing.T) {
@@ -151,13 +151,13 @@ func TestWhichVM(t *testing.T) {
 	want(t, "the copy is gone", d.Read(t.Context(), m), fencing.On, 0, "VM 100")
 	// A UUID that has changed is not taken from memory.
 	s.Put(pveapi.VM{ID: 100, Name: "worker-1", Node: "pve-2", UUID: other[:35] + "9", Status: "stopped"})
-	want(t, "changed", d.Read(t.Context(), m), fencing.Unknown, fencing.Failed, "anew")
-	want(t, "changed, again", d.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found is not off")
+	want(t, "changed", d.Read(t.Context(), m), fencing.Unknown, fencing.Failed, "searches for the machine again")
+	want(t, "changed, again", d.Read(t.Context(), m), fencing.Unknown, fencing.NotFound, "Not found does not mean powered off")
 	// What cannot be asked may be the one that is meant.
 	s.Put(pveapi.VM{ID: 107, Name: "new", Node: "pve-1", UUID: nodeUUID, Status: "stopped"})
 	s.Put(pveapi.VM{ID: 108, Name: "newer", Node: "pve-3", UUID: nodeUUID, Status: "running"})
 	s.Offline("pve-3", true)
-	want(t, "half of them", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "may be the one")
+	want(t, "half of them", d.Read(t.Context(), m), fencing.Unknown, fencing.Unreachable, "could not be ruled out")
 }
 
 // TestCopyInItsPlace: a backup is restored under a VM ID that was free, and started in place of
@@ -237,7 +237,7 @@ func TestCommands(t *testing.T) {
 			panic(http.ErrAbortHandler) // the answer is lost
 		})
 		err := d.PowerOff(t.Context(), m)
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") || before != 1 {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") || before != 1 {
 			t.Errorf("carried out %t, sent %d times: %v", carriedOut, before, err)
 		}
 	}

@@ -104,12 +104,12 @@ func TestParseAddress(t *testing.T) {
 		"10.0.0.1:443":               "10.0.0.1:443",
 		"https://pve-1.example.com/": "pve-1.example.com:8006",
 		"https://[2001:db8::1]":      "[2001:db8::1]:8006",
-		"http://pve-1.example.com":   "not one of Proxmox VE",
-		"https://pve-1/api2/json":    "not one of Proxmox VE",
+		"http://pve-1.example.com":   "not valid for Proxmox VE",
+		"https://pve-1/api2/json":    "not valid for Proxmox VE",
 		"https://root:secret@pve-1":  "credentials",
-		"pve-1:":                     "not one of Proxmox VE",
-		"":                           "not one of Proxmox VE",
-		"secret:x:y":                 "no URL",
+		"pve-1:":                     "not valid for Proxmox VE",
+		"":                           "not valid for Proxmox VE",
+		"secret:x:y":                 "not a valid URL",
 	} {
 		got, err := parseAddress(address)
 		if err == nil && got != want || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "secret")) {
@@ -129,8 +129,8 @@ func TestParseSystem(t *testing.T) {
 		id:                           "the UUID " + id,
 		"proxmox://cluster-1/worker": "neither a VM ID nor a UUID",
 		"proxmox://":                 "neither a VM ID nor a UUID",
-		"../../access":               "no VM ID",
-		"worker 1":                   "no VM ID",
+		"../../access":               "must be the VM ID",
+		"worker 1":                   "must be the VM ID",
 	} {
 		w, err := parseSystem(system, id)
 		if err == nil && w.String() != want || err != nil && !strings.Contains(err.Error(), want) {

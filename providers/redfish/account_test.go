@@ -37,7 +37,7 @@ func TestAccount(t *testing.T) {
 		asks int
 	}{
 		{"an operator", "fencer", nil, fencing.Permitted, "Operator has Login, ConfigureSelf, ConfigureComponents", 2},
-		{"a reader", "watcher", nil, fencing.Denied, "ReadOnly has Login, ConfigureSelf; ConfigureComponents is needed", 3},
+		{"a reader", "watcher", nil, fencing.Denied, "ReadOnly has Login, ConfigureSelf; ConfigureComponents is required", 3},
 		{"the session says it, of an operator", "fencer", []rf.Quirk{rf.SessionNamesItsRole}, fencing.Permitted, "Operator", 0},
 		{"the session says it, of a reader", "watcher", []rf.Quirk{rf.SessionNamesItsRole}, fencing.Denied, "ReadOnly", 0},
 		{"nothing is shown", "fencer", []rf.Quirk{rf.Forbidden.At(rf.AreaOther)}, fencing.PermissionUnknown, "", 0},

@@ -33,7 +33,7 @@ func TestParsePower(t *testing.T) {
 			t.Errorf("%s: %v because %q", raw, got, why)
 		}
 	}
-	if got, why := parsePower(nil); got != fencing.Unknown || !strings.Contains(why, "no PowerState") {
+	if got, why := parsePower(nil); got != fencing.Unknown || !strings.Contains(why, "PowerState is missing") {
 		t.Errorf("missing: %v, %q", got, why)
 	}
 }

@@ -51,7 +51,7 @@ func TestMisconfigured(t *testing.T) {
 		`{"System":"/redfish/v1/Systems/1"}`: "options.System: no such option", `{"basicauth":true}`: "options.basicauth",
 		`{"basicAuth":"yes"}`: "options.basicAuth", `{"basicAuth":null}`: "options.basicAuth", `{"system":"Systems/1"}`: "options.system",
 		`{"keepSession":"11m"}`: "options.keepSession", `{"keepSession":"-1s"}`: "options.keepSession", `{"keepSession":"30"}`: "options.keepSession",
-		`{"keepSession":30}`: "options.keepSession", `{"maxBodyBytes":1}`: "options.maxBodyBytes", `[]`: "options", `{"basicAuth":true,"basicAuth":false}`: "twice", `{} {}`: "more",
+		`{"keepSession":30}`: "options.keepSession", `{"maxBodyBytes":1}`: "options.maxBodyBytes", `[]`: "options", `{"basicAuth":true,"basicAuth":false}`: "duplicate key", `{} {}`: "unexpected data",
 	} {
 		if _, err := newWithOptions(options); err == nil || !strings.Contains(err.Error(), says) {
 			t.Errorf("%s: %v", options, err)

@@ -90,7 +90,7 @@ func TestHangsWhileOthersWait(t *testing.T) {
 		time.Sleep(time.Millisecond)
 	}
 	for range 3 {
-		wg.Go(func() { ask(300*time.Millisecond, "an earlier call to the same endpoint") })
+		wg.Go(func() { ask(300*time.Millisecond, "an earlier request to the same endpoint") })
 	}
 	wg.Wait()
 	s.Clear()

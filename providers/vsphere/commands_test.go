@@ -66,7 +66,7 @@ func TestLostAnswer(t *testing.T) {
 			return true
 		}))
 		err := driverFor(t, s, "1m").PowerOff(t.Context(), node(s, uuid))
-		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only readings can tell") {
+		if (err == nil) != carriedOut || err != nil && !strings.Contains(err.Error(), "only later readings can confirm it") {
 			t.Errorf("carried out %t: %v", carriedOut, err)
 		}
 		if n := s.Count("PowerOffVM_Task"); n != 1 {

@@ -32,8 +32,8 @@ func TestRegisteredElsewhere(t *testing.T) {
 	s.Change(m, func(vm *mo.VirtualMachine) {
 		vm.Runtime.Host, vm.Runtime.PowerState = second, types.VirtualMachinePowerStatePoweredOff
 	})
-	want(t, "registered elsewhere", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still run on the host host-1")
-	want(t, "the same, after a restart of nodefence", driverFor(t, s, "1m").Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still run on the host host-1")
+	want(t, "registered elsewhere", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still be running on the unreachable host host-1")
+	want(t, "the same, after a restart of nodefence", driverFor(t, s, "1m").Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Unreachable, "may still be running on the unreachable host host-1")
 	if err := d.PowerOff(t.Context(), node(s, uuid)); providertest.KindOf(err) != fencing.Unreachable || s.Count("PowerOffVM_Task") != 0 {
 		t.Errorf("power off: %v", err)
 	}
@@ -89,7 +89,7 @@ func TestWithoutAHost(t *testing.T) {
 	s, machines := room(t)
 	s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.Host = nil })
 	d := driverFor(t, s, "1m")
-	want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Failed, "names no host")
+	want(t, "on", d.Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Failed, "lists no host")
 	_ = machines[0].ForceOff("test")
 	want(t, "off", d.Read(t.Context(), node(s, uuid)), fencing.Off, fencing.NoFailure, "no host")
 }

@@ -83,7 +83,7 @@ func TestLostHost(t *testing.T) {
 		"disconnected": fencing.Unreachable, "orphaned": fencing.Failed, "inaccessible": fencing.Failed, "invalid": fencing.Failed,
 	} {
 		s.Change(machines[0], func(vm *mo.VirtualMachine) { vm.Runtime.ConnectionState = state })
-		want(t, "machine "+string(state), d.Read(t.Context(), node(s, uuid)), fencing.Unknown, kind, "last that vCenter knew")
+		want(t, "machine "+string(state), d.Read(t.Context(), node(s, uuid)), fencing.Unknown, kind, "only the last known power state")
 	}
 	if n := s.Count("PowerOffVM_Task"); n != 0 {
 		t.Errorf("%d commands were sent to a host that nobody hears", n)
@@ -152,7 +152,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"a twin in the other byte order": {func(_ *vcenter.Server, m *providers.Machine) { m.System = turned }, fencing.Ambiguous, "2 virtual machines"},
 		"hosts not readable": {func(s *vcenter.Server, _ *providers.Machine) {
 			s.ChangeHost(func(h *mo.HostSystem) { h.Runtime.ConnectionState = "" })
-		}, fencing.Forbidden, "Read-only on the hosts"},
+		}, fencing.Forbidden, "Read-only role on the hosts"},
 		"a redirect": {func(s *vcenter.Server, _ *providers.Machine) {
 			s.Intercept(func(w http.ResponseWriter, r *http.Request, _ vcenter.Call) bool {
 				http.Redirect(w, r, "https://vcenter-2.example.com/sdk", http.StatusPermanentRedirect)
@@ -170,7 +170,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 		"no UUID":        {func(_ *vcenter.Server, m *providers.Machine) { m.Expected = fencing.Expectation{} }, fencing.Misconfigured, "spec.providerID"},
 		"a bad system":   {func(_ *vcenter.Server, m *providers.Machine) { m.System = "node-1" }, fencing.Misconfigured, "UUID"},
 		"half a Secret":  {func(_ *vcenter.Server, m *providers.Machine) { m.Credentials.Password = "" }, fencing.Misconfigured, "Secret"},
-		"the providerID": {func(_ *vcenter.Server, m *providers.Machine) { m.Address = "vsphere://" + uuid }, fencing.Misconfigured, "not vCenter"},
+		"the providerID": {func(_ *vcenter.Server, m *providers.Machine) { m.Address = "vsphere://" + uuid }, fencing.Misconfigured, "instead of vCenter"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s, _ := room(t, twin, twin, turned, "2c9b7e04-1c3d-4a5b-8e6f-70819243a5b7")
