@@ -58,7 +58,7 @@ func bytesFrom(r io.Reader, limit int64) ([]byte, error) {
 		return nil, fmt.Errorf("cannot be read: %w", err)
 	}
 	if int64(len(data)) > limit {
-		return nil, fmt.Errorf("is larger than %d bytes", limit)
+		return nil, fmt.Errorf("has more than %d bytes", limit)
 	}
 	return data, nil
 }

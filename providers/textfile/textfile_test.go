@@ -58,7 +58,7 @@ func TestRead(t *testing.T) {
 	if got, err := textfile.Read(path, 100); err != nil || len(got) != 100 {
 		t.Errorf("%d, %v", len(got), err)
 	}
-	if _, err := textfile.Read(path, 99); err == nil || err.Error() != path+" is larger than 99 bytes" {
+	if _, err := textfile.Read(path, 99); err == nil || err.Error() != path+" has more than 99 bytes" {
 		t.Errorf("%v", err)
 	}
 	if _, err := textfile.Read("/dev/zero", 1<<20); err == nil {
