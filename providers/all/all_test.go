@@ -60,3 +60,18 @@ func TestFailuresPage(t *testing.T) {
 		}
 	}
 }
+
+// TestTestedAgainst checks that the overview states what each driver was tested against.
+func TestTestedAgainst(t *testing.T) {
+	page, err := os.ReadFile("../../docs/providers/README.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, table, _ := strings.Cut(string(page), "\n## See what each driver was tested against\n")
+	table, _, _ = strings.Cut(table, "\n## ")
+	for name := range all.Registry() {
+		if !strings.Contains(table, "\n| ["+name+"]("+name+".md) |") {
+			t.Errorf("README.md does not say what the driver %s was tested against", name)
+		}
+	}
+}
