@@ -282,8 +282,8 @@ func TestRests(t *testing.T) {
 
 func TestCommandsThatFail(t *testing.T) {
 	for want, f := range map[string]fault{
-		"returned no ETag":          at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
-		"412 Precondition Failed":   at("/power-off", answers(http.StatusPreconditionFailed, "")),
+		"returned no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
+		"412 Precondition Failed":      at("/power-off", answers(http.StatusPreconditionFailed, "")),
 		"may still have been executed": at("/power-off", answers(http.StatusAccepted, `{}`)),
 		"FAILED: the host is busy": func(w http.ResponseWriter, r *http.Request) bool {
 			return at("/power-off", answers(http.StatusAccepted, `{"data":{"extId":"t"}}`))(w, r) ||
