@@ -84,7 +84,7 @@ func checkProblems(t *testing.T, input string, err error) {
 func TestRefusedEncodings(t *testing.T) {
 	for name, c := range map[string]struct{ input, want string }{
 		"latin1":     {good + "# caf\xe9\n", "line 13: the file is not UTF-8"},
-		"utf16":      {"a\x00:\x00", "is no text in UTF-8: save it as UTF-8"}, // without its mark
+		"utf16":      {"a\x00:\x00", "is not UTF-8 text: save it as UTF-8"}, // without its mark
 		"web page":   {strings.Replace(good, ": ", ":\u00a0", 1), "line 1: is no YAML: mapping values are not allowed in this context; a blank here is another character"},
 		"fenced":     {"```yaml\n" + good + "```\n", "line 1: is no YAML: found character that cannot start any token; ``` belongs to the page"},
 		"tab":        {strings.Replace(good, "- name", "-\tname", 1), "there is a tab here: take blanks"},

@@ -34,7 +34,7 @@ const mostWait = time.Second
 // spent is what Take gives when the account has no call left for now.
 func spent(again time.Duration) *Problem {
 	p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
-	p.RetryAfter = again
+	p.RetryAfter, p.Throttled = again, true
 	return p
 }
 

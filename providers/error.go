@@ -21,6 +21,8 @@ type Error struct {
 	Node, Address string
 	// RetryAfter is how long the endpoint asked to be left alone, or zero.
 	RetryAfter time.Duration
+	// Throttled is set if a rate limit rejected the request (fencing.Failure.Throttled).
+	Throttled bool
 	// Err is the cause. It holds no secrets: drivers build it from parts that
 	// cannot contain any.
 	Err error
@@ -36,7 +38,7 @@ func (e *Error) Unwrap() error { return e.Err }
 
 // Failure is the error in the form that a Reading carries.
 func (e *Error) Failure() fencing.Failure {
-	return fencing.Failure{Kind: e.Kind, Message: CleanRaw(e.Op + ": " + e.Err.Error()), RetryAfter: e.RetryAfter}
+	return fencing.Failure{Kind: e.Kind, Message: CleanRaw(e.Op + ": " + e.Err.Error()), RetryAfter: e.RetryAfter, Throttled: e.Throttled}
 }
 
 // FailureOf gives any error the form that a Reading carries; an error that no

@@ -72,7 +72,7 @@ func (f Front) Fail(m Machine, op string, err error) *Error {
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
 		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, as long messages lose their end
 	}
-	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Err: p}
+	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
 }
 
 // Shown is a machine's address as it may be shown.

@@ -21,6 +21,8 @@ type Problem struct {
 	Refused bool
 	// RetryAfter is how long the endpoint asked to be left alone, or zero.
 	RetryAfter time.Duration
+	// Throttled is set if a rate limit rejected the request (fencing.Failure.Throttled).
+	Throttled bool
 }
 
 func (p *Problem) Error() string { return p.Text }

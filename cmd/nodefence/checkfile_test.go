@@ -17,7 +17,7 @@ func TestAddressesInTheFileAlone(t *testing.T) {
 		{driver: "redfish", machine: `nodes: {a: 127.0.0.1, b: "https://127.0.0.1:443/"}`, want: "of a in another spelling"},
 		{driver: "ipmi", machine: `nodes: {a: "https://127.0.0.1"}`, want: "port"},
 		{driver: "libvirt", machine: `nodes: {a: "qemu+tcp://127.0.0.1/system"}`, want: "plain TCP"},
-		{driver: "nutanix", machine: `{template: "https://127.0.0.1/console", system: "{{ .Name }}"}`, want: "without path"},
+		{driver: "nutanix", machine: `{template: "https://127.0.0.1/console", system: "{{ .Name }}"}`, want: "without a path"},
 		{driver: "vsphere", machine: `{template: 127.0.0.311, system: "{{ .Name }}"}`, want: "0 to 255"},
 		{driver: "redfish", machine: `nodes: node-1:127.0.0.1`, want: "a blank belongs after", invalid: true},
 		{driver: "redfish", machine: `template: [::1]:443`, want: "belongs in quotes", invalid: true},

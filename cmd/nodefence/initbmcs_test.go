@@ -21,13 +21,13 @@ func TestInitBadBMCs(t *testing.T) {
 		quirk redfishbmc.Quirk
 		why   string
 	}{
-		"hangs":     {redfishbmc.HangForever, "no complete answer within the deadline"},
-		"half":      {redfishbmc.CutHalfway, "before its answer was complete"},
-		"page":      {redfishbmc.HTMLBody, "no JSON"},
+		"hangs":     {redfishbmc.HangForever, "no complete response within the deadline"},
+		"half":      {redfishbmc.CutHalfway, "before its response was complete"},
+		"page":      {redfishbmc.HTMLBody, "instead of JSON"},
 		"endless":   {redfishbmc.EndlessBody, "more than"},
 		"redirects": {redfishbmc.Redirect(307, elsewhere.URL()), "redirect"},
 		"lies":      {redfishbmc.WrongMachine(), "another machine answers: UUID is"},
-		"unnamed":   {redfishbmc.UUIDZero, "no identifier that could be compared"},
+		"unnamed":   {redfishbmc.UUIDZero, "no identifier that can be compared"},
 	} {
 		b := r.redfish(r.node(name))
 		b.Set(c.quirk)

@@ -157,12 +157,12 @@ func TestThrottledAccountIsLeftInPeace(t *testing.T) {
 		ec2api.WriteError(w, http.StatusServiceUnavailable, "RequestLimitExceeded", "Request limit exceeded.")
 		return true
 	})
-	if r := d.Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != 5*time.Second {
+	if r := d.Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 5*time.Second {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)
 	before := len(s.Calls())
-	if r := d.Read(t.Context(), machine(two)); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter == 0 || len(s.Calls()) != before {
+	if r := d.Read(t.Context(), machine(two)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter == 0 || len(s.Calls()) != before {
 		t.Errorf("right after: %s, %d more calls: %s", r.Failure.Kind, len(s.Calls())-before, r.Failure.Message)
 	}
 	other := machine(one)

@@ -66,7 +66,7 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 	}
 	if _, throttled := retry.DefaultThrottleErrorCodes[p.Code]; throttled {
 		p.Kind = fencing.Busy
-		p.RetryAfter = throttledFor
+		p.RetryAfter, p.Throttled = throttledFor, true
 		p.Text += "; the account has exceeded EC2's rate limit, which all its clients share"
 	}
 	var answer *smithyhttp.ResponseError

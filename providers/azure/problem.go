@@ -92,7 +92,7 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 	}
 	if api.StatusCode == http.StatusTooManyRequests {
 		p.Kind = fencing.Busy
-		p.RetryAfter = max(p.RetryAfter, throttledFor)
+		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
 		p.Text += "; the subscription has exceeded Azure's rate limit, which all its clients share"
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secret)

@@ -182,7 +182,7 @@ func TestThrottledProjectIsLeftInPeace(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, ""), machine("one", key)
 	refuse(http.StatusTooManyRequests, "rateLimitExceeded", "Quota exceeded.")(s, &m)
-	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != 10*time.Second {
+	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 10*time.Second {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)

@@ -179,7 +179,7 @@ func refused(resp *http.Response, text []byte, now time.Time) *providers.Problem
 		p.Text += "; " + known.advice
 	}
 	if status == http.StatusTooManyRequests {
-		p.RetryAfter = max(p.RetryAfter, throttledFor)
+		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
 	}
 	return p
 }

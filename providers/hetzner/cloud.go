@@ -74,7 +74,7 @@ func (c *cloud) call(ctx context.Context, who providers.Credentials, method, pat
 	}
 	if err != nil {
 		p := explainCloud(ctx, method+" "+path, resp, err, who.Password)
-		if p.Code == string(hcloud.ErrorCodeRateLimitExceeded) {
+		if p.Throttled {
 			c.budget.Rest(who.Password, p.RetryAfter)
 		}
 		return resp, asked, p

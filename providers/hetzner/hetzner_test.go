@@ -114,7 +114,7 @@ func TestThrottledProjectIsLeftInPeace(t *testing.T) {
 	h := project(t)
 	d := newDriver(t, h)
 	h.Intercept(fails(http.StatusTooManyRequests, "rate_limit_exceeded"))
-	if r := d.Read(t.Context(), machine("hcloud://42")); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter == 0 {
+	if r := d.Read(t.Context(), machine("hcloud://42")); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter == 0 {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	h.Intercept(nil)

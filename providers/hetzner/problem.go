@@ -51,7 +51,7 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 		p.Text = what + ": no complete response within the deadline"
 	case errors.As(err, &api):
 		p.Refused, p.Text = true, fmt.Sprintf("%s: %s: %s", what, api.Code, providers.CleanRaw(api.Message))
-		p.Code = string(api.Code)
+		p.Code, p.Throttled = string(api.Code), api.Code == hcloud.ErrorCodeRateLimitExceeded
 		if known, ok := codes[api.Code]; ok {
 			p.Kind = known.kind
 			p.Text += "; " + known.advice

@@ -122,7 +122,7 @@ func parseRobot(what string, status int, body []byte, number int64) (server, *pr
 		return fail(fencing.Unauthorized, "correct the webservice user's name and password, which differ from those of your Hetzner account")
 	case out.Error.Code == "RATE_LIMIT_EXCEEDED":
 		s, p := fail(fencing.Busy, "the account has exceeded Robot's rate limit, which all its clients share")
-		p.RetryAfter = min(time.Duration(max(out.Error.Interval, 60))*time.Second, 5*time.Minute)
+		p.RetryAfter, p.Throttled = min(time.Duration(max(out.Error.Interval, 60))*time.Second, 5*time.Minute), true
 		return s, p
 	case status == http.StatusServiceUnavailable:
 		return fail(fencing.Busy, "Robot is under maintenance; this is temporary")

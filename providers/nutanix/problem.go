@@ -54,7 +54,7 @@ func refused(what string, a providers.Answer, now time.Time) *providers.Problem 
 		p.Text += ": see docs/providers/nutanix.md for the required roles"
 	case a.Status == http.StatusTooManyRequests:
 		p.Kind = fencing.Busy
-		p.RetryAfter = max(p.RetryAfter, throttledFor)
+		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
 	case a.Status == http.StatusServiceUnavailable, a.Status == http.StatusConflict, a.Status == http.StatusPreconditionFailed:
 		p.Kind = fencing.Busy
 	case a.Status == http.StatusNotFound && words != "":

@@ -79,6 +79,7 @@ func explainStatus(what string, answer gophercloud.ErrUnexpectedResponseCode, no
 		p.Text += "; a proxy or another service responded, or the address is outdated"
 	}
 	if p.Kind == fencing.Busy {
+		p.Throttled = answer.Actual != http.StatusServiceUnavailable
 		p.RetryAfter = providers.RetryAfter(answer.ResponseHeader, now)
 		if p.RetryAfter == 0 {
 			p.RetryAfter = throttledFor

@@ -41,6 +41,9 @@ func testFaults(t *testing.T, h Harness) {
 				if r.Power != fencing.Unknown || !contains(f.kinds, r.Failure.Kind) {
 					t.Errorf("%v, failure %v (wanted %v): %s", r.Power, r.Failure.Kind, f.kinds, r.Failure.Message)
 				}
+				if r.Failure.Throttled {
+					t.Errorf("reported as a rate limit, although the endpoint may have restarted (S1): %s", r.Failure.Message)
+				}
 				if f.name == Closed {
 					return // the harness need not be able to open the same port again
 				}

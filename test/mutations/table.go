@@ -42,7 +42,7 @@ var ofOne = []mutation{
 		{"fencing/source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
 	{"S1", "a BMC that did not answer may have restarted", []edit{
-		{pathFile, "case r.Failed():", "case false:"},
+		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
 	}},
 	{"S1", "a BMC that says that it has just restarted", []edit{
 		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < awakeAfter:", "false:"},

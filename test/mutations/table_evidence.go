@@ -50,7 +50,7 @@ var ofEvidence = []mutation{
 	{"S11", "a reported start after a manual confirmation pages nobody", []edit{{recoveryFile, " || restarted {", " || false && restarted {"}}},
 	{"S11", "without a reset time, the page waits for a boot", []edit{{recoveryFile, " || !known && d.o.Now", " || false && !known && d.o.Now"}}},
 	{"S11", "a machine that nobody saw off pages in the end", []edit{{recoveryFile, "if !d.c.unverified() ||", "if true ||"}}},
-	{"S1", "any failure calls for the long proof window", []edit{{pathFile, "case r.Failed():", "case r.Failure.Kind == Unreachable, r.Failure.Kind == TimedOut:"}}},
+	{"S1", "any failure calls for the long proof window", []edit{{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case r.Failure.Kind == Unreachable, r.Failure.Kind == TimedOut:"}}},
 	{"S1", "trouble counts for all paths to a BMC", []edit{
 		{streakFile, "c.witness(other).AwayAt = at", "_ = at"},
 		{"controller/machines/asker.go", "h.AwayAt = at", "_ = at"},

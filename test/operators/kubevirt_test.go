@@ -243,7 +243,7 @@ func TestKubeVirtSilentNode(t *testing.T) {
 	}
 	node := thing{t, server(t).Resource(nodes), "infra-1"}
 	setNode(node, "Unknown", time.Now().Add(-time.Minute))
-	want("a silent node", fencing.Unknown, "infra-1 is silent")
+	want("a silent node", fencing.Unknown, "infra-1 is unresponsive")
 	if err := end.Driver.PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "nothing was sent") {
 		t.Errorf("power off on a silent node: %v", err)
 	}
@@ -252,12 +252,12 @@ func TestKubeVirtSilentNode(t *testing.T) {
 	thing{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
 	v.vm.patch(object{"spec": object{"runStrategy": "Manual"}})
 	v.called("Stopped")
-	want("failed on a silent node", fencing.Unknown, "may still run on the node infra-1")
+	want("failed on a silent node", fencing.Unknown, "may still be running on host node infra-1")
 	thing{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
 	_ = v.runs.Delete(t.Context(), "worker", metav1.DeleteOptions{})
-	want("forgotten on a silent node", fencing.Unknown, "may still run on the node infra-1")
+	want("forgotten on a silent node", fencing.Unknown, "may still be running on host node infra-1")
 	setNode(node, "True", time.Now().Add(-time.Hour))
-	want("a node without virt-handler", fencing.Unknown, "last sign")
+	want("a node without virt-handler", fencing.Unknown, "last virt-handler heartbeat")
 	node.patch(object{"spec": object{"taints": []any{object{"key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute"}}}})
 	_ = v.machine.ForceOff("somebody")
 	want("declared off", fencing.Off, "")
@@ -338,7 +338,7 @@ func TestKubeVirtNames(t *testing.T) {
 	_, end := newVM(t, spec)
 	m := end.Machine
 	m.Node, m.Credentials, m.Expected.Identity = "node-1", spec.Operator, end.Identity
-	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.On || r.Identity.UUID != "" || !strings.Contains(r.Raw, "identifies nothing") {
+	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.On || r.Identity.UUID != "" || !strings.Contains(r.Raw, "does not identify it") {
 		t.Errorf("%s, %+v: %s", r.Power, r.Identity, r.Raw)
 	}
 	if err := end.Driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Ambiguous {

@@ -156,12 +156,12 @@ func TestMetal3StaleStatus(t *testing.T) {
 	}
 	want("off", fencing.Off, "")
 	setLease(t, "operator-1", time.Now().Add(-5*time.Minute))
-	want("a dead operator", fencing.Unknown, "silent")
+	want("a dead operator", fencing.Unknown, "unresponsive")
 	if err := end.Driver.PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "nothing was sent") {
 		t.Errorf("power off with a dead operator: %v", err)
 	}
 	setLease(t, "", time.Now())
-	want("an operator that has left", fencing.Unknown, "does not run")
+	want("an operator that has left", fencing.Unknown, "is not running")
 	renewLease(t)
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": ""}}})
 	labend.SetPower(b.machine, fencing.On) // by the button at its front

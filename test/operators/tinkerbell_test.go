@@ -179,7 +179,7 @@ func TestTinkerbellIsDown(t *testing.T) {
 	r.idle.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
-	if err := end.Driver.PowerOff(ctx, m); err == nil || !strings.Contains(err.Error(), "withdrawn") {
+	if err := end.Driver.PowerOff(ctx, m); err == nil || !strings.Contains(err.Error(), "so nodefence deleted it") {
 		t.Errorf("power off that nobody takes up: %v", err)
 	}
 	left, err := server(t).Resource(jobs).Namespace(r.bmc.get().GetNamespace()).List(t.Context(), metav1.ListOptions{})

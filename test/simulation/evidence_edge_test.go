@@ -161,3 +161,25 @@ func TestRelapseBehindASharedServer(t *testing.T) {
 		w.await(3*time.Minute, "proved off again", func() bool { return w.state("node-1") == "Tainted" })
 	})
 }
+
+// A provider rejects requests for 5 s in every 90 s. A rate limit does not suggest a restart, but other failures do (S1).
+func TestRateLimitDoesNotLengthenTheProof(t *testing.T) {
+	forEach(t, map[string]bool{"rate limit": true, "unavailable": false}, func(w *world, throttled bool) {
+		w.start()
+		w.run(30 * time.Second)
+		w.crash("node-1")
+		second := 0
+		w.everySecond = func() {
+			second++
+			w.machine("node-1").set(func(m *machine) {
+				m.failure = fencing.Failure{}
+				if second%90 >= 40 && second%90 < 45 {
+					m.failure = fencing.Failure{Kind: fencing.Busy, Message: "try again", Throttled: throttled}
+				}
+			})
+		}
+		if tainted := w.until(2*time.Minute, func() bool { return w.tainted("node-1") }); tainted != throttled {
+			w.t.Errorf("tainted: %t; %s", tainted, w.describe())
+		}
+	})
+}
