@@ -26,13 +26,17 @@ func (a *access) rate() (qps float32, burst int) {
 	return a.qps, a.burst
 }
 
-const kubeconfigUsage = "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)"
-
+// add registers the flags that select the cluster and the user.
 func (a *access) add(fl *pflag.FlagSet) {
-	fl.StringVar(&a.kubeconfig, "kubeconfig", "", kubeconfigUsage)
-	fl.StringVar(&a.overrides.CurrentContext, "context", "", "context of the kubeconfig file")
-	fl.StringVar(&a.overrides.AuthInfo.Impersonate, "as", "", "user to act as")
-	fl.StringArrayVar(&a.overrides.AuthInfo.ImpersonateGroups, "as-group", nil, "group to act as; may be repeated")
+	a.addCluster(fl)
+	fl.StringVar(&a.overrides.AuthInfo.Impersonate, "as", "", "user to impersonate")
+	fl.StringArrayVar(&a.overrides.AuthInfo.ImpersonateGroups, "as-group", nil, "group to impersonate; can be repeated")
+}
+
+// addCluster registers only the flags that select the cluster.
+func (a *access) addCluster(fl *pflag.FlagSet) {
+	fl.StringVar(&a.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
+	fl.StringVar(&a.overrides.CurrentContext, "context", "", "kubeconfig context to use")
 }
 
 // config finds the cluster: the flag, KUBECONFIG, ~/.kube/config, or the service account of

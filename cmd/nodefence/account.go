@@ -23,7 +23,7 @@ func parseAccount(text string) (account, error) {
 	name, file, named := strings.Cut(text, "=")
 	if problems := validation.IsDNS1123Label(name); len(problems) > 0 || named && file == "" {
 		// Not repeated: other tools take USER:PASSWORD there.
-		return account{}, errors.New("--account: it is NAME=FILE, such as bmc=bmc.yaml: a name of small letters, digits and dashes, and a file with username and password")
+		return account{}, errors.New("--account: expected NAME=FILE, such as bmc=bmc.yaml; NAME consists of lowercase letters, digits and hyphens, and FILE contains username and password")
 	}
 	return account{name, file}, nil
 }
@@ -70,6 +70,9 @@ type accounts struct {
 	byName map[types.NamespacedName]providers.Credentials
 	next   config.SecretGetter
 }
+
+// accountUsage describes --account for the commands that use an account instead of a Secret.
+const accountUsage = "NAME=FILE: use the username and password in this YAML file instead of the Secret NAME in --namespace, which need not exist; can be repeated"
 
 // givenAccounts reads the files of --account.
 func givenAccounts(ctx context.Context, flags []string, namespace string, errs io.Writer) (accounts, error) {

@@ -40,7 +40,7 @@ func TestInitAsOtherToolsAreUsed(t *testing.T) {
 	t.Chdir(t.TempDir())
 	r := newRoom(t)
 	r.cloudNode("node-1", "hcloud://42")
-	for args, want := range map[string]string{"--account root:Xq7": "NAME=FILE", "--out cluster/nodefence.yaml": "folder first", "racks.csv": "--inventory"} {
+	for args, want := range map[string]string{"--account root:Xq7": "NAME=FILE", "--out cluster/nodefence.yaml": "directory first", "racks.csv": "--inventory"} {
 		_, _, err := r.init(strings.Fields(args)...)
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "Xq7") {
 			t.Errorf("%s: %v", args, err)

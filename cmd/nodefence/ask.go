@@ -28,23 +28,35 @@ type askFlags struct {
 func (f *askFlags) add(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	f.access.add(fl)
-	fl.StringVar(&f.reason, "reason", "", "why, for those who read the case later; required")
+	fl.StringVar(&f.reason, "reason", "", "reason for the request, recorded for later review (required)")
 	_ = cmd.MarkFlagRequired("reason") // it exists: the line above
-	fl.DurationVar(&f.timeout, "timeout", 30*time.Second, "how long to wait for nodefence's answer")
+	fl.DurationVar(&f.timeout, "timeout", 30*time.Second, "how long to wait for nodefence to respond")
 }
 
-const forceUsage = "override the budget, the quorum, other fencers and what a provider says"
+// forceOverrides lists what --force overrides for both confirm-off and fence. See Case.forced in package fencing.
+const forceOverrides = `
+  - Observe mode
+  - the power-off budget, and the wait when many nodes become unresponsive together
+  - storms, and the hold when nodefence cannot tell which nodes are unresponsive
+  - the quorum check for control plane nodes
+  - claims by other fencers
+  - a cordon, if the group sets leaveAlone.cordoned
+
+--force never overrides a kubelet that is renewing its Lease, a pause, or a distrusted case.`
+
+// forceSummary is the short form of forceOverrides, for flag descriptions.
+const forceSummary = "act even in Observe mode, and ignore the power-off budget, storms, control plane quorum, other fencers' claims, a cordon, and "
 
 const askStatus = `
 
-Exit status: 0 when it was granted; 2 when it was refused; 1 when it could not be
-asked, or nodefence did not answer in time.`
+Exit status: 0 if the request was granted; 2 if it was refused; 1 if it could not be submitted,
+or nodefence did not respond in time.`
 
 // personCommand is a command that asks for something about one node.
-func personCommand(action, use, short, long, example string, forceable bool) *cobra.Command {
+func personCommand(action, use, short, long, example, forceUsage string) *cobra.Command {
 	f := askFlags{}
 	cmd := &cobra.Command{
-		Use: use, Short: short, Long: long + askStatus, Example: example, Args: cobra.ExactArgs(1),
+		Use: use, Short: short, Long: long + askStatus, Example: example, Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec := v1alpha1.FencingRequestSpec{Action: action, NodeName: args[0], Reason: f.reason, Force: f.force}
 			if provider, node, named := strings.Cut(args[0], "/"); named && action == "Trust" {
@@ -56,7 +68,7 @@ func personCommand(action, use, short, long, example string, forceable bool) *co
 	}
 	f.add(cmd)
 	cmd.ValidArgsFunction = complete(&f.access, nodeNames)
-	if forceable {
+	if forceUsage != "" {
 		cmd.Flags().BoolVar(&f.force, "force", false, forceUsage)
 	}
 	return cmd
@@ -64,26 +76,38 @@ func personCommand(action, use, short, long, example string, forceable bool) *co
 
 func personCommands() []*cobra.Command {
 	return []*cobra.Command{
-		newRehearseCommand(), newConfirmOffCommand(),
-		personCommand("PowerOff", "fence NODE", "Power off the machine of a silent node now",
-			`Has the machine of a node that is not Ready powered off at once, without the time of
-grace and also where the group's mode is Confirm. The proof that it is off follows, and
-then the taint, as after every power-off.`,
-			`  nodefence fence node-3 --reason "it hangs, the console is dead"`, true),
-		personCommand("Release", "release NODE", "Take nodefence's taint off a node now",
-			`Has the out-of-service taint removed from a node that is Ready, although something that
-had to leave is still on it. With --force also from one that is not: its workloads hang
-again, and the taint is not put back.`,
-			`  nodefence release node-3 --reason "the pod with the finalizer is harmless"`, true),
-		personCommand("Trust", "trust [PROVIDER/]NODE", "Believe a provider again that was wrong",
-			`Once a provider was wrong about a node's machine, nothing is done about that node until
-somebody has found out why. This says that you have.`,
-			`  nodefence trust ipmi/node-3 --reason "BMC firmware updated to 2.14"`, false),
-		personCommand("Retire", "retire NODE", "Delete the Node of a machine that will not come back",
-			`Has the Node object deleted once its machine is proved off and its workloads have left,
-not before: Kubernetes takes a deleted Node's pods for gone, whatever its machine does.
-It needs the permissions of config/rbac/retire.`,
-			`  nodefence retire node-3 --reason "the board is dead, replacement ordered"`, false),
+		newConfirmOffCommand(),
+		personCommand("PowerOff", "fence NODE", "Power off the machine of an unresponsive node now",
+			`Power off the machine of an unresponsive node immediately, without the usual grace period. This
+also works in Confirm mode, which otherwise taints automatically but never powers off. As after
+any power-off, nodefence proves that the machine is off, and then taints the node.
+
+A crash dump that the machine is writing is lost. The request is refused unless a provider
+reports the machine as on.
+
+--force overrides all of the following:
+
+  - the refusal to power off a machine that is restarting`+forceOverrides,
+			`  nodefence fence node-3 --reason "kernel hang, no response on the console"`,
+			forceSummary+"a restart in progress"),
+		personCommand("Release", "release NODE", "Remove nodefence's out-of-service taint from a node now",
+			`Remove nodefence's out-of-service taint from a Ready node, even though some of the pods or
+volumes that had to leave are still on it.
+
+--force overrides only the requirement that the node is Ready. The node's workloads can then get
+stuck again, and nodefence does not reapply the taint.`,
+			`  nodefence release node-3 --reason "the pod with the finalizer is harmless"`,
+			"remove the taint even if the node is not Ready; its workloads can get stuck again, and nodefence does not reapply the taint"),
+		personCommand("Trust", "trust [PROVIDER/]NODE", "Trust a provider again after a false reading",
+			`Trust a provider again after it gave a false reading for a node's machine. Such a reading makes
+the node's case distrusted, and nodefence takes no further action on that node. Find and fix the
+cause first, then run this command.`,
+			`  nodefence trust ipmi/node-3 --reason "BMC firmware updated to 2.14"`, ""),
+		personCommand("Retire", "retire NODE", "Delete the Node of a machine that will not return",
+			`Delete the Node object after its machine is proved off and its workloads have failed over.
+nodefence waits for both, because Kubernetes treats the pods of a deleted Node as gone even if
+the machine is still running. The controller needs the permissions in config/rbac/retire.`,
+			`  nodefence retire node-3 --reason "the board is dead, replacement ordered"`, ""),
 	}
 }
 
@@ -112,7 +136,7 @@ func (c *cluster) askFor(ctx context.Context, spec v1alpha1.FencingRequestSpec, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(errs, "asked as %s (fencingrequest %s); waiting for nodefence ...\n", r.Spec.RequestedBy, r.Name)
+	fmt.Fprintf(errs, "submitted fencingrequest %s as %s; waiting for nodefence ...\n", r.Name, r.Spec.RequestedBy)
 	status, err := c.awaitAnswer(ctx, r.Name, timeout)
 	if err != nil {
 		return err
@@ -129,7 +153,7 @@ func (c *cluster) createRequest(ctx context.Context, spec v1alpha1.FencingReques
 	var err error
 	spec.RequestedBy, err = c.whoAmI(ctx)
 	if err != nil {
-		return nil, fmt.Errorf("ask the API server who you are: %w", err)
+		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
 	}
 	return c.makeRequest(ctx, spec)
 }
@@ -140,7 +164,7 @@ func (c *cluster) makeRequest(ctx context.Context, spec v1alpha1.FencingRequestS
 	made, err := kube.NewRequestClient(c.dynamic).Create(ctx, r)
 	switch {
 	case apierrors.IsNotFound(err):
-		return nil, fmt.Errorf("the cluster has no fencing requests: apply config/crd: %w", err)
+		return nil, fmt.Errorf("the FencingRequest CRD is not installed; apply config/crd: %w", err)
 	case err != nil:
 		return nil, fmt.Errorf("create the request: %w", err)
 	}
@@ -148,7 +172,7 @@ func (c *cluster) makeRequest(ctx context.Context, spec v1alpha1.FencingRequestS
 }
 
 // errNoAnswer is the cause when no controller has answered.
-var errNoAnswer = errors.New("nodefence has not answered")
+var errNoAnswer = errors.New("nodefence did not respond")
 
 func (c *cluster) awaitAnswer(ctx context.Context, name string, timeout time.Duration) (v1alpha1.FencingRequestStatus, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -166,7 +190,7 @@ func (c *cluster) awaitAnswer(ctx context.Context, name string, timeout time.Dur
 		}
 		select {
 		case <-ctx.Done():
-			return v1alpha1.FencingRequestStatus{}, errors.Join(fmt.Errorf("%w within %s: does a controller lead? The request %s stays, and is answered when one does", errNoAnswer, timeout, name), last)
+			return v1alpha1.FencingRequestStatus{}, errors.Join(fmt.Errorf("%w within %s. Request %s is still pending, and a controller can still grant it. To check whether a controller is running, run: nodefence status", errNoAnswer, timeout, name), last)
 		case <-tick.C:
 		}
 	}

@@ -24,45 +24,60 @@ import (
 )
 
 type captureFlags struct {
-	config, kubeconfig, provider, file string
+	access
+	config, provider, file, namespace string
+	accounts                          []string
 }
 
 func newCaptureCommand() *cobra.Command {
 	f := captureFlags{}
 	cmd := &cobra.Command{
 		Use:   "capture NODE",
-		Short: "Write down what a node's BMC answers, to attach it to a report",
-		Long: `Reads the machine of a node once, as the controller would, and writes what was asked and
-answered into a file. Passwords, addresses, serial numbers, UUIDs and host names in it are
-replaced, the same by the same, and all texts that no driver needs are left out. Look
-through it all the same before you give it away.
+		Short: "Record a BMC's responses for a bug report",
+		Long: `Query a node's machine once, as the controller would, and save the requests and responses to a
+file. This supports the redfish, ipmi and bmc drivers, and changes neither node nor machine.
 
-nodefence check --capture FILE reads the file as if it were the machine. It works for the
-drivers redfish, ipmi and bmc. Nothing is changed, on the node or on the machine.
+Passwords, addresses, serial numbers, UUIDs and host names are replaced with consistent
+placeholders, and text that no driver needs is omitted. Review the file before you share it.
 
-Exit status: 0 when the file was written, whatever the machine has answered; 1 when not.`,
+To evaluate the file as if it were the machine, run nodefence check --capture FILE.
+
+Exit status: 0 if the file was written, regardless of the machine's responses; 1 otherwise.`,
 		Example: `  nodefence capture node-3 --config nodefence.yaml
-  nodefence check --capture capture.json`,
-		Args: cobra.ExactArgs(1),
+  nodefence check --capture capture.json
+
+  # Before the Secret exists, read the account from a file
+  nodefence capture node-3 --config nodefence.yaml --account bmc=bmc.yaml`,
+		Args: oneArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return runCapture(cmd.Context(), f, args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
+		ValidArgsFunction: complete(&f.access, nodeNames),
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
-	fl.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
-	fl.StringVar(&f.provider, "provider", "", "which provider to ask, where the machine has several (default: the first)")
-	fl.StringVarP(&f.file, "file", "f", "capture.json", "file to write, which must not be there yet")
+	f.access.addCluster(fl)
+	fl.StringArrayVar(&f.accounts, "account", nil, accountUsage)
+	fl.StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "with --account: namespace of the Secrets")
+	fl.StringVar(&f.provider, "provider", "", "provider to query, if the machine has several (default: the first)")
+	fl.StringVarP(&f.file, "file", "f", "capture.json", "output file; must not exist yet")
 	return cmd
 }
 
 func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.Writer) error {
+	if err := validNamespace(f.namespace); err != nil {
+		return err
+	}
+	given, err := givenAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return err
+	}
 	cfg, err := loadForCheck(f.config, errs)
 	if err != nil {
 		return err
 	}
 	defer cfg.Close()
-	cl, err := connect(ctx, f.kubeconfig)
+	cl, err := connectAs(ctx, &f.access)
 	if err != nil {
 		return err
 	}
@@ -70,7 +85,7 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	if err != nil {
 		return fmt.Errorf("read the node: %w", err)
 	}
-	a := fleet.Configured{Store: config.NewStore(cfg), Secrets: kube.SecretReader{Client: cl.api}}.Assign(n)
+	a := fleet.Configured{Store: config.NewStore(cfg), Secrets: given.before(kube.SecretReader{Client: cl.api})}.Assign(n)
 	w, err := wayOf(a, node, f.provider)
 	if err != nil {
 		return err
@@ -87,17 +102,17 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	}
 	c, r := capture.Take(ctx, w.Driver, m, options)
 	if len(c.Answers) == 0 {
-		return fmt.Errorf("nothing was asked: %s", r.Failure.Message)
+		return fmt.Errorf("no request was sent to the machine: %s", r.Failure.Message)
 	}
 	if err := writeCapture(f.file, c); err != nil {
 		return err
 	}
 	match, _ := m.Expected.Match(r.Identity)
-	fmt.Fprintf(out, "%s has %d answers. nodefence concludes: power %s, identity %s\n", f.file, len(c.Answers), r.Power, match)
+	fmt.Fprintf(out, "wrote %s with %d responses. Result: power %s, identity %s\n", f.file, len(c.Answers), r.Power, match)
 	if r.Failed() {
 		fmt.Fprintln(out, r.Failure.Message)
 	}
-	fmt.Fprintln(errs, "look through it before you give it away")
+	fmt.Fprintln(errs, "review the file before you share it")
 	return nil
 }
 
@@ -107,7 +122,7 @@ func wayOf(a fleet.Assignment, node, provider string) (fleet.Way, error) {
 	case a.Problem != "":
 		return fleet.Way{}, errors.New(a.Problem)
 	case !a.Managed || len(a.Ways) == 0:
-		return fleet.Way{}, fmt.Errorf("no group of the configuration selects the node %s", node)
+		return fleet.Way{}, fmt.Errorf("no group in the configuration selects node %s", node)
 	}
 	for _, w := range a.Ways {
 		switch {
@@ -118,7 +133,7 @@ func wayOf(a fleet.Assignment, node, provider string) (fleet.Way, error) {
 			return w, nil
 		}
 	}
-	return fleet.Way{}, fmt.Errorf("--provider: the machine of %s is not asked by %q", node, provider)
+	return fleet.Way{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
 }
 
 // capturable gives a provider's options, if what its driver asks can be written down.
@@ -127,12 +142,12 @@ func capturable(cfg *config.Configuration, provider string) (json.RawMessage, er
 		switch p := &cfg.Providers[i]; {
 		case p.Name != provider:
 		case !slices.Contains(capture.Drivers(), p.DriverName):
-			return nil, fmt.Errorf("what the driver %s asks is not written down; that of %s is", p.DriverName, strings.Join(capture.Drivers(), ", "))
+			return nil, fmt.Errorf("driver %s does not support capture; supported drivers: %s", p.DriverName, strings.Join(capture.Drivers(), ", "))
 		default:
 			return json.RawMessage(p.Options), nil
 		}
 	}
-	return nil, fmt.Errorf("there is no provider %s", provider)
+	return nil, fmt.Errorf("the configuration has no provider %s", provider)
 }
 
 func writeCapture(name string, c *capture.Capture) error {
@@ -183,10 +198,8 @@ func checkCapture(ctx context.Context, f checkFlags, out io.Writer) error {
 	if c.Right != nil {
 		got.Wrong = append(got.Wrong, c.Right.Wrong(p)...)
 	}
-	if f.output == "json" {
-		enc := json.NewEncoder(out)
-		enc.SetIndent("", "  ")
-		err = enc.Encode(got)
+	if structured(f.output) {
+		err = writeData(out, f.output, got)
 	} else {
 		got.print(out, c.Right != nil)
 	}
@@ -209,8 +222,8 @@ func (c *captured) print(out io.Writer, judged bool) {
 	}
 	switch {
 	case !judged:
-		fmt.Fprintf(out, "\nIf that is wrong, say in the file what is right, such as:\n  \"right\": {\"power\": %q, \"identity\": %q}\n", fencing.Off, fencing.IdentityProved)
+		fmt.Fprintf(out, "\nIf this result is wrong, add the expected result to the file, for example:\n  \"right\": {\"power\": %q, \"identity\": %q}\n", fencing.Off, fencing.IdentityProved)
 	case len(c.Wrong) == 0:
-		fmt.Fprintln(out, "as it should be")
+		fmt.Fprintln(out, "the result is as expected")
 	}
 }

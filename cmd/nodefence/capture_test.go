@@ -63,8 +63,8 @@ groups:
 		status int
 		says   string
 	}{
-		"": {0, "say in the file what is right"},
-		`"right":{"power":"Off","identity":"Proved"},`:   {0, "as it should be"},
+		"": {0, "add the expected result to the file"},
+		`"right":{"power":"Off","identity":"Proved"},`:   {0, "as expected"},
 		`"right":{"power":"On","identity":"Proved"},`:    {exitFindings, "WRONG: the power state is Off"},
 		`"right":{"power":"Offline","identity":"None"},`: {exitFailure, ""},
 	} {

@@ -22,46 +22,64 @@ import (
 )
 
 type checkFlags struct {
-	config, kubeconfig, output string
-	account, namespace         string
-	accounts                   []string
-	capture                    string
-	fileOnly, cluster          bool
-	parallel                   int
+	access
+	config, output     string
+	account, namespace string
+	accounts           []string
+	capture            string
+	fileOnly, cluster  bool
+	parallel           int
 }
 
 func newCheckCommand() *cobra.Command {
 	f := checkFlags{}
 	cmd := &cobra.Command{
-		Use:   "check",
-		Short: "Validate the configuration and read every machine once",
-		Long: `Validates the configuration file. Then, unless --file-only is given, it lists the
-cluster's nodes and asks each node's machine once, in parallel, exactly as the
-controller would: is it reachable, is it the right machine, is it on, may the account
-power it off where the group's mode needs that, does the certificate last. Then it looks
-how others could get at the machines, and warns. Nothing is changed, on nodes or on
-machines. The secrets of the notification channels are read, and nothing is sent: that is
-what nodefence notify test is for.
+		Use:   "check [FILE]",
+		Short: "Validate the configuration and query every machine once",
+		Long: `Validate the configuration file, given as FILE or with --config. Then query each node's machine
+once, in parallel and exactly as the controller would, to check that:
 
-With --cluster it asks no machine, but whether the cluster has what nodefence needs:
-resources, permissions of the controller's account, admission policies, Secrets, Leases.
-What is missing comes with the command that mends it.
+  - the machine is reachable, is the right machine, and is on
+  - the account can power it off, if the group's mode needs that
+  - its certificate is not about to expire
 
-With --capture it reads a file of nodefence capture as if it were the machine, and asks
-nobody. Where the file says what is right, the exit status is 2 when that does not come out.
+The command also warns about weaknesses that could give others access to the machines. Nothing
+is changed on any node or machine. The secrets of the notification channels are read, but no
+message is sent. To send one, run nodefence notify test.
 
-Exit status: 0 when every managed node could be fenced if it failed now and every channel
-has its secrets, or with
---cluster when nothing is missing; 2 when one could not, something is missing or could
-not be found out, or the configuration is not valid; 1 when the check itself failed.
-Warnings, and what --cluster calls weak, do not change it.`,
-		Example: `  nodefence check --config nodefence.yaml --file-only
-  nodefence check --config nodefence.yaml --cluster
-  nodefence check --config nodefence.yaml --kubeconfig ~/.kube/config -o json`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
-			if f.output != "table" && f.output != "json" {
-				return fmt.Errorf("--output: %q is neither table nor json", f.output)
+With --file-only, it only validates the file.
+
+With --cluster, it queries no machines. It checks that the cluster has what nodefence needs:
+resources, the controller's permissions, admission policies, Secrets and Leases. For anything
+that is missing, it prints the command that fixes it.
+
+With --capture, it evaluates a file from nodefence capture as if it were the machine, and
+contacts nothing. If the file has an expected result and the result differs, the status is 2.
+
+Exit status: 0 if every managed node could be fenced now and every channel has its secrets (with
+--cluster: if nothing is missing); 2 if a node could not be fenced, something is missing or
+could not be determined, or the configuration is not valid; 1 if the check itself failed.
+Warnings, and findings that --cluster marks as weak, do not affect the status.`,
+		Example: `  # Validate the file and query every machine
+  nodefence check nodefence.yaml
+
+  # Validate only the file
+  nodefence check nodefence.yaml --file-only
+
+  # Check the installation in another cluster
+  nodefence check nodefence.yaml --cluster --context staging -o yaml`,
+		Args: optionalArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := validOutput(f.output, tables); err != nil {
+				return err
+			}
+			if len(args) == 1 {
+				for _, other := range []string{"config", "capture"} {
+					if cmd.Flags().Changed(other) {
+						return usageError(cmd, "specify either FILE or --%s, not both", other)
+					}
+				}
+				f.config = args[0]
 			}
 			if f.capture != "" {
 				return checkCapture(cmd.Context(), f, cmd.OutOrStdout())
@@ -71,15 +89,15 @@ Warnings, and what --cluster calls weak, do not change it.`,
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
-	fl.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
-	fl.BoolVar(&f.fileOnly, "file-only", false, "only validate the file; ask no cluster and no machine")
-	fl.BoolVar(&f.cluster, "cluster", false, "only look whether the cluster has what nodefence needs; ask no machine")
-	fl.StringVar(&f.capture, "capture", "", "only read this file, which nodefence capture has written")
-	fl.StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "with --cluster: where nodefence runs")
-	fl.StringVar(&f.account, "as", "", "with --cluster: the user name that the controller runs as (default: the service account of nodefence's manifests)")
-	fl.StringArrayVar(&f.accounts, "account", nil, "NAME=FILE: take this account in the place of the Secret of that name, which may not be there yet; may be repeated")
-	fl.StringVarP(&f.output, "output", "o", "table", "table or json")
-	fl.IntVar(&f.parallel, "parallel", 16, "machines that are asked at once")
+	f.access.addCluster(fl) // --as has a different meaning here
+	fl.BoolVar(&f.fileOnly, "file-only", false, "only validate the file; do not contact the cluster or any machine")
+	fl.BoolVar(&f.cluster, "cluster", false, "only check that the cluster has what nodefence needs; do not contact any machine")
+	fl.StringVar(&f.capture, "capture", "", "only evaluate this file, written by nodefence capture")
+	fl.StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "with --cluster or --account: namespace in which nodefence runs")
+	fl.StringVar(&f.account, "as", "", "with --cluster: user name of the controller, whose permissions are checked (default: the service account in nodefence's manifests)")
+	fl.StringArrayVar(&f.accounts, "account", nil, accountUsage)
+	addOutput(cmd, &f.output, tables)
+	fl.IntVar(&f.parallel, "parallel", 16, "number of machines to query concurrently")
 	cmd.MarkFlagsMutuallyExclusive("file-only", "cluster", "capture")
 	return cmd
 }
@@ -102,13 +120,13 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 		remark(errs, "warning: %s", doubt)
 	}
 	warnOfFiles(ctx, cfg, errs)
-	if f.fileOnly && f.output == "json" {
+	if f.fileOnly && structured(f.output) {
 		return printResults(out, f.output, nil)
 	}
 	if f.fileOnly {
 		return nil
 	}
-	cl, err := connect(ctx, f.kubeconfig)
+	cl, err := connectAs(ctx, &f.access)
 	if err != nil {
 		return err
 	}
@@ -155,11 +173,11 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 	fleet := fleet.Configured{Store: config.NewStore(cfg), Secrets: given.before(kube.SecretReader{Client: cl.api})}
 	learned, err := machines.ReadLearned(ctx, cl.dynamic)
 	if err != nil {
-		remark(errs, "warning: the machines are not compared with what the controller has learned of them: %v", err)
+		remark(errs, "warning: cannot compare the machines with the identities that the controller has recorded: %v", err)
 	}
 	results, unmanaged := checkNodes(ctx, f, fleet, learned, nodes.Items, errs)
 	if n := len(unmanaged); n > 0 {
-		remark(errs, "%d of %d nodes belong to no group and are left alone: %s", n, len(nodes.Items), someOf(unmanaged))
+		remark(errs, "%d of %d nodes belong to no group, so nodefence ignores them: %s", n, len(nodes.Items), someOf(unmanaged))
 	}
 	return results, nil
 }
@@ -202,7 +220,7 @@ func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned ma
 				defer mu.Unlock()
 				results = append(results, r)
 				if time.Since(begin) > time.Second {
-					fmt.Fprintf(progress, "asked %d machines\n", len(results))
+					fmt.Fprintf(progress, "queried %d machines\n", len(results))
 				}
 			})
 		}

@@ -95,7 +95,7 @@ func TestCheckFindings(t *testing.T) {
 	}
 	for _, want := range []string{
 		"warning: group forgotten selects no node\n",
-		"2 of 6 nodes belong to no group and are left alone: control-1, control-2\n",
+		"2 of 6 nodes belong to no group, so nodefence ignores them: control-1, control-2\n",
 	} {
 		if !strings.Contains(errs, want) {
 			t.Errorf("no %q in\n%s", want, errs)
@@ -123,7 +123,7 @@ func TestCheckFindings(t *testing.T) {
 		}
 	}
 	table, _, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig)
-	machines, doubts, _ := strings.Cut(table, "\n\nWhat stands in the way, or will:\n")
+	machines, doubts, _ := strings.Cut(table, "\n\nProblems and warnings:\n")
 	lines := strings.Split(machines, "\n")
 	if status(err) != exitFindings || len(lines) != 1+len(want) || !strings.Contains(doubts, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
 		t.Errorf("%v\n%s", err, table)

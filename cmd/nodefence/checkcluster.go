@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"slices"
@@ -14,7 +13,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
-	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/installation"
@@ -85,12 +83,12 @@ func configured(cfg *config.Configuration) installation.Configured {
 func serverFinding(ctx context.Context, cl *cluster, cfg *config.Configuration) installation.Finding {
 	f := installation.Finding{Status: installation.OK, What: "Kubernetes " + cl.server.GitVersion}
 	if err := kube.ServerSuffices(cl.server, mostMode(cfg), cfg.Kubernetes.OutOfServiceTaint); err != nil {
-		f.Status, f.Message, f.Remedy = installation.Missing, err.Error(), "upgrade Kubernetes, or use mode Observe"
+		f.Status, f.Message, f.Remedy = installation.Missing, err.Error(), "upgrade Kubernetes, or use Observe mode"
 		return f
 	}
 	f.Message = cl.doubtsTaint(ctx, cfg)
 	if f.Message != "" {
-		f.Status, f.Remedy = installation.Weak, "look at the --feature-gates of kube-controller-manager; if it is on there, set kubernetes.outOfServiceTaint to true"
+		f.Status, f.Remedy = installation.Weak, "check --feature-gates on kube-controller-manager; if the gate is enabled there, set kubernetes.outOfServiceTaint to true"
 	}
 	return f
 }
@@ -112,7 +110,7 @@ func (c *cluster) doubtsTaint(ctx context.Context, cfg *config.Configuration) st
 	if err != nil || !off {
 		return ""
 	}
-	return "the API server runs with the feature gate " + kube.TaintGate + " off: if kube-controller-manager does, too, workloads do not leave a tainted node"
+	return "the API server runs with the feature gate " + kube.TaintGate + " disabled; if it is also disabled on kube-controller-manager, workloads do not fail over from a tainted node"
 }
 
 // secretFindings looks whether the Secrets hold what they must, with the reader's own
@@ -157,14 +155,14 @@ func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cluster)
 }
 
 func unknown(what string, err error) installation.Finding {
-	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "ask again with an account that may read it"}
+	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "run the check again as a user who is allowed to read it"}
 }
 
 // leaderFinding looks whether a controller leads.
 func leaderFinding(ctx context.Context, cl *cluster, flags checkFlags, now time.Time) installation.Finding {
 	name := election.DefaultSettings().Name
 	namespace := flags.namespace
-	f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader's Lease %s in %s", name, namespace)}
+	f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", name, namespace)}
 	lease, err := cl.api.CoordinationV1().Leases(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil && !apierrors.IsNotFound(err) {
 		return unknown(f.What, err)
@@ -173,15 +171,9 @@ func leaderFinding(ctx context.Context, cl *cluster, flags checkFlags, now time.
 	if err == nil {
 		spec = lease.Spec
 	}
-	holder := ptr.Deref(spec.HolderIdentity, "")
-	renewed := ptr.Deref(spec.RenewTime, metav1.MicroTime{}).Time
-	switch {
-	case holder == "" || renewed.IsZero():
-		f.Message = "no controller leads"
-	case now.Sub(renewed) > time.Duration(ptr.Deref(spec.LeaseDurationSeconds, 0))*time.Second:
-		f.Message = fmt.Sprintf("no controller leads: %s was last heard of at %s", providers.CleanRaw(holder), renewed.UTC().Format(time.RFC3339))
-	default:
-		f.Message = providers.CleanRaw(holder) + " leads"
+	leader := leaderOf(spec, now)
+	f.Message = leader.Message
+	if leader.State == controllerRunning {
 		return f
 	}
 	f.Status = installation.Weak
@@ -211,18 +203,15 @@ func nodesFinding(ctx context.Context, cl *cluster) installation.Finding {
 		}
 	}
 	if len(without) > 0 {
-		f.Status, f.Message = installation.Missing, "nodefence never taints a node that has none: "+someOf(without)
-		f.Remedy = "systemctl restart kubelet # on each of them"
+		f.Status, f.Message = installation.Missing, "nodefence never taints a node without a Lease, and these nodes have none: "+someOf(without)
+		f.Remedy = "systemctl restart kubelet # on each of these nodes"
 	}
 	return f
 }
 
 func printFindings(out io.Writer, format string, findings []installation.Finding) error {
-	if format == "json" {
-		enc := json.NewEncoder(out)
-		enc.SetIndent("", "  ")
-		enc.SetEscapeHTML(false) // remedies have && and are to be typed
-		return enc.Encode(findings)
+	if structured(format) {
+		return writeData(out, format, findings)
 	}
 	table := inspect.Part{Head: []string{"status", "what", "message"}}
 	var remedies []string
@@ -238,7 +227,7 @@ func printFindings(out io.Writer, format string, findings []installation.Finding
 	}
 	text := inspect.Page{table}.Text(styleOf(out))
 	if len(remedies) > 0 {
-		text += "\nWhat mends it:\n" // each on one line, however long: it is to be copied
+		text += "\nHow to fix:\n" // each on one line, however long: it is to be copied
 	}
 	for _, r := range remedies {
 		text += "  " + printable(r) + "\n"

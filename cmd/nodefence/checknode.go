@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"io"
 	"time"
@@ -99,13 +98,8 @@ func (r *checkResult) read(ctx context.Context, n *corev1.Node, p fencing.Policy
 }
 
 func printResults(out io.Writer, format string, results []checkResult) error {
-	if format == "json" {
-		enc := json.NewEncoder(out)
-		enc.SetIndent("", "  ")
-		if results == nil {
-			results = []checkResult{}
-		}
-		return enc.Encode(results)
+	if structured(format) {
+		return writeData(out, format, append([]checkResult{}, results...))
 	}
 	_, err := io.WriteString(out, resultsPage(results).Text(styleOf(out)))
 	return err
@@ -114,7 +108,7 @@ func printResults(out io.Writer, format string, results []checkResult) error {
 // resultsPage has a line for each machine, and below it what is to be said of some.
 func resultsPage(results []checkResult) inspect.Page {
 	all := inspect.Part{Head: []string{"node", "group", "mode", "provider", "address", "identity", "power", "time", "fenceable"}}
-	doubts := inspect.Part{Title: "What stands in the way, or will", Head: []string{"node", "provider", "reason", "message"}}
+	doubts := inspect.Part{Title: "Problems and warnings", Head: []string{"node", "provider", "reason", "message"}}
 	for i := range results {
 		r := &results[i]
 		row := inspect.Row{Cells: []string{r.Node, r.Group, r.Mode, dash(r.Provider), dash(r.Address), dash(r.Identity), dash(r.Power), fmt.Sprintf("%d ms", r.Milliseconds), yesNo(r.Fenceable)}}
@@ -127,7 +121,7 @@ func resultsPage(results []checkResult) inspect.Page {
 		}
 	}
 	if len(results) == 0 {
-		return inspect.Page{{Text: []string{"No machine was asked: no group selects a node."}}}
+		return inspect.Page{{Text: []string{"No machine was queried, because no group selects a node."}}}
 	}
 	if len(doubts.Rows) == 0 {
 		return inspect.Page{all}

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"reflect"
@@ -18,7 +19,7 @@ import (
 
 const (
 	cliPage  = "../../docs/cli.md"
-	cliBegin = "<!-- made from the commands; write it anew with: go test ./cmd/nodefence -run CommandsPage -update -->\n"
+	cliBegin = "<!-- Generated from the commands. To regenerate, run: go test ./cmd/nodefence -run CommandsPage -update -->\n"
 	cliEnd   = "<!-- end -->\n"
 )
 
@@ -30,7 +31,7 @@ var shown = map[string]string{
 
 // forms are what -o json and -o yaml give.
 var forms = map[string]reflect.Type{
-	"status": reflect.TypeFor[inspect.Status](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
+	"status": reflect.TypeFor[clusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
 	"report": reflect.TypeFor[inspect.Report](), "impact": reflect.TypeFor[impact.Loss](), "replay": reflect.TypeFor[[]inspect.Replayed](),
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
 }
@@ -48,11 +49,17 @@ func TestCommandsPage(t *testing.T) {
 		t.Fatalf("%s lacks the lines\n%s%s", cliPage, cliBegin, cliEnd)
 	}
 	var want strings.Builder
-	for _, c := range newRootCommand().Commands() {
-		if c.IsAvailableCommand() {
-			section(t, &want, c)
-		}
+	root := newRootCommand()
+	index(&want, root)
+	for _, g := range root.Groups() {
+		fmt.Fprintf(&want, "\n## %s\n", strings.TrimSuffix(g.Title, ":"))
+		eachInGroup(root, g, func(c *cobra.Command) { section(t, &want, c) })
 	}
+	eachCommand(root, func(c *cobra.Command) {
+		if c != root && !strings.Contains(want.String(), "\n### "+c.CommandPath()+"\n") {
+			t.Errorf("the reference omits %s", c.CommandPath())
+		}
+	})
 	if *update {
 		if err := os.WriteFile(cliPage, []byte(head+cliBegin+want.String()+cliEnd+tail), 0o644); err != nil {
 			t.Fatal(err)
@@ -60,29 +67,53 @@ func TestCommandsPage(t *testing.T) {
 		return
 	}
 	if got != want.String() {
-		t.Errorf("%s is not what the commands say; look at the difference of: go test ./cmd/nodefence -run CommandsPage -update", cliPage)
+		t.Errorf("%s is out of date; regenerate it with: go test ./cmd/nodefence -run CommandsPage -update", cliPage)
+	}
+}
+
+// eachInGroup calls visit for the commands of a group and their subcommands.
+func eachInGroup(root *cobra.Command, g *cobra.Group, visit func(*cobra.Command)) {
+	for _, c := range root.Commands() {
+		if c.GroupID == g.ID && c.IsAvailableCommand() {
+			eachCommand(c, visit)
+		}
+	}
+}
+
+// index writes a table that links to every command.
+func index(page *strings.Builder, root *cobra.Command) {
+	page.WriteString("\n| Group | Command | Purpose |\n|---|---|---|\n")
+	for _, g := range root.Groups() {
+		title := strings.TrimSuffix(g.Title, ":")
+		eachInGroup(root, g, func(c *cobra.Command) {
+			if !c.HasSubCommands() {
+				fmt.Fprintf(page, "| %s | [`%s`](#%s) | %s |\n", title, pathOf(c), strings.ReplaceAll(c.CommandPath(), " ", "-"), c.Short)
+				title = ""
+			}
+		})
 	}
 }
 
 func section(t *testing.T, page *strings.Builder, c *cobra.Command) {
 	t.Helper()
-	fmt.Fprintf(page, "\n### nodefence %s\n\n%s.\n\n", c.Name(), c.Short)
+	fmt.Fprintf(page, "\n### %s\n\n%s\n\n", c.CommandPath(), cmp.Or(c.Long, c.Short+"."))
 	block := func(text string) {
 		if text = strings.Trim(text, "\n"); text != "" {
 			fmt.Fprintf(page, "```\n%s\n```\n\n", text)
 		}
 	}
-	if c.Long != "" {
-		fmt.Fprintf(page, "%s\n\n", c.Long)
+	if c.HasSubCommands() {
+		return
 	}
-	block(c.UseLine() + "\n\n" + c.LocalFlags().FlagUsages())
+	block(c.UseLine() + "\n\n" + c.LocalFlags().FlagUsagesWrapped(120))
+	page.WriteString("Examples:\n\n")
 	block(c.Example)
-	if form := forms[c.Name()]; form != nil {
-		page.WriteString("Its fields for programs (types with a capital are those of the FencingCase):\n\n")
+	if form := forms[pathOf(c)]; form != nil {
+		page.WriteString("JSON and YAML fields (capitalised types are defined by the FencingCase):\n\n")
 		block(strings.Join(fieldsOf(form, "."), "\n"))
 	}
-	if file := shown[c.Name()]; file != "" {
-		page.WriteString("It prints, for example:\n\n")
+	if file := shown[pathOf(c)]; file != "" {
+		page.WriteString("Sample output:\n\n")
 		block(goldenView(t, file))
 	}
 }
@@ -94,9 +125,13 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return fieldsOf(t.Elem(), path)
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
+	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t == reflect.TypeFor[clusterStatus](), t == reflect.TypeFor[controllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
 		for i := range t.NumField() {
 			if !t.Field(i).IsExported() {
+				continue
+			}
+			if t.Field(i).Anonymous && t.Field(i).Tag == "" {
+				lines = append(lines, fieldsOf(t.Field(i).Type, path)...)
 				continue
 			}
 			name, _, _ := strings.Cut(t.Field(i).Tag.Get("json"), ",")

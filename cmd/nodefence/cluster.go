@@ -46,12 +46,7 @@ func (g groups) StorageV1() typedstoragev1.StorageV1Interface { return g.storage
 // PolicyV1 gives pod disruption budgets.
 func (g groups) PolicyV1() typedpolicyv1.PolicyV1Interface { return g.policy }
 
-// connect finds the cluster and asks for its version.
-func connect(ctx context.Context, kubeconfig string) (*cluster, error) {
-	return connectAs(ctx, &access{kubeconfig: kubeconfig})
-}
-
-// connectAs does the same with all that a person can say about the cluster.
+// connectAs finds the cluster and queries its version.
 func connectAs(ctx context.Context, a *access) (*cluster, error) {
 	cfg, err := restConfig(a)
 	if err != nil {
@@ -89,7 +84,7 @@ func connectAs(ctx context.Context, a *access) (*cluster, error) {
 	}
 	c.server, err = askVersion(ctx, c.api.core)
 	if err != nil {
-		return nil, fmt.Errorf("ask the API server at %s for its version: %w", cfg.Host, err)
+		return nil, fmt.Errorf("query the version of the API server at %s: %w", cfg.Host, err)
 	}
 	return c, nil
 }
@@ -101,7 +96,7 @@ func askVersion(ctx context.Context, core *typedcorev1.CoreV1Client) (*apiversio
 	}
 	info := &apiversion.Info{}
 	if err := json.Unmarshal(body, info); err != nil {
-		return nil, fmt.Errorf("its answer is no version: %w", err)
+		return nil, fmt.Errorf("the response is not a version: %w", err)
 	}
 	return info, nil
 }

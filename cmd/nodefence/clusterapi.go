@@ -17,7 +17,7 @@ import (
 type clusterAPIFlags struct{ cluster, kubeconfig string }
 
 func (f *clusterAPIFlags) add(fl *pflag.FlagSet) {
-	fl.StringVar(&f.cluster, "cluster-api", "", "NAMESPACE/NAME of this cluster in Cluster API, whose MachineHealthChecks are heard; empty for none")
+	fl.StringVar(&f.cluster, "cluster-api", "", "NAMESPACE/NAME of this cluster in Cluster API, to act on its MachineHealthChecks (default: disabled)")
 	fl.StringVar(&f.kubeconfig, "management-kubeconfig", "", "with --cluster-api: kubeconfig file of the management cluster (default: this cluster manages itself)")
 }
 
@@ -30,7 +30,7 @@ func (f clusterAPIFlags) management(own *rest.Config) (*detectors.Management, er
 	case f.cluster == "":
 		return nil, errors.New("--management-kubeconfig needs --cluster-api NAMESPACE/NAME")
 	case len(validation.IsDNS1123Label(namespace)) > 0 || name == "" || len(validation.IsValidLabelValue(name)) > 0:
-		return nil, fmt.Errorf("--cluster-api: %q is not NAMESPACE/NAME of a Cluster: see kubectl get clusters -A in the management cluster", f.cluster)
+		return nil, fmt.Errorf("--cluster-api: %q is not NAMESPACE/NAME of a Cluster; run kubectl get clusters -A in the management cluster", f.cluster)
 	case f.kubeconfig == "":
 		return detectors.NewManagement(own, namespace, name)
 	}

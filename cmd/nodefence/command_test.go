@@ -48,11 +48,11 @@ func file(t *testing.T, name, text string) string {
 // TestHelp: each command says what it does, what it changes, and how it ends.
 func TestHelp(t *testing.T) {
 	for args, want := range map[string][]string{
-		"":           {"out of band", "node.kubernetes.io/out-of-service", "only with proof", "In doubt it does nothing", "controller", "check", "version"},
-		"controller": {"until it is stopped", "one leads", "read again when it changes", "old configuration stays in force", "Exit status", "--config", "--kubeconfig", "--listen", "--leader-lease"},
-		"check":      {"Validates the configuration file", "each node's machine", "Nothing is", "changed", "Exit status", "--file-only", "--output", "nodefence check --config nodefence.yaml --file-only"},
-		"init":       {"Neither the cluster nor a machine is changed", "A password goes only to these", "Exit status", "--inventory", "--accept", "--config"},
-		"version":    {"Print the version", "text or json"},
+		"":           {"out of band", "node.kubernetes.io/out-of-service", "Only with proof", "inconclusive, it takes no action", "controller", "check", "version"},
+		"controller": {"until it is stopped", "one is the leader", "reloads the configuration file when it changes", "previous configuration stays in effect", "Exit status", "--config", "--kubeconfig", "--listen", "--leader-lease"},
+		"check":      {"Validate the configuration file", "each node's machine", "Nothing\nis changed", "Exit status", "--file-only", "--output", "nodefence check nodefence.yaml --file-only"},
+		"init":       {"Neither the cluster nor any machine is changed", "Passwords are sent only to accepted machines", "Exit status", "--inventory", "--accept", "--config"},
+		"version":    {"Print the version", "text, json, yaml"},
 	} {
 		for _, help := range []string{"--help", "-h"} {
 			out, errs, err := run(t, append(strings.Fields(args), help)...)
@@ -90,9 +90,10 @@ func TestWrongUse(t *testing.T) {
 		"check --bogus":                             "unknown flag: --bogus",
 		"controller --bogus":                        "unknown flag: --bogus",
 		"chekc":                                     `unknown command "chekc"`,
-		"check nodefence.yaml":                      `unknown command "nodefence.yaml" for "nodefence check"`,
-		"check --output yaml --config /x":           `--output: "yaml" is neither table nor json`,
-		"version --output yaml":                     `--output: "yaml" is neither text nor json`,
+		"check nodefence.yaml other.yaml":           `unexpected argument "other.yaml"`,
+		"check /nonexistent/c.yaml":                 "/nonexistent/c.yaml",
+		"check --output xml --config /x":            `--output: unknown format "xml"; use one of table, json, yaml`,
+		"version --output xml":                      `--output: unknown format "xml"; use one of text, json, yaml`,
 		"check --parallel many":                     "invalid argument",
 		"controller --config /nonexistent/c.yaml":   "/nonexistent/c.yaml",
 		"controller --log-level loud --config /x":   "--log-level",

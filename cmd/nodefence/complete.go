@@ -58,6 +58,15 @@ func nodeNames(ctx context.Context, cl *cluster) ([]string, error) {
 	return found, nil
 }
 
+func caseAndNodeNames(ctx context.Context, cl *cluster) ([]string, error) {
+	cases, err := caseNames(ctx, cl)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := nodeNames(ctx, cl)
+	return append(cases, nodes...), err
+}
+
 func caseNames(ctx context.Context, cl *cluster) ([]string, error) {
 	all, err := cl.dynamic.Resource(v1alpha1.FencingCases).List(ctx, metav1.ListOptions{})
 	if err != nil {

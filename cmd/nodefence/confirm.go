@@ -28,25 +28,33 @@ func newConfirmOffCommand() *cobra.Command {
 	f := confirmFlags{}
 	cmd := &cobra.Command{
 		Use:   "confirm-off NODE... | confirm-off -l SELECTOR",
-		Short: "Vouch that a node's machine is off, or those of many",
-		Long: `Tells nodefence that you have verified that the node's machine is off and will stay
-off: with your own eyes, at the power strip, in the cloud's console. Your word takes the
-place of a proof that no provider can give, for a quarter of an hour; it is kept in the
-node's case with your name. If the machine runs after all, its workloads run twice on one
-disk: look twice.
+		Short: "Confirm manually that the machines of one or more nodes are off",
+		Long: `Confirm that you have verified that a node's machine is off and will stay off, for example at
+the power strip or in the cloud console. nodefence then taints the node, and its workloads fail
+over. Use this when no provider can prove that the machine is off.
 
-It is refused while the node's kubelet speaks, whatever you say; and, unless --force is
-given, while a provider says that the machine is on.
+Check the machine's power state first. If it is still running, two copies of a workload can
+write to the same volume (split brain).
 
-With several nodes, or a selector, it first shows which of them are silent and what their
-machines last said, and asks you once. Only for these do you vouch then: not for nodes that
-are Ready, tainted already or without an open case, and not for machines that a provider
-calls on. Those take a word of their own, also with --force.
+A manual confirmation is valid for 15 minutes, and is recorded in the node's case with your
+name. It is always refused while the node's kubelet is sending heartbeats.
 
-Exit status: 0 when it was granted, for each silent node of the selector or each node that
-you named; 2 when one was refused; 1 when one could not be asked for, or nodefence did not
-answer in time.`,
-		Example: `  nodefence confirm-off node-3 --reason "rack 7 has no power, checked at the strip"
+With several nodes or a selector, the command lists the unresponsive nodes with their last
+readings, and prompts once. It skips nodes that are Ready, are already tainted or have no open
+case. It also skips machines that a provider reports as on, even with --force. Confirm those
+one at a time.
+
+--force overrides all of the following:
+
+  - a provider that reports the machine as on, or contradicts the confirmation` + forceOverrides + `
+
+Exit status: 0 if every request was granted (one for each named node, or for each unresponsive
+node that matches the selector); 2 if a request was refused; 1 if a request could not be
+submitted, or nodefence did not respond in time.`,
+		Example: `  # Only after you have verified that the machine is off
+  nodefence confirm-off node-3 --reason "rack 7 has no power, checked at the strip"
+
+  # Confirm all unresponsive nodes in a rack
   nodefence confirm-off -l rack=r12 --reason "rack 12 has no power, checked at the strip"`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			selects := cmd.Flags().Changed("selector")
@@ -64,9 +72,9 @@ answer in time.`,
 	f.add(cmd)
 	cmd.ValidArgsFunction = completeEach(&f.access, nodeNames)
 	fl := cmd.Flags()
-	fl.BoolVar(&f.force, "force", false, forceUsage)
-	fl.StringVarP(&f.selector, "selector", "l", "", "the silent nodes with these labels, such as rack=r12, instead of names")
-	fl.BoolVar(&f.yes, "yes", false, "say that the machines are off without being asked, for scripts")
+	fl.BoolVar(&f.force, "force", false, forceSummary+"a provider that reports the machine as on")
+	fl.StringVarP(&f.selector, "selector", "l", "", "select unresponsive nodes by label, such as rack=r12, instead of by name")
+	fl.BoolVar(&f.yes, "yes", false, "confirm that the machines are off without a prompt, for scripts")
 	return cmd
 }
 
@@ -76,8 +84,11 @@ func (f confirmFlags) spec(node string) v1alpha1.FencingRequestSpec {
 
 // choose reads which nodes are meant.
 func choose(names []string, selector string, selects bool) (meantNodes, error) {
-	if selects == (len(names) > 0) {
-		return meantNodes{}, errors.New("name nodes, or select them by their labels with -l")
+	if !selects && len(names) == 0 {
+		return meantNodes{}, errors.New("missing argument NODE: specify node names, or select nodes by label with -l")
+	}
+	if selects && len(names) > 0 {
+		return meantNodes{}, errors.New("specify either node names or -l, not both")
 	}
 	if !selects {
 		return meantNodes{names: names}, nil
@@ -85,9 +96,9 @@ func choose(names []string, selector string, selects bool) (meantNodes, error) {
 	s, err := labels.Parse(selector)
 	switch {
 	case err != nil:
-		return meantNodes{}, fmt.Errorf("--selector: %q is no label selector such as rack=r12: %w", selector, err)
+		return meantNodes{}, fmt.Errorf("--selector: %q is not a label selector such as rack=r12: %w", selector, err)
 	case s.Empty(): // a variable of a script may have no value
-		return meantNodes{}, errors.New("--selector: is empty, which would mean every node")
+		return meantNodes{}, errors.New("--selector: is empty, which would select every node")
 	}
 	return meantNodes{selector: s}, nil
 }
@@ -101,7 +112,7 @@ func confirmMany(ctx context.Context, f confirmFlags, which meantNodes, in io.Re
 	}
 	fmt.Fprintln(errs, found.page().Text(styleOf(errs)))
 	if len(found.silent) == 0 {
-		return errors.New("there is no silent node to vouch for: nothing was asked")
+		return errors.New("none of these nodes can be confirmed off; no request was submitted")
 	}
 	if !f.yes {
 		if err := areOff(ctx, len(found.silent), in, errs); err != nil {
@@ -150,13 +161,13 @@ func person(in io.Reader) io.Reader {
 // areOff asks whether the machines are off. Anything but yes is an error.
 func areOff(ctx context.Context, n int, in io.Reader, errs io.Writer) error {
 	if in == nil {
-		return errors.New("there is no terminal to ask you at, and nothing was changed: if the machines of these silent nodes are off, say so with --yes")
+		return errors.New("cannot prompt without a terminal; no request was submitted. Only if the machines of all these unresponsive nodes are off, run the command again with --yes")
 	}
 	question := fmt.Sprintf("Are these %d machines off?", n)
 	if n == 1 {
 		question = "Is this machine off?"
 	}
-	fmt.Fprintf(errs, "%s Look twice: the workloads of one that runs would run twice on one disk. [yes/no] ", question)
+	fmt.Fprintf(errs, "If a machine is still running, two copies of its workloads can write to the same volume. %s [yes/no] ", question)
 	typed := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(in).ReadString('\n') // a closed terminal has said nothing
@@ -165,10 +176,10 @@ func areOff(ctx context.Context, n int, in io.Reader, errs io.Writer) error {
 	select {
 	case <-ctx.Done():
 		fmt.Fprintln(errs)
-		return errors.New("stopped: nothing was asked of nodefence")
+		return errors.New("interrupted; no request was submitted")
 	case line := <-typed:
 		if !strings.EqualFold(strings.TrimSpace(line), "yes") {
-			return errors.New("that is no yes: nothing was asked of nodefence")
+			return errors.New("you did not answer yes; no request was submitted")
 		}
 	}
 	return nil

@@ -68,8 +68,8 @@ func TestConfirmRack(t *testing.T) {
 	}
 	for _, want := range []string{
 		`dead-1 +2026-01-01 12:0\d:\d\d +The machine's provider cannot be reached\.`,
-		`Left out \(5\)`, `Ready\. +well-1`, `already, or about to be\. +tainted-1`, `powered on, though its node is silent\. +on-1`,
-		`The kubelet speaks, or has spoken since the case was opened\. +speaks-1`, `no open case: .*\n? *.* +new-1`,
+		`Skipped \(5\)`, `Ready\. +well-1`, `already tainted, or is about to be\. +tainted-1`, `powered on, though its node is silent\. +on-1`,
+		`The kubelet is sending heartbeats, or has sent one since the case was opened\. +speaks-1`, `no open case\. .*\n? *.* +new-1`,
 	} {
 		if !matches(want, errs) {
 			t.Errorf("%s is not shown:\n%s", want, errs)
@@ -86,14 +86,14 @@ func TestConfirmRack(t *testing.T) {
 func TestConfirmNamed(t *testing.T) {
 	r := newRack(t)
 	out, errs, err := run(t, "confirm-off", "dead-1", "other-1", "well-1", "lost-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig)
-	if got := nodesOf(r.made()); status(err) != exitFailure || got != "dead-1 other-1" || !strings.HasSuffix(out, "\n2 granted\n") || !matches(`no Node of that name\. +lost-1`, errs) {
+	if got := nodesOf(r.made()); status(err) != exitFailure || got != "dead-1 other-1" || !strings.HasSuffix(out, "\n2 granted\n") || !matches(`No Node has this name\. +lost-1`, errs) {
 		t.Errorf("%v: vouched for %s\n%s%s", err, got, errs, out)
 	}
 	if _, _, err := run(t, "confirm-off", "dead-1", "other-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig); err != nil {
 		t.Errorf("all granted: %v", err)
 	}
 	_, _, err = run(t, "confirm-off", "on-1", "well-1", "--yes", "--reason", "no power", "--kubeconfig", r.kubeconfig)
-	if status(err) != exitFailure || !strings.Contains(err.Error(), "no silent node") || len(r.made()) != 2 {
+	if status(err) != exitFailure || !strings.Contains(err.Error(), "none of these nodes can be confirmed off") || len(r.made()) != 2 {
 		t.Errorf("nothing to vouch for: %v", err)
 	}
 }
@@ -101,7 +101,7 @@ func TestConfirmNamed(t *testing.T) {
 // TestConfirmAsks: without a yes nothing is changed, and what is piped in is no person's.
 func TestConfirmAsks(t *testing.T) {
 	r := newRack(t)
-	for typed, want := range map[string]string{"no\n": "no yes", "\n": "no yes", "": "no yes", "y\n": "no yes"} {
+	for typed, want := range map[string]string{"no\n": "did not answer yes", "\n": "did not answer yes", "": "did not answer yes", "y\n": "did not answer yes"} {
 		if out, errs, err := confirmAs(t.Context(), t, r, strings.NewReader(typed)); status(err) != exitFailure || !strings.Contains(err.Error(), want) || out != "" || !strings.Contains(errs, "Are these 3 machines off?") {
 			t.Errorf("%q: %v\n%s%s", typed, err, errs, out)
 		}
@@ -116,7 +116,7 @@ func TestConfirmAsks(t *testing.T) {
 	}
 	stopped, stop := context.WithCancel(t.Context())
 	hand, _ := io.Pipe() // which types nothing
-	if _, _, err := confirmAs(stopped, t, r, typing{hand, stop}); status(err) != exitFailure || !strings.Contains(err.Error(), "nothing was asked") {
+	if _, _, err := confirmAs(stopped, t, r, typing{hand, stop}); status(err) != exitFailure || !strings.Contains(err.Error(), "no request was submitted") {
 		t.Errorf("stopped at the question: %v", err)
 	}
 	if made := r.made(); len(made) > 0 {
@@ -141,8 +141,8 @@ func TestConfirmFails(t *testing.T) {
 	r := newRack(t)
 	r.forbidden["dead-1"], r.mute["dead-2"] = true, true
 	out, _, err := run(t, append(rack12, r.kubeconfig, "--yes", "--timeout", "300ms")...)
-	if status(err) != exitFailure || !matches(`dead-1: not asked: create the request: .*\n`, out) || !matches(`dead-2: not answered: the request confirmoff-\d stays`, out) ||
-		!strings.Contains(out, "dead-3: granted") || !strings.HasSuffix(out, "\n1 granted, 1 not answered, 1 not asked\n") {
+	if status(err) != exitFailure || !matches(`dead-1: not submitted: create the request: .*\n`, out) || !matches(`dead-2: no response: request confirmoff-\d is still pending`, out) ||
+		!strings.Contains(out, "dead-3: granted") || !strings.HasSuffix(out, "\n1 granted, 1 pending, 1 not submitted\n") {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
@@ -157,7 +157,7 @@ func TestConfirmStopped(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 	for node := range r.made() {
-		if !matches(node+`: not answered: the request confirmoff-\d stays`, out) {
+		if !matches(node+`: no response: request confirmoff-\d is still pending`, out) {
 			t.Errorf("the request for %s is not named:\n%s", node, out)
 		}
 	}
@@ -169,7 +169,7 @@ func TestConfirmWithoutLeases(t *testing.T) {
 	r := newRack(t)
 	r.hidden = true
 	out, errs, err := run(t, append(rack12, r.kubeconfig, "--yes")...)
-	if status(err) != exitFindings || !strings.Contains(errs, "may not list Leases") || !strings.Contains(out, "speaks-1: refused") || !strings.HasSuffix(out, "\n3 granted, 1 refused\n") {
+	if status(err) != exitFindings || !strings.Contains(errs, "not allowed to list Leases") || !strings.Contains(out, "speaks-1: refused") || !strings.HasSuffix(out, "\n3 granted, 1 refused\n") {
 		t.Errorf("%v\n%s%s", err, errs, out)
 	}
 }
@@ -179,7 +179,7 @@ func TestConfirmOne(t *testing.T) {
 	r := newRack(t)
 	for _, node := range []string{"dead-1", "well-1"} {
 		out, errs, err := run(t, "confirm-off", node, "--reason", "no power", "--kubeconfig", r.kubeconfig)
-		if err != nil || out != "granted: the machine counts as off\n" || !matches(`^asked as jane \(fencingrequest confirmoff-\d\); waiting for nodefence \.\.\.\n$`, errs) {
+		if err != nil || out != "granted: the machine counts as off\n" || !matches(`^submitted fencingrequest confirmoff-\d as jane; waiting for nodefence \.\.\.\n$`, errs) {
 			t.Errorf("%s: %v\n%s%s", node, err, errs, out)
 		}
 	}
@@ -187,7 +187,7 @@ func TestConfirmOne(t *testing.T) {
 		t.Errorf("%+v", s)
 	}
 	r.mute["dead-2"] = true
-	if _, _, err := run(t, "confirm-off", "dead-2", "--timeout", "10ms", "--reason", "no power", "--kubeconfig", r.kubeconfig); status(err) != exitFailure || !strings.Contains(err.Error(), "has not answered within 10ms") {
+	if _, _, err := run(t, "confirm-off", "dead-2", "--timeout", "10ms", "--reason", "no power", "--kubeconfig", r.kubeconfig); status(err) != exitFailure || !strings.Contains(err.Error(), "did not respond within 10ms") {
 		t.Errorf("no answer: %v", err)
 	}
 }

@@ -36,49 +36,59 @@ import (
 )
 
 type controllerFlags struct {
-	config, kubeconfig, kdump, logFormat, namespace, identity, node string
-	logLevel, traces                                                string
-	workers, maxReadings, maxPerNetwork, burst                      int
-	qps                                                             float32
-	election                                                        election.Settings
-	serve                                                           serveFlags
-	clusterAPI                                                      clusterAPIFlags
+	config, kdump, logFormat, namespace, identity, node string
+	logLevel, traces                                    string
+	workers, maxReadings, maxPerNetwork, burst          int
+	qps                                                 float32
+	cluster                                             access
+	election                                            election.Settings
+	serve                                               serveFlags
+	clusterAPI                                          clusterAPIFlags
 }
 
 func newControllerCommand() *cobra.Command {
 	f := controllerFlags{election: election.DefaultSettings()}
 	cmd := &cobra.Command{
 		Use:   "controller",
-		Short: "Watch the cluster and act as the configuration allows",
-		Long: `Runs the fencing controller until it is stopped. Several may run: one leads, the
-others wait. The configuration file is read again when it changes; a bad change is
-refused and the old configuration stays in force.
+		Short: "Run the fencing controller",
+		Long: `Run the fencing controller until it is stopped. You can run several replicas: one is the leader,
+and the others stand by. The controller reloads the configuration file when it changes. If the
+new configuration is not valid, the previous configuration stays in effect.
 
-Exit status: 0 after a stop by signal; 1 when it could not start or lost its lead.`,
-		Args: cobra.NoArgs,
+Exit status: 0 if it was stopped by a signal; 1 if it could not start or lost leadership.`,
+		Example: `  # Run outside the cluster, with readable logs
+  nodefence controller --config nodefence.yaml --context staging --log-format console`,
+		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return runController(cmd.Context(), f) },
 	}
 	fl := cmd.Flags()
 	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
-	fl.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
+	f.cluster.addCluster(fl)
 	f.serve.add(cmd)
 	f.clusterAPI.add(fl)
-	fl.StringVar(&f.kdump, "kdump-listen", "", "UDP address for the messages of machines that write a crash dump (fence_kdump), such as :7410; empty for none")
-	fl.StringVar(&f.traces, "traces", "", "OTLP endpoint over HTTP that takes a trace of each case, such as http://collector:4318/v1/traces; empty for none")
-	fl.StringVar(&f.logFormat, "log-format", "json", "json or console")
-	fl.StringVar(&f.logLevel, "log-level", "info", "debug, info, warn or error")
-	fl.StringVar(&f.namespace, "namespace", defaultNamespace(), "namespace of the leader's lease; in a pod its own")
-	fl.StringVar(&f.identity, "identity", "", "name of this process among those that may lead (default: host name and process ID)")
-	fl.StringVar(&f.node, "node", os.Getenv("NODE_NAME"), "name of the Node that this process runs on; when that node is silent, another process leads (default: $NODE_NAME)")
-	fl.IntVar(&f.workers, "workers", 32, "nodes that are decided at once, apart from those whose workloads wait for nothing else; more of them burden an API server that is slow")
-	fl.IntVar(&f.maxReadings, "max-readings", 256, "machines that are asked at once; one that has not answered for a moment does not count")
-	fl.IntVar(&f.maxPerNetwork, "max-readings-per-network", 64, "the same for the machines of one network: an IPv4 /24 or an IPv6 /64")
-	fl.Float32Var(&f.qps, "kube-api-qps", 200, "calls to the API server a second, apart from those that are part of an action, which do not wait")
-	fl.IntVar(&f.burst, "kube-api-burst", 400, "how many of them may be made at once")
-	fl.DurationVar(&f.election.LeaseDuration, "leader-lease", f.election.LeaseDuration, "how long others wait before they take over from a silent leader")
-	fl.DurationVar(&f.election.RenewDeadline, "leader-renew-deadline", f.election.RenewDeadline, "how long the leader tries to renew before it gives up; less than --leader-lease")
-	fl.DurationVar(&f.election.RetryPeriod, "leader-retry", f.election.RetryPeriod, "time between two tries; less than --leader-renew-deadline")
+	fl.StringVar(&f.kdump, "kdump-listen", "", "UDP address on which to receive fence_kdump messages from machines that are writing a crash dump, such as :7410 (default: disabled)")
+	fl.StringVar(&f.traces, "traces", "", "OTLP/HTTP endpoint that receives a trace of each case, such as http://collector:4318/v1/traces (default: disabled)")
+	fl.StringVar(&f.logFormat, "log-format", "json", "log format: json or console")
+	fl.StringVar(&f.logLevel, "log-level", "info", "log level: debug, info, warn or error")
+	fl.StringVar(&f.namespace, "namespace", defaultNamespace(), "namespace of the leader Lease; in a pod, the default is the pod's namespace")
+	fl.StringVar(&f.identity, "identity", "", "name of this replica in leader election (default: host name and process ID)")
+	fl.StringVar(&f.node, "node", os.Getenv("NODE_NAME"), "Node on which this replica runs; if that node becomes unresponsive, another replica becomes the leader (default: $NODE_NAME)")
+	fl.IntVar(&f.workers, "workers", 32, "number of nodes to reconcile concurrently, not counting those whose failover waits only for this; higher values add load to a slow API server")
+	fl.IntVar(&f.maxReadings, "max-readings", 256, "maximum number of concurrent machine queries; a query that is slow to respond stops counting")
+	fl.IntVar(&f.maxPerNetwork, "max-readings-per-network", 64, "like --max-readings, but for each IPv4 /24 or IPv6 /64 network")
+	fl.Float32Var(&f.qps, "kube-api-qps", 200, "maximum API server requests per second; requests that are part of an action are not limited")
+	fl.IntVar(&f.burst, "kube-api-burst", 400, "maximum burst of API server requests")
+	fl.DurationVar(&f.election.LeaseDuration, "leader-lease", f.election.LeaseDuration, "how long other replicas wait before they take over from an unresponsive leader")
+	fl.DurationVar(&f.election.RenewDeadline, "leader-renew-deadline", f.election.RenewDeadline, "how long the leader tries to renew its Lease before it gives up; must be less than --leader-lease")
+	fl.DurationVar(&f.election.RetryPeriod, "leader-retry", f.election.RetryPeriod, "interval between attempts to acquire or renew the Lease; must be less than --leader-renew-deadline")
 	return cmd
+}
+
+// accessAt returns the controller's access to its cluster, with the given rate limit.
+func (f controllerFlags) accessAt(qps float32, burst int) *access {
+	a := f.cluster
+	a.qps, a.burst, a.uncompressed = qps, burst, true
+	return &a
 }
 
 func defaultNamespace() string {
@@ -106,7 +116,7 @@ func newLogger(format, level string) (*zap.Logger, error) {
 		cfg.DisableStacktrace = true
 		keepLines = append(keepLines, zap.WrapCore(func(c zapcore.Core) zapcore.Core { return consoleCore{c} }))
 	default:
-		return nil, fmt.Errorf("--log-format: %q is neither json nor console", format)
+		return nil, fmt.Errorf("--log-format: unknown format %q; use json or console", format)
 	}
 	cfg.Level = lvl
 	cfg.DisableCaller = true
@@ -125,7 +135,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if f.identity == "" {
 		host, err := os.Hostname()
 		if err != nil {
-			return fmt.Errorf("--identity is needed: the host has no name: %w", err)
+			return fmt.Errorf("cannot read the host name, so --identity is required: %w", err)
 		}
 		f.identity = fmt.Sprintf("%s-%d", host, os.Getpid())
 	}
@@ -137,7 +147,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return fmt.Errorf("configuration %s: %w", f.config, err)
 	}
-	cl, err := connectAs(ctx, &access{kubeconfig: f.kubeconfig, qps: f.qps, burst: f.burst, uncompressed: true})
+	cl, err := connectAs(ctx, f.accessAt(f.qps, f.burst))
 	if err != nil {
 		return err
 	}
@@ -232,7 +242,7 @@ func newRegistry() (*prometheus.Registry, *metrics.Metrics, error) {
 func fitsElection(c *config.Configuration, e election.Settings) error {
 	for i := range c.Groups {
 		if longest, asked := e.LongestAction(), c.Groups[i].Policy().PowerOffTimeout; asked > longest {
-			return fmt.Errorf("groups[%d].powerOff.timeout: is %s, but with --leader-lease %s and --leader-retry %s an action may take %s at most: shorten it, or lengthen the leader's lease",
+			return fmt.Errorf("groups[%d].powerOff.timeout: is %s, but --leader-lease %s and --leader-retry %s limit an action to %s; shorten the timeout or increase --leader-lease",
 				i, asked, e.LeaseDuration, e.RetryPeriod, longest)
 		}
 	}
@@ -301,12 +311,12 @@ func (r *reloader) run(ctx context.Context, changed func()) {
 		r.m.Reloaded(nil)
 		doubtTemplates(c, func(text string) { r.log.Warn(text) })
 		r.log.Info("configuration changed", zap.String("file", r.path), zap.String("digest", c.Digest()))
-		r.events.Event(ref, corev1.EventTypeNormal, "ConfigurationChanged", "the configuration "+r.path+" is in force as changed")
+		r.events.Event(ref, corev1.EventTypeNormal, "ConfigurationChanged", "the configuration "+r.path+" was reloaded")
 		changed()
 	}, func(err error) {
 		r.m.Reloaded(err)
-		r.log.Error("configuration refused; the old one stays in force", zap.String("file", r.path), zap.Error(err))
-		message := "the configuration " + r.path + " was refused; the old one stays in force: " + err.Error()
+		r.log.Error("configuration rejected; the previous one stays in effect", zap.String("file", r.path), zap.Error(err))
+		message := "the configuration " + r.path + " was rejected; the previous one stays in effect until you fix the file: " + err.Error()
 		r.events.Event(ref, corev1.EventTypeWarning, "ConfigurationRefused", eventText(message))
 	})
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"errors"
 	"io"
 
@@ -60,8 +59,5 @@ func tellPrograms(ran *cobra.Command, err error) {
 			f.Problems = append(f.Problems, problem{Line: p.Line, Path: p.Path, Message: p.Message})
 		}
 	}
-	enc := json.NewEncoder(ran.OutOrStdout())
-	enc.SetIndent("", "  ")
-	enc.SetEscapeHTML(false)
-	_ = enc.Encode(f) // the exit status tells, too
+	_ = writeData(ran.OutOrStdout(), "json", f) // the exit status tells, too
 }

@@ -78,7 +78,7 @@ type gathering struct {
 // Read reads what has come.
 func (g *gathering) Read(p []byte) (int, error) {
 	if err := g.rest(); err != nil {
-		return 0, fmt.Errorf("let answers gather: %w", err)
+		return 0, fmt.Errorf("batch responses: %w", err)
 	}
 	n, err := g.Conn.Read(p)
 	if n < min(len(p), floodBytes) && !time.Now().Before(g.from) {

@@ -27,13 +27,16 @@ type impactFlags struct {
 func newImpactCommand() *cobra.Command {
 	f := impactFlags{}
 	cmd := &cobra.Command{
-		Use: "impact [NODE...]", Short: "Say what it costs if nodes lose their power now", Args: cobra.ArbitraryArgs,
-		Long: `Says which workloads are down if these nodes lose their power together, for how long, which of
-them run nowhere else, why, and what their owners can change. Pods of DaemonSets are no loss.
-Where the others would run is judged by the rules of Kubernetes' scheduler; devices (resource
-claims), limits of volumes per node and other schedulers are not looked at. It changes nothing,
-also works where nodefence is not installed, and takes the role nodefence-impact. With --each
-programs get a list.` + exits,
+		Use: "impact [NODE...]", Short: "Show which workloads would go down if nodes lost power now", Args: cobra.ArbitraryArgs,
+		Long: `Show which workloads would go down if the given nodes lost power together, and for how long.
+For workloads that could not run anywhere else, it shows why, and what their owners can change.
+DaemonSet pods do not count as lost.
+
+Placement follows the rules of the Kubernetes scheduler. It does not consider devices (resource
+claims), per-node volume limits or other schedulers.
+
+The command changes nothing, and works even if nodefence is not installed. It needs the role
+nodefence-impact. With --each, the JSON and YAML output is a list.` + exits,
 		Example: `  nodefence impact node-3
   nodefence impact -l topology.kubernetes.io/zone=eu-1a --namespace shop
   nodefence impact --each`,
@@ -44,9 +47,9 @@ programs get a list.` + exits,
 	}
 	f.add(cmd, tables...)
 	fl := cmd.Flags()
-	fl.StringVarP(&f.selector, "selector", "l", "", "nodes with these labels, such as rack=r12")
-	fl.StringVarP(&f.namespace, "namespace", "n", "", "only workloads of this namespace")
-	fl.BoolVar(&f.each, "each", false, "each node by itself, the worst first")
+	fl.StringVarP(&f.selector, "selector", "l", "", "select nodes by label, such as rack=r12")
+	fl.StringVarP(&f.namespace, "namespace", "n", "", "show only workloads in this namespace")
+	fl.BoolVar(&f.each, "each", false, "evaluate the loss of each node separately, worst first")
 	return cmd
 }
 
@@ -91,10 +94,10 @@ func (f *impactFlags) meant(names []string) (labels.Selector, error) {
 		return nil, err
 	}
 	if len(names) > 0 && f.selector != "" {
-		return nil, errors.New("give either names of nodes or --selector")
+		return nil, errors.New("specify either node names or --selector, not both")
 	}
 	if len(names) == 0 && f.selector == "" && !f.each {
-		return nil, errors.New("which loss? Name nodes, or give --selector or --each")
+		return nil, errors.New("missing argument NODE: specify node names, --selector or --each")
 	}
 	selector, err := labels.Parse(f.selector)
 	if err != nil {
@@ -127,7 +130,7 @@ func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Sna
 	switch {
 	case apierrors.IsNotFound(err): // nodefence is not installed, and lets nothing go
 	case apierrors.IsForbidden(err):
-		fmt.Fprintf(errs, "warning: not known what nodefence would do, so the times are those of Kubernetes alone: %v\n", err)
+		fmt.Fprintf(errs, "warning: cannot determine what nodefence would do, so the times assume Kubernetes alone: %v\n", err)
 	case err != nil:
 		return nil, err
 	}

@@ -92,12 +92,12 @@ func TestImpact(t *testing.T) {
 func TestImpactRefused(t *testing.T) {
 	kubeconfig := pagedServer(t, "")
 	for args, want := range map[string]string{
-		"":                       "which loss?",
-		"a -l rack=ra":           "either names of nodes or --selector",
+		"":                       "missing argument NODE",
+		"a -l rack=ra":           "either node names or --selector",
 		"-l rack=none":           `no node with the labels "rack=none"`,
 		"-l =":                   "--selector:",
 		"c":                      `there is no Node "c"`,
-		"a -o xml":               `"xml" is none of`,
+		"a -o xml":               `unknown format "xml"`,
 		"--each --selector rack": "",
 	} {
 		_, _, err := run(t, append([]string{"impact", "--kubeconfig", kubeconfig}, strings.Fields(args)...)...)
@@ -109,7 +109,7 @@ func TestImpactRefused(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	out, errs, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, "fencingcases"))
-	if err != nil || !strings.Contains(errs, "the times are those of Kubernetes alone") || !strings.Contains(out, "BarePod") {
+	if err != nil || !strings.Contains(errs, "the times assume Kubernetes alone") || !strings.Contains(out, "BarePod") {
 		t.Errorf("%v %s\n%s", err, errs, out)
 	}
 }

@@ -33,38 +33,43 @@ func newInitCommand() *cobra.Command {
 	f := initFlags{}
 	cmd := &cobra.Command{
 		Use:   "init",
-		Short: "Write a configuration from the cluster and a list of machines",
-		Long: `Looks at the cluster's nodes and at the lists of machines that you have, finds out which
-machine is which node's, and writes a complete configuration in mode Observe, with a reason
-for each setting. Neither the cluster nor a machine is changed.
+		Short: "Generate a configuration from the cluster and a list of machines",
+		Long: `Match the cluster's nodes to your machines, and write a complete configuration in Observe mode,
+with a comment that explains each setting. Neither the cluster nor any machine is changed.
 
-Lists are taken as they are: CSV and Excel, exports of NetBox and Ansible, or a plain list of
-addresses. Only what you name is contacted, beside the BMCs that the cluster's own objects
-name (BareMetalHosts, Tinkerbell's hardware, annotations of nodes). Nodes in a cloud, which
-their provider IDs name, need no list.
+An inventory can be a CSV or Excel file, a NetBox or Ansible export, or a plain list of
+addresses. init contacts only the addresses that you specify, and the BMCs that are named in the
+cluster (BareMetalHosts, Tinkerbell Hardware and node annotations). Cloud nodes need no
+inventory, because their provider IDs identify them.
 
-First the machines show their certificates, and you say whether they are yours: at a terminal
-when you are asked, and elsewhere with --accept. A password goes only to these. IPMI has no
-certificates, and is used only where a list or --ipmi says so. Each account goes to one
-machine after the other, with one log-in each. After the first refusal it goes to no more, so
-that it is not locked.
+init first fetches each machine's certificate, and you accept the ones that are yours: at the
+prompt in a terminal, or otherwise with --accept. Passwords are sent only to accepted machines.
+IPMI has no certificates, so init uses it only if the inventory or --ipmi requests it.
 
-A machine belongs to the node whose system UUID it tells, or whose serial number where there
-is none. Names only help you to find what is missing.
+Each account logs in once per machine, one machine at a time. To avoid a lockout, init stops
+using an account after its first rejected login. Progress and the estimated remaining time are
+shown on standard error.
 
-With --config it compares an existing configuration with what is there now, and says what has
-changed: new and lost nodes, machines that have moved, other certificates. It writes nothing.
+A machine matches the node with the same system UUID or, if there is no UUID, the same serial
+number. Names are used only to help you find what is missing.
 
-Exit status: 0 when each node has its machine, and with --config when nothing has changed;
-2 when certificates are to be accepted first, a node is without a machine, or something has
-changed; 1 when the command itself failed.`,
-		Example: `  nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml
+With --config, init writes nothing. It compares an existing configuration with the current state,
+and reports new and removed nodes, moved machines and changed certificates.
+
+Exit status: 0 if every node has a machine (with --config: if nothing has changed); 2 if you must
+accept certificates first, a node has no machine, or something has changed; 1 if init failed.`,
+		Example: `  # Generate a configuration from a spreadsheet
+  nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml
+
+  # Without a terminal: save the fingerprints, verify them, then accept them
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml < /dev/null > accepted.txt
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml --accept accepted.txt
+
+  # Show what has changed since the configuration was written
   nodefence init --config nodefence.yaml`,
 		Args: func(cmd *cobra.Command, args []string) error {
-			if err := cobra.NoArgs(cmd, args); err != nil {
-				return fmt.Errorf("%w; a list is named with --inventory", err)
+			if len(args) > 0 {
+				return usageError(cmd, "unexpected argument %q; to pass a list of machines, use --inventory", args[0])
 			}
 			return nil
 		},
@@ -75,17 +80,17 @@ changed; 1 when the command itself failed.`,
 	}
 	fl := cmd.Flags()
 	f.access.add(fl)
-	fl.StringArrayVar(&f.inventories, "inventory", nil, "file with a list of machines, - for the standard input; may be repeated")
-	fl.StringArrayVar(&f.addresses, "addresses", nil, fmt.Sprintf("network or range in which BMCs are looked for, such as 10.0.0.0/24, of %d addresses at most; may be repeated", inventory.MaxRange))
-	fl.StringArrayVar(&f.accounts, "account", nil, "NAME=FILE: an account, as YAML with username and password, or NAME for the Secret that the cluster has; may be repeated")
+	fl.StringArrayVar(&f.inventories, "inventory", nil, "file that lists machines, or - for standard input; can be repeated")
+	fl.StringArrayVar(&f.addresses, "addresses", nil, fmt.Sprintf("network or range to scan for BMCs, such as 10.0.0.0/24 (at most %d addresses); can be repeated", inventory.MaxRange))
+	fl.StringArrayVar(&f.accounts, "account", nil, "NAME=FILE for a YAML file with username and password, or NAME for an existing Secret; can be repeated")
 	fl.StringVar(&f.accept, "accept", "", "file with the fingerprints of the certificates that you accept")
-	fl.BoolVar(&f.ipmi, "ipmi", false, "ask the machines of your lists by IPMI if they do not speak Redfish")
-	fl.StringVar(&f.file, "out", "", "file to write, which must not exist yet (default: the standard output)")
-	fl.StringVar(&f.config, "config", "", "compare this configuration with what is there now, and write nothing")
-	fl.StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "where nodefence runs, and has its Secrets")
-	fl.StringVarP(&f.output, "output", "o", "text", "text or json")
-	fl.DurationVar(&f.timeout, "timeout", 20*time.Second, "how long one machine may take to answer")
-	fl.DurationVar(&f.pause, "pause", time.Second, "how long an account rests between two machines")
+	fl.BoolVar(&f.ipmi, "ipmi", false, "use IPMI for listed machines that do not support Redfish")
+	fl.StringVar(&f.file, "out", "", "output file; must not exist yet (default: standard output)")
+	fl.StringVar(&f.config, "config", "", "compare this configuration with the current nodes and machines, and write nothing")
+	fl.StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "namespace of nodefence and its Secrets")
+	addOutput(cmd, &f.output, texts)
+	fl.DurationVar(&f.timeout, "timeout", 20*time.Second, "how long to wait for each machine to respond")
+	fl.DurationVar(&f.pause, "pause", time.Second, "delay between two logins with the same account")
 	cmd.MarkFlagsMutuallyExclusive("config", "out")
 	return cmd
 }
@@ -108,20 +113,21 @@ type initialisation struct {
 }
 
 func (i *initialisation) validate() error {
+	if err := validOutput(i.output, texts); err != nil {
+		return err
+	}
 	switch {
-	case i.output != "text" && i.output != "json":
-		return fmt.Errorf("--output: %q is neither text nor json", i.output)
 	case i.timeout <= 0:
-		return fmt.Errorf("--timeout: %s is no time to answer in", i.timeout)
+		return fmt.Errorf("--timeout: must be positive, but is %s", i.timeout)
 	case i.pause < 0:
-		return fmt.Errorf("--pause: %s is no time to rest", i.pause)
+		return fmt.Errorf("--pause: must not be negative, but is %s", i.pause)
 	}
 	if i.file != "" {
 		if _, err := os.Lstat(i.file); err == nil {
-			return fmt.Errorf("--out: %s is there already, and is not overwritten; --config %s says what has changed since", i.file, i.file)
+			return fmt.Errorf("--out: %s already exists and will not be overwritten; to see what has changed since it was written, use --config %s", i.file, i.file)
 		}
 		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // now, and not when all machines were read
-			return fmt.Errorf("--out: make its folder first: %w", err)
+			return fmt.Errorf("--out: create its directory first: %w", err)
 		}
 	}
 	return validNamespace(i.namespace)
@@ -148,7 +154,7 @@ func (i *initialisation) run(ctx context.Context) error {
 		return err
 	}
 	if err := kube.ServerSuffices(i.cl.server, fencing.Confirm, false); err != nil {
-		i.say("later, for more than mode Observe: %v", err)
+		i.say("note: before you use a mode other than Observe: %v", err)
 	}
 	for _, note := range i.around.notes {
 		i.say("%s", note)
@@ -159,14 +165,14 @@ func (i *initialisation) run(ctx context.Context) error {
 	left := 0
 	i.endpoints, left = setup.Gather(append(rows, i.around.rows...), i.around.nodes)
 	if left > 0 {
-		i.say("%d machines of the lists bear the name of no node, and are left alone: each node has one of its own name", left)
+		i.say("skipped %d listed machines whose names match no node, because every node already has a listed machine with its name", left)
 	}
 	if err := i.trust(ctx, nil); err != nil {
 		return err
 	}
 	machines := i.visit(ctx)
 	if ctx.Err() != nil {
-		return errors.New("stopped: nothing was written")
+		return errors.New("interrupted; nothing was written")
 	}
 	pairs := setup.Match(i.around.nodes, machines)
 	missing := setup.Missing(i.around.nodes, i.endpoints, machines, pairs)
@@ -207,7 +213,7 @@ func (i *initialisation) readLists() ([]inventory.Machine, error) {
 		}
 		ranged += len(found)
 		if ranged > inventory.MaxRange {
-			return nil, fmt.Errorf("--addresses: all together are more than %d: name the smaller networks in which the BMCs are", inventory.MaxRange)
+			return nil, fmt.Errorf("--addresses: the ranges contain more than %d addresses in total; specify only the networks that contain BMCs", inventory.MaxRange)
 		}
 		rows = append(rows, found...)
 	}
@@ -252,15 +258,21 @@ func (i *initialisation) trust(ctx context.Context, known accepted) error {
 	if len(i.endpoints) == 0 {
 		return nil
 	}
-	stop := waiting(i.errs, fmt.Sprintf("looking at the certificates of %d addresses", len(i.endpoints)))
 	patience := 10 * time.Second
 	if len(i.addresses) > 0 { // at most of a range there is nobody
 		patience /= 2
 	}
-	shown := certificatesOf(ctx, i.registry, i.endpoints, min(i.timeout, patience))
+	patience = min(i.timeout, patience)
+	rounds := (len(i.endpoints) + certificatesAtOnce - 1) / certificatesAtOnce
+	doing := fmt.Sprintf("fetching certificates from %s (at most %s)", count(len(i.endpoints), "1 address", "%d addresses"), time.Duration(rounds)*patience)
+	if _, live := terminal(i.errs); !live {
+		i.say("%s", doing)
+	}
+	stop := waiting(i.errs, doing)
+	shown := certificatesOf(ctx, i.registry, i.endpoints, patience)
 	stop()
 	if ctx.Err() != nil {
-		return errors.New("stopped: no password was sent")
+		return errors.New("interrupted; no password was sent")
 	}
 	i.shown = map[*setup.Endpoint]string{}
 	for _, s := range shown {
@@ -304,13 +316,13 @@ func (i *initialisation) ask(ctx context.Context, open []shownCertificate) (acce
 		}
 		return askToAccept(ctx, open, bare, in, i.errs)
 	}
-	if i.output == "json" {
-		if err := writeJSON(i.out, map[string]any{"toAccept": certificatesToAccept(open)}); err != nil {
+	if structured(i.output) {
+		if err := writeData(i.out, i.output, map[string]any{"toAccept": certificatesToAccept(open)}); err != nil {
 			return nil, err
 		}
 	} else {
 		showCertificates(i.out, open)
 	}
-	fmt.Fprintf(i.errs, "%s\nNo password was sent yet. Put the lines of those that are yours into a file, and run the\nsame with --accept FILE.\n", compareBeforePassword)
+	fmt.Fprintf(i.errs, "%s\nNo password was sent yet. Save the lines for the machines that you have verified to a file,\nthen run the same command with --accept FILE.\n", compareBeforePassword)
 	return nil, exitStatus(exitFindings)
 }

@@ -125,7 +125,7 @@ func TestInitAgain(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := r.init("--out", path); err == nil || !strings.Contains(err.Error(), "is not overwritten") {
+	if _, _, err := r.init("--out", path); err == nil || !strings.Contains(err.Error(), "will not be overwritten") {
 		t.Errorf("a file is overwritten: %v", err)
 	}
 	out, errs, err := r.init("--config", path, "--account", account)
@@ -192,7 +192,7 @@ func TestInitAsks(t *testing.T) {
 		if (err == nil) != yes || got.has(b.URL(), b.Fingerprint()) != yes {
 			t.Errorf("%q: %v, %v", typed, got, err)
 		}
-		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "May the password go to this machine, and to the 2 that are asked by IPMI, without certificates? [yes/no]"} {
+		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "Send the password to this machine, and to 2 machines over IPMI, which has no certificates? [yes/no]"} {
 			if !strings.Contains(screen.String(), want) {
 				t.Errorf("%q is missing in\n%s", want, &screen)
 			}
@@ -207,18 +207,18 @@ func TestInitAsks(t *testing.T) {
 func TestInitWrongUse(t *testing.T) {
 	good := file(t, "list.csv", "name,bmc\nnode-1,127.0.0.1:1\n")
 	for args, want := range map[string]string{
-		"-o yaml":                             `--output: "yaml" is neither text nor json`,
+		"-o xml":                              `--output: unknown format "xml"; use one of text, json, yaml`,
 		"--timeout 0s":                        "--timeout",
 		"--pause -1s":                         "--pause",
 		"--inventory /nonexistent":            "/nonexistent",
 		"--inventory " + file(t, "empty", ""): "is empty",
 		"--addresses 10.0.0.0/8":              "more than 1024",
-		"--addresses 10.0.0.0/23 --addresses 10.1.0.0/22": "all together",
+		"--addresses 10.0.0.0/23 --addresses 10.1.0.0/22": "in total",
 		"--addresses bmc":    "neither a network",
-		"--out " + good:      "is not overwritten",
+		"--out " + good:      "will not be overwritten",
 		"--config a --out b": "none of the others can be",
 		"-n Nodefence":       "--namespace",
-		"list.csv":           "unknown command",
+		"list.csv":           "unexpected argument",
 	} {
 		out, _, err := run(t, append([]string{"init", "--kubeconfig", "/nonexistent"}, strings.Fields(args)...)...)
 		if status(err) != exitFailure || !strings.Contains(err.Error(), want) || out != "" {
@@ -258,7 +258,7 @@ func TestInitOtherWays(t *testing.T) {
 	account := file(t, "pve.yaml", "username: "+token.ID+"\npassword: "+token.Secret+"\n")
 	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "3s"}
 	_, errs, err := r.init(args...)
-	if said := strings.Join(strings.Fields(errs), " "); status(err) != exitFindings || !strings.Contains(said, "at one address of the ranges nobody shows a certificate") {
+	if said := strings.Join(strings.Fields(errs), " "); status(err) != exitFindings || !strings.Contains(said, "no certificate was found at one address in the scanned ranges") {
 		t.Errorf("%v\n%s", err, errs)
 	}
 	out, errs, err := r.init(append(args, "--ipmi")...)

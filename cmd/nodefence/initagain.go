@@ -60,7 +60,7 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 	}
 	machines := i.visit(ctx)
 	if ctx.Err() != nil {
-		return errors.New("stopped: nothing was compared")
+		return errors.New("interrupted; nothing was compared")
 	}
 	changes := setup.Compare(known, goneFrom(cfg, i.around.nodes), i.around.nodes, i.endpoints, machines)
 	return i.tellChanges(append(i.changedHosts(pinned), changes...))
@@ -80,7 +80,7 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 		p := &cfg.Providers[at]
 		name := accountOf(p)
 		if !compared(p) {
-			i.say("the machines of the provider %s are not read here: nodefence check does that", p.Name)
+			i.say("skipped the machines of provider %s; use nodefence check to query them", p.Name)
 			continue
 		}
 		if _, given := i.credentials[name]; given {
@@ -88,7 +88,7 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 		}
 		c, err := p.Credentials(ctx, kube.SecretReader{Client: i.cl.api})
 		if err != nil {
-			i.say("%v: give the account with --account %s=FILE", err, name)
+			i.say("%v; pass the account with --account %s=FILE", err, name)
 			continue
 		}
 		warnOf(i.errs, c)
@@ -213,8 +213,8 @@ func goneFrom(cfg *config.Configuration, nodes []setup.Node) map[string][]string
 // tellChanges shows them. The configuration stays as it is.
 func (i *initialisation) tellChanges(changes []setup.Change) error {
 	switch {
-	case i.output == "json":
-		if err := writeJSON(i.out, map[string]any{"changes": append([]setup.Change{}, changes...)}); err != nil {
+	case structured(i.output):
+		if err := writeData(i.out, i.output, map[string]any{"changes": append([]setup.Change{}, changes...)}); err != nil {
 			return err
 		}
 	case len(changes) == 0:
@@ -229,7 +229,7 @@ func (i *initialisation) tellChanges(changes []setup.Change) error {
 }
 
 func (i *initialisation) printChanges(changes []setup.Change) {
-	p := inspect.Part{Title: fmt.Sprintf("Changed since %s was written, which stays as it is", i.config), Head: []string{"kind", "node", "group", "what"}}
+	p := inspect.Part{Title: fmt.Sprintf("Changes since %s was written (the file was not modified)", i.config), Head: []string{"kind", "node", "group", "what"}}
 	entries := ""
 	for _, c := range changes {
 		p.Rows = append(p.Rows, inspect.Row{Cells: []string{c.Kind, dash(c.Node), dash(c.Group), c.What}})
@@ -239,6 +239,6 @@ func (i *initialisation) printChanges(changes []setup.Change) {
 	}
 	fmt.Fprint(i.out, inspect.Page{p}.Text(styleOf(i.out)))
 	if entries != "" {
-		fmt.Fprintf(i.out, "\nAs it would stand below machine.nodes:\n\n%s", entries)
+		fmt.Fprintf(i.out, "\nUpdated entries for machine.nodes:\n\n%s", entries)
 	}
 }

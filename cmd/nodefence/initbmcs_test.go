@@ -36,7 +36,7 @@ func TestInitBadBMCs(t *testing.T) {
 	}
 	list += "silent,127.0.0.1:1\n"
 	r.node("silent")
-	want["silent"] = "it shows no certificate"
+	want["silent"] = "it presents no certificate"
 	good := r.redfish(r.node("good"))
 	list += "good," + good.Addr() + "\n"
 

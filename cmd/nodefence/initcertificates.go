@@ -13,6 +13,8 @@ import (
 	"strings"
 	"time"
 
+	"sigs.k8s.io/yaml"
+
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/setup"
 	"github.com/nodefence/nodefence/providers"
@@ -52,7 +54,7 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 	for i := range pins {
 		shown[i] = shownCertificate{pins[i], asked[i]}
 		if pins[i].Problem != "" && !asked[i].IPMI {
-			asked[i].Unasked = "it shows no " + shown[i].what() + ": " + pins[i].Problem
+			asked[i].Unasked = "it presents no " + shown[i].what() + ": " + pins[i].Problem
 		}
 	}
 	return shown
@@ -70,7 +72,7 @@ func (s shownCertificate) lines() string {
 	c := s.Certificates[0]
 	issuer := "signed by " + c.Issuer
 	if c.Issuer == c.Subject {
-		issuer = "signed by itself"
+		issuer = "self-signed"
 	}
 	who := s.endpoint.Address
 	if s.Node != "" {
@@ -94,7 +96,7 @@ func showCertificates(out io.Writer, shown []shownCertificate) {
 		fmt.Fprint(out, s.lines())
 		key := s.Certificates[0].Fingerprint
 		if other := first[key]; other != "" {
-			fmt.Fprintf(out, "# This is the %s of %s, too: give each machine one of its own.\n", s.what(), other)
+			fmt.Fprintf(out, "# Same %s as %s. Give each machine its own.\n", s.what(), other)
 			continue
 		}
 		first[key] = s.endpoint.Address
@@ -119,7 +121,7 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 	}
 	all := accepted{}
 	var printed struct{ ToAccept []certificateToAccept }
-	if json.Unmarshal(body, &printed) == nil { // what -o json has printed
+	if json.Unmarshal(body, &printed) == nil || yaml.Unmarshal(body, &printed) == nil && len(printed.ToAccept) > 0 { // the output of -o json or -o yaml
 		for _, c := range printed.ToAccept {
 			all[c.Fingerprint] = append(all[c.Fingerprint], config.SameAddress(c.Address))
 		}
@@ -133,7 +135,7 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		}
 		found := cmp.Or(fingerprintIn.FindString(line), hostKeyIn.FindString(line))
 		if found == "" {
-			return nil, fmt.Errorf("%s, line %d: has no SHA-256 fingerprint, which has 64 hexadecimal digits", path, n)
+			return nil, fmt.Errorf("%s, line %d: expected a SHA-256 fingerprint (64 hexadecimal digits)", path, n)
 		}
 		before, _, _ := strings.Cut(line, found)
 		address := ""
@@ -147,7 +149,7 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
 	if len(all) == 0 {
-		return nil, fmt.Errorf("%s accepts nothing: take the # away from no line, and leave the lines with fingerprints", path)
+		return nil, fmt.Errorf("%s accepts nothing; keep the lines with fingerprints, and leave the # on comment lines", path)
 	}
 	return all, nil
 }
@@ -176,7 +178,7 @@ func (a accepted) has(address, fingerprint string) bool {
 	return false
 }
 
-const notAccepted = "the certificate that it shows was not accepted"
+const notAccepted = "its certificate was not accepted"
 
 // accept lets passwords go to the machines whose certificates are accepted, and to no others.
 func (a accepted) accept(shown []shownCertificate) {
@@ -192,10 +194,10 @@ func (a accepted) accept(shown []shownCertificate) {
 }
 
 // compareBeforePassword is said before an account is sent anywhere.
-const compareBeforePassword = `This is what answers at these addresses now. nodefence cannot know whether it is your
-machines: compare the fingerprints with what their own consoles show.`
+const compareBeforePassword = `nodefence cannot verify that these addresses belong to your machines. Compare each fingerprint
+with the one on the machine's own console.`
 
-var errNotAccepted = errors.New("that is no yes: no password was sent. To accept some of them, put their lines into a file and name it with --accept")
+var errNotAccepted = errors.New("you did not answer yes, so no password was sent. To accept only some certificates, save their lines to a file and pass it with --accept")
 
 // askToAccept shows the certificates to a person, and asks once for all of them.
 //
@@ -209,9 +211,9 @@ func askToAccept(ctx context.Context, shown []shownCertificate, bare int, in io.
 	showCertificates(errs, shown)
 	others := ""
 	if bare > 0 {
-		others = count(bare, ", and to the one that is asked by IPMI, without a certificate", ", and to the %d that are asked by IPMI, without certificates")
+		others = count(bare, ", and to 1 machine over IPMI, which has no certificates", ", and to %d machines over IPMI, which has no certificates")
 	}
-	fmt.Fprintf(errs, "\n%s\nMay the password go to %s%s? [yes/no] ", compareBeforePassword, count(len(shown), "this machine", "these %d machines"), others)
+	fmt.Fprintf(errs, "\n%s\nSend the password to %s%s? [yes/no] ", compareBeforePassword, count(len(shown), "this machine", "these %d machines"), others)
 	typed := make(chan string, 1)
 	go func() {
 		line, _ := bufio.NewReader(in).ReadString('\n') // a closed terminal has said nothing
@@ -219,7 +221,7 @@ func askToAccept(ctx context.Context, shown []shownCertificate, bare int, in io.
 	}()
 	select {
 	case <-ctx.Done():
-		return nil, errors.New("stopped: no password was sent")
+		return nil, errors.New("interrupted; no password was sent")
 	case line := <-typed:
 		if !strings.EqualFold(strings.TrimSpace(line), "yes") {
 			return nil, errNotAccepted

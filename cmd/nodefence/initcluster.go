@@ -72,7 +72,7 @@ func (s *surroundings) list(ctx context.Context, what schema.GroupVersionResourc
 	case err == nil:
 		return all.Items
 	case !apierrors.IsNotFound(err): // where there is no such operator, there is nothing to say
-		s.notes = append(s.notes, fmt.Sprintf("passed over, because they cannot be listed: %s.%s (%v)", what.Resource, what.Group, err))
+		s.notes = append(s.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
 	}
 	return nil
 }

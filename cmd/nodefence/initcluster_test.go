@@ -81,7 +81,7 @@ func TestInitForbidden(t *testing.T) {
 		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: "jane may not",
 	}
 	_, errs, err := r.init()
-	if err != nil || strings.Count(errs, "passed over") != 1 || !strings.Contains(errs, "baremetalhosts.metal3.io") {
+	if err != nil || strings.Count(errs, "skipped") != 1 || !strings.Contains(errs, "baremetalhosts.metal3.io") {
 		t.Errorf("%v\n%s", err, errs)
 	}
 }

@@ -57,7 +57,7 @@ func (i *initialisation) changedHosts(pinned accepted) (changes []setup.Change) 
 		case e.Driver != "libvirt" || e.Rows[0].Place != i.config:
 		case shown != "" && !pinned.has(e.Address, shown):
 			changes = append(changes, setup.Change{Kind: setup.Certificate,
-				What: fmt.Sprintf("%s shows another SSH key than options.hostKeys has. Compare it before you write it down: %s", e.Address, shown)})
+				What: fmt.Sprintf("%s presents an SSH key that differs from options.hostKeys. Verify the new key before you configure it: %s", e.Address, shown)})
 		case e.Failed():
 			changes = append(changes, setup.Change{Kind: setup.Unread, What: e.Address + ": " + e.Unasked})
 		}

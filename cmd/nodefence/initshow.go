@@ -2,14 +2,12 @@ package main
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"slices"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/nodefence/nodefence/config"
@@ -19,32 +17,13 @@ import (
 
 // visit reads the machines whose certificates were accepted.
 func (i *initialisation) visit(ctx context.Context) []setup.Machine {
-	todo := 0
-	for _, e := range i.endpoints {
-		if e.Unasked == "" {
-			todo++
-		}
-	}
-	if todo == 0 {
+	progress := startProgress(i.errs, i.endpoints, i.pause, time.Now())
+	if progress.total == 0 {
 		return nil
 	}
-	_, live := terminal(i.errs)
-	var done atomic.Int64
-	begin := time.Now()
-	v := setup.Visitor{Registry: i.registry, Timeout: i.timeout, Pause: i.pause, Accounts: i.credentials, Tell: func(e *setup.Endpoint) {
-		n := done.Add(1)
-		switch {
-		case live:
-			fmt.Fprintf(i.errs, "\r\x1b[Kread %d of %d machines, the last at %s", n, todo, printable(e.Address))
-		case n%50 == 0:
-			i.say("read %d of %d machines in %s", n, todo, time.Since(begin).Round(time.Second))
-		}
-	}}
-	machines := v.Visit(ctx, i.endpoints, i.around.nodes)
-	if live {
-		fmt.Fprint(i.errs, "\r\x1b[K")
-	}
-	return machines
+	defer progress.stop()
+	v := setup.Visitor{Registry: i.registry, Timeout: i.timeout, Pause: i.pause, Accounts: i.credentials, Tell: func(e *setup.Endpoint) { progress.done(e, time.Now()) }}
+	return v.Visit(ctx, i.endpoints, i.around.nodes)
 }
 
 // strays are the addresses that lead to no node's machine. Those of a range at which nobody has a certificate are only
@@ -60,7 +39,7 @@ func (i *initialisation) strays(machines []setup.Machine, pairs []setup.Pair) []
 		said = append(said, e)
 	}
 	if nobody > 0 {
-		i.say("at %s of the ranges nobody shows a certificate", count(nobody, "one address", "%d addresses"))
+		i.say("no certificate was found at %s in the scanned ranges", count(nobody, "one address", "%d addresses"))
 	}
 	return setup.Strays(i.around.nodes, said, machines, pairs)
 }
@@ -106,7 +85,7 @@ func resultOf(plan setup.Plan, strays []setup.Left) initResult {
 func (r initResult) page() inspect.Page {
 	var page inspect.Page
 	if len(r.Nodes) > 0 {
-		p := inspect.Part{Title: fmt.Sprintf("Nodes with their machines (%d)", len(r.Nodes)), Head: []string{"node", "group", "address", "known by"}}
+		p := inspect.Part{Title: fmt.Sprintf("Nodes matched to machines (%d)", len(r.Nodes)), Head: []string{"node", "group", "address", "matched"}}
 		for _, n := range r.Nodes {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{n.Node, n.Group, dash(n.Address), n.Proof}})
 		}
@@ -115,7 +94,7 @@ func (r initResult) page() inspect.Page {
 	for _, left := range []struct {
 		title, head string
 		all         []setup.Left
-	}{{"Nodes without a machine", "node", r.WithoutMachine}, {"Addresses that are no node's", "address", r.WithoutNode}} {
+	}{{"Nodes without a machine", "node", r.WithoutMachine}, {"Addresses that match no node", "address", r.WithoutNode}} {
 		if len(left.all) == 0 {
 			continue
 		}
@@ -134,12 +113,12 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 	if len(plan.Groups) > 0 {
 		r.Configuration = plan.Draft(i.names)
 		if _, err := config.Parse([]byte(r.Configuration), i.registry); err != nil {
-			return fmt.Errorf("the configuration that was made is not valid, which is a fault of nodefence: please report it: %w\n%s", err, r.Configuration)
+			return fmt.Errorf("the generated configuration is not valid; please report this bug in nodefence: %w\n%s", err, r.Configuration)
 		}
 		r.Next = []string{i.names.Check(plan), i.names.Install(plan)}
 	}
-	if i.output == "json" {
-		if err := writeJSON(i.out, r); err != nil {
+	if structured(i.output) {
+		if err := writeData(i.out, i.output, r); err != nil {
 			return err
 		}
 	} else {
@@ -148,10 +127,10 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 	if err := i.write(r.Configuration); err != nil {
 		return err
 	}
-	if len(r.Next) > 0 && i.output != "json" {
-		i.say("Look at the configuration, and then:")
+	if len(r.Next) > 0 && !structured(i.output) {
+		i.say("Review the configuration, then run:")
 		if strings.Contains(r.Configuration, setup.ChangeThis) {
-			i.say("(first see to what is marked %q in it)", setup.ChangeThis)
+			i.say("(first edit the settings marked %q)", setup.ChangeThis)
 		}
 		for _, command := range r.Next {
 			fmt.Fprintln(i.errs, "\n"+setup.Wrapped(command))
@@ -159,10 +138,10 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 	}
 	switch {
 	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
-		i.say("There is nothing to write yet: what stands in the way is said above.")
+		i.say("No configuration was written. Fix the problems listed above, then run init again.")
 		return exitStatus(exitFindings)
 	case len(plan.Groups) == 0:
-		i.say("There is nothing to write yet: name a list of machines with --inventory, or where their BMCs are with --addresses, and an account with --account.")
+		i.say("No configuration was written. Pass a list of machines with --inventory or a BMC network with --addresses, and an account with --account.")
 		return exitStatus(exitFindings)
 	case len(r.WithoutMachine) > 0:
 		return exitStatus(exitFindings)
@@ -172,7 +151,7 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 
 // write puts the configuration where it was asked for. A file that is there already stays as it is.
 func (i *initialisation) write(text string) error {
-	if text == "" || i.file == "" && i.output == "json" {
+	if text == "" || i.file == "" && structured(i.output) {
 		return nil
 	}
 	if i.file == "" {
@@ -185,12 +164,6 @@ func (i *initialisation) write(text string) error {
 	}
 	_, err = f.WriteString(text)
 	return errors.Join(err, f.Close())
-}
-
-func writeJSON(out io.Writer, v any) error {
-	enc := json.NewEncoder(out)
-	enc.SetIndent("", "  ")
-	return enc.Encode(v)
 }
 
 // certificateToAccept is one that a person has to look at.

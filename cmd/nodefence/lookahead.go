@@ -23,7 +23,7 @@ func lookAhead(f controllerFlags, store *config.Store, cl *cluster, m *metrics.M
 	return losses.Watch{
 		Every: func() time.Duration { return store.Load().Impact.Every.Duration },
 		Read: func(ctx context.Context) (*impact.Snapshot, error) {
-			cl, err := connectAs(ctx, &access{kubeconfig: f.kubeconfig, qps: 20, burst: 20, uncompressed: true})
+			cl, err := connectAs(ctx, f.accessAt(20, 20))
 			if err != nil {
 				return nil, err
 			}

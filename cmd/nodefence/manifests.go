@@ -32,25 +32,35 @@ func newManifestsCommand() *cobra.Command {
 	f := manifestFlags{namespace: installation.DefaultNamespace, image: imageOf(thisBuild().Version)}
 	cmd := &cobra.Command{
 		Use:   "manifests [FILE...]",
-		Short: "Print the manifests that this version needs in the cluster",
-		Long: `Prints files of config/crd, config/rbac and config/alerts as this version has them, for
-kubectl apply. Without a name it lists them. With --all it prints everything that runs nodefence: the
-resources, the permissions that your configuration takes, the Deployment, and a ConfigMap with your configuration or
-the shortest sample. With --account also the Secrets with your accounts: pipe that to kubectl, and keep it nowhere.`,
-		Example: `  nodefence manifests
-  nodefence manifests rbac/rbac.yaml | kubectl apply -f -
-  nodefence manifests --all --config nodefence.yaml | kubectl apply -f -
-  nodefence manifests --all --config nodefence.yaml --account bmc=bmc.yaml | kubectl apply -f -`,
+		Short: "Print the manifests that install this version of nodefence",
+		Long: `Print this version's manifests for kubectl apply. Without arguments, the command lists the
+available files from config/crd, config/rbac and config/alerts. With FILE, it prints those files.
+
+With --all or --config, it prints the complete installation: the CRDs, the permissions that your
+configuration needs, the Deployment, and a ConfigMap. The ConfigMap contains your configuration,
+or the minimal sample if you omit --config.
+
+With --account, the output also contains Secrets with your passwords. Pipe it directly to
+kubectl, and do not save it.`,
+		Example: `  # Install nodefence with your configuration and BMC account
+  nodefence manifests --all --config nodefence.yaml --account bmc=bmc.yaml | kubectl apply -f -
+
+  # Update the installation, and keep the existing Secrets
+  nodefence manifests --config nodefence.yaml | kubectl apply -f -
+
+  # List the manifests, then apply one
+  nodefence manifests
+  nodefence manifests rbac/rbac.yaml | kubectl apply -f -`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
 			out := cmd.OutOrStdout()
 			switch {
 			case f.all && len(names) > 0:
-				return fmt.Errorf("--all prints all that is needed: leave %s out", names[0])
-			case f.all:
+				return fmt.Errorf("--all prints the complete installation; omit %s", names[0])
+			case f.all, f.config != "" && len(names) == 0:
 				return f.printAll(cmd.Context(), out, cmd.ErrOrStderr(), cmd.InOrStdin())
 			case len(f.accounts) > 0:
-				return errors.New("--account needs --all")
+				return errors.New("--account needs --all or --config, and no FILE argument")
 			case len(names) == 0:
 				return fs.WalkDir(config.Manifests, ".", func(path string, d fs.DirEntry, err error) error {
 					if err == nil && !d.IsDir() {
@@ -58,16 +68,18 @@ the shortest sample. With --account also the Secrets with your accounts: pipe th
 					}
 					return err
 				})
+			case f.config != "":
+				remark(cmd.ErrOrStderr(), "warning: --config has no effect on a named manifest; omit %s to print an installation for your configuration", names[0])
 			}
 			return f.print(out, config.Manifests, names)
 		},
 	}
 	flags := cmd.Flags()
-	flags.StringVarP(&f.namespace, "namespace", "n", f.namespace, "where nodefence runs")
-	flags.BoolVar(&f.all, "all", false, "print everything that runs nodefence")
-	flags.StringVarP(&f.config, "config", "c", "", "with --all: the configuration; - is the standard input, and without it the shortest sample is taken")
-	flags.StringArrayVar(&f.accounts, "account", nil, "with --all: NAME=FILE, an account that becomes the Secret of that name, as YAML with username and password; may be repeated")
-	flags.StringVar(&f.image, "image", f.image, "with --all: the image")
+	flags.StringVarP(&f.namespace, "namespace", "n", f.namespace, "namespace in which nodefence runs")
+	flags.BoolVar(&f.all, "all", false, "print the complete installation")
+	flags.StringVarP(&f.config, "config", "c", "", "configuration to install, or - for standard input; implies --all (default: the minimal sample)")
+	flags.StringArrayVar(&f.accounts, "account", nil, "with --all: NAME=FILE, a YAML file with username and password that becomes the Secret NAME; can be repeated")
+	flags.StringVar(&f.image, "image", f.image, "with --all: container image of the controller")
 	return cmd
 }
 
@@ -84,7 +96,7 @@ func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
 	for _, name := range names {
 		body, err := fs.ReadFile(from, name)
 		if err != nil {
-			return fmt.Errorf("%s is no manifest of nodefence; without a name all are listed: %w", name, err)
+			return fmt.Errorf("unknown manifest %s; run nodefence manifests to list them: %w", name, err)
 		}
 		body = bytes.ReplaceAll(body, []byte(imageOf("")), []byte(f.image))
 		if _, err := fmt.Fprintf(out, "---\n%s", installation.In(body, f.namespace)); err != nil {
@@ -158,7 +170,7 @@ func (f manifestFlags) configuration(in io.Reader) ([]byte, *config.Configuratio
 	}
 	cfg, err := config.Parse(text, all.Registry())
 	if err != nil {
-		return nil, nil, fmt.Errorf("%s is refused:\n%w", path.Base(f.config), err)
+		return nil, nil, fmt.Errorf("%s is not valid:\n%w", path.Base(f.config), err)
 	}
 	return text, cfg, nil
 }

@@ -93,7 +93,7 @@ groups:
 		t.Error("the sample has the rights of another configuration")
 	}
 	for args, want := range map[string]string{
-		"--all --config " + path + " --account bmc=" + account:        "names no Secret nodefence/bmc",
+		"--all --config " + path + " --account bmc=" + account:        "does not refer to Secret nodefence/bmc",
 		"--all --config " + path + " --account new-bmcs":              "new-bmcs has no file",
 		"--all --config " + path + " --account new-bmcs=/nonexistent": "/nonexistent",
 		"--all --config " + path + " --account New=" + account:        "NAME=FILE",
@@ -102,5 +102,20 @@ groups:
 		if out, _, err := run(t, append([]string{"manifests"}, strings.Fields(args)...)...); err == nil || !strings.Contains(err.Error(), want) || out != "" {
 			t.Errorf("%s: %v, want %q", args, err, want)
 		}
+	}
+}
+
+func TestManifestsConfigImpliesAll(t *testing.T) {
+	path := file(t, "nodefence.yaml", observing)
+	want, _, err := run(t, "manifests", "--all", "--config", path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if out, _, err := run(t, "manifests", "--config", path); err != nil || out != want {
+		t.Errorf("%v\n%s", err, out)
+	}
+	want, _, _ = run(t, "manifests", "rbac/rbac.yaml")
+	if out, errs, err := run(t, "manifests", "rbac/rbac.yaml", "--config", path); err != nil || out != want || !strings.Contains(errs, "--config has no effect") {
+		t.Errorf("with a named manifest: %v\n%s", err, errs)
 	}
 }

@@ -67,7 +67,7 @@ func (f manifestFlags) readable(secrets []types.NamespacedName) string {
 // secrets makes Secrets of the accounts in files. They are for a program that reads them, and for no screen.
 func (f manifestFlags) secrets(ctx context.Context, out, errs io.Writer, wanted []types.NamespacedName) ([]any, error) {
 	if _, is := terminal(out); is && len(f.accounts) > 0 {
-		return nil, errors.New("--account: this would show the passwords here: add | kubectl apply -f -")
+		return nil, errors.New("--account: refusing to print passwords to a terminal; append | kubectl apply -f -")
 	}
 	given, err := givenAccounts(ctx, f.accounts, f.namespace, errs)
 	if err != nil {
@@ -76,7 +76,7 @@ func (f manifestFlags) secrets(ctx context.Context, out, errs io.Writer, wanted 
 	var secrets []any
 	for _, name := range slices.SortedFunc(maps.Keys(given.byName), func(a, b types.NamespacedName) int { return strings.Compare(a.Name, b.Name) }) {
 		if !slices.Contains(wanted, name) {
-			return nil, fmt.Errorf("--account: the configuration names no Secret %s", name)
+			return nil, fmt.Errorf("--account: the configuration does not refer to Secret %s", name)
 		}
 		data, err := given.Secret(ctx, name.Namespace, name.Name)
 		if err != nil {

@@ -9,7 +9,7 @@ import (
 // validNamespace refuses a name that Kubernetes would refuse, at each try, only once somebody is to lead.
 func validNamespace(name string) error {
 	if problems := validation.IsDNS1123Label(name); len(problems) > 0 {
-		return fmt.Errorf("--namespace: %.80q is no name of a namespace: it has 1 to 63 lower-case letters, digits and hyphens, and begins and ends with a letter or digit", name)
+		return fmt.Errorf("--namespace: %.80q is not a valid namespace name; use 1 to 63 lowercase letters, digits and hyphens, starting and ending with a letter or digit", name)
 	}
 	return nil
 }
@@ -17,7 +17,7 @@ func validNamespace(name string) error {
 // validNode does the same for the name of a Node, which may be empty.
 func validNode(name string) error {
 	if problems := validation.IsDNS1123Subdomain(name); name != "" && len(problems) > 0 {
-		return fmt.Errorf("--node: %.80q is no name of a Node, as kubectl get nodes shows them", name)
+		return fmt.Errorf("--node: %.80q is not a valid Node name; see kubectl get nodes", name)
 	}
 	return nil
 }

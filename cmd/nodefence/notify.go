@@ -48,42 +48,45 @@ func newNotifier(store *config.Store, cl *cluster, reg prometheus.Registerer, lo
 
 func newNotifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
-		Use:   "notify",
-		Short: "Try the channels by which people are told",
-		Args:  cobra.NoArgs,
-		RunE:  func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
+		Use:     "notify",
+		Short:   "Test the notification channels",
+		Example: `  nodefence notify test --config nodefence.yaml`,
+		Args:    cobra.NoArgs,
+		RunE:    func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	cmd.AddCommand(newNotifyTestCommand())
 	return cmd
 }
 
 func newNotifyTestCommand() *cobra.Command {
-	var file, kubeconfig string
+	var file string
+	var a access
 	var ring time.Duration
 	cmd := &cobra.Command{
 		Use:   "test [CHANNEL...]",
-		Short: "Send a test message by the channels of the configuration",
-		Long: `Sends one message that says that it is a test, by each channel named, or by all, and shows
-what was answered. A pager gets a real alert of the highest urgency, which is ended at once,
-or after the time of --ring: many phones ring only for what is open still after some seconds.
-Secrets are read as the controller reads them, with your own permissions.
+		Short: "Send a test message to the configured notification channels",
+		Long: `Send a message that is marked as a test to each named channel, or to all channels, and show the
+responses. Secrets are read in the same way as by the controller, but with your permissions.
 
-Exit status: 0 when every message was taken; 2 when one was not, or the configuration is
-not valid; 1 when the command itself failed.`,
+A pager receives a real alert with the highest urgency. The alert is resolved immediately, or
+after the duration of --ring. Many phones ring only if an alert stays open for a few seconds.
+
+Exit status: 0 if every message was accepted; 2 if one was not, or the configuration is not
+valid; 1 if the command itself failed.`,
 		Example: `  nodefence notify test --config nodefence.yaml
   nodefence notify test --config nodefence.yaml oncall --ring 1m`,
 		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, names []string) error {
-			return testChannels(cmd.Context(), file, kubeconfig, ring, names, cmd.OutOrStdout(), cmd.ErrOrStderr())
+			return testChannels(cmd.Context(), file, &a, ring, names, cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	cmd.Flags().StringVar(&file, "config", "/etc/nodefence/config.yaml", "configuration file")
-	cmd.Flags().StringVar(&kubeconfig, "kubeconfig", "", "kubeconfig file, for channels whose secrets are in the cluster (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
-	cmd.Flags().DurationVar(&ring, "ring", 0, "how long the alert of a pager stays open")
+	a.addCluster(cmd.Flags())
+	cmd.Flags().DurationVar(&ring, "ring", 0, "how long to keep a pager alert open (default: resolve it immediately)")
 	return cmd
 }
 
-func testChannels(ctx context.Context, file, kubeconfig string, ring time.Duration, names []string, out, errs io.Writer) error {
+func testChannels(ctx context.Context, file string, a *access, ring time.Duration, names []string, out, errs io.Writer) error {
 	cfg, err := loadForCheck(file, errs)
 	if err != nil {
 		return err
@@ -95,7 +98,7 @@ func testChannels(ctx context.Context, file, kubeconfig string, ring time.Durati
 	}
 	s := notify.Settings{Ring: ring}
 	if slices.ContainsFunc(channels, func(ch config.Channel) bool { return ch.From.Secret != nil }) {
-		cl, err := connect(ctx, kubeconfig)
+		cl, err := connectAs(ctx, a)
 		if err != nil {
 			return err
 		}
@@ -123,7 +126,7 @@ func testChannels(ctx context.Context, file, kubeconfig string, ring time.Durati
 // chosen gives the channels of these names, or all.
 func chosen(all []config.Channel, names []string) ([]config.Channel, error) {
 	if len(all) == 0 {
-		return nil, errors.New("the configuration has no notifications: docs/notifications.md says how people are told")
+		return nil, errors.New("the configuration has no notifications; see docs/notifications.md to add a channel")
 	}
 	if len(names) == 0 {
 		return all, nil
@@ -149,7 +152,7 @@ func chosen(all []config.Channel, names []string) ([]config.Channel, error) {
 func loadForCheck(file string, errs io.Writer) (*config.Configuration, error) {
 	cfg, err := config.Load(file, all.Registry())
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil, fmt.Errorf("there is no configuration %s (--config says where it is): %w", file, err)
+		return nil, fmt.Errorf("configuration %s does not exist (set the path with --config): %w", file, err)
 	}
 	var invalid *config.Error
 	if errors.As(err, &invalid) {
@@ -167,7 +170,7 @@ func doubtTemplates(cfg *config.Configuration, tell func(string)) {
 	for i := range cfg.Notifications {
 		ch := &cfg.Notifications[i]
 		if err := ch.Doubt(); err != nil {
-			tell(fmt.Sprintf("the template of the channel %s %v; people get the default message then", ch.Name, err))
+			tell(fmt.Sprintf("the template of channel %s %v; the default message is sent in that case", ch.Name, err))
 		}
 	}
 }
@@ -178,7 +181,7 @@ func checkChannels(ctx context.Context, cfg *config.Configuration, cl *cluster, 
 	for i := range cfg.Notifications {
 		if err := notify.Check(ctx, &cfg.Notifications[i], kube.SecretReader{Client: cl.api}); err != nil {
 			good = false
-			fmt.Fprintf(errs, "people could not be told: %v\n", err)
+			fmt.Fprintf(errs, "notifications would fail: %v\n", err)
 		}
 	}
 	return good

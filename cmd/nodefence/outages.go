@@ -21,7 +21,7 @@ func outages(ctx context.Context, leases typedcoordinationv1.LeasesGetter, names
 	named := fields.OneTermEqualSelector(metav1.ObjectNameField, kube.StormLease).String()
 	found, err := leases.Leases(namespace).List(ctx, metav1.ListOptions{FieldSelector: named})
 	if err != nil {
-		return nil, fmt.Errorf("read whether the channels work: %w", err)
+		return nil, fmt.Errorf("read the status of the notification channels: %w", err)
 	}
 	var all []message.Outage
 	for i := range found.Items {
@@ -38,7 +38,7 @@ func leasesForPages(cluster *rest.Config) (typedcoordinationv1.LeasesGetter, err
 	cfg.RateLimiter = nil
 	client, err := typedcoordinationv1.NewForConfig(cfg)
 	if err != nil {
-		return nil, fmt.Errorf("client for the pages: %w", err)
+		return nil, fmt.Errorf("create the client for the web pages: %w", err)
 	}
 	return client, nil
 }

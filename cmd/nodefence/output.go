@@ -28,23 +28,51 @@ type viewFlags struct {
 // exits is the end of the help of those commands.
 const exits = `
 
-Exit status: 0 when it was shown; 1 when the cluster could not be asked.`
+Exit status: 0 on success; 1 if the cluster could not be queried.`
 
 func (f *viewFlags) add(cmd *cobra.Command, forms ...string) {
 	f.access.add(cmd.Flags())
 	f.forms = forms
-	cmd.Flags().StringVarP(&f.output, "output", "o", forms[0], strings.Join(forms, ", "))
+	addOutput(cmd, &f.output, forms)
+}
+
+// addOutput registers --output. The first format is the default.
+func addOutput(cmd *cobra.Command, output *string, forms []string) {
+	cmd.Flags().StringVarP(output, "output", "o", forms[0], "output format: "+strings.Join(forms, ", "))
 	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
 // tables are the forms of a view that is a table for people.
 var tables = []string{"table", "json", "yaml"}
 
-func (f *viewFlags) validate() error {
-	if !slices.Contains(f.forms, f.output) {
-		return fmt.Errorf("--output: %q is none of %s", f.output, strings.Join(f.forms, ", "))
+// texts are the formats of a command whose default output is plain text.
+var texts = []string{"text", "json", "yaml"}
+
+func (f *viewFlags) validate() error { return validOutput(f.output, f.forms) }
+
+func validOutput(output string, forms []string) error {
+	if !slices.Contains(forms, output) {
+		return fmt.Errorf("--output: unknown format %q; use one of %s", output, strings.Join(forms, ", "))
 	}
 	return nil
+}
+
+// structured reports whether an output format is meant for programs.
+func structured(output string) bool { return output == "json" || output == "yaml" }
+
+// writeData writes data in a structured format.
+func writeData(out io.Writer, output string, data any) error {
+	if output == "yaml" {
+		text, err := yaml.Marshal(data)
+		if err == nil {
+			_, err = out.Write(text)
+		}
+		return err
+	}
+	enc := json.NewEncoder(out)
+	enc.SetIndent("", "  ")
+	enc.SetEscapeHTML(false) // remedies contain && and are meant to be copied
+	return enc.Encode(data)
 }
 
 // show writes a view in the form that was asked for.
@@ -62,7 +90,7 @@ func (f *viewFlags) show(out io.Writer, page inspect.Page, data any) error {
 	case "svg":
 		text = []byte(page.SVG())
 		if len(text) == 0 {
-			err = errors.New("there is nothing to draw: the case does not say when it began")
+			err = errors.New("cannot draw the timeline: the case has no start time")
 		}
 	default:
 		text = []byte(page.Text(styleOf(out)))

@@ -23,15 +23,16 @@ type ownerFlags struct {
 
 const ownersHelp = `
 
-With --namespace it tells of the workloads there, and of nothing else. Who may list pods there but
-has no rights in the cluster asks nodefence's page in place of the API server, with --server.`
+With --namespace, the output covers only the workloads in that namespace. If you can list pods
+in the namespace but have no cluster-wide access, use --server to query nodefence instead of the
+API server.`
 
 func (f *ownerFlags) add(cmd *cobra.Command, forms ...string) {
 	f.viewFlags.add(cmd, forms...)
 	fl := cmd.Flags()
-	fl.StringVarP(&f.namespace, "namespace", "n", "", "tell of the workloads of this namespace (with --server the default is that of the kubeconfig)")
-	fl.StringVar(&f.page.address, "server", "", "address of nodefence's page, which is asked in place of the API server, such as https://nodefence.example.com")
-	fl.StringVar(&f.page.caFile, "server-ca", "", "file with the CA of its certificate (default: those that the system trusts)")
+	fl.StringVarP(&f.namespace, "namespace", "n", "", "show only workloads in this namespace (default with --server: the namespace of the kubeconfig context)")
+	fl.StringVar(&f.page.address, "server", "", "URL of nodefence's web page, to query instead of the API server, such as https://nodefence.example.com")
+	fl.StringVar(&f.page.caFile, "server-ca", "", "CA file for the certificate of --server (default: the system's CAs)")
 }
 
 // forOwners tells whether the answer is to be for one namespace.
@@ -52,7 +53,7 @@ func (f *ownerFlags) outages(ctx context.Context, errs io.Writer) (inspect.Outag
 	if err := validNamespace(f.namespace); err != nil {
 		return inspect.Outages{}, err
 	}
-	defer waiting(errs, "asking about "+f.namespace)()
+	defer waiting(errs, "reading outages in "+f.namespace)()
 	ctx, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	if f.page.address != "" {
@@ -94,8 +95,8 @@ func (f *ownerFlags) readOutages(ctx context.Context) (inspect.Outages, error) {
 }
 
 // errNoRights is the cause when somebody without rights in the cluster looks at it.
-var errNoRights = errors.New("without rights in the cluster you can ask nodefence's page about a namespace in which you may list pods: " +
-	"nodefence status --namespace NAMESPACE --server https://ADDRESS. Those who run the cluster know the address")
+var errNoRights = errors.New("without cluster-wide access, you can query nodefence's web page about a namespace in which you can list pods: " +
+	"nodefence status --namespace NAMESPACE --server https://ADDRESS. Ask your cluster administrator for the address")
 
 // hintAtPage names the way that is left to who may not ask the API server.
 func hintAtPage(err error) error {

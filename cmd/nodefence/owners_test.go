@@ -134,7 +134,7 @@ func TestTokenIsForTheNamedAddress(t *testing.T) {
 		_, _, err := run(t, append([]string{"status", "--kubeconfig", kubeconfig, "--server"}, args...)...)
 		return err
 	}
-	if err := ask(leads.URL); err == nil || !strings.Contains(err.Error(), "leads elsewhere") || len(other.tokens()) > 0 {
+	if err := ask(leads.URL); err == nil || !strings.Contains(err.Error(), "sent a redirect") || len(other.tokens()) > 0 {
 		t.Errorf("%v; the other one was shown %v", err, other.tokens())
 	}
 	if err := ask(plain.URL); err != nil || len(plain.tokens()) != 1 || plain.tokens()[0] != "" {
@@ -144,7 +144,7 @@ func TestTokenIsForTheNamedAddress(t *testing.T) {
 		t.Errorf("%v; whose certificate is not trusted was shown %v", err, other.tokens())
 	}
 	for address, want := range map[string]string{
-		"http://nodefence.example": "would carry your token", "nodefence.example": "and not", "https://user:word@nodefence.example": "and not", "https://nodefence.example/?a=b": "and not", "ftp://127.0.0.1": "would carry",
+		"http://nodefence.example": "would send your token unencrypted", "nodefence.example": ", not ", "https://user:word@nodefence.example": ", not ", "https://nodefence.example/?a=b": ", not ", "ftp://127.0.0.1": "would send your token",
 	} {
 		if err := ask(address); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: %v", address, err)
@@ -199,11 +199,11 @@ func TestTokenOfAPlugin(t *testing.T) {
 func TestPageRefuses(t *testing.T) {
 	tries := 0
 	for want, answer := range map[string]http.HandlerFunc{
-		"does not know your token": func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) },
-		"you may not list pods":    func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
-		"without --page":           http.NotFound,
-		"something else answers":   func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") },
-		"it is about something else": func(w http.ResponseWriter, _ *http.Request) {
+		"your token was rejected":                func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) },
+		"you are not allowed to list pods":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
+		"without --page":                         http.NotFound,
+		"another service may be at that address": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") },
+		"for a different namespace": func(w http.ResponseWriter, _ *http.Request) {
 			w.Header().Set("Content-Type", "application/json")
 			fmt.Fprint(w, `{"namespace":"bank"}`)
 		},

@@ -30,18 +30,18 @@ const (
 type pageServer struct{ address, caFile string }
 
 // errAddress is the cause when an address cannot be asked.
-var errAddress = errors.New("--server is an address such as https://nodefence.example.com")
+var errAddress = errors.New("--server must be a URL such as https://nodefence.example.com")
 
 // parse gives the address, and tells whether it is a loopback address, to which kubectl port-forward leads.
 func (s pageServer) parse() (at *url.URL, local bool, err error) {
 	at, err = url.Parse(s.address)
 	if err != nil || at.Host == "" || at.User != nil || at.RawQuery != "" || at.Fragment != "" {
-		return nil, false, fmt.Errorf("%w, and not %q", errAddress, s.address)
+		return nil, false, fmt.Errorf("%w, not %q", errAddress, s.address)
 	}
 	host := at.Hostname()
 	local = host == "localhost" || net.ParseIP(host).IsLoopback()
 	if at.Scheme != "https" && (at.Scheme != "http" || !local) {
-		return nil, false, fmt.Errorf("%w: %s would carry your token where others can read it", errAddress, s.address)
+		return nil, false, fmt.Errorf("%w: %s would send your token unencrypted", errAddress, s.address)
 	}
 	return at, local, nil
 }
@@ -69,7 +69,7 @@ func withToken(a *access, transport http.RoundTripper) (http.RoundTripper, error
 		return nil, fmt.Errorf("find your token (use --kubeconfig): %w", err)
 	}
 	if own.BearerToken == "" && own.BearerTokenFile == "" && own.ExecProvider == nil && own.AuthProvider == nil {
-		return nil, errors.New("your kubeconfig has no token, and nodefence's page knows people by nothing else: name another one with --kubeconfig or --context")
+		return nil, errors.New("your kubeconfig has no token, and nodefence's web page accepts only tokens; select other credentials with --kubeconfig or --context")
 	}
 	own.Username = ""
 	own.Password = ""
@@ -79,7 +79,7 @@ func withToken(a *access, transport http.RoundTripper) (http.RoundTripper, error
 // outages asks the page what happened in a namespace.
 func (s pageServer) outages(ctx context.Context, a *access, namespace string) (o inspect.Outages, err error) {
 	if a.overrides.AuthInfo.Impersonate != "" || len(a.overrides.AuthInfo.ImpersonateGroups) > 0 {
-		return o, errors.New("--as and --as-group do not go with --server: it answers the owner of the token")
+		return o, errors.New("--as and --as-group cannot be used with --server, which always responds for the owner of the token")
 	}
 	at, local, err := s.parse()
 	if err != nil {
@@ -101,21 +101,21 @@ func (s pageServer) outages(ctx context.Context, a *access, namespace string) (o
 	}
 	answer, err := tries.Do(request)
 	if err != nil {
-		return o, fmt.Errorf("ask nodefence's page: %w", err)
+		return o, fmt.Errorf("query nodefence's web page: %w", err)
 	}
 	defer answer.Body.Close()
 	if answer.StatusCode != http.StatusOK {
-		return o, fmt.Errorf("ask nodefence's page at %s about namespace %s: %s", s.address, namespace, refusal(answer))
+		return o, fmt.Errorf("query nodefence's web page at %s about namespace %s: %s", s.address, namespace, refusal(answer))
 	}
 	if !strings.HasPrefix(answer.Header.Get("Content-Type"), "application/json") {
-		return o, fmt.Errorf("ask nodefence's page at %s: something else answers there", s.address)
+		return o, fmt.Errorf("query nodefence's web page at %s: the response is not JSON, so another service may be at that address", s.address)
 	}
 	err = json.NewDecoder(io.LimitReader(answer.Body, maxAnswer)).Decode(&o)
 	if err == nil && o.Namespace != namespace {
-		err = errors.New("it is about something else")
+		err = errors.New("the response is for a different namespace")
 	}
 	if err != nil {
-		return o, fmt.Errorf("read the answer of nodefence's page at %s about namespace %s: %w", s.address, namespace, err)
+		return o, fmt.Errorf("read the response of nodefence's web page at %s about namespace %s: %w", s.address, namespace, err)
 	}
 	return o, nil
 }
@@ -129,16 +129,16 @@ func busy(ctx context.Context, answer *http.Response, err error) (bool, error) {
 func refusal(answer *http.Response) string {
 	switch answer.StatusCode {
 	case http.StatusUnauthorized:
-		return "it does not know your token: is the kubeconfig that of this cluster?"
+		return "your token was rejected; check that the kubeconfig is for this cluster"
 	case http.StatusForbidden:
-		return "you may not list pods there"
+		return "you are not allowed to list pods in that namespace"
 	case http.StatusNotFound:
-		return "it has no such page: nodefence runs there without --page, or is an earlier version"
+		return "page not found; the controller runs without --page, or is an older version"
 	case http.StatusBadGateway, http.StatusServiceUnavailable:
-		return "it cannot ask the API server now; try again"
+		return "nodefence cannot reach the API server right now; try again"
 	}
 	if answer.StatusCode/100 == 3 {
-		return "it leads elsewhere, and your token goes only where you say: name the last address"
+		return "the server sent a redirect, which is not followed to protect your token; pass the final URL to --server"
 	}
-	return "it answers with status " + answer.Status
+	return "unexpected status " + answer.Status
 }

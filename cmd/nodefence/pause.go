@@ -23,8 +23,8 @@ type scopeFlags struct {
 }
 
 func (f *scopeFlags) add(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&f.group, "group", "", "the nodes of this group of the configuration")
-	cmd.Flags().BoolVar(&f.all, "all", false, "all nodes")
+	cmd.Flags().StringVar(&f.group, "group", "", "select all nodes in this configuration group")
+	cmd.Flags().BoolVar(&f.all, "all", false, "select all nodes")
 }
 
 func (f scopeFlags) spec(args []string) (v1alpha1.FencingRequestSpec, error) {
@@ -36,8 +36,11 @@ func (f scopeFlags) spec(args []string) (v1alpha1.FencingRequestSpec, error) {
 	if f.all {
 		given++
 	}
-	if given != 1 {
-		return s, errors.New("name one node, or a group with --group, or give --all")
+	if given == 0 {
+		return s, errors.New("missing argument NODE: specify a node, --group GROUP or --all")
+	}
+	if given > 1 {
+		return s, errors.New("specify only one of NODE, --group and --all")
 	}
 	if len(args) == 1 {
 		s.NodeName = args[0]
@@ -51,20 +54,28 @@ func newPauseCommand() *cobra.Command {
 	lasts := time.Duration(0)
 	cmd := &cobra.Command{
 		Use:   "pause [NODE] --for DURATION --reason REASON",
-		Short: "Leave a node, a group or all nodes alone for a while",
-		Long: `For maintenance: nodefence goes on watching, and neither taints nor powers off until
-the time is over or nodefence resume ends it. What it has already tainted is untainted as
-ever when the node is back.` + askStatus,
+		Short: "Pause fencing for a node, a group or all nodes",
+		Long: `Pause fencing for maintenance, or as an emergency stop. nodefence keeps monitoring the paused
+nodes, but does not taint them or power them off until the pause expires or you run nodefence
+resume. It still removes an existing taint when the node recovers.
+
+A pause does not stop an armed watchdog, which can still reset its machine.` + askStatus,
 		Example: `  nodefence pause node-3 --for 2h --reason "new memory"
-  nodefence pause --group workers --for 30m --reason "switch firmware"`,
-		Args: cobra.MaximumNArgs(1),
+  nodefence pause --group workers --for 30m --reason "switch firmware"
+
+  # Emergency stop for the whole cluster
+  nodefence pause --all --for 1d --reason "investigating a wrong power-off"`,
+		Args: optionalArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := scope.spec(args)
 			if err != nil {
 				return err
 			}
+			if !cmd.Flags().Changed("for") {
+				return usageError(cmd, "missing flag --for: specify how long to pause, such as --for 2h")
+			}
 			if lasts < time.Minute || lasts > 30*24*time.Hour {
-				return fmt.Errorf("--for: is %s, but must be between 1m and 720h", lasts)
+				return fmt.Errorf("--for: is %s, but must be between 1m and 30d", lasts)
 			}
 			spec.Reason, spec.Until = f.reason, &metav1.Time{Time: time.Now().Add(lasts).Truncate(time.Second)}
 			return pause(cmd.Context(), f, spec, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -73,7 +84,7 @@ ever when the node is back.` + askStatus,
 	f.add(cmd)
 	cmd.ValidArgsFunction = complete(&f.access, nodeNames)
 	scope.add(cmd)
-	cmd.Flags().DurationVar(&lasts, "for", 0, "how long, such as 30m or 2h; required")
+	cmd.Flags().DurationVar(&lasts, "for", 0, "how long to pause, from 1m to 30d, such as 30m, 2h or 7d (required)")
 	return cmd
 }
 
@@ -103,7 +114,7 @@ func (c *cluster) forgetPauses(ctx context.Context, errs io.Writer) {
 		}
 	}
 	if err != nil && !apierrors.IsForbidden(err) { // who may only make them leaves them
-		fmt.Fprintf(errs, "your pauses of the past were not deleted: %v\n", err)
+		fmt.Fprintf(errs, "warning: could not delete your expired pauses: %v\n", err)
 	}
 }
 
@@ -122,14 +133,15 @@ func newResumeCommand() *cobra.Command {
 	scope := scopeFlags{}
 	cmd := &cobra.Command{
 		Use:   "resume [NODE]",
-		Short: "End a pause before its time",
-		Long: `Ends the pauses that nodefence pause has made for exactly this node, this group, or all
-nodes. A node that is paused by an annotation stays so.
+		Short: "End a pause early",
+		Long: `End the pauses that nodefence pause created with exactly this scope: a node, a group or --all.
+A node that is paused by an annotation stays paused.
 
-Exit status: 0 when none of them is left; 2 when there was none; 1 when it failed.`,
+Exit status: 0 if the pauses were ended; 2 if there was no such pause; 1 if the command failed.`,
 		Example: `  nodefence resume node-3
-  nodefence resume --group workers`,
-		Args: cobra.MaximumNArgs(1),
+  nodefence resume --group workers
+  nodefence resume --all`,
+		Args: optionalArg,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			spec, err := scope.spec(args)
 			if err != nil {
@@ -163,10 +175,10 @@ func resume(ctx context.Context, a *access, spec v1alpha1.FencingRequestSpec, ou
 			return fmt.Errorf("delete fencing request %s: %w", r.Name, err)
 		}
 		ended++
-		fmt.Fprintf(out, "ended: the pause of %s by %s, %q\n", scopeOf(s), s.RequestedBy, s.Reason)
+		fmt.Fprintf(out, "ended the pause of %s by %s, %q\n", scopeOf(s), s.RequestedBy, s.Reason)
 	}
 	if ended == 0 {
-		fmt.Fprintf(out, "%s: no pause is in force\n", scopeOf(spec))
+		fmt.Fprintf(out, "%s: no active pause\n", scopeOf(spec))
 		return exitStatus(exitFindings)
 	}
 	return nil

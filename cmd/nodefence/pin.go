@@ -19,31 +19,30 @@ import (
 )
 
 type pinFlags struct {
-	config, kubeconfig, output string
-	timeout                    time.Duration
+	access
+	config, output string
+	timeout        time.Duration
 }
 
 // compareFirst is said whenever certificates are shown.
-const compareFirst = `This is what answers at these addresses now. nodefence cannot know whether it is the
-BMCs: compare each fingerprint with what the BMC's own console shows, and only then
-put it into the configuration.
+const compareFirst = `nodefence cannot verify that these addresses belong to your BMCs. Compare each fingerprint with
+the one on the BMC's own console before you add it to the configuration.
 `
 
 func newPinCommand() *cobra.Command {
 	f := pinFlags{}
 	cmd := &cobra.Command{
 		Use:   "pin ADDRESS... | pin --config FILE",
-		Short: "Show the certificates of BMCs, and the configuration that pins them",
-		Long: `Connects to each address with TLS, shows the certificate that the BMC presents, and
-prints the lines of the configuration that pin it. With --config it does so for the
-machines of all nodes that the configuration selects.
+		Short: "Show BMC certificates and the configuration that pins them",
+		Long: `Connect to each address with TLS, show the certificate that the BMC presents, and print the
+configuration lines that pin it. With --config, do this for the machines of all nodes that the
+configuration selects. No BMC credentials are read or sent.
 
-It shows what answers now, and trusts nothing: whether that is the BMC is for you to
-find out. Compare the fingerprint with what the BMC's own console shows. No credentials
-are read or sent.
+The command cannot verify that the certificate belongs to your BMC. Compare the fingerprint with
+the one on the BMC's own console before you use it.
 
-Exit status: 0 when every endpoint showed a certificate; 2 when one did not; 1 when the
-command itself failed.`,
+Exit status: 0 if every endpoint presented a certificate; 2 if one did not; 1 if the command
+itself failed.`,
 		Example: `  nodefence pin 10.0.0.11 bmc-2.example.com:8443
   nodefence pin --config nodefence.yaml -o json`,
 		Args: cobra.ArbitraryArgs,
@@ -52,21 +51,24 @@ command itself failed.`,
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.config, "config", "", "configuration file whose machines are looked at, instead of addresses")
-	fl.StringVar(&f.kubeconfig, "kubeconfig", "", "kubeconfig file (default: KUBECONFIG, ~/.kube/config, or the pod's service account)")
-	fl.StringVarP(&f.output, "output", "o", "text", "text or json")
-	fl.DurationVar(&f.timeout, "timeout", 10*time.Second, "how long one endpoint may take")
+	fl.StringVar(&f.config, "config", "", "query all machines in this configuration file instead of ADDRESS")
+	f.access.addCluster(fl)
+	addOutput(cmd, &f.output, texts)
+	fl.DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for each endpoint")
 	return cmd
 }
 
 func runPin(ctx context.Context, f pinFlags, addresses []string, out, errs io.Writer) error {
+	if err := validOutput(f.output, texts); err != nil {
+		return err
+	}
 	switch {
-	case f.output != "text" && f.output != "json":
-		return fmt.Errorf("--output: %q is neither text nor json", f.output)
-	case (f.config == "") == (len(addresses) == 0):
-		return errors.New("give addresses, or --config for the machines of a configuration")
+	case f.config == "" && len(addresses) == 0:
+		return errors.New("missing argument ADDRESS: specify BMC addresses, or --config for all machines in a configuration")
+	case f.config != "" && len(addresses) > 0:
+		return errors.New("specify either addresses or --config, not both")
 	case f.timeout <= 0:
-		return fmt.Errorf("--timeout: %s is no time to answer in", f.timeout)
+		return fmt.Errorf("--timeout: must be positive, but is %s", f.timeout)
 	}
 	var pins []pin
 	var err error
@@ -114,7 +116,7 @@ func configuredPins(ctx context.Context, f pinFlags, errs io.Writer) ([]pin, err
 	if err != nil {
 		return nil, fmt.Errorf("configuration %s: %w", f.config, err)
 	}
-	cl, err := connect(ctx, f.kubeconfig)
+	cl, err := connectAs(ctx, &f.access)
 	if err != nil {
 		return nil, err
 	}

@@ -51,7 +51,7 @@ groups:
 	}
 	asked := len(bmc.Requests())
 	out, errs, err := run(t, "pin", "--config", file(t, "c.yaml", text), "--kubeconfig", kubeconfig)
-	if err != nil || !strings.Contains(errs, "compare each fingerprint with what the BMC's own console shows") {
+	if err != nil || !strings.Contains(errs, "Compare each fingerprint with\nthe one on the BMC's own console") {
 		t.Fatalf("%v\n%s%s", err, out, errs)
 	}
 	if n := len(bmc.Requests()); n != asked {
@@ -70,7 +70,7 @@ groups:
 	for _, k := range []struct {
 		shows redfishbmc.Certificate
 		want  string
-	}{{redfishbmc.CertSelfSigned, "has this fingerprint"}, {redfishbmc.CertExpired, "has ANOTHER fingerprint"}} {
+	}{{redfishbmc.CertSelfSigned, "has this fingerprint"}, {redfishbmc.CertExpired, "has a DIFFERENT fingerprint"}} {
 		show(k.shows)
 		out, _, err := run(t, "pin", "--config", pinned, "--kubeconfig", kubeconfig)
 		if err != nil || !strings.Contains(out, k.want) || strings.Contains(out, "EXPIRED") != (k.shows == redfishbmc.CertExpired) {
@@ -109,7 +109,7 @@ func TestPinAddresses(t *testing.T) {
 			t.Errorf("%+v, want %q", p, want)
 		}
 	}
-	for _, args := range []string{"pin", "pin 127.0.0.1 --config x", "pin 127.0.0.1 --timeout 0s", "pin 127.0.0.1 -o yaml"} {
+	for _, args := range []string{"pin", "pin 127.0.0.1 --config x", "pin 127.0.0.1 --timeout 0s", "pin 127.0.0.1 -o xml"} {
 		if _, _, err := run(t, strings.Fields(args)...); status(err) != exitFailure {
 			t.Errorf("%s: %v", args, err)
 		}

@@ -6,7 +6,6 @@ import (
 	"crypto/ed25519"
 	"crypto/rsa"
 	"crypto/x509"
-	"encoding/json"
 	"fmt"
 	"io"
 	"strings"
@@ -119,13 +118,8 @@ func keyOf(c *x509.Certificate) string {
 }
 
 func printPins(out io.Writer, format string, pins []pin) error {
-	if format == "json" {
-		enc := json.NewEncoder(out)
-		enc.SetIndent("", "  ")
-		if pins == nil {
-			pins = []pin{}
-		}
-		return enc.Encode(pins)
+	if structured(format) {
+		return writeData(out, format, append([]pin{}, pins...))
 	}
 	now := time.Now()
 	for _, p := range pins {
@@ -142,14 +136,14 @@ func (p *pin) print(out io.Writer, now time.Time) {
 	}
 	for i, c := range p.Certificates {
 		if i > 0 {
-			fmt.Fprintln(out, "#   and with it:")
+			fmt.Fprintln(out, "#   also in the chain:")
 		}
 		fmt.Fprintf(out, "#   subject  %s\n#   issuer   %s\n#   names    %s\n#   valid    %s to %s%s\n#   key      %s\n#   SHA-256  %s\n",
 			dash(c.Subject), dash(c.Issuer), dash(strings.Join(c.Names, ", ")),
 			c.NotBefore.Format(time.RFC3339), c.NotAfter.Format(time.RFC3339), c.validity(now), c.Key, withColons(c.Fingerprint))
 	}
 	if p.Known != "" {
-		fmt.Fprintf(out, "#   The configuration has %s.\n", map[string]string{"same": "this fingerprint", "other": "ANOTHER fingerprint: find out why before you change it"}[p.Known])
+		fmt.Fprintf(out, "#   The configuration has %s.\n", map[string]string{"same": "this fingerprint", "other": "a DIFFERENT fingerprint. Find out why before you change it"}[p.Known])
 	}
 	fmt.Fprintln(out, "#")
 }
@@ -157,9 +151,9 @@ func (p *pin) print(out io.Writer, now time.Time) {
 func (c certificate) validity(now time.Time) string {
 	switch {
 	case now.After(c.NotAfter):
-		return ": EXPIRED (a pinned certificate counts all the same)"
+		return ": EXPIRED (still accepted if pinned)"
 	case now.Before(c.NotBefore):
-		return ": NOT YET VALID (a pinned certificate counts all the same)"
+		return ": NOT YET VALID (still accepted if pinned)"
 	}
 	return ""
 }
@@ -198,11 +192,11 @@ func printEntries(out io.Writer, pins []pin) error {
 		if err != nil {
 			return err
 		}
-		whose := "For the group of these nodes, with the Nodes' own names"
+		whose := "Add this to the group of these nodes, with the real Node names"
 		if o.group != "" {
-			whose = fmt.Sprintf("For the group %s and its provider %s", o.group, o.provider)
+			whose = fmt.Sprintf("Add this to group %s for provider %s", o.group, o.provider)
 		}
-		fmt.Fprintf(out, "# %s, once you have compared the fingerprints:\n%s", whose, body)
+		fmt.Fprintf(out, "# %s, after you verify the fingerprints:\n%s", whose, body)
 	}
 	return nil
 }

@@ -18,12 +18,5 @@ func nameAfter(root *cobra.Command, program string) {
 	}
 	const name = "kubectl nodefence"
 	root.Annotations = map[string]string{cobra.CommandDisplayNameAnnotation: name}
-	var rename func(*cobra.Command)
-	rename = func(c *cobra.Command) {
-		c.Example = strings.ReplaceAll(c.Example, "  nodefence ", "  "+name+" ")
-		for _, sub := range c.Commands() {
-			rename(sub)
-		}
-	}
-	rename(root)
+	eachCommand(root, func(c *cobra.Command) { c.Example = strings.ReplaceAll(c.Example, "  nodefence ", "  "+name+" ") })
 }

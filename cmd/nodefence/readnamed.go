@@ -31,7 +31,7 @@ func readBytes(name string, in io.Reader, limit int64) ([]byte, error) {
 	}
 	data, err := io.ReadAll(io.LimitReader(in, limit+1)) // who gets more than the limit refuses it
 	if err != nil {
-		return nil, fmt.Errorf("the standard input cannot be read: %w", err)
+		return nil, fmt.Errorf("read standard input: %w", err)
 	}
 	return data, nil
 }

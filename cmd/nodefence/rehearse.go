@@ -21,27 +21,35 @@ import (
 type rehearseFlags struct {
 	viewFlags
 	config, namespace string
+	accounts          []string
 	grace             time.Duration
 }
 
 func newRehearseCommand() *cobra.Command {
 	f := rehearseFlags{}
 	cmd := &cobra.Command{
-		Use: "rehearse NODE", Short: "Play the failure of a node that is well, and say what would follow", Args: cobra.ExactArgs(1),
-		Long: `Plays two failures of one node as far as that is harmless: its machine loses its power, and it
-hangs. What is known of the node is real, and so are the machine's answers: it is asked several
-times, as the controller does. Only the failure is made up, and nodefence's own rules decide what
-would follow, and when. What was real and what was assumed is said. In mode Observe it says what
-would be done in mode Confirm.
+		Use: "rehearse NODE", Short: "Simulate the failure of a healthy node and show what nodefence would do", Args: oneArg,
+		Long: `Simulate two failures of a healthy node, a power loss and a hang, and show what nodefence would do
+and when. Only the failure is simulated. The node's data is real, and the machine is queried
+several times, as the controller would query it. The output states what was observed and what was
+assumed. For a group in Observe mode, it shows what Confirm mode would do (taint automatically,
+never power off).
 
-Nothing is changed: no power command is sent, and nothing is written to the API server. It takes
-about as long as a proof: 10 s with the default settings. You need the rights of the controller's
-account to read, and the role nodefence-impact. With -o scenario it writes what it has
-played as a file for nodefence simulate, where settings can be tried.
+Nothing is changed: no power command is sent, and nothing is written to the API server. With the
+default settings, a rehearsal takes about 10 seconds, because it does not wait for the 30-second
+proof window. You need the controller's read permissions and the role nodefence-impact.
 
-Exit status: 0 when the workloads would be released after a loss of power and, in mode Fence,
-after a hang; 2 when something would hold them; 1 when the node could not be rehearsed.`,
+With -o scenario, it writes a scenario file, so that you can try other settings with nodefence
+simulate.
+
+Exit status: 0 if the workloads would fail over after a power loss and, in Fence mode, after a
+hang; 2 if the case would be held (blocked); 1 if the node could not be rehearsed.`,
 		Example: `  nodefence rehearse node-3 --config nodefence.yaml
+
+  # Before the Secret exists, read the account from a file
+  nodefence rehearse node-3 --config nodefence.yaml --account bmc=bmc.yaml
+
+  # Save the rehearsal as a scenario, and run it
   nodefence rehearse node-3 --config nodefence.yaml -o scenario > node-3.txt
   nodefence simulate node-3.txt`,
 		RunE: func(cmd *cobra.Command, args []string) error {
@@ -51,8 +59,9 @@ after a hang; 2 when something would hold them; 1 when the node could not be reh
 	}
 	f.add(cmd, slices.Concat(tables, []string{"scenario"})...)
 	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
-	cmd.Flags().StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "where nodefence runs")
-	cmd.Flags().DurationVar(&f.grace, "grace-period", 0, "kube-controller-manager's --node-monitor-grace-period (default: what it runs with, if that can be seen)")
+	cmd.Flags().StringVarP(&f.namespace, "namespace", "n", defaultNamespace(), "namespace in which nodefence runs")
+	cmd.Flags().StringArrayVar(&f.accounts, "account", nil, accountUsage)
+	cmd.Flags().DurationVar(&f.grace, "grace-period", 0, "kube-controller-manager's --node-monitor-grace-period (default: detected from the cluster, if possible)")
 	return cmd
 }
 
@@ -64,14 +73,18 @@ func (f *rehearseFlags) run(ctx context.Context, node string, out, errs io.Write
 		return err
 	}
 	if f.grace < 0 {
-		return fmt.Errorf("--grace-period: %s is less than nothing; give a time such as 50s", f.grace)
+		return fmt.Errorf("--grace-period: must not be negative, but is %s; use a duration such as 50s", f.grace)
+	}
+	given, err := givenAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return err
 	}
 	cfg, err := loadForCheck(f.config, errs)
 	if err != nil {
 		return err
 	}
 	defer cfg.Close()
-	r, err := f.rehearse(ctx, node, cfg, errs)
+	r, err := f.rehearse(ctx, node, cfg, given, errs)
 	if err != nil {
 		return err
 	}
@@ -90,8 +103,8 @@ func (f *rehearseFlags) run(ctx context.Context, node string, out, errs io.Write
 	return err
 }
 
-func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.Configuration, errs io.Writer) (*rehearsal.Rehearsal, error) {
-	defer waiting(errs, "asking the machine of "+node)()
+func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.Configuration, given accounts, errs io.Writer) (*rehearsal.Rehearsal, error) {
+	defer waiting(errs, "querying the machine of "+node)()
 	connecting, cancel := context.WithTimeout(ctx, lookWithin)
 	defer cancel()
 	cl, err := connectAs(connecting, &f.access)
@@ -104,7 +117,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 	}
 	stage := rehearsal.Stage{
 		Client: cl.api, Dynamic: cl.dynamic, Server: cl.server.GitVersion, GracePeriod: f.grace, Namespace: f.namespace,
-		Fleet: fleet.Configured{Store: config.NewStore(cfg), Secrets: kube.SecretReader{Client: cl.api}},
+		Fleet: fleet.Configured{Store: config.NewStore(cfg), Secrets: given.before(kube.SecretReader{Client: cl.api})},
 	}
 	seen, err := stage.Look(ctx, node)
 	if err != nil {
@@ -119,7 +132,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 	r.Warnings = append(r.Warnings, f.doubts(reading, cl, cfg)...)
 	s, err := kube.ReadSnapshot(reading, cl.api)
 	if apierrors.IsForbidden(err) {
-		fmt.Fprintf(errs, "warning: not known where the workloads could run (the role nodefence-impact has the rights): %v\n", err)
+		fmt.Fprintf(errs, "warning: cannot determine where the workloads could run (this needs the role nodefence-impact): %v\n", err)
 		return r, nil
 	}
 	if err != nil {
@@ -131,7 +144,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 // doubts say why nodefence, or Kubernetes, would not do what was played.
 func (f *rehearseFlags) doubts(ctx context.Context, cl *cluster, cfg *config.Configuration) (all []string) {
 	if leader := leaderFinding(ctx, cl, checkFlags{config: f.config, namespace: f.namespace}, time.Now()); leader.Status == installation.Weak {
-		all = append(all, fmt.Sprintf("Nothing of it would happen now: %s in the namespace %s. nodefence check --cluster says what is missing.", leader.Message, f.namespace))
+		all = append(all, fmt.Sprintf("None of this would happen now: in namespace %s, %s. Run nodefence check --cluster to see what is missing.", f.namespace, leader.Message))
 	}
 	if doubt := cl.doubtsTaint(ctx, cfg); doubt != "" {
 		all = append(all, doubt)

@@ -5,7 +5,10 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"path"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -121,6 +124,10 @@ func (h *theatre) answer(r *http.Request) (int, any) {
 	switch at := r.URL.Path; at {
 	case "/api/v1/nodes":
 		return http.StatusOK, corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}, Items: h.nodes}
+	case "/api/v1/nodes/node-1":
+		n := h.nodes[0]
+		n.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
+		return http.StatusOK, n
 	case leases, leases + "/node-1", leases + "/node-2":
 		if !h.silent {
 			h.renewed = h.renewed.Add(10 * time.Second)
@@ -273,7 +280,7 @@ func TestRehearseForPeople(t *testing.T) {
 	if err != nil || errs != "" {
 		t.Fatalf("%v\n%s", err, errs)
 	}
-	for _, want := range []string{"1:15 (min:s) after a power loss", "would do in Confirm mode", "0:50   the node is marked NotReady", "shop/db-0", "renewed every 10 s", "3 of 3 readings succeeded", "Nothing was changed", "Nothing of it would happen now: no controller leads in the namespace nodefence", "StatefulSet shop/db"} {
+	for _, want := range []string{"1:15 (min:s) after a power loss", "would do in Confirm mode", "0:50   the node is marked NotReady", "shop/db-0", "renewed every 10 s", "3 of 3 readings succeeded", "Nothing was changed", "None of this would happen now: in namespace nodefence, no controller is the leader", "StatefulSet shop/db"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
@@ -329,7 +336,7 @@ func TestNotRehearsed(t *testing.T) {
 		"not Ready":     {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
 		"silent":        {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
 		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", dead)) }, "node node-1 has recovered, but its last case is still open"},
-		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "accepts 1 arg(s)"},
+		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -346,5 +353,26 @@ func TestNotRehearsed(t *testing.T) {
 	out, _, err := h.rehearse(t, "node-1")
 	if status(err) != exitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
 		t.Errorf("of a paused node: %v\n%s", err, out)
+	}
+}
+
+// TestAccountInsteadOfASecret checks that rehearse and capture work before the Secret exists.
+func TestAccountInsteadOfASecret(t *testing.T) {
+	h := newTheatre(t, "Confirm")
+	text, err := os.ReadFile(h.config)
+	if err != nil {
+		t.Fatal(err)
+	}
+	source := regexp.MustCompile(`credentials: \{file: (.*)\}`)
+	account := "bmc=" + string(source.FindSubmatch(text)[1])
+	config := file(t, "secret.yaml", source.ReplaceAllString(string(text), "credentials: {secret: {namespace: fence, name: bmc}}"))
+	for _, command := range [][]string{{"rehearse"}, {"capture", "--file", filepath.Join(t.TempDir(), "capture.json")}} {
+		args := slices.Concat(command, []string{"node-1", "--config", config, "--kubeconfig", h.kubeconfig, "-n", "fence"})
+		if _, _, err := run(t, args...); err == nil {
+			t.Errorf("%s succeeds without the Secret", command[0])
+		}
+		if out, errs, err := run(t, append(args, "--account", account)...); err != nil {
+			t.Errorf("%s: %v\n%s%s", command[0], err, out, errs)
+		}
 	}
 }

@@ -29,23 +29,23 @@ type replayFlags struct {
 func newReplayCommand() *cobra.Command {
 	f := replayFlags{}
 	cmd := &cobra.Command{
-		Use: "replay [CASE|FILE]", Short: "Make a case's decisions again and show which are others now", Args: cobra.MaximumNArgs(1),
-		Long: `Runs what a case's decisions were made from, policy and observations, through the
-decision core of this program again, and shows where the outcome is another one, and by which
-rule of docs/safety.md. Each is made from the case as it was then. With --config it does so
-under the policy that another configuration has for the case's group: what would that have done?
+		Use: "replay [CASE|FILE]", Short: "Replay a case's recorded decisions and show which would now differ", Args: optionalArg,
+		Long: `Run a case's recorded policy and observations through this version's decision logic. The output
+shows each decision that differs, and the rule in docs/safety.md that is responsible. Each
+decision starts from the case as it was at that time. With --config, the replay uses the policy
+that this configuration sets for the case's group.
 
-Without a case it does so for all that are kept, and shows where each would first have gone
-another way: look at that before you change a policy, or upgrade.
+Without an argument, the command replays all retained cases and shows the first difference in
+each. Run it before you change a policy or upgrade nodefence.
 
-The case is read from the cluster, or from a file that kubectl get fencingcase -o yaml has
-written (its name ends in .yaml or .json; - is the standard input).
+The case is read from the cluster, or from a file written by kubectl get fencingcase -o yaml. The
+file name must end in .yaml, .yml or .json. Use - for standard input.
 
-With --save it writes the decisions as a scenario file, which nodefence simulate --verify
-plays: a decision in the field becomes a test (docs/scenarios.md).
+With --save, the decisions are written to a scenario file. Run it with nodefence simulate --verify
+to turn a real decision into a test (see docs/scenarios.md).
 
-Exit status: 0 when all decisions are the same; 2 when one is not; 1 when the case could
-not be read, or nothing of it is recorded.`,
+Exit status: 0 if all decisions are the same; 2 if one differs; 1 if the case could not be read
+or has no recorded decisions.`,
 		Example: `  nodefence replay node-3-c9808f3396
   nodefence replay node-3-c9808f3396 --config new.yaml
   nodefence replay --config new.yaml
@@ -64,9 +64,9 @@ not be read, or nothing of it is recorded.`,
 	}
 	f.add(cmd, tables...)
 	fl := cmd.Flags()
-	fl.StringVar(&f.config, "config", "", "a configuration file whose policy is to decide")
-	fl.StringVar(&f.save, "save", "", "write the decisions as a scenario file")
-	fl.IntVar(&f.decision, "decision", 0, "only the decision of this number (default: all)")
+	fl.StringVar(&f.config, "config", "", "replay with the policy in this configuration file")
+	fl.StringVar(&f.save, "save", "", "save the decisions to this scenario file, which must not exist yet")
+	fl.IntVar(&f.decision, "decision", 0, "replay only the decision with this number (default: all)")
 	return cmd
 }
 
@@ -83,9 +83,9 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 	case err != nil:
 		return fmt.Errorf("case %s: %w", fc.Name, err)
 	case len(decisions) == 0:
-		return fmt.Errorf("case %s has no journal: an earlier version wrote it, or only a summary is kept", fc.Name)
+		return fmt.Errorf("case %s has no journal; an older version wrote it, or only its summary is retained", fc.Name)
 	case f.decision < 0 || f.decision > len(decisions):
-		return fmt.Errorf("--decision: is %d, but the case has %d", f.decision, len(decisions))
+		return fmt.Errorf("--decision: is %d, but the case has %d decisions", f.decision, len(decisions))
 	}
 	p, err := f.policies()
 	if err != nil {
@@ -120,7 +120,7 @@ func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs 
 		}
 		fc, err := kube.NewCaseClient(cl.dynamic).Get(ctx, name)
 		if err != nil {
-			return nil, fmt.Errorf("read case %s (nodefence history and nodefence status list them): %w", name, err)
+			return nil, fmt.Errorf("read case %s (to list cases, run nodefence status or nodefence history): %w", name, err)
 		}
 		return fc, nil
 	}
@@ -133,7 +133,7 @@ func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs 
 		return nil, fmt.Errorf("%s: %w", name, err)
 	}
 	if fc.Kind != "FencingCase" {
-		return nil, fmt.Errorf("%s: is a %q, but must be one FencingCase: kubectl get fencingcase NAME -o yaml", name, fc.Kind)
+		return nil, fmt.Errorf("%s: has kind %q, but must be one FencingCase; export it with kubectl get fencingcase NAME -o yaml", name, fc.Kind)
 	}
 	return fc, nil
 }

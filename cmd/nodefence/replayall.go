@@ -52,7 +52,7 @@ func (p policies) decide(decisions []journal.Decision) error {
 // runAll makes the decisions of all cases again that are kept.
 func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	if f.save != "" || f.decision != 0 {
-		return errors.New("--save and --decision are for one case: name it")
+		return errors.New("missing argument CASE: --save and --decision apply to a single case")
 	}
 	if err := f.validate(); err != nil {
 		return err

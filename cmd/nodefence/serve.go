@@ -23,12 +23,12 @@ type serveFlags struct {
 
 func (f *serveFlags) add(cmd *cobra.Command) {
 	fl := cmd.Flags()
-	fl.StringVar(&f.listen, "listen", "127.0.0.1:9469", "address of /metrics, /healthz and /readyz; empty for none. On any but a loopback address it speaks HTTPS, and /metrics needs a token that the API server permits to get it")
-	fl.StringVar(&f.certFile, "tls-cert", "", "file with the certificate for --listen, read again when it changes (default: one of its own, where HTTPS is spoken)")
-	fl.StringVar(&f.keyFile, "tls-key", "", "file with the key of --tls-cert")
-	fl.BoolVar(&f.anonymousMetrics, "anonymous-metrics", false, "answer /metrics without a token on any address")
-	fl.BoolVar(&f.page, "page", false, "also serve pages for people at /fleet: the fleet, the open cases and the latest decisions. They can only be read: on a loopback address by everybody, elsewhere with a token that the API server permits to get /fleet. /namespaces/NAME is for who may list the pods there")
-	fl.StringVar(&f.profiles, "pprof", "", "loopback address of Go's profiles of this process, such as 127.0.0.1:9470; empty for none")
+	fl.StringVar(&f.listen, "listen", "127.0.0.1:9469", "address for /metrics, /healthz and /readyz, or empty to disable them; a non-loopback address uses HTTPS, and requires a token that is authorized to get /metrics")
+	fl.StringVar(&f.certFile, "tls-cert", "", "certificate file for --listen, reloaded when it changes (default: a self-signed certificate, if HTTPS is used)")
+	fl.StringVar(&f.keyFile, "tls-key", "", "private key file for --tls-cert")
+	fl.BoolVar(&f.anonymousMetrics, "anonymous-metrics", false, "serve /metrics without a token on any address")
+	fl.BoolVar(&f.page, "page", false, "serve read-only web pages at /fleet, with the nodes, open cases and latest decisions; a non-loopback address requires a token that is authorized to get /fleet, or to list pods in NAME for /namespaces/NAME")
+	fl.StringVar(&f.profiles, "pprof", "", "loopback address for Go pprof profiles, such as 127.0.0.1:9470 (default: disabled)")
 }
 
 // withFleet adds the pages for people to the others, where they are asked for.

@@ -98,7 +98,7 @@ func (c *cluster) lookAtSilent(ctx context.Context, which meantNodes) (lookedAt,
 		found.silent = append(found.silent, silentAs(n, fc))
 	}
 	if len(unseen) > 0 {
-		found.left["There is no Node of that name."] = slices.Collect(maps.Keys(unseen))
+		found.left["No Node has this name."] = slices.Collect(maps.Keys(unseen))
 	}
 	slices.SortFunc(found.silent, func(a, b silentNode) int { return cmp.Compare(a.name, b.name) })
 	return found, nil
@@ -124,17 +124,17 @@ func whyNot(n *corev1.Node, fc *v1alpha1.FencingCase, leases map[string]*coordin
 		return "The node is Ready."
 	}
 	if fc == nil || fc.Spec.NodeUID != string(n.UID) {
-		return "The node has no open case: nodefence has only now seen it, or does not look after it."
+		return "The node has no open case. nodefence has only just noticed it, or does not manage it."
 	}
 	tainted := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == kube.OutOfServiceTaint })
 	l := leases[n.Name]
 	switch s := fc.Status.State; {
 	case tainted, s != fencing.Suspected.String() && s != fencing.PoweringOffMachine.String() && s != fencing.Distrusted.String():
-		return "The node is tainted already, or about to be."
+		return "The node is already tainted, or is about to be."
 	case leasesRead && (l == nil || l.Spec.RenewTime == nil):
 		return sentence(fencing.ReasonLeaseMissing)
 	case fc.Status.Early, leasesRead && !l.Spec.RenewTime.Equal(fc.Status.LeaseRenewedAt):
-		return "The kubelet speaks, or has spoken since the case was opened."
+		return "The kubelet is sending heartbeats, or has sent one since the case was opened."
 	}
 	if v := fc.Status.Verdict; v != nil && saysNotOff(v) {
 		return sentence(fencing.Reason(v.Reason))
@@ -176,21 +176,21 @@ func sentence(r fencing.Reason) string {
 func (l lookedAt) page() inspect.Page {
 	var page inspect.Page
 	if len(l.silent) > 0 {
-		p := inspect.Part{Title: "Silent", Head: []string{"node", "since (UTC)", "its machine"}}
+		p := inspect.Part{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
 		for _, s := range l.silent {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{s.name, s.since, s.says}})
 		}
 		page = append(page, p)
 	}
 	if len(l.left) > 0 {
-		p := inspect.Part{Title: fmt.Sprintf("Left out (%d)", l.leftOut()), Head: []string{"why", "nodes"}}
+		p := inspect.Part{Title: fmt.Sprintf("Skipped (%d)", l.leftOut()), Head: []string{"why", "nodes"}}
 		for _, why := range slices.Sorted(maps.Keys(l.left)) {
 			p.Rows = append(p.Rows, inspect.Row{Cells: []string{why, someOf(l.left[why])}})
 		}
 		page = append(page, p)
 	}
 	if l.blind {
-		page = append(page, inspect.Part{Text: []string{"You may not list Leases, so kubelets that speak again are not seen here. nodefence sees them, and refuses."}})
+		page = append(page, inspect.Part{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
 	}
 	return page
 }

@@ -17,23 +17,21 @@ func newSimulateCommand() *cobra.Command {
 	seed := uint64(0)
 	cmd := &cobra.Command{
 		Use:   "simulate [FILE ...]",
-		Short: "Play scenario files through the decision core",
-		Long: `Plays stories of a node and its machine in virtual time and prints each with the
-transcript of what nodefence decides. It needs no cluster and touches nothing.
-Without a file, or with -, it reads the standard input. docs/scenarios.md has the
-commands.
+		Short: "Run scenario files through the decision logic",
+		Long: `Run scenarios for a node and its machine in virtual time, and print each with a transcript of
+nodefence's decisions. The command needs no cluster and changes nothing. Without a file, or with
+-, it reads standard input. See docs/scenarios.md for the scenario commands.
 
-With --seed it draws a story in which much goes wrong, plays it, and holds it against
-the truth about the machine. What it prints is a scenario file: keep it, change it, play
-it again.
+With --seed, it generates a random scenario with many faults, runs it, and checks the decisions
+against the simulated machine's real state. The output is a scenario file that you can save,
+edit and run again.
 
-Exit status: 0 when all were played; 2 when, with --verify, one went another way
-than its file says, or a drawn one went against the truth; 1 when a file could not be
-read or has an error.`,
+Exit status: 0 if all scenarios ran; 2 if a result differs from its file (with --verify), or a
+generated scenario failed the check; 1 if a file could not be read or contains an error.`,
 		Args: cobra.ArbitraryArgs,
-		Example: `  nodefence simulate story.txt
+		Example: `  nodefence simulate scenario.txt
   printf 'machine loses-power\nrun 2m\n----\n' | nodefence simulate
-  nodefence simulate --seed 7 > story.txt`,
+  nodefence simulate --seed 7 > scenario.txt`,
 		RunE: func(cmd *cobra.Command, files []string) error {
 			if cmd.Flags().Changed("seed") {
 				return drawn(seed, files, cmd.OutOrStdout(), cmd.ErrOrStderr())
@@ -52,7 +50,7 @@ read or has an error.`,
 					return fmt.Errorf("%s: %w", name, err)
 				}
 				if verify && !ok {
-					fmt.Fprintf(cmd.ErrOrStderr(), "%s went another way than it says\n", name)
+					fmt.Fprintf(cmd.ErrOrStderr(), "%s: the result differs from the transcript in the file\n", name)
 					same = false
 				}
 			}
@@ -62,25 +60,25 @@ read or has an error.`,
 			return nil
 		},
 	}
-	cmd.Flags().BoolVar(&verify, "verify", false, "fail when a story goes another way than its file says")
-	cmd.Flags().Uint64Var(&seed, "seed", 0, "draw a story from this seed instead of reading files")
+	cmd.Flags().BoolVar(&verify, "verify", false, "fail if a result differs from the transcript in the file")
+	cmd.Flags().Uint64Var(&seed, "seed", 0, "generate a random scenario from this seed instead of reading files")
 	return cmd
 }
 
 // drawn plays the story of a seed.
 func drawn(seed uint64, files []string, out, errs io.Writer) error {
 	if len(files) > 0 {
-		return errors.New("--seed draws a story of its own: give no files")
+		return errors.New("--seed generates its own scenario and cannot be used with files")
 	}
 	file, wrong, err := scenario.Play(seed)
 	if err != nil {
-		return fmt.Errorf("the story of seed %d: %w", seed, err)
+		return fmt.Errorf("scenario for seed %d: %w", seed, err)
 	}
 	if _, err := io.WriteString(out, file); err != nil {
 		return err
 	}
 	for _, w := range wrong {
-		fmt.Fprintf(errs, "against the truth: %s\n", w)
+		fmt.Fprintf(errs, "violation: %s\n", w)
 	}
 	if len(wrong) > 0 {
 		return exitStatus(exitFindings)

@@ -20,7 +20,7 @@ func TestSimulate(t *testing.T) {
 		t.Errorf("what was written is not read again: %v\n%s", err, again)
 	}
 	other := strings.Replace(out, "Tainted", "Closed", 1)
-	if _, errs, err := run(t, "simulate", "--verify", file(t, "other.txt", other)); status(err) != exitFindings || !strings.Contains(errs, "another way") {
+	if _, errs, err := run(t, "simulate", "--verify", file(t, "other.txt", other)); status(err) != exitFindings || !strings.Contains(errs, "differs from the transcript") {
 		t.Errorf("another transcript: %v %s", err, errs)
 	}
 	if _, _, err := run(t, "simulate", file(t, "other.txt", other)); err != nil {

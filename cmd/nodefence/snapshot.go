@@ -106,7 +106,7 @@ func (c *cluster) readOutages(ctx context.Context) (all []message.Outage, blind 
 	all, err := outages(ctx, c.api.coordination, "")
 	switch {
 	case apierrors.IsForbidden(err):
-		return nil, "you may not list the Lease " + kube.StormLease + "; config/rbac/viewer.yaml has the permission"
+		return nil, "you are not allowed to list the Lease " + kube.StormLease + "; config/rbac/viewer.yaml grants this permission"
 	case err != nil:
 		return nil, err.Error()
 	}
@@ -116,7 +116,7 @@ func (c *cluster) readOutages(ctx context.Context) (all []message.Outage, blind 
 // notInstalled says what a cluster lacks that does not know nodefence's resources.
 func notInstalled(err error) error {
 	if apierrors.IsNotFound(err) {
-		return fmt.Errorf("nodefence is not installed in this cluster (nodefence manifests has its resources): %w", err)
+		return fmt.Errorf("nodefence is not installed in this cluster (nodefence manifests --all prints the installation): %w", err)
 	}
 	return err
 }

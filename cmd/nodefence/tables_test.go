@@ -29,7 +29,7 @@ func TestTablesFit(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	table, commands, _ := strings.Cut(cluster.String(), "\nWhat mends it:\n")
+	table, commands, _ := strings.Cut(cluster.String(), "\nHow to fix:\n")
 	if commands != "  "+remedy+"\n" {
 		t.Errorf("the remedy cannot be copied: %q", commands)
 	}

@@ -23,7 +23,7 @@ func TestCheckSeesTheTaintGate(t *testing.T) {
 		}))
 		defer server.Close()
 		_, errs, _ := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfigFor(t, server.URL))
-		if strings.Contains(errs, "the feature gate NodeOutOfServiceVolumeDetach off") != warns {
+		if strings.Contains(errs, "the feature gate NodeOutOfServiceVolumeDetach disabled") != warns {
 			t.Errorf("the metric is %d: %s", value, errs)
 		}
 	}

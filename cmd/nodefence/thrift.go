@@ -68,6 +68,6 @@ func giveBack(log *zap.Logger) {
 	debug.FreeOSMemory()
 	err := dropProgramPages()
 	if err != nil {
-		log.Debug("the pages of the program stay resident", zap.Error(err))
+		log.Debug("cannot free the memory pages of the executable", zap.Error(err))
 	}
 }

@@ -34,7 +34,7 @@ func openTraces(ctx context.Context, endpoint string, log *zap.Logger) (t *traci
 		return nil, nil, fmt.Errorf("--traces %s: %w", endpoint, err)
 	}
 	log = controller.Repeated(log)
-	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("traces are lost", zap.Error(err)) }))
+	otel.SetErrorHandler(otel.ErrorHandlerFunc(func(err error) { log.Warn("cannot export traces", zap.Error(err)) }))
 	t = tracing.New(sdktrace.NewBatchSpanProcessor(exporter), thisBuild().Version)
 	return t, func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), lastSpans)

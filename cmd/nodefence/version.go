@@ -1,7 +1,6 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"io"
 	"runtime"
@@ -55,21 +54,21 @@ func newVersionCommand() *cobra.Command {
 	output := "text"
 	cmd := &cobra.Command{
 		Use:   "version",
-		Short: "Print the version, and what it was built from",
-		Args:  cobra.NoArgs,
+		Short: "Print the version and build information",
+		Example: `  nodefence version
+  nodefence version -o json`,
+		Args: noArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			switch output {
-			case "text":
-				return printBuild(cmd.OutOrStdout(), thisBuild())
-			case "json":
-				e := json.NewEncoder(cmd.OutOrStdout())
-				e.SetIndent("", "  ")
-				return e.Encode(thisBuild())
+			if err := validOutput(output, texts); err != nil {
+				return err
 			}
-			return fmt.Errorf("--output: %q is neither text nor json", output)
+			if structured(output) {
+				return writeData(cmd.OutOrStdout(), output, thisBuild())
+			}
+			return printBuild(cmd.OutOrStdout(), thisBuild())
 		},
 	}
-	cmd.Flags().StringVarP(&output, "output", "o", output, "text or json")
+	addOutput(cmd, &output, texts)
 	return cmd
 }
 
@@ -82,7 +81,7 @@ func printBuild(out io.Writer, b metrics.Build) error {
 		from += " of " + at.UTC().Format("2006-01-02 15:04 MST")
 	}
 	if b.Modified {
-		from += ", with changes that were not committed"
+		from += ", with uncommitted changes"
 	}
 	_, err := fmt.Fprintf(out, "nodefence %s %s %s\nbuilt from %s\n", b.Version, b.GoVersion, b.Platform, from)
 	return err

@@ -43,7 +43,7 @@ func TestBuildFrom(t *testing.T) {
 		want                  string
 	}{
 		"go install of a version": {"", "", "", &debug.BuildInfo{Main: debug.Module{Version: "v1.2.3"}}, "v1.2.3 GO PLATFORM\nbuilt from an unknown commit\n"},
-		"go build in the tree":    {"", "", "", recorded, "v1.2.3 GO PLATFORM\nbuilt from commit abc of 2026-12-01 10:20 UTC, with changes that were not committed\n"},
+		"go build in the tree":    {"", "", "", recorded, "v1.2.3 GO PLATFORM\nbuilt from commit abc of 2026-12-01 10:20 UTC, with uncommitted changes\n"},
 		"a release":               {"v2.0.0", "def", "2026-12-02T12:00:00+02:00", recorded, "v2.0.0 GO PLATFORM\nbuilt from commit def of 2026-12-02 10:00 UTC\n"},
 		"a release of a tarball":  {"v2.0.0", "", "", &debug.BuildInfo{}, "v2.0.0 GO PLATFORM\nbuilt from an unknown commit\n"},
 		"nothing is known":        {"", "", "", &debug.BuildInfo{Main: debug.Module{Version: "(devel)"}}, "dev GO PLATFORM\nbuilt from an unknown commit\n"},

@@ -9,7 +9,6 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/nodefence/nodefence/controller/inspect"
-	"github.com/nodefence/nodefence/controller/kube"
 )
 
 // lookWithin bounds what a command that looks waits for: the API server may be what is ill.
@@ -29,7 +28,7 @@ func (f *viewFlags) look(ctx context.Context, errs io.Writer, read func(*cluster
 	}
 	s, err := read(cl, ctx)
 	for _, why := range s.unreadable {
-		fmt.Fprintf(errs, "warning: left out, because it cannot be read: %v\n", why)
+		fmt.Fprintf(errs, "warning: skipped an unreadable object: %v\n", why)
 	}
 	return s.view(time.Now()), hintAtPage(err)
 }
@@ -38,10 +37,15 @@ func newStatusCommand() *cobra.Command {
 	f := ownerFlags{}
 	watch := false
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show the fleet, open cases and what comes next", Args: cobra.NoArgs,
-		Long: `Shows how many nodes of each group are Ready and could be fenced, which cases are open,
-why they are held and what to do, which machines could not be fenced if they failed now,
-which nodes are left alone, and which notifications do not arrive.` + ownersHelp + exits,
+		Use: "status", Short: "Show the nodes, open cases and next steps", Args: noArgs,
+		Long: `Show the state of fencing in the cluster:
+
+  - a warning, first, if no controller is running
+  - how many nodes in each group are Ready and could be fenced
+  - the open cases, why any of them is held (blocked), and what to do
+  - the machines that could not be fenced if they failed now
+  - the paused nodes
+  - the notification channels that are failing` + ownersHelp + exits,
 		Example: `  nodefence status
   nodefence status --watch
   nodefence status -o json
@@ -50,23 +54,11 @@ which nodes are left alone, and which notifications do not arrive.` + ownersHelp
 			if watch {
 				return watchStatus(cmd.Context(), &f.viewFlags, cmd.OutOrStdout())
 			}
-			if f.forOwners() {
-				o, err := f.outages(cmd.Context(), cmd.ErrOrStderr())
-				if err != nil {
-					return err
-				}
-				return f.show(cmd.OutOrStdout(), o.StatusPage(), o)
-			}
-			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).readPresent)
-			if err != nil {
-				return err
-			}
-			s := c.Status()
-			return f.show(cmd.OutOrStdout(), s.Page(c.Now), s)
+			return f.status(cmd.Context(), cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
 	}
 	f.add(cmd, tables...)
-	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "show it again whenever something changes, until it is stopped")
+	cmd.Flags().BoolVarP(&watch, "watch", "w", false, "update the output on every change, until interrupted")
 	cmd.MarkFlagsMutuallyExclusive("watch", "namespace")
 	cmd.MarkFlagsMutuallyExclusive("watch", "server")
 	return cmd
@@ -75,10 +67,10 @@ which nodes are left alone, and which notifications do not arrive.` + ownersHelp
 func newExplainCommand() *cobra.Command {
 	f := viewFlags{}
 	cmd := &cobra.Command{
-		Use: "explain NODE", Short: "Say why a node was fenced, or why not", Args: cobra.ExactArgs(1),
-		Long: `Says why a node was fenced or not: what each rule of safety said when that was decided,
-and by what evidence (docs/safety.md has the rules). What happened is drawn above that. Of a
-node that is well it says what would happen if it failed now.` + exits,
+		Use: "explain NODE", Short: "Explain why a node was or was not fenced", Args: oneArg,
+		Long: `Explain why a node was or was not fenced. The output shows a timeline, followed by the result of
+each safety rule at the time of the decision and the evidence for it (see docs/safety.md). For a
+healthy node, it shows what would happen if the node failed now.` + exits,
 		Example: `  nodefence explain node-3`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			c, err := f.look(cmd.Context(), cmd.ErrOrStderr(), (*cluster).read)
@@ -103,15 +95,15 @@ func newHistoryCommand() *cobra.Command {
 	workload := ""
 	since := time.Duration(0)
 	cmd := &cobra.Command{
-		Use: "history", Short: "List closed cases, the newest first", Args: cobra.NoArgs,
-		Long: `Lists the closed cases that are kept, as records in the configuration has it: what was
-done about which node, and how long it took.` + ownersHelp + exits,
-		Example: `  nodefence history --since 168h
+		Use: "history", Short: "List closed cases, newest first", Args: noArgs,
+		Long: `List the closed cases: what nodefence did about each node, and how long it took. The records
+section of the configuration sets how long cases are retained.` + ownersHelp + exits,
+		Example: `  nodefence history --since 7d
   nodefence history --node node-3 -o yaml
   nodefence history -n shop --workload statefulset/db`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if since < 0 {
-				return fmt.Errorf("--since: %s lies in the future; give a time such as 24h", since)
+				return fmt.Errorf("--since: %s is negative; use a duration such as 24h or 7d", since)
 			}
 			if f.forOwners() || workload != "" {
 				o, err := f.outages(cmd.Context(), cmd.ErrOrStderr())
@@ -138,10 +130,10 @@ done about which node, and how long it took.` + ownersHelp + exits,
 	}
 	f.add(cmd, tables...)
 	fl := cmd.Flags()
-	fl.StringVar(&filter.Node, "node", "", "only cases of this node")
-	fl.StringVar(&filter.Group, "group", "", "only cases of this group of the configuration")
-	fl.DurationVar(&since, "since", 0, "only cases that were closed within this time, such as 24h")
-	fl.StringVar(&workload, "workload", "", "only outages of this workload of the namespace, such as statefulset/db")
+	fl.StringVar(&filter.Node, "node", "", "show only cases of this node")
+	fl.StringVar(&filter.Group, "group", "", "show only cases of this configuration group")
+	fl.DurationVar(&since, "since", 0, "show only cases closed within this duration, such as 24h or 7d")
+	fl.StringVar(&workload, "workload", "", "show only outages of this workload in the namespace, such as statefulset/db")
 	cmd.MarkFlagsMutuallyExclusive("group", "namespace")
 	cmd.MarkFlagsMutuallyExclusive("group", "server")
 	cmd.MarkFlagsMutuallyExclusive("group", "workload")
@@ -152,46 +144,24 @@ done about which node, and how long it took.` + ownersHelp + exits,
 func newReportCommand() *cobra.Command {
 	f := ownerFlags{}
 	cmd := &cobra.Command{
-		Use: "report CASE", Short: "Write everything about a case, for a post-mortem", Args: cobra.ExactArgs(1),
-		Long: `Draws the case on one axis of time and writes what happened and when, how long each workload was
-down and where the time went, what the machine said, who did what, and the configuration that was
-in force. Pods, addresses and persons are named in it: look before you publish it.
+		Use: "report CASE|NODE", Short: "Write a post-mortem report for a case", Args: oneArg,
+		Long: `Write a report for a case, or for the latest case of a node. It contains a timeline, each
+workload's downtime and what contributed to it, the machine's readings, who did what, and the
+configuration that was in effect. The report names pods, addresses and users, so review it before
+you publish it.
 
-In the document the picture is made of letters, which are shown wherever one is pasted; with
-"-o svg" it is a file of its own.` + ownersHelp + exits,
-		Example: `  nodefence report node-3-c9808f3396 > post-mortem.md
-  nodefence report node-3-c9808f3396 -o svg > picture.svg
-  nodefence report node-3-c9808f3396 -o table`,
+In the Markdown report, the timeline is drawn as text, so you can paste it anywhere. With -o svg,
+the command writes only the timeline, as an image.` + ownersHelp + exits,
+		Example: `  # Report on the latest case of a node
+  nodefence report node-3 > post-mortem.md
+
+  # Report on a specific case
+  nodefence report node-3-c9808f3396 -o table
+  nodefence report node-3-c9808f3396 -o svg > timeline.svg`,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if f.forOwners() {
-				o, err := f.outages(cmd.Context(), cmd.ErrOrStderr())
-				if err != nil {
-					return err
-				}
-				o = o.Only(inspect.OutageFilter{Case: args[0]})
-				if len(o.Down)+len(o.Over) == 0 {
-					return fmt.Errorf("no workload in %s was hit by a case %s (nodefence history --namespace %s lists those that were)", o.Namespace, args[0], o.Namespace)
-				}
-				return f.show(cmd.OutOrStdout(), o.ReportPage(), o)
-			}
-			if err := f.validate(); err != nil {
-				return err
-			}
-			defer waiting(cmd.ErrOrStderr(), "reading the case")()
-			ctx, cancel := context.WithTimeout(cmd.Context(), lookWithin)
-			defer cancel()
-			cl, err := connectAs(ctx, &f.access)
-			if err != nil {
-				return err
-			}
-			fc, err := kube.NewCaseClient(cl.dynamic).Get(ctx, args[0])
-			if err != nil {
-				return hintAtPage(fmt.Errorf("read case %s (nodefence history and nodefence status list them): %w", args[0], err))
-			}
-			r := inspect.ReportOf(fc)
-			return f.show(cmd.OutOrStdout(), r.Page().Illustrated(inspect.Picture(fc, time.Now())), r)
+			return f.report(cmd.Context(), args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
 		},
-		ValidArgsFunction: complete(&f.access, caseNames),
+		ValidArgsFunction: complete(&f.access, caseAndNodeNames),
 	}
 	f.add(cmd, "markdown", "table", "json", "yaml", "svg")
 	return cmd

@@ -133,7 +133,7 @@ func TestViewsFail(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
 	bare, _ := nightServer(t, false)
 	for args, want := range map[string]string{
-		"status -o xml --kubeconfig " + kubeconfig:                              "none of table, json, yaml",
+		"status -o xml --kubeconfig " + kubeconfig:                              "one of table, json, yaml",
 		"explain node-33 --kubeconfig " + kubeconfig:                            "there is no node",
 		"status --kubeconfig " + bare:                                           "nodefence manifests",
 		"report nothing --kubeconfig " + kubeconfig:                             "nodefence history",

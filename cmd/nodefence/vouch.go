@@ -43,7 +43,7 @@ func (n tally) String() string {
 	for _, p := range []struct {
 		n    int
 		what string
-	}{{n.refused, "refused"}, {n.unanswered, "not answered"}, {n.unasked, "not asked"}} {
+	}{{n.refused, "refused"}, {n.unanswered, "pending"}, {n.unasked, "not submitted"}} {
 		if p.n > 0 {
 			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.what))
 		}
@@ -58,10 +58,10 @@ func (c *cluster) vouch(ctx context.Context, f confirmFlags, nodes []silentNode,
 	defer cancel()
 	self, err := c.whoAmI(asking)
 	if err != nil {
-		return nil, fmt.Errorf("ask the API server who you are: %w", err)
+		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
 	}
-	fmt.Fprintf(errs, "asking as %s; waiting for nodefence ...\n", self)
-	defer waiting(errs, "making the requests")()
+	fmt.Fprintf(errs, "submitting requests as %s; waiting for nodefence ...\n", self)
+	defer waiting(errs, "submitting the requests")()
 	words := make([]word, len(nodes))
 	slots := make(chan struct{}, requestsAtOnce)
 	var wg sync.WaitGroup
@@ -97,7 +97,7 @@ func (c *cluster) vouch(ctx context.Context, f confirmFlags, nodes []silentNode,
 func unclear(err error) error {
 	switch apierrors.ReasonForError(err) {
 	case metav1.StatusReasonUnknown, metav1.StatusReasonTimeout:
-		return fmt.Errorf("%w; should it have been made all the same, kubectl get fencingrequests shows it", err)
+		return fmt.Errorf("%w; the request may still have been created, so check with kubectl get fencingrequests", err)
 	}
 	return err
 }
@@ -111,7 +111,7 @@ func (c *cluster) awaitAnswers(ctx context.Context, words []word, timeout time.D
 		}
 		n.unasked++
 		if w.err != nil { // without one the person has stopped it, and knows
-			fmt.Fprintf(out, "%s: not asked: %v\n", w.node, w.err)
+			fmt.Fprintf(out, "%s: not submitted: %v\n", w.node, w.err)
 		}
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)
@@ -135,11 +135,11 @@ func (c *cluster) awaitAnswers(ctx context.Context, words []word, timeout time.D
 	}
 	for _, w := range words {
 		if w.request != "" && !w.answered {
-			fmt.Fprintf(out, "%s: not answered: the request %s stays, and may be granted for 15 minutes\n", w.node, w.request)
+			fmt.Fprintf(out, "%s: no response: request %s is still pending, and can be granted for 15 minutes\n", w.node, w.request)
 		}
 	}
 	if last != nil {
-		fmt.Fprintf(out, "the answers could not be read: %v\n", last)
+		fmt.Fprintf(out, "cannot read the responses: %v\n", last)
 	}
 	return n
 }

@@ -47,6 +47,7 @@ func watchStatus(ctx context.Context, f *viewFlags, out io.Writer) error {
 	if err != nil {
 		return err
 	}
+	controller := readController(ctx, cl.api.coordination)
 	_, drawn := terminal(out)
 	tick := time.NewTicker(redraw)
 	defer tick.Stop()
@@ -57,9 +58,10 @@ func watchStatus(ctx context.Context, f *viewFlags, out io.Writer) error {
 		case <-changed:
 			await(ctx, settle)
 		case <-tick.C:
-			before := last.outages
+			before, was := last.outages, controller
+			controller = readController(ctx, cl.api.coordination)
 			last.outages, last.blind = cl.readOutages(ctx)
-			if !drawn && slices.EqualFunc(before, last.outages, sameOutage) {
+			if !drawn && controller == was && slices.EqualFunc(before, last.outages, sameOutage) {
 				continue
 			}
 		}
@@ -67,7 +69,6 @@ func watchStatus(ctx context.Context, f *viewFlags, out io.Writer) error {
 		seen.outages = last.outages
 		seen.blind = last.blind
 		c := seen.view(time.Now())
-		s := c.Status()
 		switch {
 		case drawn && f.output == "table":
 			_, _ = io.WriteString(out, clearScreen)
@@ -76,7 +77,7 @@ func watchStatus(ctx context.Context, f *viewFlags, out io.Writer) error {
 		case f.output == "yaml":
 			_, _ = io.WriteString(out, "---\n")
 		}
-		if err := f.show(out, s.Page(c.Now), s); err != nil {
+		if err := f.showStatus(out, c, controller); err != nil {
 			return err
 		}
 	}
@@ -101,7 +102,7 @@ func (c *cluster) follow(ctx context.Context, changed chan<- struct{}) (func() s
 	machines := informerOf(ctx, c, v1alpha1.FencingMachines, "", changed)
 	requests := informerOf(ctx, c, v1alpha1.FencingRequests, "", changed)
 	if !cache.WaitForCacheSync(ctx.Done(), nodes.HasSynced, cases.HasSynced, machines.HasSynced, requests.HasSynced) {
-		return nil, errors.New("stopped before the cluster was read")
+		return nil, errors.New("interrupted before the cluster was read")
 	}
 	return func() snapshot {
 		return snapshot{nodes: stored[corev1.Node](nodes), cases: stored[v1alpha1.FencingCase](cases), machines: stored[v1alpha1.FencingMachine](machines), requests: stored[v1alpha1.FencingRequest](requests)}

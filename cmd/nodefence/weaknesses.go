@@ -30,8 +30,8 @@ func (r *checkResult) findWeaknesses(ctx context.Context, p fencing.Policy, w fl
 	if _, access := providers.Survey(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
 		r.Weaknesses = append(r.Weaknesses, providers.Weakness{
 			Name:    "MoreThanNeeded",
-			Message: fmt.Sprintf("the account may power the machine off, which nodefence never does here (mode %s): whoever gets hold of the account may, too", p.Mode),
-			Remedy:  "give nodefence an account that may only read; mode Fence needs more",
+			Message: fmt.Sprintf("the account can power off the machine, which nodefence does not need here (mode %s); anyone who obtains the credentials could do so", p.Mode),
+			Remedy:  "give nodefence a read-only account; only Fence mode needs more permissions",
 		})
 	}
 }
@@ -48,7 +48,7 @@ func printWeaknesses(out io.Writer, results []checkResult) {
 			nodes[w] = append(nodes[w], r.Node)
 		}
 		if r.Unaudited != "" && r.Reachable {
-			remark(out, "warning: %s: not all weaknesses could be looked for: %s", r.Node, r.Unaudited)
+			remark(out, "warning: %s: the security audit is incomplete: %s", r.Node, r.Unaudited)
 		}
 	}
 	for _, w := range order {

@@ -20,10 +20,10 @@ func (c *cluster) whoAmI(ctx context.Context) (string, error) {
 	}
 	var review authenticationv1.SelfSubjectReview
 	if err := json.Unmarshal(body, &review); err != nil {
-		return "", fmt.Errorf("its answer is no review: %w", err)
+		return "", fmt.Errorf("the response is not a SelfSubjectReview: %w", err)
 	}
 	if review.Status.UserInfo.Username == "" {
-		return "", fmt.Errorf("its answer has no name")
+		return "", fmt.Errorf("the response has no user name")
 	}
 	return review.Status.UserInfo.Username, nil
 }
