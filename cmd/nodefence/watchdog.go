@@ -21,7 +21,9 @@ import (
 )
 
 func newWatchdogCommand() *cobra.Command {
-	cmd := &cobra.Command{Use: "watchdog", Short: "Have machines' own watchdogs prove that they have ended", Args: cobra.NoArgs,
+	cmd := &cobra.Command{Use: "watchdog", Short: "Install, test and inspect the watchdog agents", Args: cobra.NoArgs,
+		Example: `  nodefence watchdog manifests | kubectl apply -f -
+  nodefence watchdog status`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(newAgentManifestsCommand(), newWatchdogStatusCommand(), newWatchdogTestCommand())
 	return cmd
@@ -30,15 +32,16 @@ func newWatchdogCommand() *cobra.Command {
 func newAgentManifestsCommand() *cobra.Command {
 	image := imageOf(thisBuild().Version)
 	cmd := &cobra.Command{
-		Use: "manifests", Short: "Print what runs the agent on every node", Args: cobra.NoArgs,
-		Long:    `Prints the agent's DaemonSet and its rights, for kubectl apply. It arms no watchdog that was not tested.`,
+		Use: "manifests", Short: "Print the manifests that run the watchdog agent on every node", Args: noArgs,
+		Long: `Print the agent's DaemonSet and permissions for kubectl apply. The agent arms a watchdog only
+after the machine has passed nodefence watchdog test.`,
 		Example: `  nodefence watchdog manifests | kubectl apply -f -`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := io.WriteString(cmd.OutOrStdout(), strings.ReplaceAll(config.Agent, imageOf(""), image))
 			return err
 		},
 	}
-	cmd.Flags().StringVar(&image, "image", image, "the image")
+	cmd.Flags().StringVar(&image, "image", image, "container image of the agent")
 	return cmd
 }
 
@@ -47,21 +50,24 @@ func newWatchdogTestCommand() *cobra.Command {
 	var t trial.Trial
 	var timeout time.Duration
 	cmd := &cobra.Command{
-		Use: "test NODE", Short: "Reset a node's machine by its watchdog, and measure that", Args: cobra.ExactArgs(1),
-		Long: `Cordons the node, and has its agent let the watchdog fire: THE MACHINE IS RESET, without a shutdown.
-When it is back, the agent arms the watchdog, and the cordon goes. The result holds for this
-machine until its kernel, its firmware or the agent's settings change.
+		Use: "test NODE", Short: "Reset a node's machine with its watchdog, and measure the reset time", Args: oneArg,
+		Long: `THIS COMMAND RESETS THE MACHINE, without a clean shutdown.
 
-It is refused while pods with volumes run there, and while the control plane cannot do without
-the machine. You need the rights of kubectl drain, to list volume attachments, and to get and
-patch Leases.
+It cordons the node and makes the node's agent let the watchdog expire. When the machine is back,
+the agent arms the watchdog and the node is uncordoned. The result is valid for this machine
+until its kernel, its firmware or the agent's settings change.
 
-Exit status: 0 when the machine is covered; 2 when the test was refused or has failed; 1 when
-its outcome is not known.`,
-		Example: `  nodefence watchdog test node-3 --drain`,
+The test is refused if pods with volumes are running on the node, or if the control plane cannot
+tolerate the loss of the machine. You need the permissions for kubectl drain, and permission to
+list VolumeAttachments and to get and patch Leases.
+
+Exit status: 0 if the watchdog now covers the machine; 2 if the test was refused or failed; 1 if
+the outcome is unknown.`,
+		Example: `  # Evict the pods from node-3, then reset its machine
+  nodefence watchdog test node-3 --drain`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if timeout <= 0 {
-				return fmt.Errorf("--timeout: %s is no time; give one such as 30m", timeout)
+				return fmt.Errorf("--timeout: must be positive, but is %s; use a duration such as 30m", timeout)
 			}
 			ctx, cancel := context.WithTimeout(cmd.Context(), timeout)
 			defer cancel()
@@ -85,7 +91,7 @@ its outcome is not known.`,
 	}
 	a.add(cmd.Flags())
 	cmd.Flags().BoolVar(&t.Drain, "drain", false, "evict the node's pods first")
-	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Minute, "how long to wait for the drain and the machine's start")
+	cmd.Flags().DurationVar(&timeout, "timeout", 30*time.Minute, "how long to wait for the drain and for the machine to boot")
 	return cmd
 }
 
@@ -136,8 +142,9 @@ func statusOfAgents(leases []coordinationv1.Lease, now time.Time) []agentStatus 
 func newWatchdogStatusCommand() *cobra.Command {
 	var f viewFlags
 	cmd := &cobra.Command{
-		Use: "status", Short: "Show which watchdogs are armed, and why the others are not", Args: cobra.NoArgs,
-		Long:    `Shows what each node's agent says. You need the right to list Leases in nodefence-watchdog.` + exits,
+		Use: "status", Short: "Show which watchdogs are armed, and why the others are not", Args: noArgs,
+		Long: `Show the status that each node's watchdog agent reports. You need permission to list Leases in
+the namespace nodefence-watchdog.` + exits,
 		Example: `  nodefence watchdog status`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if err := f.validate(); err != nil {
@@ -163,9 +170,9 @@ func newWatchdogStatusCommand() *cobra.Command {
 
 func agentsPage(all []agentStatus) inspect.Page {
 	if len(all) == 0 {
-		return inspect.Page{{Text: []string{"No agent has run: nodefence watchdog manifests | kubectl apply -f -"}}}
+		return inspect.Page{{Text: []string{"No watchdog agent has run yet. To install the agents, run: nodefence watchdog manifests | kubectl apply -f -"}}}
 	}
-	table := inspect.Part{Head: []string{"node", "armed", "bound", "peers", "what stands in the way"}}
+	table := inspect.Part{Head: []string{"node", "armed", "bound", "peers", "problem"}}
 	for i := range all {
 		a := &all[i]
 		bound := ""
