@@ -55,7 +55,7 @@ func TestCheckFileOnly(t *testing.T) {
 		if status(err) != exitFindings || out != "" {
 			t.Errorf("bad file: %v, %q", err, out)
 		}
-		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: does not belong into this file", `groups[2].mode: "fence" is no mode`, `did you mean "Fence"?`} {
+		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: does not belong into this file", `groups[2].mode: "fence" is not a valid mode`, `did you mean "Fence"?`} {
 			if !strings.Contains(errs, want) {
 				t.Errorf("bad file: no %q in\n%s", want, errs)
 			}

@@ -67,8 +67,8 @@ func TestConfirmRack(t *testing.T) {
 		t.Errorf("answers:\n%s", out)
 	}
 	for _, want := range []string{
-		`dead-1 +2026-01-01 12:0\d:\d\d +The machine's provider cannot be reached\.`,
-		`Skipped \(5\)`, `Ready\. +well-1`, `already tainted, or is about to be\. +tainted-1`, `powered on, though its node is silent\. +on-1`,
+		`dead-1 +2026-01-01 12:0\d:\d\d +The machine's provider is unreachable\.`,
+		`Skipped \(5\)`, `Ready\. +well-1`, `already tainted, or is about to be\. +tainted-1`, `unresponsive, but its machine is powered on\. +on-1`,
 		`The kubelet is sending heartbeats, or has sent one since the case was opened\. +speaks-1`, `no open case\. .*\n? *.* +new-1`,
 	} {
 		if !matches(want, errs) {

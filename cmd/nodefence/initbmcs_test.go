@@ -26,7 +26,7 @@ func TestInitBadBMCs(t *testing.T) {
 		"page":      {redfishbmc.HTMLBody, "instead of JSON"},
 		"endless":   {redfishbmc.EndlessBody, "more than"},
 		"redirects": {redfishbmc.Redirect(307, elsewhere.URL()), "redirect"},
-		"lies":      {redfishbmc.WrongMachine(), "another machine answers: UUID is"},
+		"lies":      {redfishbmc.WrongMachine(), "a different machine responds: UUID is"},
 		"unnamed":   {redfishbmc.UUIDZero, "no identifier that can be compared"},
 	} {
 		b := r.redfish(r.node(name))

@@ -30,7 +30,7 @@ notifications:
 - {name: oncall, kind: Webhook, url: "http://127.0.0.1:1", cluster: prod, template: "`+template+`"}
 `)
 		_, errs, err := run(t, "check", "--file-only", "--config", cfg)
-		if err != nil || strings.Contains(errs, "warning: the template of channel oncall fails for a notice of the kind Held") != warned {
+		if err != nil || strings.Contains(errs, "warning: the template of channel oncall fails for a notification of kind Held") != warned {
 			t.Errorf("%s: %v %s", template, err, errs)
 		}
 	}

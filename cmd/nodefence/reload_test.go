@@ -52,7 +52,7 @@ func TestReload(t *testing.T) {
 		}
 	}
 	replace(t, path, first+"  mode: sometimes\n  password: "+canary+"\n")
-	if e := next("Warning ConfigurationRefused"); !strings.Contains(e, `groups[2].mode: "sometimes" is no mode`) {
+	if e := next("Warning ConfigurationRefused"); !strings.Contains(e, `groups[2].mode: "sometimes" is not a valid mode`) {
 		t.Errorf("the event does not say what is wrong: %s", e)
 	}
 	if r.store.Load() != cfg {

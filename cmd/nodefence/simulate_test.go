@@ -39,7 +39,7 @@ func TestSimulate(t *testing.T) {
 // TestSimulateSeed: what is drawn can be kept and played again.
 func TestSimulateSeed(t *testing.T) {
 	story, errs, err := run(t, "simulate", "--seed", "7")
-	if err != nil || errs != "" || !strings.HasPrefix(story, "# Drawn from seed 7.") {
+	if err != nil || errs != "" || !strings.HasPrefix(story, "# Generated from seed 7.") {
 		t.Fatalf("%v %s\n%s", err, errs, story)
 	}
 	if other, _, _ := run(t, "simulate", "--seed", "8"); other == story {
