@@ -54,7 +54,7 @@ func TestProvidersPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drivers := "| driver | for | knows the machine by | can | least privilege to read | to power off |\n|---|---|---|---|---|---|\n"
+	drivers := "| driver | for | identifies the machine by | can | least privilege to read | to power off |\n|---|---|---|---|---|---|\n"
 	about := all.About()
 	for _, name := range slices.Sorted(maps.Keys(about)) {
 		a := about[name]

@@ -187,7 +187,7 @@ func TestThrottledSubscriptionIsLeftInPeace(t *testing.T) {
 		}
 		return c.Name == "Get"
 	})
-	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || r.Failure.RetryAfter != 17*time.Second {
+	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 17*time.Second {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)

@@ -271,7 +271,11 @@ func TestRests(t *testing.T) {
 	for status, want := range map[int]fencing.FailureKind{http.StatusUnauthorized: fencing.Unauthorized, http.StatusTooManyRequests: fencing.Busy} {
 		p := newPrism(t)
 		p.Intercept(answers(status, ""))
-		wait := p.reads(t, want).Failure.RetryAfter
+		failure := p.reads(t, want).Failure
+		if failure.Throttled != (want == fencing.Busy) {
+			t.Errorf("HTTP %d: Throttled is %t", status, failure.Throttled)
+		}
+		wait := failure.RetryAfter
 		p.Intercept(nil)
 		p.later.Store(int64(-time.Hour)) // however slow this computer is
 		p.reads(t, want)

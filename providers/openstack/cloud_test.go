@@ -94,6 +94,9 @@ func TestWhatStandsInTheWay(t *testing.T) {
 			if r.Power != fencing.Unknown || r.Failure.Kind != x.kind || !strings.Contains(r.Failure.Message, x.words) {
 				t.Errorf("%s, %s: %s; want %s with %q", r.Power, r.Failure.Kind, r.Failure.Message, x.kind, x.words)
 			}
+			if r.Failure.Throttled != (name == "throttled") {
+				t.Errorf("Throttled is %t", r.Failure.Throttled)
+			}
 		})
 	}
 }

@@ -64,7 +64,7 @@ var pieces = []string{
 	"CustomResourceDefinition fencingcases.nodefence.io", "ValidatingAdmissionPolicy nodefence-nodes", "permission for nodes",
 	"permission for leases.coordination.k8s.io", "permission for secrets bmc-account in hardware",
 	"Secret bmc-account in hardware", "ClusterRole nodefence-viewer", "ClusterRole nodefence-operator",
-	"PrometheusRule nodefence in nodefence", "ServiceMonitor nodefence in nodefence", "leader's Lease nodefence in nodefence",
+	"PrometheusRule nodefence in nodefence", "ServiceMonitor nodefence in nodefence", "leader Lease nodefence in nodefence",
 }
 
 type finding struct{ Status, What, Message, Remedy string }

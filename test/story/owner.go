@@ -53,10 +53,10 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if _, err := o.client.CoreV1().Nodes().Get(ctx, n.Name, metav1.GetOptions{}); !apierrors.IsForbidden(err) {
 		return wrong("the owner may read Nodes: %v", err)
 	}
-	if err := o.isRefused(ctx, "without rights in the cluster", "status"); err != nil {
+	if err := o.isRefused(ctx, "without cluster-wide access", "status"); err != nil {
 		return err
 	}
-	if err := o.isRefused(ctx, "you may not list pods there", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
+	if err := o.isRefused(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
 		return err
 	}
 	if err := o.reads(ctx, "None.", "status"); err != nil {
