@@ -13,7 +13,7 @@ import (
 
 // TestResetOnlyForAFailover varies one condition at a time of a node that reaches its peers but cannot renew.
 func TestResetOnlyForAFailover(t *testing.T) {
-	cutOff := func(w *world, m *machine) { m.noAPI = true }
+	cutOff := func(_ *world, m *machine) { m.noAPI = true }
 	// fails makes the requests of the node's agent fail, and stops its kubelet.
 	fails := func(o outcome) func(*world, *machine) {
 		return func(w *world, m *machine) {
