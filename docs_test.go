@@ -132,3 +132,33 @@ func TestReadmeListsTheManual(t *testing.T) {
 		}
 	}
 }
+
+// TestIndexListsEveryPage checks that docs/README.md links to every page of docs/ and of the manual.
+func TestIndexListsEveryPage(t *testing.T) {
+	all := pages(t)
+	for name := range all {
+		dir := filepath.Dir(name)
+		// operations.md only keeps the anchors of old alerts working.
+		if dir != "docs" && dir != "docs/manual" || name == "docs/README.md" || name == "docs/operations.md" {
+			continue
+		}
+		if !strings.Contains(all["docs/README.md"], "]("+strings.TrimPrefix(name, "docs/")+")") {
+			t.Errorf("docs/README.md does not list %s", name)
+		}
+	}
+}
+
+// TestInstallCommandsNameAnImage checks the installation guides. No image is published, so a command without --image
+// would install pods that cannot start.
+func TestInstallCommandsNameAnImage(t *testing.T) {
+	for name, body := range pages(t) {
+		if name != "README.md" && name != "docs/first-hour-cloud.md" && filepath.Dir(name) != "docs/manual" {
+			continue
+		}
+		for line := range strings.Lines(strings.ReplaceAll(body, "\\\n", "")) {
+			if strings.Contains(line, "manifests --all") && strings.Contains(line, "kubectl apply") && !strings.Contains(line, "--image ") {
+				t.Errorf("%s: this command has no --image: %s", name, line)
+			}
+		}
+	}
+}

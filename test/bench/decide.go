@@ -29,15 +29,15 @@ func measureDecide(context.Context, options) (r result, err error) {
 			}
 			took = (used() - before) / time.Duration(b.N)
 		})
-		w := row{what: fmt.Sprintf("Decide, processor time, cases waiting: %d", others+1), value: short(took), ratio: "1.0",
-			more:   fmt.Sprintf("%.0f a second on one core; %d allocations, %d bytes", 1/took.Seconds(), b.AllocsPerOp(), b.AllocedBytesPerOp()),
+		w := row{what: fmt.Sprintf("CPU time per decision, cases waiting: %d", others+1), value: short(took), ratio: "1.0",
+			more:   fmt.Sprintf("%.0f per second on one core; %d allocations, %d bytes", 1/took.Seconds(), b.AllocsPerOp(), b.AllocedBytesPerOp()),
 			target: "< 20 µs", met: took < 20*time.Microsecond}
 		if others == 0 {
 			alone = b
 			aloneTook = took
 		} else {
 			w.ratio = ratio(took, aloneTook)
-			w.target += ", no more allocations"
+			w.target += ", no extra allocations"
 			w.met = w.met && b.AllocsPerOp() <= alone.AllocsPerOp()
 		}
 		r.add(w)

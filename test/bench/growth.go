@@ -19,7 +19,7 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 	for size := range strings.SplitSeq(o.Sizes, ",") {
 		nodes, err := strconv.Atoi(size)
 		if err != nil || nodes < 1 {
-			return result{}, fmt.Errorf("-sizes: %q is no number of nodes", size)
+			return result{}, fmt.Errorf("-sizes: %q is not a valid number of nodes", size)
 		}
 		sizes = append(sizes, nodes)
 	}
@@ -65,6 +65,6 @@ func measurePlayed(ctx context.Context, stage *story.Stage, o options) (row, err
 	return row{
 		what:  fmt.Sprintf("%d nodes", o.Nodes),
 		value: fmt.Sprintf("%.1f %%, %s", 100*(after.CPU-before.CPU).Seconds()/o.Watched.Seconds(), megabytes(after.Resident)),
-		more:  megabytes(after.Anonymous) + " its own; peak " + megabytes(after.Peak),
+		more:  megabytes(after.Anonymous) + " anonymous; peak " + megabytes(after.Peak),
 	}, played.Idle()
 }

@@ -33,7 +33,7 @@ func measureLists(ctx context.Context, o options) (r result, err error) {
 		took := median(l.Took)
 		line := row{what: l.What, value: short(took), ratio: fmt.Sprintf("%.2f", took.Seconds()/median(all[0].Took).Seconds()), more: "longest " + short(at(l.Took, 1))}
 		if i == 0 {
-			line.what += fmt.Sprintf(", of %d cases and %d nodes", story.RecordCases, o.Nodes)
+			line.what += fmt.Sprintf(", with %d cases and %d nodes", story.RecordCases, o.Nodes)
 		} else {
 			line.target = "< 1 s"
 			line.met = took < time.Second

@@ -27,12 +27,12 @@ type part struct {
 
 func parts() []part {
 	return []part{
-		{"reading", "One reading of a machine", measureReading},
-		{"decide", "One decision", measureDecide},
-		{"recovery", "From the power loss to the workload elsewhere", measureRecovery},
-		{"scale", "A large cluster", measureScale},
-		{"growth", "Idle clusters of all sizes", measureGrowth},
-		{"lists", "A long record", measureLists},
+		{"reading", "Time to query one machine", measureReading},
+		{"decide", "Cost of one decision", measureDecide},
+		{"recovery", "Failover time after a power loss", measureRecovery},
+		{"scale", "Large cluster under load", measureScale},
+		{"growth", "Idle CPU and memory by cluster size", measureGrowth},
+		{"lists", "Commands and web pages with many cases", measureLists},
 	}
 }
 
@@ -59,21 +59,21 @@ func run() int {
 	}
 	var o options
 	only := flag.String("run", "", "the parts to run: reading, decide, recovery, scale, growth, lists (default: all)")
-	page := flag.String("write", "docs/performance.md", "the page that takes the tables; empty for none")
-	flag.IntVar(&o.Times, "times", 15, "how often each reading is made")
-	flag.IntVar(&o.Losses, "losses", 3, "how many machines lose their power in each setting of recovery")
-	flag.StringVar(&o.Settings, "settings", "", "of recovery: only settings whose name contains this")
-	flag.IntVar(&o.Nodes, "nodes", 5000, "nodes of the large cluster")
-	flag.IntVar(&o.Smaller, "smaller", 2000, "nodes of another cluster that is measured after it; 0 for none")
-	flag.IntVar(&o.Pods, "pods", 2, "pods on each of them")
-	flag.IntVar(&o.Domains, "domains", 20, "failure domains of the large cluster")
-	flag.IntVar(&o.Failures, "failures", 500, "how many of its machines lose their power within a minute")
-	flag.DurationVar(&o.Watched, "watched", time.Minute, "how long the idle controller is watched")
-	flag.DurationVar(&o.Aged, "aged", 18*time.Minute, "when it is watched again in the large cluster: the survey has its lasting pace after 18m; 0 for never")
-	flag.StringVar(&o.Profile, "profile", "", "folder for CPU profiles of the controller in the large cluster, or the last played one")
-	flag.StringVar(&o.Flags, "flags", "", "further flags of the controller in the large cluster, such as \"--workers 8\"")
-	flag.StringVar(&o.Sizes, "sizes", "100,1000,5000,10000,20000", "of growth: nodes of the played clusters")
-	flag.StringVar(&o.Program, "program", "", "of growth: the path of a nodefence to measure (default: the tree's)")
+	page := flag.String("write", "docs/performance.md", "the page to write the tables to; empty for none")
+	flag.IntVar(&o.Times, "times", 15, "how many times to repeat each reading")
+	flag.IntVar(&o.Losses, "losses", 3, "recovery: power losses to measure for each setting")
+	flag.StringVar(&o.Settings, "settings", "", "recovery: run only the settings whose name contains this text")
+	flag.IntVar(&o.Nodes, "nodes", 5000, "number of nodes in the large cluster")
+	flag.IntVar(&o.Smaller, "smaller", 2000, "number of nodes in a second cluster, measured after the large one; 0 for none")
+	flag.IntVar(&o.Pods, "pods", 2, "pods per node")
+	flag.IntVar(&o.Domains, "domains", 20, "number of failure domains in the large cluster")
+	flag.IntVar(&o.Failures, "failures", 500, "number of machines in the large cluster that lose power within 1 minute")
+	flag.DurationVar(&o.Watched, "watched", time.Minute, "how long to measure the idle controller")
+	flag.DurationVar(&o.Aged, "aged", 18*time.Minute, "when to measure the idle controller again in the large cluster (the periodic check reaches its steady rate after 18m); 0 for never")
+	flag.StringVar(&o.Profile, "profile", "", "directory for CPU profiles of the controller in the large cluster, or in the last simulated cluster")
+	flag.StringVar(&o.Flags, "flags", "", "extra flags for the controller in the large cluster, such as \"--workers 8\"")
+	flag.StringVar(&o.Sizes, "sizes", "100,1000,5000,10000,20000", "growth: comma-separated node counts of the simulated clusters")
+	flag.StringVar(&o.Program, "program", "", "growth: path of the nodefence binary to measure (default: built from this tree)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()

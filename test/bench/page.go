@@ -41,7 +41,7 @@ func replace(page []byte, name, text string) ([]byte, error) {
 	before, rest, ok := bytes.Cut(page, []byte(begin))
 	_, after, also := bytes.Cut(rest, []byte(end))
 	if !ok || !also {
-		return nil, fmt.Errorf("there are no lines %q and %q", strings.TrimSpace(begin), end)
+		return nil, fmt.Errorf("the marker lines %q and %q are missing", strings.TrimSpace(begin), end)
 	}
 	return []byte(string(before) + begin + text + end + string(after)), nil
 }
@@ -61,7 +61,7 @@ func markdown(r result, machine string) string {
 
 // machine says what was measured on, and how busy it was with other things.
 func machine() string {
-	model := "an unknown processor"
+	model := "an unknown CPU"
 	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {
 		for line := range strings.Lines(string(info)) {
 			if key, value, ok := strings.Cut(line, ":"); ok && strings.TrimSpace(key) == "model name" {

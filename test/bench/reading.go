@@ -102,13 +102,13 @@ func (r *result) compared(group []contender) {
 	for i, c := range group {
 		took := median(c.took)
 		cpu := median(c.cpu)
-		w := row{what: c.name, value: short(took), ratio: ratio(took, ours), more: fmt.Sprintf("processor %s, ratio %s", short(cpu), ratio(cpu, oursCPU))}
+		w := row{what: c.name, value: short(took), ratio: ratio(took, ours), more: fmt.Sprintf("CPU %s, ratio %s", short(cpu), ratio(cpu, oursCPU))}
 		if c.target > 0 {
-			w.target = "the answer's time + " + short(c.target)
+			w.target = "response time + " + short(c.target)
 			w.met = took <= c.target
 		}
 		if i == 0 && peer != nil && strings.HasPrefix(peer.name, "ipmitool") {
-			w.target = "≤ 1/4 of ipmitool's time, ≤ 1/10 of its processor time"
+			w.target = "≤ 1/4 of ipmitool's time, ≤ 1/10 of its CPU time"
 			w.met = ours*4 <= median(peer.took) && oursCPU*10 <= median(peer.cpu)
 		}
 		r.add(w)
@@ -173,7 +173,7 @@ func ipmiContenders(s simulators) ([]contender, error) {
 	if err != nil {
 		return nil, err
 	}
-	all := []contender{{name: "nodefence, driver ipmi: power and identity", read: ours}}
+	all := []contender{{name: "ipmi driver: power and identity", read: ours}}
 	if path, err := peers.Find("ipmitool"); err == nil {
 		all = append(all, contender{name: "ipmitool: power", peer: true, read: program("is on", "", []string{"IPMI_PASSWORD=" + password}, path,
 			"-I", "lanplus", "-H", host, "-p", port, "-U", user, "-E", "-C", "3", "power", "status")})
@@ -192,9 +192,9 @@ func redfishContenders(s simulators) ([]contender, error) {
 		name, options string
 		target        time.Duration
 	}{
-		{"nodefence, driver redfish, in an open session: power, identity and chassis", `{}`, 0},
-		{"the same with ignoreChassis: one GET", `{"ignoreChassis":true}`, oneGET},
-		{"the same with keepSession: 0s, a log-in for each reading", `{"keepSession":"0s"}`, 0},
+		{"redfish driver, open session: power, identity and chassis", `{}`, 0},
+		{"redfish driver, ignoreChassis: one GET", `{"ignoreChassis":true}`, oneGET},
+		{"redfish driver, keepSession 0s: one login per reading", `{"keepSession":"0s"}`, 0},
 	} {
 		read, err := driverRead(redfish.New, c.options, m)
 		if err != nil {

@@ -35,27 +35,27 @@ func settings() []setting {
 		t.Interval = time.Second
 	}
 	return []setting{
-		{name: "a script with ipmitool and kubectl", kind: story.IPMI, byScript: true},
-		{name: "defaults", kind: story.IPMI, target: 75 * time.Second},
-		{name: "as nodefence init writes it", kind: story.Redfish, target: 50 * time.Second, timing: func(t *story.Timing) {
+		{name: "baseline: a script with ipmitool and kubectl", kind: story.IPMI, byScript: true},
+		{name: "default settings", kind: story.IPMI, target: 75 * time.Second},
+		{name: "settings from nodefence init", kind: story.Redfish, target: 50 * time.Second, timing: func(t *story.Timing) {
 			t.Fast = true
 			t.Watch = 5 * time.Second
 		}},
-		{name: "as nodefence init writes it for QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: func(t *story.Timing) {
+		{name: "settings from nodefence init, QEMU", kind: story.Libvirt, target: 30 * time.Second, timing: func(t *story.Timing) {
 			fast(t)
 			t.Watch = 5 * time.Second
 		}},
-		{name: "control plane at 20 s, hold 10 s", kind: story.IPMI, timing: func(t *story.Timing) {
+		{name: "node grace period 20 s, proof.hold 10 s", kind: story.IPMI, timing: func(t *story.Timing) {
 			t.GracePeriod = 20 * time.Second
 			t.Hold = 10 * time.Second
 		}},
-		{name: "fast lane, hold 10 s", kind: story.IPMI, timing: fast},
-		{name: "fast lane and power watch, hold 10 s", kind: story.IPMI, timing: watched},
-		{name: "the same, and kubelets that report every 2 s", kind: story.IPMI, target: 15 * time.Second, timing: func(t *story.Timing) {
+		{name: "taint.fast, proof.hold 10 s", kind: story.IPMI, timing: fast},
+		{name: "taint.fast, proof.hold 10 s, proof.watch 1 s", kind: story.IPMI, timing: watched},
+		{name: "as above, kubelet status every 2 s", kind: story.IPMI, target: 15 * time.Second, timing: func(t *story.Timing) {
 			watched(t)
 			t.StatusEvery = 2 * time.Second
 		}},
-		{name: "the same, vSphere, hold 3 s (not advised), Leases every 3 s", kind: story.VSphere, target: 8 * time.Second, timing: func(t *story.Timing) {
+		{name: "as above, vSphere, proof.hold 3 s (not advised), 3 s heartbeat", kind: story.VSphere, target: 8 * time.Second, timing: func(t *story.Timing) {
 			watched(t)
 			t.StatusEvery = 2 * time.Second
 			t.Hold = 3 * time.Second
@@ -98,7 +98,7 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 			first = took
 		}
 		taint := median(each(all, func(m story.Moments) time.Duration { return m.Tainted.Sub(m.Failed) }))
-		w := row{what: s.name, value: short(took), ratio: ratio(took, first), more: fmt.Sprintf("tainted after %s; from %s to %s", short(taint), short(slices.Min(whole)), short(slices.Max(whole)))}
+		w := row{what: s.name, value: short(took), ratio: ratio(took, first), more: fmt.Sprintf("tainted after %s; range %s to %s", short(taint), short(slices.Min(whole)), short(slices.Max(whole)))}
 		if s.target > 0 {
 			w.target = "≤ " + short(s.target)
 			w.met = took <= s.target
@@ -108,7 +108,7 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 	}
 	if len(latencies) > 0 {
 		m := median(latencies)
-		r.add(row{what: "proof complete and not Ready → taint", value: short(m), more: fmt.Sprintf("longest of %d: %s", len(latencies), short(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
+		r.add(row{what: "proved off and NotReady → taint", value: short(m), more: fmt.Sprintf("longest of %d: %s", len(latencies), short(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
 	}
 	return r, nil
 }
@@ -196,7 +196,7 @@ func stages(m story.Moments) []stage {
 	for _, s := range []struct {
 		name string
 		end  time.Time
-	}{{"until suspected", m.Suspected}, {"proof", m.Proved}, {"until not Ready", m.NotReady}, {"taint", m.Tainted}, {"until the pod is gone", m.Gone}, {"until the disk is attached elsewhere", m.Attached}, {"start elsewhere", m.Running}} {
+	}{{"detection", m.Suspected}, {"proof", m.Proved}, {"wait for NotReady", m.NotReady}, {"taint", m.Tainted}, {"pod deletion", m.Gone}, {"volume attachment", m.Attached}, {"pod start", m.Running}} {
 		took := max(0, s.end.Sub(last))
 		out = append(out, stage{s.name, took})
 		last = last.Add(took)

@@ -32,7 +32,7 @@ type row struct {
 
 func (r *result) add(w row) { r.rows = append(r.rows, w) }
 
-var head = []string{"what", "median", "ratio", "beside it", "target", ""}
+var head = []string{"Measurement", "Median", "Ratio", "Details", "Target", "Result"}
 
 func (w row) cells() []string {
 	verdict := ""

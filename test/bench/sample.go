@@ -55,7 +55,7 @@ func take(ctx context.Context, w *story.World) (s sample, err error) {
 	return s, err
 }
 
-// unused is the time that the machine's processors have not been used, all together (proc(5)).
+// unused is the time that test host CPU have not been used, all together (proc(5)).
 func unused() (time.Duration, error) {
 	const path = "/proc/stat"
 	stat, err := os.ReadFile(path)

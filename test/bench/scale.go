@@ -89,7 +89,7 @@ func (o options) controllerFlags() []string {
 	return append(strings.Fields(o.Flags), "--pprof", profiled)
 }
 
-// flaps measures what the controller uses while some nodes come and go whose machines run.
+// flaps measures what the controller uses while some nodes are flapping whose machines run.
 func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	if err := wait(ctx, w.Timing.GracePeriod+15*time.Second); err != nil { // until the first have come back
 		return err
@@ -105,8 +105,8 @@ func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	if err != nil {
 		return err
 	}
-	r.add(row{what: fmt.Sprintf("%d of %d nodes come and go", o.Nodes/100, o.Nodes), value: fmt.Sprintf("%.1f %% of a core", 100*(after.use.CPU-before.use.CPU).Seconds()/o.Watched.Seconds()),
-		more: fmt.Sprintf("%s; %.1f API requests/s; none was tainted", megabytes(after.use.Resident), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/o.Watched.Seconds())})
+	r.add(row{what: fmt.Sprintf("%d of %d nodes are flapping", o.Nodes/100, o.Nodes), value: fmt.Sprintf("%.1f %% of a core", 100*(after.use.CPU-before.use.CPU).Seconds()/o.Watched.Seconds()),
+		more: fmt.Sprintf("%s; %.1f API requests/s; no node was tainted", megabytes(after.use.Resident), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/o.Watched.Seconds())})
 	return w.GroundTruth()
 }
 
@@ -148,9 +148,9 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	for _, call := range []string{"POST fencingmachines", "PUT fencingmachines status"} {
 		first += (after.calls()[call] - before.calls()[call]) / o.Watched.Seconds()
 	}
-	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), more: megabytes(after.use.Anonymous) + " of it its own; peak " + megabytes(after.use.Peak), target: "< " + megabytes(idleMemory), met: after.use.Resident < idleMemory})
-	r.add(row{what: size + "processor", value: fmt.Sprintf("%.1f %% of a core", core), target: fmt.Sprintf("< %d %%", idleCore), met: core < idleCore})
-	r.add(row{what: size + "API requests", value: fmt.Sprintf("%.1f /s", requests), more: fmt.Sprintf("%.1f /s without what is written down of machines that are read for the first time; with the leader's lease, and %.1f readings a second", requests-first, surveyed), target: "< 5 /s", met: requests-first < 5})
+	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), more: megabytes(after.use.Anonymous) + " anonymous; peak " + megabytes(after.use.Peak), target: "< " + megabytes(idleMemory), met: after.use.Resident < idleMemory})
+	r.add(row{what: size + "CPU", value: fmt.Sprintf("%.1f %% of a core", core), target: fmt.Sprintf("< %d %%", idleCore), met: core < idleCore})
+	r.add(row{what: size + "API requests", value: fmt.Sprintf("%.1f /s", requests), more: fmt.Sprintf("%.1f /s excluding the first write of each FencingMachine; includes leader election; %.1f readings per second", requests-first, surveyed), target: "< 5 /s", met: requests-first < 5})
 	return nil
 }
 
@@ -227,19 +227,19 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 			}
 		}
 	}
-	fmt.Fprintf(os.Stderr, "The longest from not Ready to the taint, of a BMC that answers in %s:\n", short(slowestTaint.Answer))
+	fmt.Fprintf(os.Stderr, "Slowest case from NotReady to taint (BMC response time %s):\n", short(slowestTaint.Answer))
 	for _, e := range slowestTaint.Timeline {
 		fmt.Fprintf(os.Stderr, "  %s %s: %s\n", e.At.UTC().Format("15:04:05"), e.Reason, e.Message)
 	}
-	size := fmt.Sprintf("%d of %d machines fail in a minute: ", o.Failures, o.Nodes)
-	more := fmt.Sprintf("%d have BMCs that answer within 6 s", provable)
+	size := fmt.Sprintf("%d of %d machines fail in 1 minute: ", o.Failures, o.Nodes)
+	more := fmt.Sprintf("%d have fast BMCs (response within 6 s)", provable)
 	for _, reason := range slices.Sorted(maps.Keys(held)) {
 		more += fmt.Sprintf("; %d held as %s", held[reason], reason)
 	}
 	r.add(row{what: size + "tainted", value: fmt.Sprintf("%d", tainted), more: more})
 	if len(stored) > 0 {
 		slices.Sort(stored)
-		r.add(row{what: size + "not Ready → case stored, of those that are held", value: short(at(stored, .5)), more: "longest " + short(at(stored, 1))})
+		r.add(row{what: size + "NotReady → case stored, held cases only", value: short(at(stored, .5)), more: "longest " + short(at(stored, 1))})
 	}
 	if len(quick) == 0 {
 		return nil
@@ -248,26 +248,26 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	slices.Sort(quick)
 	slices.Sort(sinceNotReady)
 	slices.Sort(verdicts)
-	r.add(row{what: size + "power loss → proved off, of those " + strconv.Itoa(provable), value: short(at(verdicts, .5)), more: "p99 " + short(at(verdicts, .99)) + ", longest " + short(at(verdicts, 1))})
-	r.add(row{what: size + "proof complete and not Ready → taint", value: short(at(latency, .5)), more: "p99 " + short(at(latency, .99)) + ", longest " + short(at(latency, 1)), target: "p99 < 250 ms", met: at(latency, .99) < 250*time.Millisecond})
+	r.add(row{what: size + "power loss → proved off, " + strconv.Itoa(provable) + " fast BMCs", value: short(at(verdicts, .5)), more: "p99 " + short(at(verdicts, .99)) + ", longest " + short(at(verdicts, 1))})
+	r.add(row{what: size + "proved off and NotReady → taint", value: short(at(latency, .5)), more: "p99 " + short(at(latency, .99)) + ", longest " + short(at(latency, 1)), target: "p99 < 250 ms", met: at(latency, .99) < 250*time.Millisecond})
 	const own = "nodefence_taint_own_duration_seconds"
-	r.add(row{what: size + "nodefence's own share of that, without the API server's answers", value: bounded(after.atMost(before, own, .5)),
+	r.add(row{what: size + "proved off and NotReady → taint, excluding API server time", value: bounded(after.atMost(before, own, .5)),
 		more: "p99 " + bounded(after.atMost(before, own, .99)), target: "p99 < 250 ms", met: after.atMost(before, own, .99) <= 250*time.Millisecond})
-	r.add(row{what: size + "the same, of BMCs that answer within 1 s", value: short(at(quick, .5)), more: "p99 " + short(at(quick, .99)) + ", longest " + short(at(quick, 1)), target: "p99 < 250 ms", met: at(quick, .99) < 250*time.Millisecond})
-	r.add(row{what: size + fmt.Sprintf("not Ready → taint, the proof's time included, of those %d", provable), value: short(at(sinceNotReady, .5)), more: "p99 " + short(at(sinceNotReady, .99)) + ", longest " + short(at(sinceNotReady, 1)),
-		target: "hold + 10 s", met: at(sinceNotReady, 1) < w.Timing.Hold+10*time.Second})
+	r.add(row{what: size + "proved off and NotReady → taint, BMCs that respond within 1 s", value: short(at(quick, .5)), more: "p99 " + short(at(quick, .99)) + ", longest " + short(at(quick, 1)), target: "p99 < 250 ms", met: at(quick, .99) < 250*time.Millisecond})
+	r.add(row{what: size + fmt.Sprintf("NotReady → taint, including the proof, %d fast BMCs", provable), value: short(at(sinceNotReady, .5)), more: "p99 " + short(at(sinceNotReady, .99)) + ", longest " + short(at(sinceNotReady, 1)),
+		target: "proof.hold + 10 s", met: at(sinceNotReady, 1) < w.Timing.Hold+10*time.Second})
 	turns := after.sum("workqueue_queue_duration_seconds_count") - before.sum("workqueue_queue_duration_seconds_count")
 	waited := after.sum("workqueue_queue_duration_seconds_sum") - before.sum("workqueue_queue_duration_seconds_sum")
 	took := after.at.Sub(before.at).Seconds()
 	answered := after.sum("rest_client_request_duration_seconds_sum") - before.sum("rest_client_request_duration_seconds_sum")
 	calls := after.sum("rest_client_request_duration_seconds_count") - before.sum("rest_client_request_duration_seconds_count")
 	limited := after.sum("rest_client_rate_limiter_duration_seconds_sum") - before.sum("rest_client_rate_limiter_duration_seconds_sum")
-	r.add(row{what: size + "one answer of the API server", value: short(time.Duration(answered / calls * 1e9)), more: fmt.Sprintf("the mean of %.0f; %s of it in the API server's own queues; %s before it for the client's limit", calls, short(after.queued(before)), short(time.Duration(limited/calls*1e9)))})
+	r.add(row{what: size + "API server response time", value: short(time.Duration(answered / calls * 1e9)), more: fmt.Sprintf("mean of %.0f requests; includes %s in the API server's queues; excludes %s of client-side throttling", calls, short(after.queued(before)), short(time.Duration(limited/calls*1e9)))})
 	busy, by := after.processors(before)
-	r.add(row{what: size + "the machine's processors", value: busy, more: by})
-	r.add(row{what: size + "wait in the queue", value: short(time.Duration(waited / turns * 1e9)), more: fmt.Sprintf("the mean of %.0f turns", turns)})
+	r.add(row{what: size + "test host CPU", value: busy, more: by})
+	r.add(row{what: size + "work queue wait", value: short(time.Duration(waited / turns * 1e9)), more: fmt.Sprintf("mean of %.0f reconciles", turns)})
 	r.add(row{what: size + "controller", value: fmt.Sprintf("%.0f %% of a core", 100*(after.use.CPU-before.use.CPU).Seconds()/took),
-		more: fmt.Sprintf("%s at most, %.0f API requests/s", megabytes(after.use.Peak), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/took)})
+		more: fmt.Sprintf("peak %s, %.0f API requests/s", megabytes(after.use.Peak), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/took)})
 	return nil
 }
 
@@ -302,7 +302,7 @@ func profile(ctx context.Context, o options, name string, length time.Duration) 
 // bounded says below what something lies; longest for above all bounds.
 func bounded(d time.Duration) string {
 	if d == longest {
-		return "above all that is told apart"
+		return "above the largest histogram bucket"
 	}
 	return "≤ " + short(d)
 }

@@ -19,8 +19,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// TestManual: somebody who has nothing but docs/manual installs nodefence, lets it act, reads a held case, answers it,
-// upgrades and uninstalls, command by command as they are printed. Only the account and the chat's address are their own.
+// TestManual runs the commands of docs/manual and docs/machines.md as they are printed. It installs nodefence, fails a node
+// over, resolves a held case, upgrades and uninstalls. Only the BMC account and the chat URL are replaced.
 func TestManual(t *testing.T) {
 	t.Parallel()
 	ctx, w := worldFor(t, 20*time.Minute, story.Options{Timing: story.Shortened(), Nodes: threeKinds})
@@ -39,7 +39,7 @@ func TestManual(t *testing.T) {
 	n.upgrade(ctx, t)
 	stop()
 	stop = func() {}
-	n.step(ctx, t, "Uninstalling", 0, 1)
+	n.step(ctx, t, "Uninstall", 0, 1)
 
 	for step, blocks := range n.blocks {
 		for _, block := range blocks {
@@ -66,7 +66,11 @@ const (
 	canary      = "kubectl -n nodefence get pod canary-0 -o wide"
 	elsewhere   = "kubectl -n nodefence get pods -l app=canary --field-selector spec.nodeName!=node-3"
 
-	failure, moving, changing = "A failure, in earnest", "Workloads that move", "Changing the configuration"
+	// Headings of the sections that are used more than once.
+	preparing = "Prepare a test workload"
+	moving    = "Cut the power in Confirm mode"
+	resolving = "Optional: resolve a held case"
+	changing  = "Change the configuration"
 )
 
 // newNewcomer has built nodefence, and has a list of the world's machines.
@@ -91,7 +95,7 @@ func newNewcomer(ctx context.Context, t *testing.T, w *story.World) *newcomer {
 	}
 	pages, err := filepath.Glob(filepath.Join(root, "docs", "manual", "*.md"))
 	must(t, err)
-	for _, page := range pages {
+	for _, page := range append(pages, filepath.Join(root, "docs", "machines.md")) {
 		maps.Copy(n.blocks, shellBlocks(t, page))
 	}
 	return n
@@ -99,28 +103,30 @@ func newNewcomer(ctx context.Context, t *testing.T, w *story.World) *newcomer {
 
 func (n *newcomer) install(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.step(ctx, t, "An account on the BMCs", 0)
-	n.types(ctx, t, n.block(t, "From your list to a configuration", 0), "yes\n")
-	n.step(ctx, t, "A look", 0)
-	n.step(ctx, t, "Into the cluster", 0)
+	n.step(ctx, t, "Create a BMC account", 0)
+	n.types(ctx, t, n.block(t, "Generate the configuration", 0), "yes\n")
+	n.step(ctx, t, "Check the configuration", 0)
+	n.step(ctx, t, "Deploy the controller", 0)
 	must(t, os.Remove(filepath.Join(n.dir, "cluster", "bmc.yaml")))
 }
 
 func (n *newcomer) look(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.watchesAll(ctx, t)
-	n.step(ctx, t, "Into the cluster", 1, 2)
-	n.step(ctx, t, "What would happen", 0)
-	n.step(ctx, t, "3. Machines", 0, 1)
-	n.step(ctx, t, "New machines", 0)
-	n.step(ctx, t, "After a repair", 0)
+	n.step(ctx, t, "Deploy the controller", 1, 2)
+	n.step(ctx, t, "Rehearse a failure", 0)
+	n.step(ctx, t, "Check that machines can be fenced", 0, 1)
+	n.step(ctx, t, "Add machines", 0)
+	n.step(ctx, t, "Accept a repaired or replaced machine", 0)
 }
 
 func (n *newcomer) settleIn(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.step(ctx, t, "Looking", 0, 1)
-	n.step(ctx, t, "Before you touch a machine", 0)
-	n.step(ctx, t, "Being told", 0)
+	n.step(ctx, t, "Check the status", 0)
+	n.step(ctx, t, "Grant access", 0)
+	n.step(ctx, t, "Pause a node for maintenance", 0)
+	n.step(ctx, t, "Stop nodefence in an emergency", 0, 1)
+	n.step(ctx, t, "Set up notifications", 0)
 	n.reconfigure(ctx, t)
 	n.until(ctx, t, n.block(t, changing, 1), "ConfigurationChanged")
 }
@@ -140,9 +146,9 @@ func (n *newcomer) reconfigure(ctx context.Context, t *testing.T) {
 // tryFailures takes a machine's power, in mode Observe and then in mode Confirm.
 func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.step(ctx, t, failure, 0)
+	n.step(ctx, t, preparing, 0)
 	n.cutPower(ctx, t)
-	n.until(ctx, t, n.block(t, failure, 1), "ProvedOff", "ObserveOnly")
+	n.until(ctx, t, n.block(t, "Cut the power in Observe mode", 0), "ProvedOff", "ObserveOnly")
 	n.restorePower(ctx, t)
 
 	n.step(ctx, t, moving, 0)
@@ -152,21 +158,21 @@ func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	n.until(ctx, t, elsewhere, "Running")
 	n.step(ctx, t, moving, 1)
 	n.restorePower(ctx, t)
-	n.step(ctx, t, moving, 2)
+	n.step(ctx, t, "Clean up", 0)
 }
 
 // answer has a machine die with its BMC.
 func (n *newcomer) answer(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.until(ctx, t, canary, "not found")
-	n.step(ctx, t, failure, 0)
+	n.step(ctx, t, preparing, 0)
 	n.node.BMC.Unreachable(true)
 	n.cutPower(ctx, t)
 	waitFor(t, 3*time.Minute, "the chat to say what to do", func() bool { return strings.Contains(n.chat.String(), "confirm-off node-3") })
-	n.until(ctx, t, n.block(t, "Read it", 0), "Suspected", "Unverifiable", "Unreachable")
-	n.until(ctx, t, n.block(t, "Read it", 1), "The node is not fenced", "Unreachable", "nodefence confirm-off node-3")
+	n.until(ctx, t, n.block(t, resolving, 0), "Suspected", "Unverifiable", "Unreachable")
+	n.until(ctx, t, n.block(t, resolving, 1), "The node is not fenced", "Unreachable", "nodefence confirm-off node-3")
 	n.until(ctx, t, canary, "node-3")
-	n.step(ctx, t, "Answer it", 0)
+	n.step(ctx, t, resolving, 2)
 	n.until(ctx, t, elsewhere, "Running")
 }
 
@@ -174,8 +180,8 @@ func (n *newcomer) answer(ctx context.Context, t *testing.T) {
 func (n *newcomer) upgrade(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.until(ctx, t, "kubectl -n nodefence get lease nodefence -o go-template='{{if .spec.holderIdentity}}led{{end}}'", "led")
-	n.step(ctx, t, "Upgrading", 1)
-	n.until(ctx, t, n.block(t, "Uninstalling", 0), "node-3")
+	n.step(ctx, t, "Upgrade nodefence", 1)
+	n.until(ctx, t, n.block(t, "Uninstall", 0), "node-3")
 	n.node.BMC.Unreachable(false)
 	n.restorePower(ctx, t)
 }
