@@ -134,7 +134,7 @@ func checkProgram(t *testing.T, dir string) {
 	if files["LICENSE"] == nil || files["licenses/k8s.io/client-go/LICENSE"] == nil || files["licenses/go.LICENSE"] == nil {
 		t.Error("licences are missing")
 	}
-	if said := regexp.MustCompile(`The program has (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "install.md")); said == nil {
+	if said := regexp.MustCompile(`The binary is (\d+) MB`).FindStringSubmatch(read(t, "../../docs", "install.md")); said == nil {
 		t.Error("the documentation does not say how large the program is")
 	} else if mb, _ := strconv.Atoi(said[1]); abs(len(files["nodefence"])/1e6-mb) > 4 {
 		t.Errorf("the program has %d MB, and the documentation says %d", len(files["nodefence"])/1e6, mb)

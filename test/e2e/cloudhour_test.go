@@ -46,13 +46,13 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	}
 	g := cloudGuide(t, c, key)
 
-	const look, watch, role, within = "1. Look, from your own terminal", "2. Watch, from your own terminal", "3. A role for the pod", "4. Watch, from within the cluster"
-	g.until(ctx, t, g.blocks[look][1], instanceOf(0), instanceOf(1))
+	const look, watch, role, within = "1. Generate and check the configuration", "2. Run the controller on your workstation", "3. Create an IAM role", "4. Deploy the controller"
+	g.until(ctx, t, g.blocks[look][0], instanceOf(0), instanceOf(1))
 	g.until(ctx, t, "kubectl get nodes", "node-1", awsNode)
-	g.step(ctx, t, look, 3)
+	g.step(ctx, t, look, 2)
 	mine := filepath.Join(g.dir, "nodefence.yaml")
 	g.asksLoopback(t, mine, ec2)
-	g.step(ctx, t, look, 4)
+	g.step(ctx, t, look, 3)
 	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // the case of an empty node is held for that
 	_, err = c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
@@ -72,7 +72,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	observe, err := os.ReadFile(mine)
 	must(t, err)
 	must(t, os.WriteFile(mine, []byte(strings.Replace(string(observe), "mode: Observe", "mode: Confirm", 1)), 0o600))
-	g.step(ctx, t, within, 1)
+	g.step(ctx, t, within, 0)
 	defer g.controller(ctx, t)()
 	g.until(ctx, t, "kubectl get fencingcases", awsNode, "Tainted")
 }

@@ -59,8 +59,8 @@ func TestInstall(t *testing.T) {
 
 	// What is printed for an uninstallation, with a taint of ours on a node.
 	operator.runs(ctx, t, "kubectl annotate node node-2 nodefence.io/out-of-service-case=node-2-1")
-	tainted := shellBlocks(t, filepath.Join(root, "docs", "manual", "7-upgrade.md"))["Uninstalling"]
-	commands := printed(t, filepath.Join(root, "docs", "install.md"), "## Upgrading and uninstalling")
+	tainted := shellBlocks(t, filepath.Join(root, "docs", "manual", "6-upgrade.md"))["Uninstall"]
+	commands := printed(t, filepath.Join(root, "docs", "install.md"), "## Upgrade and uninstall")
 	if len(tainted) == 0 || len(commands) != 2 {
 		t.Fatalf("commands %q and %q", tainted, commands)
 	}

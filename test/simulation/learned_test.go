@@ -160,7 +160,7 @@ func TestAnotherMachineIsSeenBefore(t *testing.T) {
 		w.machine("node-1").set(func(m *machine) { m.serial = "another" })
 		w.await(25*time.Minute, "told", func() bool { return len(w.eventsOf("Node", "node-1", "NotFenceable")) == 1 })
 		told := w.eventsOf("Node", "node-1", "NotFenceable")[0].message
-		for _, part := range []string{"WrongMachine", `"another" where "serial-of-node-1" is expected`, "kubectl delete fencingmachine"} {
+		for _, part := range []string{"WrongMachine", `"another", but "serial-of-node-1" is expected`, "kubectl delete fencingmachine"} {
 			if !strings.Contains(told, part) {
 				t.Errorf("%q is not in %q", part, told)
 			}
