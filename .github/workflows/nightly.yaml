@@ -1,4 +1,4 @@
-# What takes too long for each change.
+# Runs the tests that are too slow to run for every change.
 name: nightly
 on:
   schedule: [{cron: "17 2 * * *"}]
@@ -13,7 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     permissions:
       contents: read
-    # As root on Debian the tests install their peers, and find the kernel for the watchdogs' machines.
+    # The tests need root on Debian to install third-party tools, and to get a kernel for the watchdog test machines.
     container: golang:1.26.8-bookworm
     steps:
     - uses: actions/checkout@v5

@@ -1,5 +1,5 @@
-# A tag such as v1.2.3 becomes a release: what `make release` builds, signed by what GitHub knows of this run.
-# `gh attestation verify FILE --repo nodefence/nodefence` checks a file, and with oci://IMAGE the image.
+# Publishes a release for a tag such as v1.2.3. The output of `make release` is signed with GitHub build provenance.
+# To verify a file, run `gh attestation verify FILE --repo nodefence/nodefence`. For the image, use oci://IMAGE as FILE.
 name: release
 on:
   push:
@@ -9,10 +9,10 @@ jobs:
   release:
     runs-on: ubuntu-24.04
     permissions:
-      contents: write # the release and its files
-      packages: write # the image
+      contents: write # to create the release and upload its files
+      packages: write # to push the image
       id-token: write # to sign as this workflow
-      attestations: write # to keep the signatures
+      attestations: write # to store the attestations
     env:
       VERSION: ${{ github.ref_name }}
       IMAGE: ghcr.io/${{ github.repository }}
@@ -24,7 +24,7 @@ jobs:
     - uses: actions/setup-go@v6
       with:
         go-version-file: go.mod
-        cache: false # nothing that another run has left goes into a release
+        cache: false # so that no output of another run ends up in a release
     - run: make release
     - run: make --silent release-notes > notes.md
     - uses: actions/attest-build-provenance@v3
