@@ -21,7 +21,7 @@ func TestCauses(t *testing.T) {
 	rows := 0
 	for _, row := range strings.Split(string(page), "\n") {
 		cells := strings.Split(row, " | ")
-		if len(cells) != 4 || strings.HasPrefix(row, "| what happens") {
+		if len(cells) != 4 || strings.HasPrefix(row, "| Failure |") {
 			continue
 		}
 		rows++
