@@ -28,9 +28,9 @@ func checkAddress(address string, allowed []hostRule) error {
 	case len(address) > maxAddress:
 		return fmt.Errorf("the address has more than %d bytes", maxAddress)
 	case strings.ContainsFunc(address, func(r rune) bool { return unicode.IsSpace(r) || !unicode.IsPrint(r) }):
-		return errors.New("the address holds white space or characters that cannot be printed")
+		return errors.New("the address contains whitespace or unprintable characters")
 	case strings.Contains(address, "@"):
-		return errors.New("the address must not hold a user name or a password")
+		return errors.New("the address must not contain a user name or a password")
 	}
 	if err := mistyped(address); err != nil || len(allowed) == 0 {
 		return err
@@ -53,7 +53,7 @@ func hostOf(address string) (string, error) {
 	if strings.Contains(address, "://") {
 		u, err := url.Parse(address)
 		if err != nil || u.Hostname() == "" {
-			return "", errors.New("the address is no URL with a host")
+			return "", errors.New("the address is not a URL with a host")
 		}
 		return u.Hostname(), nil
 	}
@@ -63,7 +63,7 @@ func hostOf(address string) (string, error) {
 	if strings.Contains(authority, ":") {
 		host, _, err := net.SplitHostPort(authority)
 		if err != nil {
-			return "", errors.New("the address is no host and no host:port")
+			return "", errors.New("the address is not a valid host or host:port")
 		}
 		authority = host
 	}
@@ -119,7 +119,7 @@ func parseHostRule(s string) (hostRule, error) {
 	}
 	name, wild := strings.CutPrefix(strings.ToLower(s), "*.")
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return hostRule{}, fmt.Errorf("is %q, but must be a network (10.0.0.0/24), an address, a name, or a domain (*.bmc.example.com)", clip(s))
+		return hostRule{}, fmt.Errorf("is %q, but must be a network (10.0.0.0/24), an IP address, a host name or a wildcard domain (*.bmc.example.com)", clip(s))
 	}
 	if wild {
 		return hostRule{below: "." + name}, nil

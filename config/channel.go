@@ -35,54 +35,46 @@ func (k *ChannelKind) UnmarshalText(text []byte) error {
 	return fmt.Errorf("is %q, but must be one of Alertmanager, Webhook, Shoutrrr", text)
 }
 
-// Channel is a way to tell people.
+// Channel is a destination for notifications. See [Notifications](notifications.md).
 type Channel struct {
-	// Name is how logs and metrics refer to the channel: a DNS label, unique. Required.
+	// Name identifies the channel in logs and metrics. It must be a unique DNS label. Required.
 	Name string `json:"name"`
-	// Kind is Alertmanager, for its API, version 2; Webhook, for CloudEvents over HTTP; or
-	// Shoutrrr, for chat, mail and paging by a URL: Shoutrrr's, or the service's own. Required.
+	// Kind is `Alertmanager` (API v2), `Webhook` (CloudEvents over HTTP) or `Shoutrrr` (chat, mail and paging).
+	// `Shoutrrr` accepts a Shoutrrr URL or the service's own URL. Required.
 	Kind ChannelKind `json:"kind"`
-	// URL is where Alertmanager or the webhook is: http or https, and without a password.
-	// Required: but for Shoutrrr, whose URL is a secret.
+	// URL is the http or https URL of Alertmanager or the webhook, without a password. The URL of a `Shoutrrr`
+	// channel is a secret and goes in `credentials`. Required: except for Shoutrrr.
 	URL string `json:"url,omitempty"`
-	// From says where the secrets come from. Alertmanager: username and password. Webhook:
-	// the same keys, with the name and the text of the key that events are signed with.
-	// Shoutrrr: url, and a file is that URL; there it is needed. Default: none.
+	// From is the source of the channel's secrets, which `Shoutrrr` requires. See [Channel
+	// credentials](#channel-credentials). Default: none.
 	From CredentialSource `json:"credentials,omitzero"`
-	// TLS says how Alertmanager or the webhook proves itself. Default: by the system's roots.
+	// TLS sets how nodefence verifies the certificate of Alertmanager or the webhook. Default: system root CAs.
 	TLS TLS `json:"tls,omitzero"`
-	// Cluster names this cluster where several report to the same people: at most 63
-	// characters. Default: none.
+	// Cluster is a name for this cluster, useful when several clusters notify the same team. At most 63 characters,
+	// without spaces. Default: none.
 	Cluster string `json:"cluster,omitempty"`
-	// Severity is how much a notice must matter at least: Info, Warning or Critical.
-	// Default: Info.
+	// Severity is the lowest severity to send: `Info`, `Warning` or `Critical`. Default: Info.
 	Severity fencing.Severity `json:"severity"`
-	// Notices are what people are told of: Held, a case that may not go on; Step, what was
-	// done about a node, and what somebody should look at; Detail, the rest of the timeline;
-	// Closed, the end of a case that they were told of; Storm, many silent nodes; Machine, a
-	// machine that could not be fenced; Channel, another channel that reaches nobody; Illness,
-	// a node that is ill. Default: all but Detail.
+	// Notices are the [kinds of notification](#kinds-of-notification) to send. Default: all except Detail.
 	Notices []message.Kind `json:"notices,omitempty"`
-	// Reasons are the only reasons that people are told of, as docs/reasons.md has them.
-	// Default: all.
+	// Reasons limits notifications to these [reasons](reasons.md). Default: all.
 	Reasons []fencing.Reason `json:"reasons,omitempty"`
-	// Groups are the only groups whose nodes people are told of. Default: all.
+	// Groups limits notifications to the nodes of these groups. Default: all.
 	Groups []string `json:"groups,omitempty"`
-	// Namespaces make it a channel for those who own workloads there: people are told what the loss of a node means for
-	// these, in their words, and nothing else. notices, reasons and groups have no place beside it. Default: none, for
-	// those who run the cluster.
+	// Namespaces makes this a channel for workload owners, which reports only how a node failure affects workloads in
+	// these namespaces. It cannot be combined with `notices`, `reasons` or `groups`. Default: none (a channel for
+	// cluster operators).
 	Namespaces []string `json:"namespaces,omitempty"`
-	// RepeatEvery is how often people are told again of what lasts, and not more often than
-	// alerts.every of the group says. Alertmanager repeats by its own rules. Default: 1h.
+	// RepeatEvery is the interval between reminders of an ongoing problem, 1m to 168h, and never shorter than the
+	// group's `alerts.every`. Alertmanager repeats alerts by its own rules. Default: 1h.
 	RepeatEvery metav1.Duration `json:"repeatEvery"`
-	// GroupWait is how long messages wait for others, so that many become one. Shoutrrr
-	// only. Default: 5s.
+	// GroupWait is how long to collect messages so that they can be combined, 0s to 5m. `Shoutrrr` only. Default: 5s.
 	GroupWait metav1.Duration `json:"groupWait"`
-	// GroupAbove is how many messages are sent one by one; more become one. Shoutrrr only.
-	// Default: 3.
+	// GroupAbove is the largest batch of messages that is sent individually; a larger batch becomes one message.
+	// `Shoutrrr` only. Default: 3.
 	GroupAbove int `json:"groupAbove"`
-	// Template is a Go template for the text, which docs/notifications.md describes.
-	// Default: the text that is shown there.
+	// Template is a Go template for the message text. See [Customize the
+	// message](notifications.md#customize-the-message). Default: the built-in template.
 	Template string `json:"template,omitempty"`
 
 	path     string
@@ -105,11 +97,11 @@ const (
 func validateChannel(c *Configuration, ch *Channel, p *problems) {
 	at := func(field string) string { return join(ch.path, field) }
 	if ch.Kind == "" {
-		p.add(at("kind"), "is missing; it is one of Alertmanager, Webhook, Shoutrrr")
+		p.add(at("kind"), "is missing; it must be one of Alertmanager, Webhook, Shoutrrr")
 	}
 	switch _, given := p.lines[at("url")]; {
 	case ch.Kind == Shoutrrr && given:
-		p.add(at("url"), "must not be here: the URL of a Shoutrrr service is a secret; keep it under the key %s in what credentials names", urlKey)
+		p.add(at("url"), "is not allowed here, because a Shoutrrr URL is a secret; store it under the key %s in the channel's credentials", urlKey)
 	case ch.Kind != Shoutrrr && ch.Kind != "":
 		validateURL(ch.URL, at("url"), p)
 	}
@@ -117,20 +109,20 @@ func validateChannel(c *Configuration, ch *Channel, p *problems) {
 		validateSource(ch.From, at("credentials"), p)
 	}
 	if _, given := p.lines[at("tls")]; given && ch.Kind == Shoutrrr {
-		p.add(at("tls"), "is not for Shoutrrr, whose services are verified by the system's roots")
+		p.add(at("tls"), "is not supported for Shoutrrr, which verifies certificates against the system root CAs")
 	}
 	ch.tls = validateTLS(c, ch.TLS, at("tls"), p)
 	if len(ch.Cluster) > 63 || strings.ContainsFunc(ch.Cluster, func(r rune) bool { return r <= ' ' }) {
-		p.add(at("cluster"), "must have at most 63 characters, and no space")
+		p.add(at("cluster"), "must have at most 63 characters and no spaces")
 	}
 	for i, r := range ch.Reasons {
 		if _, known := r.Text(); !known {
-			p.add(index(at("reasons"), i), "is %q, which is no reason%s; docs/reasons.md lists them", clip(string(r)), suggest(string(r), reasonNames()))
+			p.add(index(at("reasons"), i), "is %q, which is not a known reason%s; see docs/reasons.md", clip(string(r)), suggest(string(r), reasonNames()))
 		}
 	}
 	for i, g := range ch.Groups {
 		if !slices.ContainsFunc(c.Groups, func(known Group) bool { return known.Name == g }) {
-			p.add(index(at("groups"), i), "is %q, which is no group of this file", clip(g))
+			p.add(index(at("groups"), i), "is %q, which is not a group in this file", clip(g))
 		}
 	}
 	validateNamespaces(ch, p)
@@ -156,12 +148,12 @@ func validateChannel(c *Configuration, ch *Channel, p *problems) {
 func validateNamespaces(ch *Channel, p *problems) {
 	for i, ns := range ch.Namespaces {
 		if len(validation.IsDNS1123Label(ns)) > 0 {
-			p.add(index(join(ch.path, "namespaces"), i), "is %q, which cannot be the name of a namespace", clip(ns))
+			p.add(index(join(ch.path, "namespaces"), i), "is %q, which is not a valid namespace name", clip(ns))
 		}
 	}
 	for _, field := range []string{"notices", "reasons", "groups"} {
 		if _, given := p.lines[join(ch.path, field)]; given && len(ch.Namespaces) > 0 {
-			p.add(join(ch.path, field), "is not for a channel with namespaces, which tells of the workloads there alone")
+			p.add(join(ch.path, field), "cannot be combined with namespaces, because such a channel reports only on workloads")
 		}
 	}
 }
@@ -183,7 +175,7 @@ func validateURL(text, at string, p *problems) {
 	case err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "":
 		p.add(at, "must be a URL that begins with http:// or https://")
 	case u.User != nil:
-		p.add(at, "must have no password in it: use credentials")
+		p.add(at, "must not contain a user name or a password; use credentials")
 	}
 }
 

@@ -96,7 +96,7 @@ func (s CredentialSource) read(ctx context.Context, secrets SecretGetter, docume
 	}
 	switch {
 	case s.Secret != nil && secrets == nil:
-		return nil, s.String(), errors.New("there is no access to Secrets here")
+		return nil, s.String(), errors.New("cannot read Secrets without a connection to the cluster")
 	case s.Secret != nil:
 		values, err := secrets.Secret(ctx, s.Secret.Namespace, s.Secret.Name)
 		return values, s.String(), err
@@ -155,7 +155,7 @@ func clean(values map[string][]byte, k string) (string, error) {
 	case len(v) == 0:
 		return "", fmt.Errorf("the key %s is empty", k)
 	case bytes.ContainsFunc(v, unicode.IsControl):
-		return "", fmt.Errorf("the key %s holds a line break or another control character", k)
+		return "", fmt.Errorf("the key %s contains a line break or another control character", k)
 	}
 	return string(v), nil
 }

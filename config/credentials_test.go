@@ -39,7 +39,7 @@ func TestSecretThatCannotBeUsed(t *testing.T) {
 		secrets SecretGetter
 		want    string
 	}{
-		"no access":        {nil, where + "there is no access to Secrets here"},
+		"no access":        {nil, where + "cannot read Secrets without a connection to the cluster"},
 		"missing":          {secrets{err: errors.New(`secrets "rack-a" not found`)}, where + `secrets "rack-a" not found`},
 		"no data":          {secrets{}, where + "the key username is missing"},
 		"no user name":     {secrets{data: keys("password", canary)}, where + "the key username is missing"},
@@ -50,8 +50,8 @@ func TestSecretThatCannotBeUsed(t *testing.T) {
 		"empty password":   {secrets{data: keys("username", "root", "password", "")}, where + "the key password is empty"},
 		"only a newline":   {secrets{data: keys("username", "root", "password", "\r\n")}, where + "the key password is empty"},
 		"empty user name":  {secrets{data: keys("username", "", "password", canary)}, where + "the key username is empty"},
-		"two lines":        {secrets{data: keys("username", "root", "password", canary+"\nx")}, where + "the key password holds a line break or another control character"},
-		"password as name": {secrets{data: keys("username", canary+"\x00", "password", canary)}, where + "the key username holds a line break or another control character"},
+		"two lines":        {secrets{data: keys("username", "root", "password", canary+"\nx")}, where + "the key password contains a line break or another control character"},
+		"password as name": {secrets{data: keys("username", canary+"\x00", "password", canary)}, where + "the key username contains a line break or another control character"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := p.Credentials(t.Context(), c.secrets)
@@ -113,21 +113,21 @@ func TestCredentialsFile(t *testing.T) {
 		}
 	}
 	for text, want := range map[string]string{
-		"":                             "line 1: is no YAML with the keys username and password",
+		"":                             "line 1: invalid YAML; expected the keys username and password",
 		canary:                         "line 1: must be a mapping with the keys username and password",
 		"- " + canary:                  "line 1: must be a mapping with the keys username and password",
-		"username: root\npassword:\n":  "line 2: the key password must have text as its value; put it in quotes",
+		"username: root\npassword:\n":  "line 2: the value of password must be a string; put it in quotes",
 		"username: root":               "the key password is missing",
-		"username: root\n" + canary:    "line 2: is no YAML with the keys username and password",
-		canary + ": " + canary:         "line 1: unknown key; the known ones are username and password",
-		"password: *" + canary:         "line 1: is no YAML with the keys username and password; a value that begins with one of @ ` % ! & * [ ] { } | > , # belongs in single quotes",
-		"password: !" + canary + " x":  "line 1: the key password must have text as its value; put it in quotes",
-		"password: [" + canary + "]":   "line 1: the key password must have text as its value; put it in quotes",
-		"password: " + canary + ": x":  "line 1: is no YAML with the keys username and password; a value with a colon before a blank, or at its end, belongs in single quotes",
-		"password: a\npassword: b\n":   "line 2: the key password is given twice",
+		"username: root\n" + canary:    "line 2: invalid YAML; expected the keys username and password",
+		canary + ": " + canary:         "line 1: unknown key; valid keys are username and password",
+		"password: *" + canary:         "line 1: invalid YAML; expected the keys username and password; a value that begins with one of @ ` % ! & * [ ] { } | > , # must be in single quotes",
+		"password: !" + canary + " x":  "line 1: the value of password must be a string; put it in quotes",
+		"password: [" + canary + "]":   "line 1: the value of password must be a string; put it in quotes",
+		"password: " + canary + ": x":  "line 1: invalid YAML; expected the keys username and password; a value that contains a colon and a space, or ends with a colon, must be in single quotes",
+		"password: a\npassword: b\n":   "line 2: the key password appears twice",
 		"username: ''\npassword: a\n":  "the key username is empty",
-		"username: a\n---\nx: y\n":     "line 2: is no YAML with the keys username and password",
-		"username: a\n\tpassword: b\n": "line 2: is no YAML with the keys username and password",
+		"username: a\n---\nx: y\n":     "line 2: invalid YAML; expected the keys username and password",
+		"username: a\n\tpassword: b\n": "line 2: invalid YAML; expected the keys username and password",
 	} {
 		write(t, name, text)
 		if _, err := p.Credentials(t.Context(), nil); err == nil || err.Error() != where+want {

@@ -17,7 +17,7 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 	root, line, err := parseYAML(data)
 	if err != nil {
 		line, why := misread(data, line)
-		return nil, fmt.Errorf("line %d: is no YAML with the keys %s and %s%s", line, usernameKey, passwordKey, why)
+		return nil, fmt.Errorf("line %d: invalid YAML; expected the keys %s and %s%s", line, usernameKey, passwordKey, why)
 	}
 	if root.Kind != yaml.MappingNode {
 		return nil, fmt.Errorf("line %d: must be a mapping with the keys %s and %s%s", root.Line, usernameKey, passwordKey, missingBlank(root, []string{usernameKey, passwordKey}))
@@ -28,20 +28,20 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 		v := root.Content[i+1]
 		switch _, twice := values[k.Value]; {
 		case k.Value != usernameKey && k.Value != passwordKey:
-			return nil, fmt.Errorf("line %d: unknown key; the known ones are %s and %s", k.Line, usernameKey, passwordKey)
+			return nil, fmt.Errorf("line %d: unknown key; valid keys are %s and %s", k.Line, usernameKey, passwordKey)
 		case twice:
-			return nil, fmt.Errorf("line %d: the key %s is given twice", k.Line, k.Value)
+			return nil, fmt.Errorf("line %d: the key %s appears twice", k.Line, k.Value)
 		case v.Kind != yaml.ScalarNode || v.Style&yaml.TaggedStyle != 0 || v.Anchor != "" || isNull(v):
-			return nil, fmt.Errorf("line %d: the key %s must have text as its value; put it in quotes", k.Line, k.Value)
+			return nil, fmt.Errorf("line %d: the value of %s must be a string; put it in quotes", k.Line, k.Value)
 		case cutByComment(k, v):
-			return nil, fmt.Errorf("line %d: the value of %s ends before a # that follows a blank, where YAML begins a comment: "+
-				"put the value in single quotes if the # belongs to it, or else a blank after the #", k.Line, k.Value)
+			return nil, fmt.Errorf("line %d: the value of %s is cut off at a #, because a space followed by # starts a YAML comment; "+
+				"put the value in single quotes, or add a space after the # if it is a comment", k.Line, k.Value)
 		}
 		// The text as written: a password of digits need not be quoted, and 0123
 		// stays 0123.
 		values[k.Value] = []byte(v.Value)
 		if k.Value == passwordKey && commentAfter(k, v) != "" {
-			values[doubtKey] = fmt.Appendf(nil, "line %d: the password ends before a # that follows a blank, where YAML begins a comment: "+
+			values[doubtKey] = fmt.Appendf(nil, "line %d: the password may be cut off at a #, because a space followed by # starts a YAML comment; "+
 				"put the whole password in single quotes", k.Line)
 		}
 	}
@@ -78,17 +78,17 @@ func misread(data []byte, parsers int) (line int, why string) {
 		value := string(m[1])
 		switch {
 		case strings.ContainsRune("@`%!&*[]{}|>,#", rune(value[0])):
-			return line, "; a value that begins with one of @ ` % ! & * [ ] { } | > , # belongs in single quotes"
+			return line, "; a value that begins with one of @ ` % ! & * [ ] { } | > , # must be in single quotes"
 		case value[0] == '"' && strings.Contains(value, `\`):
-			return line, `; between double quotes a \ has a meaning: take single quotes`
+			return line, `; a \ starts an escape sequence inside double quotes, so use single quotes`
 		case value[0] == '\'' && strings.Contains(strings.Trim(value, "'"), "'"):
-			return line, "; between single quotes a ' is written twice"
+			return line, "; inside single quotes, write a ' twice"
 		case value[0] == '\'' || value[0] == '"':
 			continue
 		case strings.HasPrefix(value, "- "), strings.HasPrefix(value, "? "):
-			return line, "; a value that begins with - or ? and a blank belongs in single quotes"
+			return line, "; a value that begins with - or ? and a space must be in single quotes"
 		case strings.Contains(value, ": "), strings.HasSuffix(value, ":"):
-			return line, "; a value with a colon before a blank, or at its end, belongs in single quotes"
+			return line, "; a value that contains a colon and a space, or ends with a colon, must be in single quotes"
 		}
 	}
 	return parsers, ""

@@ -11,12 +11,12 @@ import (
 // TestPasswordsAsTyped: what somebody types after "password:" is taken as they meant it, or refused with what helps.
 // Never is a part of it taken for the whole: a BMC locks the account after a few wrong ones.
 func TestPasswordsAsTyped(t *testing.T) {
-	const quotes = "belongs in single quotes"
+	const quotes = "must be in single quotes"
 	for typed, want := range map[string]string{
 		"s3cret#1":          "s3cret#1",
-		"a#b #c":            "!where YAML begins a comment",
-		"s3cret #1":         "!where YAML begins a comment",
-		"s3cret #1 #2":      "!where YAML begins a comment",
+		"a#b #c":            "!starts a YAML comment",
+		"s3cret #1":         "!starts a YAML comment",
+		"s3cret #1 #2":      "!starts a YAML comment",
 		"s3cret #":          "s3cret",
 		"s3cret ##":         "s3cret",
 		"s3cret # of May":   "s3cret",
@@ -38,8 +38,8 @@ func TestPasswordsAsTyped(t *testing.T) {
 		">s3cret":           "!" + quotes,
 		"s3: cret":          "!" + quotes,
 		"s3cret:":           "!" + quotes,
-		`"s3\cret"`:         "!take single quotes",
-		"'s3'cret'":         "!written twice",
+		`"s3\cret"`:         "!use single quotes",
+		"'s3'cret'":         "!write a ' twice",
 		"s3'cret\"":         "s3'cret\"",
 		"s3:cret":           "s3:cret",
 		"-s3cret":           "-s3cret",
@@ -74,7 +74,7 @@ func TestPasswordsAsTyped(t *testing.T) {
 			}
 			doubt := ""
 			if strings.HasPrefix(typed, want+" #") {
-				doubt = "the file " + name + ", line 2: the password ends before a # that follows a blank, where YAML begins a comment: put the whole password in single quotes"
+				doubt = "the file " + name + ", line 2: the password may be cut off at a #, because a space followed by # starts a YAML comment; put the whole password in single quotes"
 			}
 			if err != nil || got != (providers.Credentials{Username: "root", Password: want, Doubt: doubt}) {
 				t.Errorf("%q: got %q, %v; want %q", typed, got.Password, err, want)

@@ -32,7 +32,7 @@ func (d decoder) value(n *yaml.Node, path string, out reflect.Value) {
 	case t == optionsType:
 		d.options(n, path, out)
 	case isNull(n):
-		d.add(path, "is empty: give it a value or remove it")
+		d.add(path, "is empty; set a value or remove the field")
 	case t == durationType:
 		d.duration(n, path, out)
 	case reflect.PointerTo(t).Implements(textType):
@@ -60,7 +60,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 	}
 	if n.Kind != yaml.MappingNode {
 		names := fieldNames(out.Type())
-		d.add(path, "must be a mapping of %s, but is %s%s", quoteAll(names), describe(n), missingBlank(n, names))
+		d.add(path, "must be a mapping with the fields %s, but is %s%s", quoteAll(names), describe(n), missingBlank(n, names))
 		return
 	}
 	for k, v := range fields(n, path, d.problems) {
@@ -68,11 +68,11 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 		if !ok && !plausibleName(k.Value) {
 			// `{root:secret}`, without a space, is a key.
 			names := fieldNames(out.Type())
-			d.addLine(key(path, "…"), k.Line, "unknown field, not repeated here because it looks like no name%s%s; the known ones are %s", missingBlank(k, names), misplaced(out.Type(), v), quoteAll(names))
+			d.addLine(key(path, "…"), k.Line, "unknown field (name hidden because it may be a secret)%s%s; valid fields are %s", missingBlank(k, names), misplaced(out.Type(), v), quoteAll(names))
 			continue
 		}
 		if !ok && strings.EqualFold(k.Value, passwordKey) {
-			d.addLine(join(path, k.Value), k.Line, "does not belong into this file, which is no secret: put it into a Secret, and name that under credentials.secret")
+			d.addLine(join(path, k.Value), k.Line, "is not allowed, because this file is not secret; put the password in a Secret and reference it in credentials.secret")
 			continue
 		}
 		if !ok {
@@ -133,9 +133,9 @@ func (d decoder) scalar(n *yaml.Node, path string, out reflect.Value) {
 		}
 		out.SetInt(v)
 	case n.Kind == yaml.ScalarNode && kind == reflect.String:
-		d.add(path, "must be text, but is %s: put it in quotes", describe(n))
+		d.add(path, "must be a string, but is %s; put it in quotes", describe(n))
 	case kind == reflect.String:
-		d.add(path, "must be text, but is %s%s", describe(n), unquoted(n))
+		d.add(path, "must be a string, but is %s%s", describe(n), unquoted(n))
 	case kind == reflect.Bool:
 		d.add(path, "must be true or false, but is %s", describe(n))
 	case tag == "!!float":
@@ -146,7 +146,7 @@ func (d decoder) scalar(n *yaml.Node, path string, out reflect.Value) {
 }
 
 func (d decoder) duration(n *yaml.Node, path string, out reflect.Value) {
-	const want = "a duration with its unit, such as 30s or 5m"
+	const want = "a duration with a unit, such as 30s or 5m"
 	if n.Kind != yaml.ScalarNode {
 		d.add(path, "must be %s, but is %s", want, describe(n))
 		return
@@ -178,7 +178,7 @@ func (d decoder) options(n *yaml.Node, path string, out reflect.Value) {
 	}
 	data, err := json.Marshal(toJSON(n, path, d.problems))
 	if err != nil {
-		d.add(path, "has no form as JSON")
+		d.add(path, "cannot be converted to JSON")
 		return
 	}
 	out.Set(reflect.ValueOf(Options(data)))
@@ -193,7 +193,7 @@ func fields(n *yaml.Node, path string, p *problems) iter.Seq2[*yaml.Node, *yaml.
 			k := n.Content[i]
 			v := n.Content[i+1]
 			if k.Kind != yaml.ScalarNode || k.ShortTag() != "!!str" {
-				p.addLine(path, k.Line, "a key must be text, but is %s", describe(k))
+				p.addLine(path, k.Line, "a key must be a string, but is %s", describe(k))
 				continue
 			}
 			if line, ok := first[k.Value]; ok {
@@ -201,7 +201,7 @@ func fields(n *yaml.Node, path string, p *problems) iter.Seq2[*yaml.Node, *yaml.
 				if !plausibleName(k.Value) {
 					at = key(path, "…")
 				}
-				p.addLine(at, k.Line, "is given twice; the first time in line %d", line)
+				p.addLine(at, k.Line, "appears twice; the first occurrence is on line %d", line)
 				continue
 			}
 			first[k.Value] = k.Line

@@ -51,7 +51,7 @@ func (w *Way) doubtAddresses(doubt func(path string, err error)) {
 		doubt(join(at, "address"), w.unusable(m.Address))
 		machine := [2]string{SameAddress(m.Address), m.System}
 		if owners[machine] != "" && (m.System != "" || a.System == "") {
-			doubt(at, fmt.Errorf("has the address of %s in another spelling: two nodes cannot have one machine", owners[machine]))
+			doubt(at, fmt.Errorf("has the same address as %s, written differently; two nodes cannot share a machine", owners[machine]))
 		}
 		owners[machine] = name
 	}
@@ -63,7 +63,7 @@ func (w *Way) unusable(address string) error {
 		return err
 	}
 	if strings.ContainsAny(address, "“”„‘’") {
-		return errors.New(`the address has the quotes of a word processor: type " instead`)
+		return errors.New(`the address contains typographic quotes; use " instead`)
 	}
 	if d, ok := w.provider.driver.(providers.Addressed); ok {
 		return d.CheckAddress(address)

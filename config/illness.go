@@ -10,25 +10,28 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Illness says what is done about nodes that run and are not well.
+// Illness configures the handling of degraded nodes, which are running but have a problem.
 type Illness struct {
-	// Signs make a node ill, each by itself. Default: none.
+	// Signs are the Node conditions that mark a node as degraded. Any one of them is enough. Default: none.
 	Signs []Sign `json:"signs,omitempty"`
-	// Drain cordons an ill node and evicts its pods. It needs the permissions of config/rbac/drain. Default: false.
+	// Drain cordons a degraded node and evicts its pods. It requires the permissions in `config/rbac/drain`. Default:
+	// false.
 	Drain bool `json:"drain"`
-	// MaxNodes is how many nodes of the whole cluster nodefence may keep cordoned. At least 1. Default: 1.
+	// MaxNodes is the maximum number of nodes that nodefence keeps cordoned in the whole cluster. At least 1.
+	// Default: 1.
 	MaxNodes int `json:"maxNodes"`
-	// WellFor is how long a node must be Ready and without a sign to be well again, 10s to 24h. Default: 10m.
+	// WellFor is how long a node must be `Ready` and free of all signs to count as healthy again, 10s to 24h.
+	// Default: 10m.
 	WellFor metav1.Duration `json:"wellFor"`
 }
 
-// Sign is a condition of a Node that lasts.
+// Sign is a Node condition that marks the node as degraded if it persists.
 type Sign struct {
-	// Condition is its type, other than Ready. Required.
+	// Condition is the condition type, such as `KernelDeadlock`. `Ready` is not allowed. Required.
 	Condition string `json:"condition"`
-	// Status is "True", "False" or "Unknown". Required.
+	// Status is the status to match: `"True"`, `"False"` or `"Unknown"`. Required.
 	Status string `json:"status"`
-	// For is how long, 10s to 24h. Required.
+	// For is how long the condition must have that status, 10s to 24h. Required.
 	For metav1.Duration `json:"for"`
 }
 
@@ -57,20 +60,20 @@ func validateIllness(i Illness, path string, p *problems) {
 		p.add(join(path, "maxNodes"), "is %d, but must be at least 1", i.MaxNodes)
 	}
 	if i.Drain && len(i.Signs) == 0 {
-		p.add(join(path, "drain"), "is set, but there are no signs: name a condition")
+		p.add(join(path, "drain"), "is set, but there are no signs; add a condition under signs")
 	}
 	for n, s := range i.Signs {
 		at := index(join(path, "signs"), n)
 		lasts(join(at, "for"), s.For)
 		switch {
 		case s.Condition == "Ready":
-			p.add(join(at, "condition"), "is Ready, which nodefence watches in any case: name another")
+			p.add(join(at, "condition"), "is Ready, which nodefence always watches; use another condition")
 		case len(validation.IsQualifiedName(s.Condition)) > 0:
-			p.add(join(at, "condition"), "is %q, which is no type of a condition, such as KernelDeadlock", clip(s.Condition))
+			p.add(join(at, "condition"), "is %q, but must be a condition type, such as KernelDeadlock", clip(s.Condition))
 		case !slices.Contains([]string{"True", "False", "Unknown"}, s.Status):
 			p.add(join(at, "status"), `is %q, but must be "True", "False" or "Unknown"`, clip(s.Status))
 		case s.Status == "False" && slices.Contains([]string{"MemoryPressure", "DiskPressure", "PIDPressure", "NetworkUnavailable"}, s.Condition):
-			p.add(join(at, "status"), `is "False", as %s is on every healthy node: write "True"`, s.Condition)
+			p.add(join(at, "status"), `is "False", which is the status of %s on every healthy node; use "True"`, s.Condition)
 		}
 	}
 }

@@ -6,10 +6,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Impact says whether the leader looks ahead: which workloads would not run any more if one node lost its power.
+// Impact configures the periodic [impact analysis](impact.md), which finds the workloads that would stop running
+// if one node lost power.
 type Impact struct {
-	// Every is how often the leader works that out, for the fleet page and a metric; 0s for never. At least 15m. It needs
-	// the permissions of config/rbac/impact. Default: 0s.
+	// Every is how often the leader runs the analysis for the fleet page and a metric: at least 15m, or 0s to disable
+	// it. It requires the permissions in `config/rbac/impact`. Default: 0s.
 	Every metav1.Duration `json:"every"`
 }
 
@@ -18,6 +19,6 @@ const leastImpactEvery = 15 * time.Minute
 
 func validateImpact(i Impact, p *problems) {
 	if d := i.Every.Duration; d != 0 && d < leastImpactEvery {
-		p.add("impact.every", "is %s, but must be 0s for never, or at least %s", d, leastImpactEvery)
+		p.add("impact.every", "is %s, but must be 0s (disabled) or at least %s", d, leastImpactEvery)
 	}
 }

@@ -31,7 +31,7 @@ func (c *Configuration) Group(node NodeView) (*Group, error) {
 		switch {
 		case !g.selector.Matches(labels.Set(node.Labels)):
 		case found != nil:
-			return nil, fmt.Errorf("node %s: the groups %s (%s.selector) and %s (%s.selector) both select it; nothing is done for it until only one does",
+			return nil, fmt.Errorf("node %s: the groups %s (%s.selector) and %s (%s.selector) both select it; nodefence cannot fence it until only one does",
 				node.Name, found.Name, found.path, g.Name, g.path)
 		default:
 			found = g

@@ -36,7 +36,7 @@ func TestGroupOfANode(t *testing.T) {
 		{labelled("n2", "pool", "db", "other", "x"), "databases", ""},
 		{labelled("n3", "role", "controller"), "", ""},
 		{labelled("n4"), "", ""},
-		{labelled("n5", "role", "worker", "pool", "db"), "", "node n5: the groups workers (groups[0].selector) and databases (groups[1].selector) both select it; nothing is done for it until only one does"},
+		{labelled("n5", "role", "worker", "pool", "db"), "", "node n5: the groups workers (groups[0].selector) and databases (groups[1].selector) both select it; nodefence cannot fence it until only one does"},
 	} {
 		g, err := c.Group(x.node)
 		name, message := "", ""
@@ -89,16 +89,16 @@ func TestMachineOfANode(t *testing.T) {
 		"annotation":         {good, NodeView{Name: "n1", Annotations: map[string]string{"nodefence.io/bmc-address": "10.0.0.9"}, SystemUUID: own}, "10.0.0.9  " + own},
 		"no annotation":      {good, NodeView{Name: "n1"}, "node n1: groups[0].machine.annotation: the Node has no annotation nodefence.io/bmc-address"},
 		"empty annotation":   {good, NodeView{Name: "n1", Annotations: map[string]string{"nodefence.io/bmc-address": " "}}, "node n1: groups[0].machine.annotation: the address is empty"},
-		"password in it":     {good, NodeView{Name: "n1", Annotations: map[string]string{"nodefence.io/bmc-address": "https://root:" + canary + "@10.0.0.9"}}, "node n1: groups[0].machine.annotation: the address must not hold a user name or a password"},
+		"password in it":     {good, NodeView{Name: "n1", Annotations: map[string]string{"nodefence.io/bmc-address": "https://root:" + canary + "@10.0.0.9"}}, "node n1: groups[0].machine.annotation: the address must not contain a user name or a password"},
 		"by hand":            {byHand(""), NodeView{Name: "n1", SystemUUID: own}, "10.0.0.1 Systems/n1 " + own},
 		"own system":         {byHand(`, system: "7"`), NodeView{Name: "n1"}, "10.0.0.1 7 "},
 		"serial":             {byHand(", serial: ABC"), NodeView{Name: "n1", SystemUUID: own}, "10.0.0.1 Systems/n1 " + own + "ABC"},
 		"same UUID":          {byHand(", uuid: " + otherOrder), NodeView{Name: "n1", SystemUUID: own}, "10.0.0.1 Systems/n1 " + otherOrder},
 		"UUID for a filler":  {byHand(", uuid: " + own), NodeView{Name: "n1", SystemUUID: filler}, "10.0.0.1 Systems/n1 " + own},
 		"UUID of another":    {byHand(", uuid: " + other), NodeView{Name: "n1", SystemUUID: own}, `node n1: groups[0].machine.nodes["n1"].uuid: is ` + other + ", but the Node's system UUID is " + own + ": one of them belongs to another machine"},
-		"no entry":           {byHand(""), NodeView{Name: "n2"}, "node n2: groups[0].machine.nodes: has no entry for this node, though group workers selects it"},
+		"no entry":           {byHand(""), NodeView{Name: "n2"}, "node n2: groups[0].machine.nodes: has no entry for this node, although group workers selects it"},
 		"host not allowed":   {with(t, "bmc-address}", "bmc-address, allowedHosts: [10.0.0.0/24]}"), NodeView{Name: "n1", Annotations: map[string]string{"nodefence.io/bmc-address": "10.0.1.9"}}, "node n1: groups[0].machine.annotation: the host 10.0.1.9 is not in machine.allowedHosts"},
-		"missing label":      {with(t, "{annotation: nodefence.io/bmc-address}", `{template: 'bmc-{{ index .Labels "rack" }}'}`), NodeView{Name: "n1"}, `the Node has no "rack" there`},
+		"missing label":      {with(t, "{annotation: nodefence.io/bmc-address}", `{template: 'bmc-{{ index .Labels "rack" }}'}`), NodeView{Name: "n1"}, `the Node has no "rack"`},
 		"template of labels": {with(t, "{annotation: nodefence.io/bmc-address}", `{template: '{{ .Name | trimPrefix "node-" }}.{{ index .Labels "rack" | lower }}.example.com'}`), labelled("node-7", "rack", "R2"), "7.r2.example.com  "},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -18,11 +18,11 @@ import (
 
 // syntaxAdvice says what mostly is behind a message of the parser.
 var syntaxAdvice = []struct{ says, advice string }{
-	{"could not find expected ':'", "; each field is its name, a colon, a blank and its value"},
+	{"could not find expected ':'", "; write each field as a name, a colon, a space and a value"},
 	{"found unexpected end of stream", "; a quote is opened here and not closed"},
-	{"mapping values are not allowed", "; look at the indentation, and put text that has a colon in quotes"},
-	{"did not find expected key", "; look at the indentation: the fields of one thing begin in the same column"},
-	{"did not find expected '-' indicator", "; look at the indentation: the items of one list begin in the same column"},
+	{"mapping values are not allowed", "; check the indentation, and put quotes around values that contain a colon"},
+	{"did not find expected key", "; check the indentation: the fields of a mapping must start in the same column"},
+	{"did not find expected '-' indicator", "; check the indentation: the items of a list must start in the same column"},
 }
 
 func adviceFor(err error) string {
@@ -51,17 +51,17 @@ func strange(data []byte, line int) (cause string, at int) {
 		text := lines[at-1]
 		switch {
 		case strings.HasPrefix(strings.TrimSpace(text), "```"):
-			return "; ``` belongs to the page that it was copied from", at
+			return "; remove the ```, which is Markdown copied from a page", at
 		case strings.ContainsFunc(text, func(r rune) bool { return r > unicode.MaxASCII && unicode.IsSpace(r) }):
-			return "; a blank here is another character, as on web pages: type it again", at
+			return "; this line has a non-ASCII space, probably copied from a web page, so retype it", at
 		case strings.Contains(text, "\t"):
-			return "; there is a tab here: take blanks", at
+			return "; this line has a tab, so replace it with spaces", at
 		case bareTemplate.MatchString(text):
-			return "; a template ({{ … }}) belongs in quotes", at
+			return "; put the template ({{ … }}) in quotes", at
 		case bareIPv6.MatchString(text):
-			return "; an address with brackets belongs in quotes", at
+			return "; put quotes around an address that contains brackets", at
 		case noBlank.MatchString(text):
-			return "; a blank belongs after the colon of each field", at
+			return "; add a space after the colon of each field", at
 		}
 	}
 	return "", line
@@ -74,7 +74,7 @@ func missingBlank(n *yaml.Node, fields []string) string {
 	}
 	for _, name := range fields {
 		if strings.HasPrefix(n.Value, name+":") {
-			return fmt.Sprintf("; a blank belongs after %q", name+":")
+			return fmt.Sprintf("; add a space after %q", name+":")
 		}
 	}
 	return ""
@@ -83,7 +83,7 @@ func missingBlank(n *yaml.Node, fields []string) string {
 // gluedColon tells whether a text in the place of a mapping is one whose colons have no blank after them.
 func gluedColon(n *yaml.Node) string {
 	if n.Kind == yaml.ScalarNode && noBlank.MatchString(n.Value) {
-		return "; a blank belongs after the colon of each name"
+		return "; add a space after the colon of each name"
 	}
 	return ""
 }
@@ -95,7 +95,7 @@ func misplaced(t reflect.Type, v *yaml.Node) string {
 		switch {
 		case f.Type.Kind() != reflect.Map:
 		case v.Kind == yaml.ScalarNode && f.Type.Elem().Kind() == reflect.String, v.Kind == yaml.MappingNode && holds(f.Type.Elem(), v):
-			return fmt.Sprintf("; it may belong into %q: look at the indentation", fieldName(f))
+			return fmt.Sprintf("; if it belongs under %q, check the indentation", fieldName(f))
 		}
 	}
 	return ""
@@ -113,7 +113,7 @@ func holds(t reflect.Type, n *yaml.Node) bool {
 // unquoted tells whether a mapping is a template without its quotes: YAML takes {{ … }} for one.
 func unquoted(n *yaml.Node) string {
 	if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
-		return "; a template ({{ … }}) belongs in quotes"
+		return "; put the template ({{ … }}) in quotes"
 	}
 	return ""
 }
@@ -121,9 +121,9 @@ func unquoted(n *yaml.Node) string {
 // notNode says what is wrong with the name of a Node.
 func notNode(name string) string {
 	if lower := strings.ToLower(name); lower != name && len(validation.IsDNS1123Subdomain(lower)) == 0 {
-		return fmt.Sprintf("is no name of a Node: those have small letters; did you mean %q?", lower)
+		return fmt.Sprintf("is not a valid Node name, because Node names are lower case; did you mean %q?", lower)
 	}
-	return "is no name of a Node"
+	return "is not a valid Node name"
 }
 
 var (
@@ -146,24 +146,24 @@ func mistyped(address string) error {
 		rest = address
 	}
 	if halfURL.MatchString(address) {
-		return errors.New("the address is half a URL: one begins with https://")
+		return errors.New("the address is a malformed URL; begin it with https://")
 	}
 	if network, err := netip.ParsePrefix(rest); err == nil {
-		return fmt.Errorf("the address has a mask; a machine's is %s alone", network.Addr())
+		return fmt.Errorf("the address has a network mask; use %s without the mask", network.Addr())
 	}
 	host, _, _ := strings.Cut(rest, "/")
 	if strings.Trim(host, "0123456789.,;") == "" && strings.ContainsAny(host, ",;") {
-		return fmt.Errorf("%s has a comma: an address is one, and its parts have points between them", clip(host))
+		return fmt.Errorf("%s contains a comma or semicolon; specify one address, with dots between its parts", clip(host))
 	}
 	host, port, _ := strings.Cut(host, ":")
 	if n, err := strconv.Atoi(port); err == nil && n > mostPort {
-		return fmt.Errorf("the address has the port %s, and ports end at %d", clip(port), mostPort)
+		return fmt.Errorf("the address has the port %s, but the highest port is %d", clip(port), mostPort)
 	}
 	if fewNumbers.MatchString(host) {
-		return fmt.Errorf("%s is no IP address: that has four parts, such as 10.0.0.31", clip(host))
+		return fmt.Errorf("%s is not an IP address; it must have four parts, such as 10.0.0.31", clip(host))
 	}
 	if _, err := netip.ParseAddr(host); err != nil && fourNumbers.MatchString(host) {
-		return fmt.Errorf("%s is no IP address: its parts are numbers from 0 to 255, without a 0 before them", clip(host))
+		return fmt.Errorf("%s is not an IP address; each part must be a number from 0 to 255, without leading zeros", clip(host))
 	}
 	return nil
 }
@@ -198,7 +198,7 @@ func asNetworks(s string) error {
 	for !around.Contains(to) {
 		around = netip.PrefixFrom(from, around.Bits()-1).Masked()
 	}
-	return fmt.Errorf("is a range; write it as a network: %s has all of it", around)
+	return fmt.Errorf("is a range; write it as a network: %s covers the whole range", around)
 }
 
 // mostNetworks is how many are written down for people.

@@ -41,9 +41,9 @@ func TestNamespacesOfAChannel(t *testing.T) {
 	for rest, want := range map[string]string{
 		"namespaces: [shop, bank-2]}":               "",
 		"namespaces: [shop], severity: Warning}":    "",
-		"namespaces: [Shop]}":                       `notifications[0].namespaces[0]: is "Shop", which cannot be the name of a namespace`,
-		"namespaces: [shop], notices: [Held]}":      "notices: is not for a channel with namespaces",
-		"namespaces: [shop], reasons: [PoweredOn]}": "reasons: is not for a channel with namespaces",
+		"namespaces: [Shop]}":                       `notifications[0].namespaces[0]: is "Shop", which is not a valid namespace name`,
+		"namespaces: [shop], notices: [Held]}":      "notices: cannot be combined with namespaces",
+		"namespaces: [shop], reasons: [PoweredOn]}": "reasons: cannot be combined with namespaces",
 	} {
 		_, err := Parse([]byte(channel+rest+"\n"), nil)
 		text := ""

@@ -50,7 +50,7 @@ func Load(path string, registry providers.Registry) (*Configuration, error) {
 	}
 	c, err := Parse(data, registry)
 	if err != nil {
-		return nil, fmt.Errorf("%s is refused:\n%w", name, err)
+		return nil, fmt.Errorf("%s is invalid:\n%w", name, err)
 	}
 	return c, nil
 }
@@ -108,7 +108,7 @@ func readFile(path string, limit int64) ([]byte, error) {
 		return nil, err
 	}
 	if !info.Mode().IsRegular() {
-		return nil, fmt.Errorf("%s is no regular file", path)
+		return nil, fmt.Errorf("%s is not a regular file", path)
 	}
 	return textfile.Bytes(path, limit)
 }

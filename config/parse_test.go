@@ -85,14 +85,14 @@ func TestRefusedEncodings(t *testing.T) {
 	for name, c := range map[string]struct{ input, want string }{
 		"latin1":     {good + "# caf\xe9\n", "line 13: the file is not UTF-8"},
 		"utf16":      {"a\x00:\x00", "is not UTF-8 text: save it as UTF-8"}, // without its mark
-		"web page":   {strings.Replace(good, ": ", ":\u00a0", 1), "line 1: is no YAML: mapping values are not allowed in this context; a blank here is another character"},
-		"fenced":     {"```yaml\n" + good + "```\n", "line 1: is no YAML: found character that cannot start any token; ``` belongs to the page"},
-		"tab":        {strings.Replace(good, "- name", "-\tname", 1), "there is a tab here: take blanks"},
+		"web page":   {strings.Replace(good, ": ", ":\u00a0", 1), "line 1: invalid YAML: mapping values are not allowed in this context; this line has a non-ASCII space"},
+		"fenced":     {"```yaml\n" + good + "```\n", "line 1: invalid YAML: found character that cannot start any token; remove the ```, which is Markdown"},
+		"tab":        {strings.Replace(good, "- name", "-\tname", 1), "this line has a tab, so replace it with spaces"},
 		"nul":        {good + "a: \x00\n", "line 13: the control character U+0000 is not allowed"},
 		"separator":  {"a: b\u2028c\n", "line 1: the control character U+2028 is not allowed"},
 		"mark":       {"a: b\n\ufeffc: d\n", "line 2: the control character U+FEFF is not allowed"},
 		"huge":       {strings.Repeat("# x\n", MaxSize/4+1), fmt.Sprintf("the file has more than %d bytes", MaxSize)},
-		"deep":       {good + "proof: " + strings.Repeat("[", 100_000), "line 13: is no YAML: exceeded max depth of 10000"},
+		"deep":       {good + "proof: " + strings.Repeat("[", 100_000), "line 13: invalid YAML: exceeded max depth of 10000"},
 		"many wrong": {good + strings.Repeat("- 5\n", 200), "and 150 more"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -219,7 +219,7 @@ func TestLoad(t *testing.T) {
 	if _, err := Load(name, stubRegistry()); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("no file: %v", err)
 	}
-	if _, err := Load(dir, stubRegistry()); err == nil || !strings.Contains(err.Error(), "no regular file") {
+	if _, err := Load(dir, stubRegistry()); err == nil || !strings.Contains(err.Error(), "not a regular file") {
 		t.Errorf("directory: %v", err)
 	}
 	write(t, name, good)
@@ -296,7 +296,7 @@ func TestLongListsAreCut(t *testing.T) {
 	text := strings.Replace(with(t, "  provider: bmcs\n", "  provider: bmsc\n"), "groups:\n", more.String()+"groups:\n", 1)
 	_, err := Parse([]byte(text), stubRegistry())
 	checkProblems(t, text, err)
-	if want := `did you mean "bmcs"?; they are "bmcs", "rack-000-`; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), " more") {
+	if want := `did you mean "bmcs"?; the providers are "bmcs", "rack-000-`; !strings.Contains(err.Error(), want) || !strings.Contains(err.Error(), " more") {
 		t.Errorf("got %v, want %q and how many more there are", err, want)
 	}
 }

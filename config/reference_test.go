@@ -21,7 +21,7 @@ import (
 
 const (
 	referencePage  = "../docs/configuration.md"
-	referenceBegin = "<!-- made from config/types.go; write it anew with: go test ./config -run Reference -update -->\n"
+	referenceBegin = "<!-- generated from config/types.go; regenerate with: go test ./config -run Reference -update -->\n"
 	referenceEnd   = "<!-- end of what is made -->\n"
 )
 
@@ -99,11 +99,11 @@ func oneLine(c *ast.CommentGroup) string { return strings.Join(strings.Fields(c.
 // section writes the table of one type, and those of the types in its fields.
 func (r *reference) section(path string, t reflect.Type) {
 	if path == "" {
-		r.text.WriteString("### The file\n\n")
+		r.text.WriteString("### Top-level fields\n\n")
 	} else {
 		fmt.Fprintf(&r.text, "### `%s`\n\n%s\n\n", path, meaning(t.Name(), r.comments[t.Name()], t))
 	}
-	r.text.WriteString("| field | type | default | range | meaning |\n|---|---|---|---|---|\n")
+	r.text.WriteString("| Field | Type | Default | Range | Description |\n|---|---|---|---|---|\n")
 	for _, f := range reflect.VisibleFields(t) {
 		if fieldName(f) != "" {
 			r.row(path, t, f)
@@ -149,7 +149,7 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	case d != nil:
 		stated, comment = d[1], strings.Replace(comment, d[0], "", 1)
 	case n != nil:
-		stated, comment = "required"+n[1], strings.Replace(comment, n[0], "", 1)
+		stated, comment = "required"+strings.Replace(n[1], ":", ",", 1), strings.Replace(comment, n[0], "", 1)
 	}
 	value, bounds := r.inForce(at)
 	below, _ := descend(path, f)
@@ -168,7 +168,7 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 	if value != "" {
 		stated = "`" + value + "`"
 	}
-	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "see there"), bounds, meaning(f.Name, comment, t))
+	fmt.Fprintf(&r.text, "| `%s` | %s | %s | %s | %s |\n", fieldName(f), kind, cmp.Or(stated, "per field"), bounds, meaning(f.Name, comment, t))
 }
 
 // inForce gives default and range of a field that is part of the policy, or
@@ -206,7 +206,7 @@ func (r *reference) inForce(at string) (value, bounds string) {
 	return fmt.Sprint(v.Interface()), bound(field)
 }
 
-var between = regexp.MustCompile(`must be (0s for never, or )?between (\S+) and (\S+)$`)
+var between = regexp.MustCompile(`must be (0s for never, or |0s \([a-z ]+\) or )?between (\S+) and (\S+)$`)
 
 // bound finds what fencing.Policy.Validate allows for one of its fields, by
 // asking it.
@@ -239,7 +239,7 @@ func bound(field string) string {
 	case v.Kind() == reflect.Bool:
 		return ""
 	case field == "IgnoreClaims":
-		return "names of [claims.md](claims.md)"
+		return "[claimant names](claims.md)"
 	case v.Type() == reflect.TypeFor[fencing.Mode]():
 		return strings.Join(modeNames, ", ")
 	case v.Type() == reflect.TypeFor[fencing.Combine]():
@@ -300,11 +300,11 @@ func kindOf(t reflect.Type) string {
 	case reflect.Map, reflect.Struct, reflect.Pointer:
 		return "mapping"
 	case reflect.Bool:
-		return "true or false"
+		return "boolean"
 	case reflect.Int:
-		return "number"
+		return "integer"
 	default:
-		return "text"
+		return "string"
 	}
 }
 
@@ -319,7 +319,7 @@ func meaning(name, comment string, t reflect.Type) string {
 		}
 	}
 	for _, f := range reflect.VisibleFields(t) {
-		if fieldName(f) == "" || f.Name == "Secret" || f.Name == "UUID" {
+		if fieldName(f) == "" || f.Name == "Secret" || f.Name == "UUID" || f.Name == "URL" {
 			continue // no field of the file, or the name of a thing as well
 		}
 		// At the beginning of a sentence it is a word like any other.

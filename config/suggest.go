@@ -28,7 +28,7 @@ func suggestField(t reflect.Type, name string) string {
 			}
 		}
 	}
-	return "; the known ones are " + quoteAll(known)
+	return "; valid fields are " + quoteAll(known)
 }
 
 // suggest gives "; did you mean …?" for the known name nearest to got, if one is

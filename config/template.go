@@ -29,7 +29,7 @@ var templateFunctions = template.FuncMap{
 	"index": func(m map[string]string, key string) (string, error) {
 		v, ok := m[key]
 		if !ok {
-			return "", fmt.Errorf("the Node has no %q there", key)
+			return "", fmt.Errorf("the Node has no %q", key)
 		}
 		return v, nil
 	},
@@ -53,7 +53,7 @@ func parseTemplate(text string) (*template.Template, bool, error) {
 		return nil, false, errors.New("the template is empty")
 	}
 	if len(t.Templates()) > 1 {
-		return nil, false, errors.New("a template may not define others")
+		return nil, false, errors.New("a template must not define other templates")
 	}
 	if err := allowNode(t.Root, &uses); err != nil {
 		return nil, false, err
@@ -109,7 +109,7 @@ func allowNode(n parse.Node, uses *bool) error {
 	case *parse.TextNode, *parse.StringNode, *parse.BoolNode, *parse.CommentNode:
 		return nil
 	}
-	return fmt.Errorf("%s is not supported: a template has text, fields, functions and if", clip(n.String()))
+	return fmt.Errorf("%s is not supported; a template may contain only text, fields, functions and if", clip(n.String()))
 }
 
 func allowField(n *parse.FieldNode) error {
@@ -118,7 +118,7 @@ func allowField(n *parse.FieldNode) error {
 			return nil
 		}
 	}
-	return fmt.Errorf("there is no field .%s%s; the known ones are %s", clip(n.Ident[0]), suggest(n.Ident[0], nodeFields), quoteAll(nodeFields))
+	return fmt.Errorf("there is no field .%s%s; valid fields are %s", clip(n.Ident[0]), suggest(n.Ident[0], nodeFields), quoteAll(nodeFields))
 }
 
 func allowFunction(name string) error {
@@ -153,5 +153,5 @@ func templateError(err error) error {
 	text = strings.TrimPrefix(text, "template: ")
 	text = strings.TrimPrefix(text, ":")
 	text = templatePosition.ReplaceAllString(text, "")
-	return errors.New("the template fails: " + clip(text))
+	return errors.New("template error: " + clip(text))
 }

@@ -17,26 +17,24 @@ const (
 // Configuration is one configuration file, complete with its defaults. Only
 // Parse and Load make one; it never changes afterwards, so it may be shared.
 type Configuration struct {
-	// APIVersion is always nodefence.io/v1alpha1. Required.
+	// APIVersion is always `nodefence.io/v1alpha1`. Required.
 	APIVersion string `json:"apiVersion"`
-	// Kind is always Configuration. Required.
+	// Kind is always `Configuration`. Required.
 	Kind string `json:"kind"`
-	// Providers are the ways to machines. Required: at least one.
+	// Providers are the drivers and credentials that nodefence uses to reach machines. Required: at least one.
 	Providers []Provider `json:"providers"`
-	// Groups say which nodes are looked after, and how. A node that is in no
-	// group is left alone; for one that is in two nothing is done, and people are
-	// told. Required: at least one.
+	// Groups are the sets of nodes to protect, each with its policy. nodefence ignores a node that is in no group,
+	// and alerts without acting if a node is in more than one. Required: at least one.
 	Groups []Group `json:"groups"`
-	// Budget bounds how many machines are powered off at once in the whole cluster.
+	// Budget is the cluster-wide limit on power-offs.
 	Budget Budget `json:"budget"`
-	// Records bounds how many closed cases and answered requests are kept.
+	// Records is the retention of closed cases and answered requests.
 	Records Records `json:"records"`
-	// Impact says whether the leader looks ahead for the loss of each node.
+	// Impact is the periodic analysis of what each node's failure would affect.
 	Impact Impact `json:"impact,omitzero"`
-	// Kubernetes says what nodefence cannot find out of the cluster. Default: none.
+	// Kubernetes describes cluster settings that nodefence cannot detect. Default: none.
 	Kubernetes Kubernetes `json:"kubernetes,omitzero"`
-	// Notifications are the channels by which people are told, beside log, Events and
-	// metrics. Default: none.
+	// Notifications are the channels to notify, in addition to the log, Events and metrics. Default: none.
 	Notifications []Channel `json:"notifications,omitempty"`
 
 	digest  string   // of the file and of the files that it names
@@ -47,38 +45,37 @@ type Configuration struct {
 
 // Provider is a driver with its settings.
 type Provider struct {
-	// Name is how groups refer to it: a DNS label, unique. Required.
+	// Name identifies the provider in groups. It must be a unique DNS label. Required.
 	Name string `json:"name"`
-	// DriverName says what speaks to the machines: the name of one of the drivers that
-	// docs/providers lists. Required.
+	// DriverName is the name of one of the [drivers](providers/README.md). Required.
 	DriverName string `json:"driver"`
-	// From says where the user name and the password come from, or the kubeconfig of a driver
-	// that asks a Kubernetes API. Only a driver that finds credentials by itself, as aws does,
-	// can do without. Default: those that it finds.
+	// From is the source of the user name and password, or of the kubeconfig for a driver that uses a Kubernetes API.
+	// You can omit it only if the driver finds its own credentials, as `aws` does. Default: found by the driver.
 	From CredentialSource `json:"credentials,omitzero"`
-	// TLS says how endpoints prove themselves. Default: by the system's roots.
+	// TLS sets how nodefence verifies endpoint certificates. Default: system root CAs.
 	TLS TLS `json:"tls,omitzero"`
-	// Options are the driver's own; its page describes them. Default: none.
+	// Options are driver-specific settings, described on the driver's page. Default: none.
 	Options Options `json:"options,omitempty"`
 
 	path   string
 	driver providers.Driver
 }
 
-// CredentialSource is where credentials are read from: exactly one field is set.
-// They are read whenever they are needed, so that a rotation needs no restart.
+// CredentialSource is the source of credentials. Set exactly one field. nodefence reads the credentials each time
+// it needs them, so you can rotate them without a restart.
 type CredentialSource struct {
-	// Secret is a Secret with the keys username and password; for a provider it may have kubeconfig instead. Default: none.
+	// Secret is a Secret with the keys `username` and `password`. For some providers it has the key `kubeconfig`
+	// instead. Default: none.
 	Secret *SecretReference `json:"secret,omitempty"`
-	// File is the absolute path of a YAML file with the keys username and
-	// password, or of a provider's kubeconfig. Default: none.
+	// File is the absolute path of a YAML file with the keys `username` and `password`, or of a provider's
+	// kubeconfig. Default: none.
 	File string `json:"file,omitempty"`
-	// Directory is the absolute path of a directory with the files username and
-	// password, or a provider's kubeconfig, such as a mounted Secret. Default: none.
+	// Directory is the absolute path of a directory, such as a mounted Secret, with the files `username` and
+	// `password` or a provider's `kubeconfig`. Default: none.
 	Directory string `json:"directory,omitempty"`
 }
 
-// SecretReference names a Secret.
+// SecretReference is a reference to a Secret.
 type SecretReference struct {
 	// Namespace is the Secret's namespace. Required.
 	Namespace string `json:"namespace"`
@@ -86,65 +83,60 @@ type SecretReference struct {
 	Name string `json:"name"`
 }
 
-// TLS says how an endpoint proves that it is the right one. At most one of caFile, fingerprint and
-// insecureSkipVerify is set; without any, the system's roots decide.
+// TLS sets how nodefence verifies an endpoint's certificate. Set at most one of `caFile`, `fingerprint` and
+// `insecureSkipVerify`. If none is set, nodefence uses the system root CAs.
 type TLS struct {
-	// CAFile is the absolute path of a PEM bundle that is used instead of the
-	// system's roots. It is read again when it changes. Default: none.
+	// CAFile is the absolute path of a PEM bundle to use instead of the system root CAs. nodefence reloads it when it
+	// changes. Default: none.
 	CAFile string `json:"caFile,omitempty"`
-	// Fingerprint pins the SHA-256 of the certificate: 64 hexadecimal digits,
-	// colons allowed. Default: none.
+	// Fingerprint is the SHA-256 fingerprint of the certificate to pin: 64 hexadecimal digits, with optional colons.
+	// Default: none.
 	Fingerprint string `json:"fingerprint,omitempty"`
-	// InsecureSkipVerify turns verification off: whoever can answer in the
-	// endpoint's place gets the password. Default: false.
+	// InsecureSkipVerify disables certificate verification. Anyone who can impersonate the endpoint receives the
+	// password. Default: false.
 	InsecureSkipVerify bool `json:"insecureSkipVerify,omitempty"`
-	// AllowRSAKeyExchange is for BMCs with old firmware that know no other exchange of keys: whoever
-	// records the traffic and gets the BMC's key later can read the password in it. Default: false.
+	// AllowRSAKeyExchange allows RSA key exchange, for old BMC firmware that supports nothing else. Anyone who
+	// records the traffic and later obtains the BMC's private key can read the password. Default: false.
 	AllowRSAKeyExchange bool `json:"allowRSAKeyExchange,omitempty"`
 }
 
-// Group is a set of nodes that are treated alike.
+// Group is a set of nodes that share a policy.
 type Group struct {
-	// Name is how cases, logs and metrics refer to the group: a DNS label, unique.
-	// Required.
+	// Name identifies the group in cases, logs and metrics. It must be a unique DNS label. Required.
 	Name string `json:"name"`
-	// Selector says which nodes belong to the group, by their labels; `{}` selects
-	// all. Required.
+	// Selector selects the group's nodes with `matchLabels`, `matchExpressions` or both. `{}` selects all nodes.
+	// Required.
 	Selector *metav1.LabelSelector `json:"selector"`
-	// ProviderName is the name of the provider that speaks to the machines. Required.
+	// ProviderName is the name of the provider for the group's first management path. Required.
 	ProviderName string `json:"provider"`
-	// Mode is how far nodefence may go. Observe: decide and report, change
-	// nothing. Confirm: taint the Node of a machine that is proved off. Fence: also
-	// power the machine off. Default: Confirm.
+	// Mode is what nodefence may do. `Observe` only reports, `Confirm` taints automatically once the machine is
+	// proved off but never powers off, and `Fence` also powers machines off. Default: Confirm.
 	Mode fencing.Mode `json:"mode"`
-	// Addressing says where the machine of a node is. Required, except with the driver watchdog.
+	// Addressing maps each node to its machine. Required: except with the watchdog driver.
 	Addressing Addressing `json:"machine"`
-	// Also are further ways to the same machines, asked after the first: the
-	// hypervisor, the outlet of a PDU. At most 7. Default: none.
+	// Also lists up to 7 additional management paths to the same machines, such as a hypervisor or a PDU outlet.
+	// Default: none.
 	Also []Also `json:"also,omitempty"`
-	// Combine is how the words of several ways become one verdict. Levels: the first
-	// way that can say something counts, and the next one is asked only when those
-	// before it cannot. Any: one that proves Off is enough, while no other says
-	// anything else. All: each has to prove Off. Ways that disagree prove nothing.
-	// Default: Levels.
+	// Combine sets how many management paths must prove the machine off. See [Multiple management
+	// paths](#multiple-management-paths). Default: Levels.
 	Combine fencing.Combine `json:"combine"`
-	// Proof is what proves a machine off.
+	// Proof is the evidence required to prove a machine off.
 	Proof Proof `json:"proof"`
-	// Identity is what proves that a machine is the Node's.
+	// Identity is the check that a machine belongs to its node.
 	Identity Identity `json:"identity"`
-	// Alerts say when people are told.
+	// Alerts is the timing of alerts.
 	Alerts Alerts `json:"alerts"`
-	// Survey says how the machines of healthy nodes are watched.
+	// Survey is the periodic check of healthy nodes' machines.
 	Survey Survey `json:"survey"`
-	// PowerOff says when and how a machine is powered off. Mode Fence only.
+	// PowerOff sets when and how nodefence powers a machine off. Mode `Fence` only.
 	PowerOff PowerOff `json:"powerOff"`
-	// Taint says which taint is set.
+	// Taint sets how nodefence applies the taint.
 	Taint Taint `json:"taint"`
-	// Untaint says when the taint goes.
+	// Untaint sets when nodefence removes the taint.
 	Untaint Untaint `json:"untaint"`
-	// LeaveAlone says which nodes are left to others.
+	// LeaveAlone sets which nodes nodefence leaves to you or to other controllers.
 	LeaveAlone LeaveAlone `json:"leaveAlone"`
-	// Illness says what is done about nodes that run and are not well.
+	// Illness is the handling of degraded nodes.
 	Illness Illness `json:"illness"`
 
 	path     string
@@ -153,56 +145,47 @@ type Group struct {
 	policy   fencing.Policy
 }
 
-// Also is a further way to the machines of a group.
+// Also is an additional management path to the machines of a group.
 type Also struct {
-	// ProviderName is the name of the provider; each way of a group has its own.
-	// Required.
+	// ProviderName is the name of the provider. Each path in a group needs a different provider. Required.
 	ProviderName string `json:"provider"`
-	// Addressing says where the machine of a node is for this provider. Required, except with the driver watchdog.
+	// Addressing maps each node to its machine for this provider. Required: except with the watchdog driver.
 	Addressing Addressing `json:"machine"`
-	// AllowUnproved accepts a machine whose identity this provider cannot prove. One
-	// that mismatches is never accepted. Default: false.
+	// AllowUnproved accepts a machine whose identity this provider cannot prove. An identity mismatch is never
+	// accepted. Default: false.
 	AllowUnproved bool `json:"allowUnproved,omitempty"`
-	// Supply is for a provider that switches the machine's supply, such as an outlet
-	// of a PDU: what has no supply is off, but what has one is not therefore on. An
-	// outlet knows no identity, so that its address must be certain. Default: false.
+	// Supply marks a provider that switches the power supply, such as a PDU outlet: no power means off, but power
+	// does not mean on. An outlet reports no identity, so you must verify its address yourself. Default: false.
 	Supply bool `json:"supply,omitempty"`
-	// ReadOnly ways are asked, and never told to power off. Default: false.
+	// ReadOnly makes nodefence read this path but never power off through it. Default: false.
 	ReadOnly bool `json:"readOnly,omitempty"`
 }
 
-// Addressing says where the machine of a node is: exactly one of Annotation,
-// Template and Nodes is set.
+// Addressing maps each node to its machine. Set exactly one of `annotation`, `template` and `nodes`.
 type Addressing struct {
-	// Annotation is the key of the Node's annotation that holds the address.
-	// Default: none.
+	// Annotation is the key of the Node annotation that contains the address. Default: none.
 	Annotation string `json:"annotation,omitempty"`
-	// Template is a Go template that gives the address. It sees Name, Labels,
-	// Annotations, ProviderID and SystemUUID of the Node; what the Node lacks is
-	// an error. Default: none.
+	// Template is a Go template that produces the address from the Node's `.Name`, `.Labels`, `.Annotations`,
+	// `.ProviderID` and `.SystemUUID`. A missing label or annotation is an error. Default: none.
 	Template string `json:"template,omitempty"`
-	// Nodes are the machines by the Node's name; an address alone may stand in place of a mapping. Default: none.
+	// Nodes lists the machines by node name. Each value is a mapping or just the address. Default: none.
 	Nodes map[string]NodeMachine `json:"nodes,omitempty"`
-	// System names the machine behind an endpoint that has several, for nodes
-	// whose entry names none: a Go template like Template. Default: the one that
-	// has the identity.
+	// System selects the machine at an endpoint that manages several, unless the node's own entry sets `system`. It
+	// is a Go template, like `template`. Default: the machine whose identity matches.
 	System string `json:"system,omitempty"`
-	// AllowedHosts are the only hosts that an address may have: networks
-	// (10.0.0.0/24), names, or names below a domain (*.bmc.example.com). A
-	// kubelet may write its own Node's labels and annotations; this list keeps it
-	// from sending the credentials elsewhere. Default: every host.
+	// AllowedHosts restricts addresses to these networks (`10.0.0.0/24`), host names or wildcard domains
+	// (`*.bmc.example.com`). It stops a kubelet from redirecting the credentials by editing its own Node's labels or
+	// annotations. Default: any host.
 	AllowedHosts []string `json:"allowedHosts,omitempty"`
 }
 
 // NodeMachine is the machine of one node.
 type NodeMachine struct {
-	// Address is the endpoint, as the driver's page says. Required.
+	// Address is the endpoint, in the format given on the driver's page. Required.
 	Address string `json:"address"`
-	// System names the machine behind an endpoint that has several. Default: the
-	// group's machine.system.
+	// System selects the machine at an endpoint that manages several. Default: the group's `machine.system`.
 	System string `json:"system,omitempty"`
-	// Fingerprint pins the endpoint's certificate; it comes before the
-	// provider's tls. Default: none.
+	// Fingerprint pins the endpoint's certificate. It takes precedence over the provider's `tls`. Default: none.
 	Fingerprint string `json:"fingerprint,omitempty"`
 	// Serial is the serial number that the machine must have. Default: not
 	// compared.
@@ -210,186 +193,167 @@ type NodeMachine struct {
 	// UUID is the system UUID that the machine must have, in any byte order.
 	// Default: the one in the Node's status.
 	UUID string `json:"uuid,omitempty"`
-	// InstanceID is the cloud's or hypervisor's identifier that the machine must
-	// have. Default: not compared.
+	// InstanceID is the cloud or hypervisor ID that the machine must have. Default: not compared.
 	InstanceID string `json:"instanceID,omitempty"`
 }
 
-// Proof is what proves a machine off.
+// Proof is the evidence required to prove a machine off.
 type Proof struct {
-	// Readings is how many consecutive Off readings prove Off. Default: 3.
+	// Readings is the number of consecutive Off readings required. Default: 3.
 	Readings int `json:"readings"`
-	// Hold is how long these readings must span: longer than a power cycle reads as
-	// Off. Where a driver needs longer, as its page says, that counts. Default: 30s.
+	// Hold is the proof window: the time that the Off readings must span, which must be longer than a power cycle
+	// reads as Off. If the driver's page gives a longer minimum, that minimum applies. Default: 30s.
 	Hold metav1.Duration `json:"hold"`
-	// HoldAfterPowerOff takes the place of Hold after a power-off of our own.
-	// Default: 10s.
+	// HoldAfterPowerOff is the proof window after nodefence itself has powered the machine off. Default: 10s.
 	HoldAfterPowerOff metav1.Duration `json:"holdAfterPowerOff"`
-	// HoldDomain is the long proof window. It replaces Hold, if it is longer, when the BMC has failed to respond properly or
-	// has restarted since it last reported On, because it may then report Off for a while. It also applies when no healthy
-	// machine is available to verify the management path, as when a whole failure domain is unresponsive. Default: 2m.
+	// HoldDomain is the [long proof window](#the-long-proof-window), used when an Off reading is less reliable.
+	// Default: 2m.
 	HoldDomain metav1.Duration `json:"holdDomain"`
-	// Freshness is how old the newest Off reading may be when it is used.
-	// Default: 10s.
+	// Freshness is the maximum age of the newest Off reading when nodefence acts on it. Default: 10s.
 	Freshness metav1.Duration `json:"freshness"`
-	// Interval is the time between two readings of one machine. It must be less
-	// than freshness, or a proof is stale before it is complete. Default: 5s.
+	// Interval is the time between readings of one machine. It must be less than `freshness`, or the proof would
+	// expire between readings. Default: 5s.
 	Interval metav1.Duration `json:"interval"`
-	// Timeout is the deadline of one reading. It must not be longer than
-	// freshness, or a slow answer never counts. Default: 8s.
+	// Timeout is the timeout for one reading. It must not exceed `freshness`, or a slow response would never count.
+	// Default: 8s.
 	Timeout metav1.Duration `json:"timeout"`
-	// SuspectAfter is the least time that a node's Lease goes without a renewal before its
-	// machine is read. It is never less than one and a half of its kubelet's renewals: 15s,
-	// unless nodeLeaseDurationSeconds is set there. Default: 0s.
+	// SuspectAfter is how long a node must go without renewing its Lease before nodefence reads its machine.
+	// nodefence always waits at least 1.5 renewal intervals, which is 15s unless the kubelet sets
+	// `nodeLeaseDurationSeconds`. Default: 0s.
 	SuspectAfter metav1.Duration `json:"suspectAfter"`
-	// Watch is how often the power of a healthy node's machine is read, so that the proof
-	// begins when the machine goes off and not when its node is silent; 0s for never. A provider
-	// that refuses the credentials, or asks to be left alone, is read less often. Default: 0s.
+	// Watch is the interval of the power watch, which reads healthy nodes' machines so that the proof can start
+	// before the node is unresponsive; 0s disables it. nodefence polls less often if the provider rejects the
+	// credentials or asks it to back off. Default: 0s.
 	Watch metav1.Duration `json:"watch"`
-	// DistrustFor is how long nothing is done about a node after a provider was wrong
-	// about its machine; 0s until somebody says nodefence trust. Default: 0s.
+	// DistrustFor is how long nodefence takes no action on a node after a provider reported its machine's state
+	// wrongly. 0s means until you run `nodefence trust`. Default: 0s.
 	DistrustFor metav1.Duration `json:"distrustFor"`
 }
 
-// Identity is what proves that a machine is the Node's.
+// Identity is the check that a machine belongs to its node.
 type Identity struct {
-	// AllowUnproved accepts a machine whose identity cannot be proved. One that
-	// mismatches is never accepted. Default: false.
+	// AllowUnproved accepts a machine whose identity cannot be proved. An identity mismatch is never accepted.
+	// Default: false.
 	AllowUnproved bool `json:"allowUnproved"`
 }
 
-// Alerts say when people are told.
+// Alerts is the timing of alerts.
 type Alerts struct {
-	// HoldAfter is how long nothing may be possible before the case is held and
-	// people are told. Default: 15s.
+	// HoldAfter is how long a case can make no progress before nodefence marks it as held (blocked) and alerts.
+	// Default: 15s.
 	HoldAfter metav1.Duration `json:"holdAfter"`
-	// Every is how often a held case is announced again. Default: 5m.
+	// Every is the interval between repeated alerts for a held case. Default: 5m.
 	Every metav1.Duration `json:"every"`
-	// BeforeDetach is how long before Kubernetes detaches a volume by itself people
-	// are told, while the machine is not proved off; 0s for never, as for a controller
-	// manager that runs with --disable-force-detach-on-timeout. Default: 2m.
+	// BeforeDetach is how far in advance nodefence warns that Kubernetes will force-detach a volume from a machine
+	// that is not proved off. Set 0s to disable the warning, for example if kube-controller-manager runs with
+	// `--disable-force-detach-on-timeout`. Default: 2m.
 	BeforeDetach metav1.Duration `json:"beforeDetach"`
 }
 
-// Survey says how the machines of healthy nodes are watched, so that one that
-// could not be fenced is known before it has to be.
+// Survey is the periodic check of healthy nodes' machines. It finds machines that cannot be fenced before they
+// fail.
 type Survey struct {
-	// Every is how often each of them is read; 0s for never. Default: 15m.
+	// Every is how often nodefence checks each machine. 0s disables the check. Default: 15m.
 	Every metav1.Duration `json:"every"`
-	// WarnExpiry is how long before a provider's certificate expires people are
-	// told; 0s for never. Default: 336h.
+	// WarnExpiry is how far in advance nodefence warns that a provider's certificate will expire. 0s disables the
+	// warning. Default: 336h.
 	WarnExpiry metav1.Duration `json:"warnExpiry"`
 }
 
-// PowerOff says when and how a machine is powered off.
+// PowerOff sets when and how nodefence powers a machine off.
 type PowerOff struct {
-	// After is how long the node must have been not Ready, at the least, before its machine
-	// is powered off: time to restart by itself. Default: 1m.
+	// After is the minimum time that a node must be `NotReady` before nodefence powers its machine off. It gives the
+	// machine time to restart by itself. Default: 1m.
 	After metav1.Duration `json:"after"`
-	// StartWithin is how long a machine may need from a reset until its kubelet speaks. One that
-	// is on is not powered off sooner after its node fell silent, unless its BMC is known to tell
-	// of restarts, and tells of none; and not within twice that time when it does tell of one.
-	// Default: 5m.
+	// StartWithin is the longest time that a machine needs from a reset to its kubelet's first heartbeat. See
+	// [Machines that may be booting](#machines-that-may-be-booting). Default: 5m.
 	StartWithin metav1.Duration `json:"startWithin"`
-	// DumpWait is how much longer it waits, at most, while the machine says that it
-	// writes a crash dump. Default: 10m.
+	// DumpWait is the maximum additional wait while the machine reports that it is writing a [crash
+	// dump](#crash-dumps). Default: 10m.
 	DumpWait metav1.Duration `json:"dumpWait"`
-	// Timeout is the deadline of one command. Default: 15s.
+	// Timeout is the timeout for one power command. Default: 15s.
 	Timeout metav1.Duration `json:"timeout"`
-	// RetryAfter is how long a power-off may take to show before it is tried
-	// again. Default: 30s.
+	// RetryAfter is how long nodefence waits for a power-off to take effect before it retries. Default: 30s.
 	RetryAfter metav1.Duration `json:"retryAfter"`
-	// Attempts is how often it is tried before the case is held. Default: 3.
+	// Attempts is the number of power-off attempts before the case is held. Default: 3.
 	Attempts int `json:"attempts"`
-	// Recover is what becomes of a machine that nodefence has powered off, once its
-	// workloads have left. LeaveOff: it stays off until somebody starts it. PowerOn:
-	// nodefence starts it, with the same timeout, retryAfter and attempts. A machine
-	// that somebody else has switched off, or that has lost its power, stays off.
-	// Default: LeaveOff.
+	// Recover sets whether nodefence powers a machine back on after its workloads have left. See [Power on after
+	// fencing](#power-on-after-fencing). Default: LeaveOff.
 	Recover fencing.Recover `json:"recover"`
 }
 
-// Taint says which taint is set on the Node of a machine that is proved off.
+// Taint sets how nodefence taints the node of a machine that is proved off.
 type Taint struct {
-	// Effect is what the taint does to pods. NoExecute: all that do not tolerate it
-	// are deleted, and run elsewhere at once. NoSchedule: the taint deletes none;
-	// nodefence waits until Kubernetes or a person deletes pods of the silent node,
-	// and then sees to it that they go and their volumes are detached.
-	// Default: NoExecute.
+	// Effect is the taint's effect on pods. See [Taint effects](#taint-effects). Default: NoExecute.
 	Effect fencing.TaintEffect `json:"effect"`
-	// Fast does at once, with the same proof, what Kubernetes does after a while with a
-	// silent node: it is called not Ready when its machine is proved off, and pods that
-	// are being deleted there are deleted without a grace period. It needs the
-	// permissions of config/rbac/fast. Default: false.
+	// Fast marks the node `NotReady` as soon as its machine is proved off, and deletes its terminating pods without a
+	// grace period. See [Faster failover](#faster-failover) for the permissions that it requires. Default: false.
 	Fast bool `json:"fast"`
 }
 
-// Untaint says when the taint goes.
+// Untaint sets when nodefence removes the taint.
 type Untaint struct {
-	// StableFor is how long the node must have been Ready before the taint goes.
-	// It must not be longer than maxWait. Default: 30s.
+	// StableFor is how long the node must be `Ready` before nodefence removes the taint. It must not exceed
+	// `maxWait`. Default: 30s.
 	StableFor metav1.Duration `json:"stableFor"`
-	// MaxWait is how long the taint may stay on a Ready node that something has
-	// not left; then it goes with an alert. Default: 5m.
+	// MaxWait is how long the taint may stay on a `Ready` node while pods or volumes remain on it. After that,
+	// nodefence removes the taint and alerts. Default: 5m.
 	MaxWait metav1.Duration `json:"maxWait"`
-	// DeleteNodeAfter is how long a machine must have been off, with nothing left on
-	// its tainted node, before the Node object is deleted; 0s for never. It needs the
-	// permissions of config/rbac/retire. Default: 0s.
+	// DeleteNodeAfter is how long a machine must be off, with nothing left on its tainted node, before nodefence
+	// deletes the Node; 0s disables deletion. It requires the permissions in `config/rbac/retire`. Default: 0s.
 	DeleteNodeAfter metav1.Duration `json:"deleteNodeAfter"`
 }
 
-// LeaveAlone says which nodes are left to others.
+// LeaveAlone sets which nodes nodefence leaves to you or to other controllers.
 type LeaveAlone struct {
-	// Cordoned leaves the nodes alone that somebody has cordoned (kubectl cordon,
-	// kubectl drain): they are neither powered off nor tainted. Default: false.
+	// Cordoned stops nodefence from powering off or tainting nodes that someone has cordoned, with `kubectl cordon`
+	// or `kubectl drain`. Default: false.
 	Cordoned bool `json:"cordoned"`
-	// IgnoreClaims names the other controllers whose claim on a node does not
-	// count. A node that any of docs/claims.md claims is left to it, unless it is
-	// named here. Default: none.
+	// IgnoreClaims lists the controllers whose claims nodefence ignores. nodefence does not act on a node that any
+	// other known controller has claimed. Default: none.
 	IgnoreClaims []string `json:"ignoreClaims,omitempty"`
 }
 
-// Records bounds how many closed cases are kept, as a record for people, and how many
-// answered requests beside them. The oldest go first; an open case is never deleted, nor a
-// request that it leans on, nor a pause.
+// Records is the retention of closed cases and answered requests. nodefence deletes the oldest first. It never
+// deletes an open case, a request that an open case depends on, or a pause.
 type Records struct {
-	// Keep is how many of each are kept at most, 0 to 10000. Default: 500.
+	// Keep is the maximum number of closed cases to keep, and also of answered requests, 0 to 10000. Default: 500.
 	Keep int `json:"keep"`
-	// KeepFor is how long each is kept at most. At least 1h. Default: 2160h.
+	// KeepFor is the maximum time to keep each record. At least 1h. Default: 2160h.
 	KeepFor metav1.Duration `json:"keepFor"`
-	// Summaries is how many of the older ones stay, 0 to 10000, cut to what happened,
-	// when, and who asked for it: about 1 KiB each. Default: 2000.
+	// Summaries is the number of older records to keep as summaries, 0 to 10000. A summary takes about 1 KiB and says
+	// what happened, when, and who requested it. Default: 2000.
 	Summaries int `json:"summaries"`
 }
 
-// Budget bounds how many machines are powered off at once in the whole cluster. The taint
-// on a machine that is proved off takes nothing from it, and needs no place.
+// Budget is the cluster-wide limit on power-offs. Tainting the node of a machine that is already proved off needs
+// no budget.
 type Budget struct {
-	// MaxConcurrent is how many machines may be powered off at once: each counts until its
-	// workloads have left. Default: 1.
+	// MaxConcurrent is the maximum number of concurrent power-offs. Each machine counts until its workloads have
+	// left. Default: 1.
 	MaxConcurrent int `json:"maxConcurrent"`
-	// MaxUnhealthy is how many nodes may be unresponsive before nodefence stops powering machines off: a number, or a
-	// percentage of all nodes. Machines that nodefence has powered off count until their nodes are back or deleted. Those
-	// that lost power by themselves do not count. Default: 40%.
+	// MaxUnhealthy is the number or percentage of nodes that may be unresponsive before nodefence stops powering
+	// machines off. Machines that nodefence powered off count until their nodes return or are deleted; machines that
+	// lost power by themselves do not count. Default: 40%.
 	MaxUnhealthy Amount `json:"maxUnhealthy"`
-	// Cooldown is how long no machine is powered off after too many were silent: in the gaps
-	// of a network that comes and goes the nodes look well. Default: 5m.
+	// Cooldown is how long power-offs stay suspended after too many nodes were unresponsive. It guards against a
+	// flapping network, in which nodes briefly look healthy. Default: 5m.
 	Cooldown metav1.Duration `json:"cooldown"`
-	// PerDomain bounds the same within each failure domain.
+	// PerDomain is the same limit within each failure domain.
 	PerDomain DomainBudget `json:"perDomain"`
 }
 
-// DomainBudget bounds how many machines are powered off at once within each failure domain: the nodes
-// that have the same value of a label, and so may share a switch, a feed or a
-// building. Nodes without the label are in no domain: they have the limits of the
-// cluster alone.
+// DomainBudget is the limit on power-offs within each failure domain. A failure domain is the set of nodes with
+// the same value of a label, which may share a switch, a power feed or a building. Only the cluster-wide limits
+// apply to nodes without the label.
 type DomainBudget struct {
-	// Label is the key of the label. Default: topology.kubernetes.io/zone.
+	// Label is the key of the label that defines failure domains. Default: topology.kubernetes.io/zone.
 	Label string `json:"label"`
-	// MaxConcurrent is how many machines may be powered off at once in one domain; 0 for
-	// as many as in the whole cluster. Default: 0.
+	// MaxConcurrent is the maximum number of concurrent power-offs in one domain. With 0, only the cluster-wide limit
+	// applies. Default: 0.
 	MaxConcurrent int `json:"maxConcurrent"`
-	// MaxUnhealthy is the same limit within one domain: a number, or a percentage of the domain's nodes. One node may
-	// always be unresponsive, and all of them only with 100%. Default: 50%.
+	// MaxUnhealthy is the number or percentage of a domain's nodes that may be unresponsive before nodefence stops
+	// powering off machines there. One unresponsive node is always allowed; a whole domain is allowed only with 100%.
+	// Default: 50%.
 	MaxUnhealthy Amount `json:"maxUnhealthy"`
 }

@@ -22,10 +22,10 @@ import (
 // drivers, selectors, templates, policies.
 func validate(c *Configuration, registry providers.Registry, p *problems) {
 	if len(c.Providers) == 0 {
-		p.add("providers", "is missing or empty: at least one provider is needed")
+		p.add("providers", "is missing or empty; at least one provider is required")
 	}
 	if len(c.Groups) == 0 {
-		p.add("groups", "is missing or empty: at least one group is needed")
+		p.add("groups", "is missing or empty; at least one group is required")
 	}
 	names := map[string]string{}
 	for i := range c.Providers {
@@ -79,7 +79,7 @@ func validateName(name, path string, taken map[string]string, p *problems) {
 	case len(validation.IsDNS1123Label(name)) > 0:
 		p.add(at, "is %q, but must have 1 to 63 lower-case letters, digits and hyphens, and begin and end with a letter or digit", clip(name))
 	case ok:
-		p.add(at, "is %q, but %s has that name already (line %d)", name, other, p.at(join(other, "name")))
+		p.add(at, "is %q, but %s already has that name (line %d)", name, other, p.at(join(other, "name")))
 	}
 	taken[name] = path
 }
@@ -101,9 +101,9 @@ func makeDriver(c *Configuration, v *Provider, registry providers.Registry, p *p
 	factory := registry[v.DriverName]
 	switch {
 	case v.DriverName == "":
-		p.add(at, "is missing; the known drivers are %s", quoteAll(known))
+		p.add(at, "is missing; valid drivers are %s", quoteAll(known))
 	case factory == nil:
-		p.add(at, "is %q, which is no known driver%s; the known ones are %s", clip(v.DriverName), suggest(v.DriverName, known), quoteAll(known))
+		p.add(at, "is %q, which is not a known driver%s; valid drivers are %s", clip(v.DriverName), suggest(v.DriverName, known), quoteAll(known))
 	default:
 		driver, err := factory(settings)
 		if err != nil {
@@ -275,14 +275,14 @@ func readCA(name string) ([]byte, error) {
 			break
 		}
 		if block.Type != "CERTIFICATE" {
-			return nil, fmt.Errorf("%s holds a %s where only certificates belong", name, clip(block.Type))
+			return nil, fmt.Errorf("%s contains a %s, but must contain only certificates", name, clip(block.Type))
 		}
 		if _, err := x509.ParseCertificate(block.Bytes); err != nil {
 			return nil, fmt.Errorf("%s: certificate %d cannot be read: %w", name, n+1, err)
 		}
 	}
 	if n == 0 {
-		return nil, fmt.Errorf("%s holds no certificate in PEM form", name)
+		return nil, fmt.Errorf("%s contains no PEM certificate", name)
 	}
 	return data, nil
 }
@@ -290,7 +290,7 @@ func readCA(name string) ([]byte, error) {
 // validateBudget says what is wrong with the budget once for all groups.
 func validateBudget(b Budget, p *problems) {
 	if label := b.PerDomain.Label; label != "" && len(validation.IsQualifiedName(label)) > 0 {
-		p.add("budget.perDomain.label", "is %q, but must be the key of a label, such as topology.kubernetes.io/zone", clip(label))
+		p.add("budget.perDomain.label", "is %q, but must be a label key, such as topology.kubernetes.io/zone", clip(label))
 	}
 	group := defaultGroup()
 	for _, e := range makePolicy(&group, b).Validate() {

@@ -20,13 +20,13 @@ func validateGroup(c *Configuration, g *Group, p *problems) {
 	validateIllness(g.Illness, join(g.path, "illness"), p)
 	g.ways = makeWays(g)
 	if n := len(g.ways); n > maxWays {
-		p.add(join(g.path, "also"), "has %d ways, but at most %d are possible", n-1, maxWays-1)
+		p.add(join(g.path, "also"), "has %d entries, but at most %d are allowed", n-1, maxWays-1)
 	}
 	taken := map[string]*Way{}
 	for _, w := range g.ways {
 		validateWay(c, w, p)
 		if other := taken[w.name]; other != nil && w.provider != nil {
-			p.add(join(w.path, "provider"), "is %q, as %s (line %d): each way needs a provider of its own", w.name, join(other.path, "provider"), p.at(join(other.path, "provider")))
+			p.add(join(w.path, "provider"), "is %q, the same as %s (line %d); each management path needs its own provider", w.name, join(other.path, "provider"), p.at(join(other.path, "provider")))
 		}
 		taken[w.name] = w
 	}
@@ -45,7 +45,7 @@ func validateWay(c *Configuration, w *Way, p *problems) {
 		w.provider = nil
 		p.add(at, "is missing")
 	case w.provider == nil && len(c.providerNames) > 0: // that there is none is said already
-		p.add(at, "is %q, which is no provider of this file%s; they are %s", clip(w.name), suggest(w.name, c.providerNames), quoteAll(c.providerNames))
+		p.add(at, "is %q, which is not a provider in this file%s; the providers are %s", clip(w.name), suggest(w.name, c.providerNames), quoteAll(c.providerNames))
 	}
 	if !w.watchdog() {
 		validateAddressing(w, p)
@@ -54,7 +54,7 @@ func validateWay(c *Configuration, w *Way, p *problems) {
 	w.address = &addressTemplates{}
 	for _, field := range []string{"machine", "supply"} {
 		if _, given := p.lines[join(w.path, field)]; given {
-			p.add(join(w.path, field), "is of no use with the driver watchdog, which finds each agent by the name of its node: leave it out")
+			p.add(join(w.path, field), "is not used by the watchdog driver, which finds each agent by its node name; remove it")
 		}
 	}
 }
@@ -69,7 +69,7 @@ func validateSelector(g *Group, p *problems) {
 		p.add(at, "is missing; `selector: {}` selects all nodes")
 		return
 	case len(s.MatchLabels) == 0 && len(s.MatchExpressions) == 0 && (s.MatchLabels != nil || s.MatchExpressions != nil):
-		p.add(at, "selects all nodes because its parts are empty; if that is meant, write `selector: {}`")
+		p.add(at, "selects all nodes because its fields are empty; if you intend that, write `selector: {}`")
 		return
 	}
 	root := field.NewPath(at)
@@ -118,7 +118,7 @@ func validateAddressing(w *Way, p *problems) {
 	if a.Annotation != "" {
 		if errs := validation.IsQualifiedName(strings.ToLower(a.Annotation)); len(errs) > 0 {
 			problem, _, _ := strings.Cut(errs[0], " (e.g. ")
-			p.add(join(path, "annotation"), "is %q, which is no annotation's key: %s", clip(a.Annotation), problem)
+			p.add(join(path, "annotation"), "is %q, which is not a valid annotation key: %s", clip(a.Annotation), problem)
 		}
 	}
 	validateTemplates(w, path, p)
@@ -150,7 +150,7 @@ func validateTemplates(w *Way, path string, p *problems) {
 	case err != nil:
 		p.add(at, "%v", err)
 	case !uses && !usesNode:
-		p.add(at, "gives every node the same machine: use something of the Node, such as {{ .Name }}")
+		p.add(at, "maps every node to the same machine; use a field of the Node, such as {{ .Name }}")
 	}
 }
 
@@ -171,11 +171,11 @@ func validateNode(name string, m NodeMachine, w *Way, path string, p *problems) 
 		}
 	}
 	if m.UUID != "" && !fencing.UsableUUID(m.UUID) {
-		p.add(join(path, "uuid"), "is %q, which identifies no machine: it is no UUID, or a vendor's default", clip(m.UUID))
+		p.add(join(path, "uuid"), "is %q, which cannot identify a machine: it is not a UUID, or it is a vendor placeholder", clip(m.UUID))
 	}
 	for field, v := range map[string]string{"serial": m.Serial, "instanceID": m.InstanceID} {
 		if v != "" && !fencing.UsableSerial(v) {
-			p.add(join(path, field), "is %q, which identifies no machine: it is blank or a vendor's default", clip(v))
+			p.add(join(path, field), "is %q, which cannot identify a machine: it is blank or a vendor placeholder", clip(v))
 		}
 	}
 }
@@ -195,7 +195,7 @@ func validateDistinct(c *Configuration, p *problems) {
 			return // the same machine by another way
 		}
 		if ok {
-			p.add(path, "has the same %s as %s (line %d): two nodes cannot have one machine", kind, other.path, p.at(other.path))
+			p.add(path, "has the same %s as %s (line %d); two nodes cannot share a machine", kind, other.path, p.at(other.path))
 			return
 		}
 		taken[kind+"\x00"+id] = owner{node, path}

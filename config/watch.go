@@ -60,7 +60,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 	if err != nil {
 		// Too many watches on this host, for example. Reading now and then still
 		// works.
-		onError(fmt.Errorf("changes of %s are noticed only every %s: %w", w.Path, w.every(), err))
+		onError(fmt.Errorf("cannot watch %s, so changes are detected only every %s: %w", w.Path, w.every(), err))
 	} else {
 		defer func() { _ = notify.Close() }() // it only reads
 		events = notify.Events
@@ -127,7 +127,7 @@ func (f *follower) look() {
 	f.follow()
 	data, err := readFile(f.Path, MaxSize)
 	if err != nil {
-		f.refuse("", fmt.Errorf("the configuration cannot be read, the one in force stays: %w", err))
+		f.refuse("", fmt.Errorf("cannot read the configuration, so the previous one stays in effect: %w", err))
 		return
 	}
 	if f.current != nil && digest(data, f.current.caFiles) == f.current.digest {
@@ -139,7 +139,7 @@ func (f *follower) look() {
 		err = f.Accept(c)
 	}
 	if err != nil {
-		f.refuse(digest(data, nil), fmt.Errorf("%s is refused, the configuration in force stays:\n%w", f.Path, err))
+		f.refuse(digest(data, nil), fmt.Errorf("%s is invalid, so the previous configuration stays in effect:\n%w", f.Path, err))
 		return
 	}
 	f.current = c

@@ -130,7 +130,7 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 		t.Error("the digest does not tell two configurations apart")
 	}
 	replace(t, name, numbered(0))
-	o.refusal(name, "the configuration in force stays", "line 13: budget.maxConcurrent: is 0")
+	o.refusal(name, "the previous configuration stays in effect", "line 13: budget.maxConcurrent: is 0")
 	// Another mistake is told anew.
 	replace(t, name, "kind: Configuration\n")
 	o.refusal("apiVersion: is missing")
@@ -141,7 +141,7 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 	if err := os.Remove(name); err != nil {
 		t.Fatal(err)
 	}
-	o.refusal("cannot be read", "the one in force stays", "no such file")
+	o.refusal("cannot read the configuration", "the previous one stays in effect", "no such file")
 	replace(t, name, numbered(4))
 	o.change(4)
 }
@@ -265,7 +265,7 @@ func TestWatchTakesAnotherCA(t *testing.T) {
 		t.Error("the driver still has the old CA")
 	}
 	replace(t, ca, "no certificate")
-	o.refusal("caFile", "holds no certificate")
+	o.refusal("caFile", "contains no PEM certificate")
 	if err := os.Remove(ca); err != nil {
 		t.Fatal(err)
 	}

@@ -152,7 +152,7 @@ func (w *Way) locate(node NodeView) (NodeMachine, string, error) {
 	path += ".nodes"
 	entry, ok := a.Nodes[node.Name]
 	if !ok {
-		return NodeMachine{}, path, fmt.Errorf("has no entry for this node, though group %s selects it", w.group)
+		return NodeMachine{}, path, fmt.Errorf("has no entry for this node, although group %s selects it", w.group)
 	}
 	return entry, key(path, node.Name), nil
 }

@@ -35,7 +35,7 @@ func document(data []byte, p *problems) *yaml.Node {
 	root, line, err := parseYAML(data)
 	switch {
 	case errors.Is(err, io.EOF) || err == nil && isNull(root):
-		p.add("", "the file is empty: it must begin with `apiVersion: %s` and `kind: %s`", APIVersion, Kind)
+		p.add("", "the file is empty; it must begin with `apiVersion: %s` and `kind: %s`", APIVersion, Kind)
 		return nil
 	case errors.Is(err, errSecondDocument):
 		p.addLine("", line, "%v", err)
@@ -48,7 +48,7 @@ func document(data []byte, p *problems) *yaml.Node {
 		} else {
 			cause = adviceFor(err)
 		}
-		p.addLine("", line, "is no YAML: %v%s", err, cause)
+		p.addLine("", line, "invalid YAML: %v%s", err, cause)
 		return nil
 	}
 	before := len(p.found)
@@ -95,7 +95,7 @@ func parseYAML(data []byte) (root *yaml.Node, line int, err error) {
 		if r := recover(); r != nil {
 			root = nil
 			line = 1
-			err = errors.New("the parser cannot make sense of it")
+			err = errors.New("the parser failed")
 		}
 	}()
 	dec := yaml.NewDecoder(bytes.NewReader(data))
@@ -125,7 +125,7 @@ func splitLine(err error) (int, error) {
 	if errors.Is(err, io.EOF) {
 		return 1, err
 	}
-	text := unknownAnchor.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "an alias (*name) stands for nothing; write text that begins with * in quotes")
+	text := unknownAnchor.ReplaceAllString(strings.TrimPrefix(err.Error(), "yaml: "), "an alias (*name) is undefined; put quotes around a value that begins with *")
 	m := yamlLine.FindStringSubmatch(text)
 	if m == nil {
 		return 1, errors.New(text)
@@ -166,16 +166,16 @@ const deepest = 50
 func plain(n *yaml.Node, levels int, p *problems) {
 	switch {
 	case levels == 0:
-		p.addLine("", n.Line, "lies deeper than %d levels", deepest)
+		p.addLine("", n.Line, "is nested deeper than %d levels", deepest)
 		return
 	case n.Kind == yaml.AliasNode:
-		p.addLine("", n.Line, "aliases (*name) are not supported; write the value again, and text that begins with * in quotes")
+		p.addLine("", n.Line, "aliases (*name) are not supported; repeat the value, or put it in quotes if it begins with *")
 	case n.Anchor != "":
-		p.addLine("", n.Line, "anchors (&name) are not supported; write the value again where it is needed, and text that begins with & in quotes")
+		p.addLine("", n.Line, "anchors (&name) are not supported; repeat the value where it is needed, or put it in quotes if it begins with &")
 	case n.Style&yaml.TaggedStyle != 0:
-		p.addLine("", n.Line, "tags (!name) are not supported; write text that begins with ! in quotes")
+		p.addLine("", n.Line, "tags (!name) are not supported; put quotes around a value that begins with !")
 	case n.ShortTag() == "!!merge":
-		p.addLine("", n.Line, "merge keys (<<) are not supported; write the fields again")
+		p.addLine("", n.Line, "merge keys (<<) are not supported; repeat the fields")
 	}
 	for _, child := range n.Content {
 		plain(child, levels-1, p)
@@ -198,13 +198,13 @@ func describe(n *yaml.Node) string {
 	case "!!int", "!!float":
 		return "a number"
 	case "!!bool":
-		return "true or false"
+		return "a boolean"
 	case "!!timestamp":
 		return "a date"
 	case "!!null":
 		return "empty"
 	}
-	return "text"
+	return "a string"
 }
 
 // toJSON gives a node as a value that encoding/json writes. Only strings,

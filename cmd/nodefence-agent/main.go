@@ -44,21 +44,21 @@ func parse(args []string, out io.Writer) (*options, error) {
 	f.SetOutput(out)
 	f.StringVar(&o.Node, "node", "", "name of the Node")
 	ip := f.String("address", "", "IP address at which other agents reach this one")
-	port := f.String("port", "9470", "its UDP port")
-	f.StringVar(&o.DomainLabel, "domain-label", "topology.kubernetes.io/zone", "label that nodes share which fail together; peers are spread over its values")
+	port := f.String("port", "9470", "UDP port at which other agents reach this one")
+	f.StringVar(&o.DomainLabel, "domain-label", "topology.kubernetes.io/zone", "node label that defines failure domains; peers are spread across its values")
 	f.DurationVar(&o.Interval, "interval", 5*time.Second, "time between renewals of the Lease, 2s to 30s")
-	f.StringVar(&o.machine.Device, "device", "/dev/watchdog", "the watchdog")
-	f.DurationVar(&o.machine.Timeout, "timeout", 10*time.Second, "its timeout, 5s to 5m")
-	f.Func("unshared", "`mount point` on the network that no other machine takes over; may be repeated", func(point string) error {
+	f.StringVar(&o.machine.Device, "device", "path of the watchdog device", "the watchdog")
+	f.DurationVar(&o.machine.Timeout, "timeout", 10*time.Second, "watchdog timeout, 5s to 5m")
+	f.Func("unshared", "network `mount point` that no other machine takes over; can be repeated", func(point string) error {
 		o.machine.Unshared = append(o.machine.Unshared, point)
 		return nil
 	})
-	f.BoolVar(&o.machine.NeverSleeps, "never-sleeps", false, "nothing suspends the machine; for those without systemd")
-	f.StringVar(&o.machine.Root, "host", "/host", "where the host's files are seen")
-	f.StringVar(&o.machine.State, "state", "/var/lib/nodefence-agent", "directory on the host's disk for the result of the test")
-	f.StringVar(&o.server, "server", "", "URL of the API server (default: that of the pod)")
+	f.BoolVar(&o.machine.NeverSleeps, "never-sleeps", false, "declare that nothing suspends the machine; for hosts without systemd")
+	f.StringVar(&o.machine.Root, "host", "/host", "directory at which the host's root file system is mounted")
+	f.StringVar(&o.machine.State, "state", "/var/lib/nodefence-agent", "directory on the host's disk that stores the test result")
+	f.StringVar(&o.server, "server", "", "URL of the API server (default: the in-cluster address)")
 	f.StringVar(&o.account, "account", "/var/run/secrets/kubernetes.io/serviceaccount", "directory with ca.crt and token")
-	f.BoolVar(&o.AllowVirtual, "allow-virtual-for-tests", false, "arm the watchdog of a virtual machine, which proves nothing")
+	f.BoolVar(&o.AllowVirtual, "allow-virtual-for-tests", false, "arm the watchdog even on a virtual machine, where it proves nothing; for tests only")
 	if err := f.Parse(args); err != nil {
 		return nil, err
 	}
@@ -68,17 +68,17 @@ func parse(args []string, out io.Writer) (*options, error) {
 	o.Address, _ = netip.ParseAddrPort(net.JoinHostPort(*ip, *port))
 	switch timeout := o.machine.Timeout; {
 	case f.NArg() > 0:
-		return nil, fmt.Errorf("%q is no flag: see --help", f.Arg(0))
+		return nil, fmt.Errorf("unexpected argument %q; see --help", f.Arg(0))
 	case o.Node == "":
-		return nil, errors.New("--node is missing: give the name of the Node")
+		return nil, errors.New("--node is missing; set it to the name of the Node")
 	case o.Address.Port() == 0 || o.Address.Addr().IsUnspecified():
-		return nil, fmt.Errorf("--address %q and --port %q are not where others can reach it: give the node's IP address, and a port from 1 to 65535", *ip, *port)
+		return nil, fmt.Errorf("--address %q and --port %q are not reachable by other agents; set the node's IP address and a port from 1 to 65535", *ip, *port)
 	case o.Interval < 2*time.Second || o.Interval > 30*time.Second:
 		return nil, fmt.Errorf("--interval is %s, but must be from 2s to 30s", o.Interval)
 	case timeout < 5*time.Second || timeout > 5*time.Minute || timeout%time.Second != 0:
 		return nil, fmt.Errorf("--timeout is %s, but must be whole seconds from 5s to 5m", timeout)
 	case !strings.HasPrefix(o.server, "https://"):
-		return nil, errors.New("--server must begin with https://, and can be left out in a pod alone")
+		return nil, errors.New("--server must begin with https://, and is required outside a pod")
 	}
 	return o, nil
 }
@@ -105,7 +105,7 @@ func run(args []string, out io.Writer) error {
 		return fmt.Errorf("%w: choose another --port", err)
 	}
 	if err := errors.Join(stayInMemory(), goFirst()); err != nil {
-		o.Log.Warn("a machine under heavy load may be reset although it works", "error", err)
+		o.Log.Warn("a healthy machine may be reset under heavy load", "error", err)
 	}
 	o.Log.Info("starting", "version", version, "device", o.machine.Device)
 	return agent.Run(ctx, o.Settings)

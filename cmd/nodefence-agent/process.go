@@ -38,7 +38,7 @@ func goFirst() error {
 		for _, t := range threads {
 			id, _ := strconv.Atoi(t.Name())
 			if err := unix.SchedSetAttr(id, &unix.SchedAttr{Policy: unix.SCHED_RR, Priority: 1}, 0); err != nil {
-				return fmt.Errorf("take real-time priority, which a kernel with CONFIG_RT_GROUP_SCHED gives to no pod: %w", err)
+				return fmt.Errorf("set real-time priority (a kernel with CONFIG_RT_GROUP_SCHED denies it to pods): %w", err)
 			}
 		}
 	}

@@ -1,11 +1,11 @@
 apiVersion: v2
 name: nodefence
-description: Proves that a silent node's machine is off, then lets its workloads move
+description: Fences failed nodes by proving that their machines are off, so that their workloads can fail over
 type: application
-# A release sets both: helm package --version --app-version.
+# The release process sets both, with helm package --version --app-version.
 version: 0.0.0-dev
 appVersion: dev
-# config/rbac/requests.yaml has a ValidatingAdmissionPolicy.
+# config/rbac/requests.yaml contains a ValidatingAdmissionPolicy, which needs Kubernetes 1.30.
 kubeVersion: ">=1.30.0-0"
 home: https://github.com/nodefence/nodefence
 sources:

@@ -1,46 +1,46 @@
-# The configuration, as text: --set-file config=nodefence.yaml
-# Empty: config/samples/observe.yaml, which changes nothing in the cluster.
+# The configuration as a string: --set-file config=nodefence.yaml
+# If empty, the chart uses config/samples/observe.yaml, which taints no node and powers off no machine.
 config: ""
-# More files beside the configuration in /etc/nodefence, such as the CA of your BMCs:
-# --set-file 'files.bmc-ca\.pem=bmc-ca.pem'
+# Additional files to mount in /etc/nodefence, such as the CA bundle for your BMCs:
+#  --set-file 'files.bmc-ca\.pem=bmc-ca.pem'
 files: {}
 
-# The Secrets that it may read, in its own namespace: those that the configuration names.
+# Secrets in the release namespace that nodefence may read. List each Secret that the configuration references.
 secrets: [bmc]
 
 image:
   repository: ghcr.io/nodefence/nodefence
-  # Empty: the chart's appVersion.
+  # Defaults to the chart's appVersion.
   tag: ""
 imagePullSecrets: []
 
 replicas: 2
-# More arguments of `nodefence controller`.
+# Additional arguments for `nodefence controller`.
 extraArgs: []
-# More of the pod, as Kubernetes has it: credentials as files (credentials.directory), a workload identity.
+# Additions to the pod, for example to mount credentials (credentials.directory) or to use a workload identity.
 env: []
 volumes: []
 volumeMounts: []
 podLabels: {}
-# Annotations of the ServiceAccount, such as the role that a cloud gives it.
+# ServiceAccount annotations, such as a cloud IAM role.
 serviceAccountAnnotations: {}
-# Tell those who own workloads by Events in their namespaces what the loss of a node means for them.
+# Write Events in workload namespaces, so that owners see how a node failure affects them.
 owners: true
-# Permit the deletion of Nodes whose machines will not come back.
+# Allow nodefence to delete Nodes whose machines will not return.
 retire: false
-# Permit what taint.fast does: call silent nodes not Ready, end pods that are being deleted.
+# Grant the permissions for taint.fast: mark unresponsive nodes NotReady and force-delete terminating pods.
 fast: false
-# Permit what illness.drain does: cordon ill nodes, evict their pods.
+# Grant the permissions for illness.drain: cordon degraded nodes and evict their pods.
 drain: false
-# Scraping and alerts for the Prometheus Operator, whose resources have to be there.
+# Install a ServiceMonitor and alerting rules. Requires the Prometheus Operator's CRDs.
 alerts: false
-# See at once what Medik8s deals with. Set it only where the namespace medik8s-leases exists.
+# Watch which nodes Medik8s is handling. Enable this only if the namespace medik8s-leases exists.
 medik8s: false
-# Permit what impact.every does: read what a loss would cost.
+# Grant the read permissions for the impact analysis (impact.every).
 impact: false
-# Hear detectors that ask by a resource, as Medik8s' NodeHealthCheck does (docs/detectors.md).
+# Accept remediation requests from detectors such as Medik8s NodeHealthCheck (docs/detectors.md).
 detectors: false
-# Hear machines that write a crash dump, on this port of the nodes (docs/configuration.md).
+# Listen on this host port for machines that are writing a crash dump (docs/configuration.md).
 kdump:
   enabled: false
   port: 7410
@@ -48,10 +48,10 @@ kdump:
 # It uses image and imagePullSecrets; those Secrets must also exist in that namespace.
 watchdog:
   enabled: false
-  # More arguments of nodefence-agent, such as --domain-label=example.com/rack.
+  # Additional arguments for nodefence-agent, such as --domain-label=example.com/rack.
   extraArgs: []
 
-# Measured: docs/performance.md. No limits: it needs most when most has failed.
+# See docs/performance.md for sizing. There are no limits, because usage peaks during a large outage.
 resources:
   requests:
     cpu: 50m
@@ -59,12 +59,12 @@ resources:
 priorityClassName: system-cluster-critical
 nodeSelector: {}
 tolerations:
-# The control plane outlives the workers that are to be fenced.
+# Allow control-plane nodes, which usually survive a failure of the workers.
 - key: node-role.kubernetes.io/control-plane
   operator: Exists
   effect: NoSchedule
-# A replica on a silent node is replaced after half a minute instead of five. Never
-# tolerate node.kubernetes.io/out-of-service: it has to remove this pod as well.
+# Replace a replica on an unresponsive node after 30 seconds instead of 5 minutes. Never tolerate
+# node.kubernetes.io/out-of-service: that taint must also remove this pod.
 - key: node.kubernetes.io/not-ready
   operator: Exists
   effect: NoExecute

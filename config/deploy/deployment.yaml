@@ -6,14 +6,14 @@ metadata:
   labels:
     app.kubernetes.io/name: nodefence
 spec:
-  # One leads, and the other takes over when the leader's own node dies.
+  # One replica is the leader. The other takes over if the leader's node fails.
   replicas: 2
   selector:
     matchLabels:
       app.kubernetes.io/name: nodefence
   strategy:
     type: RollingUpdate
-    # Never a third: in a cluster of two nodes there is no place for it.
+    # No surge: a two-node cluster has no room for a third replica.
     rollingUpdate:
       maxSurge: 0
       maxUnavailable: 1
@@ -25,11 +25,11 @@ spec:
       serviceAccountName: nodefence
       priorityClassName: system-cluster-critical
       enableServiceLinks: false
-      # It ends within 8 s: what it has begun, the leader's lease, the open connections.
+      # nodefence needs up to 8 s to finish its current work, give up the leader Lease and close connections.
       terminationGracePeriodSeconds: 15
       affinity:
         podAntiAffinity:
-          # Required, not preferred: two on one node die together.
+          # Required rather than preferred, because replicas on the same node fail together.
           requiredDuringSchedulingIgnoredDuringExecution:
           - topologyKey: kubernetes.io/hostname
             labelSelector:
@@ -43,12 +43,12 @@ spec:
           matchLabels:
             app.kubernetes.io/name: nodefence
       tolerations:
-      # The control plane outlives the workers that are to be fenced.
+      # Allow control-plane nodes, which usually survive a failure of the workers.
       - key: node-role.kubernetes.io/control-plane
         operator: Exists
         effect: NoSchedule
-      # A replica on a silent node is replaced after half a minute instead of five.
-      # The out-of-service taint is not tolerated: it has to remove this pod as well.
+      # Replace a replica on an unresponsive node after 30 seconds instead of 5 minutes. Never tolerate the
+      # out-of-service taint: it must also remove this pod.
       - key: node.kubernetes.io/not-ready
         operator: Exists
         effect: NoExecute
@@ -69,7 +69,7 @@ spec:
         - --config=/etc/nodefence/config.yaml
         - --listen=:9469
         env:
-        # When this node falls silent, the other replica leads.
+        # Lets the other replica take over when this node becomes unresponsive.
         - name: NODE_NAME
           valueFrom:
             fieldRef:
@@ -90,7 +90,7 @@ spec:
             scheme: HTTPS
           periodSeconds: 5
           timeoutSeconds: 5
-        # Measured: docs/performance.md. No limits: it needs most when most has failed.
+        # See docs/performance.md for sizing. There are no limits, because usage peaks during a large outage.
         resources:
           requests:
             cpu: 50m
@@ -101,7 +101,7 @@ spec:
           capabilities:
             drop: [ALL]
         volumeMounts:
-        # The whole directory: a file that is mounted with subPath is never updated.
+        # Mount the whole directory, because a file mounted with subPath is never updated.
         - name: config
           mountPath: /etc/nodefence
           readOnly: true

@@ -1,4 +1,4 @@
-# A drain takes one replica at a time, and is never blocked by one that does not start.
+# A drain evicts one replica at a time. An unhealthy replica never blocks it.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

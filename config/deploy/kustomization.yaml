@@ -1,5 +1,5 @@
 # Everything that nodefence needs in a cluster: kubectl apply -k config/deploy
-# docs/install.md says how to add your own configuration, and what else can be set.
+# See docs/install.md to add your own configuration and for other options.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,5 +1,4 @@
-# For metrics. Headless, because each replica has its own, and only the leader's tell of
-# cases.
+# The metrics Service. It is headless because each replica has its own metrics, and only the leader reports cases.
 apiVersion: v1
 kind: Service
 metadata:

@@ -103,14 +103,14 @@ func (c Cluster) object(ctx context.Context, m manifest) Finding {
 	have, err := c.Client.Resource(resource).Namespace(m.GetNamespace()).Get(ctx, m.GetName(), metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err) && apierrors.HasStatusCause(err, metav1.CauseTypeUnexpectedServerResponse):
-		f.Status, f.Message = Missing, fmt.Sprintf("the API server does not know %s", m.GroupVersionKind())
-		f.Remedy = "upgrade Kubernetes, then: " + m.apply()
+		f.Status, f.Message = Missing, fmt.Sprintf("the API server does not serve %s", m.GroupVersionKind())
+		f.Remedy = "upgrade Kubernetes, then run: " + m.apply()
 		return f
 	case apierrors.IsNotFound(err):
 		f.Status = Missing
-		f.Message = "is not there"
+		f.Message = "does not exist"
 	case err != nil:
-		f.Status, f.Message, f.Remedy = Unknown, err.Error(), "ask again with an account that may read it"
+		f.Status, f.Message, f.Remedy = Unknown, err.Error(), "retry with an account that is allowed to read it"
 		return f
 	default:
 		f.Message = differs(have, m)
@@ -130,10 +130,10 @@ func differs(have *unstructured.Unstructured, m manifest) string {
 		delete(want, k)
 	}
 	if path := lacks(have.Object, want, ""); path != "" {
-		return "is not as this version of nodefence needs it: see " + strings.TrimPrefix(path, ".")
+		return "differs from what this version of nodefence requires, at " + strings.TrimPrefix(path, ".")
 	}
 	if have.GetKind() == "CustomResourceDefinition" && !established(have) {
-		return "is there, and the API server does not serve it (condition Established)"
+		return "exists, but the API server does not serve it (its Established condition is not True)"
 	}
 	return ""
 }

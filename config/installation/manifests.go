@@ -74,7 +74,7 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 			feature := m.GetAnnotations()[NeededFor]
 			needed, known := features[feature]
 			if feature != "" && !known {
-				return fmt.Errorf("%s: %s %s is needed for %q, which is no feature", path, m.GetKind(), m.GetName(), feature)
+				return fmt.Errorf("%s: %s %s is needed for %q, which is not a known feature", path, m.GetKind(), m.GetName(), feature)
 			}
 			if feature == "" || needed {
 				all = append(all, m)

@@ -78,7 +78,7 @@ func needsOf(manifests []manifest) ([]need, error) {
 			return r.GetKind() == binding.RoleRef.Kind && r.GetName() == binding.RoleRef.Name && (r.GetNamespace() == "" || r.GetNamespace() == binding.Namespace)
 		})
 		if i < 0 {
-			return nil, fmt.Errorf("%s: %s %s binds %s, which no manifest has", m.file, m.GetKind(), m.GetName(), binding.RoleRef.Name)
+			return nil, fmt.Errorf("%s: %s %s binds %s, which no manifest defines", m.file, m.GetKind(), m.GetName(), binding.RoleRef.Name)
 		}
 		var role rbacv1.Role
 		if err := runtime.DefaultUnstructuredConverter.FromUnstructured(manifests[i].Object, &role); err != nil {
@@ -176,7 +176,7 @@ func (c Cluster) permissions(ctx context.Context, needs []need) []Finding {
 				// The next question would end as this one did.
 				return append(findings, Finding{
 					Status: Unknown, What: "permissions of " + account, Message: err.Error(),
-					Remedy: "ask again as this account, or with one that may create subjectaccessreviews",
+					Remedy: "retry as this account, or with an account that can create subjectaccessreviews",
 				})
 			}
 			if !allowed {
@@ -209,7 +209,7 @@ func (c Cluster) allowed(ctx context.Context, account string, n need, verb strin
 	review := &unstructured.Unstructured{Object: map[string]any{"apiVersion": gv.String(), "kind": kind, "spec": fields}}
 	answer, err := c.Client.Resource(gv.WithResource(strings.ToLower(kind)+"s")).Create(ctx, review, metav1.CreateOptions{})
 	if err != nil {
-		return false, fmt.Errorf("ask whether %s may %s %s: %w", account, verb, n, err)
+		return false, fmt.Errorf("check whether %s may %s %s: %w", account, verb, n, err)
 	}
 	allowed, _, err := unstructured.NestedBool(answer.Object, "status", "allowed")
 	return allowed, err

@@ -27,11 +27,11 @@ func (m *Machine) locate(written string) error {
 		written = named[1] + named[3]
 	}
 	if strings.Contains(written, "@") {
-		return errors.New("the address must not hold a user name or a password")
+		return errors.New("the address must not contain a user name or a password")
 	}
 	words := strings.FieldsFunc(written, func(r rune) bool { return strings.ContainsRune(" \t\n\u00a0,;<>\"'", r) })
 	if len(words) == 0 || len(words) > 1 && numbered(words[:1]) < 0 && !strings.Contains(words[0], ".") {
-		return fmt.Errorf("%q is no address", clip(written)) // "ask Tim"
+		return fmt.Errorf("%q is not an address", clip(written)) // "ask Tim"
 	}
 	address := words[0]
 	if scheme, _, isURL := strings.Cut(address, "://"); isURL {
@@ -49,7 +49,7 @@ func (m *Machine) locateURL(scheme, address string) error {
 	u, err := url.Parse(address)
 	switch {
 	case err != nil || u.Host == "":
-		return errors.New("the address is no URL with a host")
+		return errors.New("the address is not a URL with a host")
 	case scheme == "qemu+ssh", scheme == "qemu+libssh", scheme == "qemu+libssh2":
 		return m.atLibvirt(u.Host, u.Path)
 	case strings.HasPrefix(scheme, "qemu"), strings.HasPrefix(scheme, "xen"), m.Driver == "libvirt":
@@ -61,7 +61,7 @@ func (m *Machine) locateURL(scheme, address string) error {
 	case strings.Contains(scheme, "redfish"), strings.Contains(scheme, "virtualmedia"), strings.HasPrefix(scheme, "idrac"), strings.HasPrefix(scheme, "ilo"):
 		m.Driver = "redfish"
 	default:
-		return fmt.Errorf("the address begins with %s://, which no driver here speaks", clip(scheme))
+		return fmt.Errorf("the address begins with %s://, which init does not support", clip(scheme))
 	}
 	if strings.Contains(u.Path, "/redfish/v1/Systems/") {
 		m.System = strings.TrimSuffix(u.Path, "/")
@@ -90,7 +90,7 @@ func (m *Machine) at(address string) error {
 }
 
 var (
-	errLibvirt = errors.New("a host with libvirt is read as qemu+ssh://HOST/system; for other ways begin with config/samples/libvirt.yaml")
+	errLibvirt = errors.New("a libvirt host must be written as qemu+ssh://HOST/system; for other transports, start from config/samples/libvirt.yaml")
 	libvirtURI = regexp.MustCompile(`^qemu\+ssh://([a-z0-9_.-]+|\[[0-9a-f:.]+\])(:\d+)?/(system|session)$`)
 )
 
@@ -121,7 +121,7 @@ func check(address string) error {
 		port = "1"
 	}
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" || strings.ContainsAny(host, "()=%") {
-		return fmt.Errorf("%s is no address", clip(address))
+		return fmt.Errorf("%s is not an address", clip(address))
 	}
 	return nil
 }

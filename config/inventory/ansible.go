@@ -72,7 +72,7 @@ func (l *List) host(name, host string, fields []field) {
 	place := fmt.Sprintf("%s, %s", name, clip(host))
 	for _, f := range fields {
 		if r, _ := roleOf(f.title); r == isAddress && strings.Contains(f.value, "{{") {
-			l.note("%s: %s is a template, which only Ansible can fill in", place, clip(f.title))
+			l.note("%s: %s is a template, which only Ansible can evaluate", place, clip(f.title))
 			return
 		}
 	}
@@ -110,7 +110,7 @@ func readINI(name string, text []byte) (List, error) {
 		case kind == "children":
 			a.group(section).children = append(a.group(section).children, word)
 		case strings.Contains(word, "["):
-			notes.note("%s, line %d: %s stands for several hosts, which cannot have one BMC", name, i+1, clip(word))
+			notes.note("%s, line %d: %s is a range of hosts, which cannot share one BMC", name, i+1, clip(word))
 		default:
 			host := a.group(section).hosts[word]
 			a.group(section).hosts[word] = append(host, variables(rest)...)

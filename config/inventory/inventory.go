@@ -85,7 +85,7 @@ func Read(name string, data []byte) (List, error) {
 		return List{}, fmt.Errorf("%s: %w", name, err)
 	}
 	if len(l.Machines) > MaxMachines {
-		return List{}, fmt.Errorf("%s: has %d machines; no more than %d are read: take those of this cluster", name, len(l.Machines), MaxMachines)
+		return List{}, fmt.Errorf("%s: has %d machines, but the limit is %d; list only the machines of this cluster", name, len(l.Machines), MaxMachines)
 	}
 	if l.unsaid > 0 {
 		l.Notes = append(l.Notes, fmt.Sprintf("%s: and %d more like these", name, l.unsaid))
@@ -97,7 +97,7 @@ func Read(name string, data []byte) (List, error) {
 }
 
 // errNothing is the cause when a file names no machine.
-var errNothing = errors.New(`names no machine: a table needs a line of titles with one such as "BMC address" (beside "hostname"), and a plain list one address a line`)
+var errNothing = errors.New(`lists no machines; a table needs a header row with columns such as "BMC address" and "hostname", and a plain list needs one address per line`)
 
 func firstNote(l List) string {
 	if len(l.Notes) == 0 {
@@ -111,14 +111,14 @@ func read(name string, data []byte) (List, error) {
 	case bytes.HasPrefix(data, zipped):
 		return readWorkbook(name, data)
 	case bytes.HasPrefix(data, oldOffice):
-		return List{}, errors.New("is a workbook of an old Excel, or one with a password: save it as .xlsx without one, or as CSV")
+		return List{}, errors.New("is an old-format or password-protected Excel workbook; save it as .xlsx without a password, or as CSV")
 	}
 	text, err := textfile.Decode(data)
 	if err != nil {
 		return List{}, err
 	}
 	if bytes.IndexByte(text, 0) >= 0 {
-		return List{}, errors.New("is neither text nor a workbook: save it as CSV or .xlsx")
+		return List{}, errors.New("is neither text nor a workbook; save it as CSV or .xlsx")
 	}
 	text = bytes.ToValidUTF8(text, []byte("?")) // names of hosts and addresses have none of what is lost
 	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
@@ -129,9 +129,9 @@ func read(name string, data []byte) (List, error) {
 	case json.Valid(begin) && (begin[0] == '{' || begin[0] == '['):
 		return readJSON(name, begin)
 	case begin[0] == '<': // many tools call that .xls
-		return List{}, errors.New("is a web page: open it in a spreadsheet, and save it as .xlsx or CSV")
+		return List{}, errors.New("is a web page; open it in a spreadsheet and save it as .xlsx or CSV")
 	case begin[0] == '{':
-		return List{}, fmt.Errorf("begins like JSON, and is none: %w", json.Unmarshal(begin, new(any)))
+		return List{}, fmt.Errorf("invalid JSON: %w", json.Unmarshal(begin, new(any)))
 	case iniSection.Match(text), iniHost.Match(text):
 		return readINI(name, text)
 	case yamlMapping.Match(text):

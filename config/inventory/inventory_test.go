@@ -62,18 +62,18 @@ func TestRead(t *testing.T) {
 				"node-2,,,HPE,HPE ProLiant,,https://ilo-2.example.com/,no,Redfish,root,s3cret,\n",
 			want: "node-1, at 10.0.0.11, account bmc, user root, uuid 4c4c4544-0044-5a10-8031-c4c04f4d3232, serial 0123, model Dell Inc. R6515, also IPMI\n" +
 				"node-2, at ilo-2.example.com, by redfish, user root, model HPE ProLiant\n",
-			notes: `the column "BMC Password" is not read: passwords are given with --account`,
+			notes: `the column "BMC Password" is ignored; pass passwords with --account`,
 		},
 		"what is missing or wrong is said": {
 			in:    "name,bmc\nnode-1,10.0.0.11\nnode-2,\nnode-3,10.0.0.311\nnode-4,n/a\nnode-5,ask Tim\n\nname,bmc\n# later\nTotal: 5\n",
 			want:  "node-1, at 10.0.0.11\n",
-			notes: "line 3: names node-2, and no address of its BMC\nlist, line 4: 10.0.0.311 is no IP address",
+			notes: "line 3: lists node-2 without a BMC address\nlist, line 4: 10.0.0.311 is not an IP address",
 		},
 		"rounded by a spreadsheet": {
 			in: "name;oob ip;serial number\nnode-1;10.0.0.11;1,23457E+11\n", want: "node-1, at 10.0.0.11\n", notes: "was rounded by a spreadsheet",
 		},
 		"a column that says only IP": {
-			in: "host;ip\nnode-1;10.0.0.11\n", want: "node-1, at 10.0.0.11\n", notes: `the one that says only "ip"`,
+			in: "host;ip\nnode-1;10.0.0.11\n", want: "node-1, at 10.0.0.11\n", notes: `init uses the column "ip"`,
 		},
 		"the host's own address beside the BMC's": {
 			in: "Name,IP address,IPMI IP\nnode-1,192.168.1.1,10.0.0.11\n", want: "node-1, at 10.0.0.11, also IPMI\n",
@@ -90,7 +90,7 @@ func TestRead(t *testing.T) {
 			want: "node-1.example.com., at 10.0.0.11\nnode-2, at 10.0.0.12\n",
 		},
 		"LibreOffice, all in quotes": {
-			in: "\"Name\";\"Management IP\";\"Mgmt MAC\";\"Mgmt Pass\"\n\"node-1\";\"10.0.0.11\";\"aa:bb\";\"s3cret;x\"\n", want: "node-1, at 10.0.0.11\n", notes: `"Mgmt Pass" is not read`,
+			in: "\"Name\";\"Management IP\";\"Mgmt MAC\";\"Mgmt Pass\"\n\"node-1\";\"10.0.0.11\";\"aa:bb\";\"s3cret;x\"\n", want: "node-1, at 10.0.0.11\n", notes: `"Mgmt Pass" is ignored`,
 		},
 		"a plain list": {
 			in:   "# rack 1\n10.0.0.11\n 10.0.0.12:8443 \r\n\nhttps://10.0.0.13/redfish/v1/Systems/1\n2001:db8::1\n[2001:DB8::2]:443\nipmi://10.0.0.14:6230\n10.0.0.16:623\n10.0.0.15/24\n",
@@ -103,7 +103,7 @@ func TestRead(t *testing.T) {
 			in: "[all:vars]\nipmi_user=root\nansible_user=admin\n\n[workers]\nnode-1 ansible_host=192.168.1.1 bmc_address=10.0.0.11 # new\nnode-2 bmc_address='10.0.0.12'\nnode-3 ansible_host=192.168.1.3\n" +
 				"[old]\nnode-4 bmc_address={{ inventory_hostname }}.bmc\nnode[5:7]\n[racks:children]\nold\n[racks:vars]\nbmc_protocol=ipmi\n[old]\nnode-8 ipmi_host=10.0.0.18\n",
 			want:  "node-1, at 10.0.0.11, user root\nnode-2, at 10.0.0.12, user root\nnode-8, at 10.0.0.18, by ipmi, user root\n",
-			notes: "node[5:7] stands for several hosts",
+			notes: "node[5:7] is a range of hosts",
 		},
 		"Ansible in YAML": {
 			in:   "# our racks\n---\nall:\n  vars: {bmc_user: root}\n  children:\n    workers:\n      hosts:\n        node-1: {bmc_ip: 10.0.0.11, serial: 0123}\n        node-2:\n          ansible_host: 192.168.1.2\n          bmc: {address: 10.0.0.12, password: !vault s3cret}\n",
@@ -118,7 +118,7 @@ func TestRead(t *testing.T) {
 				"device_type": {"id": 1, "manufacturer": {"id": 1, "name": "Dell"}, "model": "PowerEdge R6515"}, "role": {"name": "server"}, "tags": [{"name": "x"}],
 				"primary_ip": {"address": "192.168.1.1/24"}, "oob_ip": {"id": 3, "family": {"value": 4}, "address": "10.0.0.11/24"}, "custom_fields": {"bmc_account": "racks"}}]}`,
 			want:  "node-1, at 10.0.0.11, account racks, serial CZ2D1507XK, model Dell PowerEdge R6515\n",
-			notes: "the first page of several",
+			notes: "only the first page of results",
 		},
 		"NetBox's table": {
 			in:   "Name,Status,Tenant,Site,Rack,Role,Manufacturer,Type,IP Address,Serial number,Out-of-band IP,ID\nnode-1,Active,,dc1,r1,server,Dell,PowerEdge R6515,192.168.1.1/24,CZ2D1507XK,10.0.0.11/24,7\n",
@@ -170,7 +170,7 @@ func TestWorkbook(t *testing.T) {
 	if want := "racks.xlsx, Rack 1, row 4"; l.Machines[0].Place != want {
 		t.Errorf("the place is %q, want %q", l.Machines[0].Place, want)
 	}
-	if notes := strings.Join(l.Notes, "\n"); !strings.Contains(notes, `"Old" is hidden`) || !strings.Contains(notes, `"Contacts" has no line of titles`) {
+	if notes := strings.Join(l.Notes, "\n"); !strings.Contains(notes, `"Old" is hidden`) || !strings.Contains(notes, `"Contacts" has no header row`) {
 		t.Errorf("notes %q", notes)
 	}
 	for at := range len(data) / 50 { // a file that was cut, or damaged on its way
@@ -191,13 +191,13 @@ func TestNoList(t *testing.T) {
 		"\xd0\xcf\x11\xe0\xa1\xb1\x1a":   "save it as .xlsx",
 		"PK\x03\x04":                     "damaged workbook",
 		"<html><table>":                  "is a web page",
-		"{\"results\": [":                "begins like JSON, and is none",
-		"{\"results\": []}":              "names no machine",
-		"name,bmc\n":                     "names no machine",
-		"name,bmc\nnode-1,\n":            "names node-1, and no address",
+		"{\"results\": [":                "invalid JSON",
+		"{\"results\": []}":              "lists no machines",
+		"name,bmc\n":                     "lists no machines",
+		"name,bmc\nnode-1,\n":            "lists node-1 without a BMC address",
 		"a\x00b\x00":                     "save it as UTF-8",
-		"all:\n  hosts:\n\tnode-1: {}\n": "is none",
-		strings.Repeat("10.0.0.1\n", inventory.MaxMachines+1):           "no more than 10000",
+		"all:\n  hosts:\n\tnode-1: {}\n": "invalid YAML",
+		strings.Repeat("10.0.0.1\n", inventory.MaxMachines+1):           "the limit is 10000",
 		"name,bmc\n" + strings.Repeat("n,htps://x\n", 3):                "htps://",
 		"name,bmc\nnode-1,https://root:s3cret@10.0.0.11/\nnode-2,a@b\n": "",
 	} {

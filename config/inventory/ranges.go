@@ -21,7 +21,7 @@ func Range(text string) ([]Machine, error) {
 	var all []Machine
 	for ip := first; ip.IsValid() && !last.Less(ip); ip = ip.Next() {
 		if len(all) == MaxRange {
-			return nil, fmt.Errorf("%q has more than %d addresses: name the smaller networks in which the BMCs are", text, MaxRange)
+			return nil, fmt.Errorf("%q has more than %d addresses; specify the smaller networks that contain the BMCs", text, MaxRange)
 		}
 		all = append(all, Machine{Place: text, Address: ip.String(), Guessed: true})
 	}
@@ -58,7 +58,7 @@ func bounds(text string) (first, last netip.Addr, err error) {
 	first = network.Addr()
 	hosts := first.BitLen() - network.Bits()
 	if hosts > 16 {
-		return first, last, fmt.Errorf("has more than %d addresses: name the smaller networks in which the BMCs are", MaxRange)
+		return first, last, fmt.Errorf("has more than %d addresses; specify the smaller networks that contain the BMCs", MaxRange)
 	}
 	last = first
 	for range 1<<hosts - 1 {

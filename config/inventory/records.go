@@ -27,7 +27,7 @@ func readJSON(name string, text []byte) (List, error) {
 func readYAML(name string, text []byte) (List, error) {
 	var document yaml.Node
 	if err := yaml.Unmarshal(text, &document); err != nil {
-		return List{}, fmt.Errorf("looks like YAML, and is none: %w", err)
+		return List{}, fmt.Errorf("invalid YAML: %w", err)
 	}
 	left := maxNodes
 	return readDocument(name, asWritten(&document, deepest, &left))
@@ -91,7 +91,7 @@ func readDocument(name string, document any) (List, error) {
 	if list := longest(body, deepest); list != nil {
 		l := records(name, list)
 		if next, _ := body["next"].(string); next != "" {
-			l.Notes = append([]string{fmt.Sprintf("%s: is the first page of several: ask for all with ?limit=0", name)}, l.Notes...)
+			l.Notes = append([]string{fmt.Sprintf("%s: is only the first page of results; request all of them with ?limit=0", name)}, l.Notes...)
 		}
 		return l, nil
 	}

@@ -96,11 +96,11 @@ func (l *List) table(name string, rows []row) bool {
 	}
 	for _, title := range head {
 		if r, _ := roleOf(title); r == isPassword {
-			l.note("%s: the column %q is not read: passwords are given with --account, and are better not in such a file", name, clip(strings.TrimSpace(title)))
+			l.note("%s: the column %q is ignored; pass passwords with --account, and remove them from this file", name, clip(strings.TrimSpace(title)))
 		}
 	}
 	if hostAddress {
-		l.note("%s: no column says that it is the BMCs', so their addresses are taken from the one that says only %q", name, hostAddressTitle(head))
+		l.note("%s: no column is labelled as the BMC address, so init uses the column %q", name, hostAddressTitle(head))
 	}
 	for _, r := range rows[at+1:] {
 		if slices.Equal(r.cells, head) || strings.TrimSpace(strings.Join(r.cells, "")) == "" || strings.HasPrefix(strings.TrimSpace(r.cells[0]), "#") {

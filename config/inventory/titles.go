@@ -142,7 +142,7 @@ func (l *List) machine(place string, fields []field, hostAddress bool) (Machine,
 	}
 	if written == "" {
 		if m.Node != "" {
-			l.note("%s: names %s, and no address of its BMC", place, clip(m.Node))
+			l.note("%s: lists %s without a BMC address", place, clip(m.Node))
 		}
 		return Machine{}, false
 	}
@@ -151,7 +151,7 @@ func (l *List) machine(place string, fields []field, hostAddress bool) (Machine,
 	m.UUID, _ = pick(fields, isUUID)
 	m.Serial, _ = pick(fields, isSerial)
 	if rounded.MatchString(m.Serial) {
-		l.note("%s: the serial number %s was rounded by a spreadsheet, and does not count", place, m.Serial)
+		l.note("%s: the serial number %s was rounded by a spreadsheet, so it is ignored", place, m.Serial)
 		m.Serial = ""
 	}
 	vendor, _ := pick(fields, isVendor)

@@ -68,11 +68,11 @@ type sheet struct {
 func readWorkbook(name string, data []byte) (List, error) {
 	files, err := zip.NewReader(bytes.NewReader(data), int64(len(data)))
 	if err != nil {
-		return List{}, fmt.Errorf("is a damaged workbook: save it again: %w", err)
+		return List{}, fmt.Errorf("is a damaged workbook (save it again): %w", err)
 	}
 	var book workbook
 	if err := document(files, "xl/workbook.xml", &book); err != nil {
-		return List{}, fmt.Errorf("is no workbook of Excel: save it as .xlsx or as CSV: %w", err)
+		return List{}, fmt.Errorf("is not an Excel workbook (save it as .xlsx or CSV): %w", err)
 	}
 	var links relationships
 	if err := document(files, "xl/_rels/workbook.xml.rels", &links); err != nil {
@@ -91,7 +91,7 @@ func readWorkbook(name string, data []byte) (List, error) {
 	var l List
 	for _, s := range book.Sheets {
 		if s.State != "" && s.State != "visible" {
-			l.note("%s: the sheet %q is hidden, and was not read", name, clip(s.Name))
+			l.note("%s: the sheet %q is hidden, so it was skipped", name, clip(s.Name))
 			continue
 		}
 		target := targets[s.ID+s.StrictID]
@@ -103,13 +103,13 @@ func readWorkbook(name string, data []byte) (List, error) {
 			return List{}, fmt.Errorf("the sheet %q: %w", clip(s.Name), err)
 		}
 		if !l.table(name, content.rows(fmt.Sprintf("%s, %s, row", name, clip(s.Name)), shared.Items)) {
-			l.note("%s: the sheet %q has no line of titles with one for the BMCs' addresses, and was not read", name, clip(s.Name))
+			l.note("%s: the sheet %q has no header row with a BMC address column, so it was skipped", name, clip(s.Name))
 		}
 	}
 	return l, nil
 }
 
-var errNoDocument = errors.New("is not there")
+var errNoDocument = errors.New("is missing")
 
 func document(files *zip.Reader, name string, into any) error {
 	for _, f := range files.File {
@@ -117,19 +117,19 @@ func document(files *zip.Reader, name string, into any) error {
 			continue
 		}
 		if f.UncompressedSize64 > maxDocument { // archive/zip reads no more than is said there
-			return fmt.Errorf("its part %s has more than %d bytes", name, maxDocument)
+			return fmt.Errorf("the workbook part %s has more than %d bytes", name, maxDocument)
 		}
 		r, err := f.Open()
 		if err != nil {
-			return fmt.Errorf("its part %s: %w", name, err)
+			return fmt.Errorf("the workbook part %s: %w", name, err)
 		}
 		err = xml.NewDecoder(r).Decode(into)
 		if err := errors.Join(err, r.Close()); err != nil {
-			return fmt.Errorf("its part %s is damaged: %w", name, err)
+			return fmt.Errorf("the workbook part %s is damaged: %w", name, err)
 		}
 		return nil
 	}
-	return fmt.Errorf("its part %s %w", name, errNoDocument)
+	return fmt.Errorf("the workbook part %s %w", name, errNoDocument)
 }
 
 func (s sheet) rows(place string, shared []richText) []row {

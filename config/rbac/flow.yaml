@@ -1,6 +1,6 @@
-# A busy API server serves nodefence's renewals of the leader's Lease, and its last look at the
-# Lease of a node, before what ordinary workloads ask. Else it loses the lead in the very minutes
-# in which it is needed. Kubernetes 1.29 or later.
+# Prioritizes nodefence's leader Lease renewals, and its final safety check of a node's Lease, over ordinary
+# workloads' requests. Otherwise a busy API server could cost nodefence its leadership during an outage. Requires
+# Kubernetes 1.29 or later.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
@@ -8,7 +8,7 @@ metadata:
 spec:
   priorityLevelConfiguration:
     name: leader-election
-  # Before the schema of all service accounts, which Kubernetes has at 9000.
+  # Takes precedence over the built-in schema for all service accounts, which has 9000.
   matchingPrecedence: 200
   distinguisherMethod:
     type: ByUser
@@ -24,8 +24,8 @@ spec:
       verbs: [get, create, update]
       namespaces: ["*"]
 ---
-# All else that nodefence asks goes beside what Kubernetes' own controllers ask. In an outage the queues
-# of ordinary workloads are long, and a taint takes three answers, one after the other.
+# Gives nodefence's other requests the same priority as Kubernetes' own controllers. In an outage, the queues for
+# ordinary workloads are long, and applying a taint takes three sequential requests.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:

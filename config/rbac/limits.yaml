@@ -1,10 +1,12 @@
-# What the API server refuses even to those who have the rights (docs/security.md): a stolen
-# token of nodefence's, or of a kubelet's, is worth little. It needs Kubernetes 1.30.
+# Admission policies that restrict what RBAC allows (docs/security.md). They limit the damage from a stolen
+# nodefence or kubelet token. Requires Kubernetes 1.30 or later.
 #
-# On a Node nodefence's own account may change nothing but its out-of-service taint and the
-# annotations that mark it, and its Ready condition to Unknown; it may set the taint only on a node
-# that is not Ready, and delete only Nodes that bear it. With config/rbac/drain it may cordon a node, and
-# mark that; it takes off no cordon without that mark.
+# On a Node, nodefence's ServiceAccount may only:
+# - apply its out-of-service taint if the node is not Ready, and remove that taint;
+# - change the annotations that mark the taint;
+# - set the Ready condition to Unknown;
+# - delete the Node if it has that taint;
+# - with config/rbac/drain, cordon the node and mark the cordon, and remove a cordon that has that mark.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -49,36 +51,36 @@ spec:
     expression: "'nodefence.io/cordoned' in variables.annotationsNow && variables.annotationsNow['nodefence.io/cordoned'] != 'overruled'"
   validations:
   - expression: variables.deletes || request.operation == 'UPDATE' && (!has(request.subResource) || request.subResource == '' || variables.status)
-    message: nodefence changes Nodes and deletes them, and nothing else
+    message: nodefence may only update or delete Nodes
   - expression: "!variables.deletes || variables.tainted && variables.ours && !variables.ready"
-    message: nodefence deletes only a Node that is not Ready and bears its out-of-service taint
+    message: nodefence may delete a Node only if it is not Ready and has nodefence's out-of-service taint
   - expression: variables.deletes || variables.tainted || !variables.ready || !variables.taintsNow.exists(t, t.key == 'node.kubernetes.io/out-of-service')
-    message: nodefence taints only a node that is not Ready
+    message: nodefence may taint only a node that is not Ready
   - expression: variables.deletes || !variables.tainted || variables.ours || variables.taintsNow == variables.taintsBefore
-    message: nodefence removes no out-of-service taint but its own
+    message: nodefence may remove only its own out-of-service taint
   - expression: variables.deletes || variables.taintsNow.filter(t, t.key != 'node.kubernetes.io/out-of-service') == variables.taintsBefore.filter(t, t.key != 'node.kubernetes.io/out-of-service')
-    message: nodefence changes no taint but node.kubernetes.io/out-of-service
+    message: nodefence may change only the taint node.kubernetes.io/out-of-service
   - expression: >-
       variables.deletes ||
       variables.annotationsNow.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsBefore && variables.annotationsBefore[k] == variables.annotationsNow[k]) &&
       variables.annotationsBefore.all(k, k.startsWith('nodefence.io/out-of-service-') || k == 'nodefence.io/cordoned' || k in variables.annotationsNow)
-    message: nodefence changes no annotations but those that mark its taint and its cordon
-  # Or who has its token could make anybody's taint its own, and then remove it.
+    message: nodefence may change only the annotations that mark its taint and its cordon
+  # Otherwise, anyone with nodefence's token could claim another owner's taint and then remove it.
   - expression: >-
       variables.deletes || !('nodefence.io/out-of-service-case' in variables.annotationsNow) ||
       variables.ours && variables.annotationsBefore['nodefence.io/out-of-service-case'] == variables.annotationsNow['nodefence.io/out-of-service-case'] ||
       !variables.tainted && variables.taintsNow.exists(t, t.key == 'node.kubernetes.io/out-of-service')
-    message: nodefence marks a taint as its own only when it sets it
+    message: nodefence may mark a taint as its own only when it applies the taint
   - expression: >-
       variables.deletes || !variables.cordonMarkedNow || variables.cordonMarkedBefore ||
       !variables.cordonedBefore && variables.cordonedNow
-    message: nodefence marks a cordon as its own only when it sets it
+    message: nodefence may mark a cordon as its own only when it cordons the node
   - expression: >-
       variables.deletes ||
       (has(object.metadata.labels) ? object.metadata.labels : {}) == (has(oldObject.metadata.labels) ? oldObject.metadata.labels : {}) &&
       (has(object.metadata.finalizers) ? object.metadata.finalizers : []) == (has(oldObject.metadata.finalizers) ? oldObject.metadata.finalizers : []) &&
       (has(object.metadata.ownerReferences) ? object.metadata.ownerReferences : []) == (has(oldObject.metadata.ownerReferences) ? oldObject.metadata.ownerReferences : [])
-    message: nodefence changes no labels, finalizers or owners of a Node
+    message: nodefence may not change the labels, finalizers or owners of a Node
   - expression: >-
       variables.deletes ||
       (variables.cordonedNow == variables.cordonedBefore || (variables.cordonedNow ? variables.cordonMarkedNow : variables.cordonMarkedBefore)) &&
@@ -88,13 +90,13 @@ spec:
       (has(object.spec.externalID) ? [object.spec.externalID] : []) == (has(oldObject.spec.externalID) ? [oldObject.spec.externalID] : []) &&
       (has(object.spec.configSource) ? [object.spec.configSource] : []) == (has(oldObject.spec.configSource) ? [oldObject.spec.configSource] : []) &&
       (has(object.spec.podPreemptionPolicy) ? [object.spec.podPreemptionPolicy] : []) == (has(oldObject.spec.podPreemptionPolicy) ? [oldObject.spec.podPreemptionPolicy] : [])
-    message: nodefence changes nothing in a Node's spec but its taints and its own cordon
+    message: nodefence may change only the taints and its own cordon in a Node's spec
   - expression: >-
       variables.deletes || variables.cordonedBefore || !variables.cordonedNow ||
       authorizer.group('').resource('nodes').check('cordon').allowed()
-    message: nodefence cordons a node only with config/rbac/drain
+    message: nodefence may cordon a node only with config/rbac/drain
     reason: Forbidden
-  # With config/rbac/fast it may say that a node is silent.
+  # With config/rbac/fast, nodefence may mark a node as unresponsive.
   - expression: >-
       !variables.status ||
       object.status.conditions.all(c, c.type != 'Ready' || c.status == 'Unknown') &&
@@ -112,7 +114,7 @@ spec:
       (has(object.status.runtimeHandlers) ? [object.status.runtimeHandlers] : []) == (has(oldObject.status.runtimeHandlers) ? [oldObject.status.runtimeHandlers] : []) &&
       (has(object.status.features) ? [object.status.features] : []) == (has(oldObject.status.features) ? [oldObject.status.features] : []) &&
       (has(object.status.declaredFeatures) ? [object.status.declaredFeatures] : []) == (has(oldObject.status.declaredFeatures) ? [oldObject.status.declaredFeatures] : [])
-    message: nodefence changes nothing in a Node's status but its Ready condition, to Unknown
+    message: nodefence may change only the Ready condition in a Node's status, and only to Unknown
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -122,7 +124,7 @@ spec:
   policyName: nodefence-nodes
   validationActions: [Deny]
 ---
-# With config/rbac/fast nodefence may delete pods, and only those that are being deleted.
+# With config/rbac/fast, nodefence may delete pods, but only those that are already terminating.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -140,7 +142,7 @@ spec:
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
   validations:
   - expression: has(oldObject.metadata.deletionTimestamp)
-    message: nodefence deletes only pods that are being deleted
+    message: nodefence may delete only pods that are already terminating
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding
@@ -150,9 +152,9 @@ spec:
   policyName: nodefence-pods
   validationActions: [Deny]
 ---
-# A kubelet may write its own Node, and nodefence reads there which machine is whose: without
-# this a stolen kubelet's token could point at another node's machine. A kubelet whose update
-# cannot be judged is let through: a mistake here must not silence every node.
+# A kubelet can update its own Node, from which nodefence reads which machine belongs to the node. Without this
+# policy, a stolen kubelet token could point nodefence at another node's machine. The policy fails open, so that
+# an error in it cannot make every node unresponsive.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -181,12 +183,12 @@ spec:
   - expression: >-
       variables.annotationsNow.all(k, !k.startsWith('nodefence.io/') || k in variables.annotationsBefore && variables.annotationsBefore[k] == variables.annotationsNow[k]) &&
       variables.annotationsBefore.all(k, !k.startsWith('nodefence.io/') || k in variables.annotationsNow)
-    message: a kubelet may not change the annotations of nodefence.io on its Node
+    message: a kubelet may not change nodefence.io annotations on its Node
     reason: Forbidden
   - expression: >-
       variables.labelsNow.all(k, !k.startsWith('nodefence.io/') || k in variables.labelsBefore && variables.labelsBefore[k] == variables.labelsNow[k]) &&
       variables.labelsBefore.all(k, !k.startsWith('nodefence.io/') || k in variables.labelsNow)
-    message: a kubelet may not change the labels of nodefence.io on its Node
+    message: a kubelet may not change nodefence.io labels on its Node
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1
@@ -197,8 +199,8 @@ spec:
   policyName: nodefence-kubelets
   validationActions: [Deny]
 ---
-# A leader believes what the last one has recorded: its readings, and which machine is
-# whose. So the right to write custom resources does not suffice to write these.
+# A new leader trusts the readings and machine identities that the previous leader recorded. Writing these records
+# therefore requires the verb record, in addition to ordinary write access.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -217,7 +219,7 @@ spec:
       operations: [UPDATE]
   validations:
   - expression: authorizer.group('nodefence.io').resource(request.resource.resource).check('record').allowed()
-    messageExpression: "request.userInfo.username + ' needs the verb record on ' + request.resource.resource + '.nodefence.io: only nodefence writes what it has seen'"
+    messageExpression: "request.userInfo.username + ' needs the verb record on ' + request.resource.resource + '.nodefence.io: only nodefence may write these records'"
     reason: Forbidden
 ---
 apiVersion: admissionregistration.k8s.io/v1

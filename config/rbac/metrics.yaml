@@ -1,6 +1,5 @@
-# For who scrapes nodefence's metrics (docs/metrics.md): bind it to Prometheus' ServiceAccount.
-# It opens the /metrics of everything that asks the API server in this way, the API server's
-# own among them.
+# For scraping nodefence's metrics (docs/metrics.md). Bind it to Prometheus' ServiceAccount. It also grants access
+# to /metrics on every component that delegates authorization to the API server, and on the API server itself.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -9,7 +8,7 @@ rules:
 - nonResourceURLs: [/metrics]
   verbs: [get]
 ---
-# For who looks at nodefence's pages in a browser (docs/page.md).
+# For users of nodefence's web pages (docs/page.md).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

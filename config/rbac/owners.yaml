@@ -1,15 +1,15 @@
-# Those who own workloads learn in their own namespaces what the loss of a node means for them. Who leaves this out
-# has them told nothing by Events; all else works.
+# Lets nodefence write Events in workload namespaces, so that owners see how a node failure affects them. If you
+# omit this file, owners get no Events, but everything else works.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: nodefence-owners
 rules:
-# To tell the owners of a workload (only with owners.yaml).
+# To notify workload owners with Events (only with owners.yaml).
 - apiGroups: [""]
   resources: [events]
   verbs: [create]
-# To have kubectl describe show that of a Deployment, whose pods do not name it (only with owners.yaml).
+# To look up a pod's Deployment, so that kubectl describe shows the Event there (only with owners.yaml).
 - apiGroups: [apps]
   resources: [deployments]
   verbs: [get]

@@ -1,5 +1,5 @@
-# What nodefence may do, and no more: each rule says what for. docs/security.md has it as a
-# table. What else the API server refuses to it is in limits.yaml.
+# The permissions that nodefence needs, each with its purpose. docs/security.md shows them as a table. The
+# admission policies in limits.yaml restrict them further.
 apiVersion: v1
 kind: ServiceAccount
 metadata:
@@ -11,25 +11,25 @@ kind: ClusterRole
 metadata:
   name: nodefence
 rules:
-# To see which nodes fall silent, and to set and remove the out-of-service taint.
+# To detect unresponsive nodes, and to apply and remove the out-of-service taint.
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch, patch]
-# To see whether Medik8s is there, which deals with nodes, too.
+# To detect Medik8s, which also remediates nodes.
 - apiGroups: [""]
   resources: [namespaces]
   resourceNames: [medik8s-leases]
   verbs: [get]
-# To read the Lease by which Medik8s claims a node, just before nodefence acts: no Role can be made in a namespace
-# that is not there yet.
+# To read the Lease with which Medik8s claims a node, immediately before acting. This is cluster-wide because a
+# Role cannot be created in a namespace that does not exist yet.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get]
-# To see what has to leave a tainted node.
+# To see which pods must leave a tainted node.
 - apiGroups: [""]
   resources: [pods]
   verbs: [list, watch]
-# To say which pods use a volume.
+# To report which pods use a volume.
 - apiGroups: [""]
   resources: [persistentvolumes]
   verbs: [get]
@@ -37,11 +37,11 @@ rules:
 - apiGroups: [storage.k8s.io]
   resources: [volumeattachments]
   verbs: [list, watch]
-# To say which disruption budgets a failure uses up.
+# To report which disruption budgets a failure exhausts.
 - apiGroups: [policy]
   resources: [poddisruptionbudgets]
   verbs: [list]
-# To keep a record of each case, and to know each machine again.
+# To record each case and each machine's identity.
 - apiGroups: [nodefence.io]
   resources: [fencingcases, fencingmachines]
   verbs: [get, list, watch, create, record]
@@ -49,23 +49,23 @@ rules:
 - apiGroups: [nodefence.io]
   resources: [fencingcases, fencingrequests]
   verbs: [delete]
-# To write what it has seen into them.
+# To update those records with its observations.
 - apiGroups: [nodefence.io]
   resources: [fencingcases/status, fencingmachines/status]
   verbs: [update]
-# To hear what persons ask.
+# To watch requests from operators.
 - apiGroups: [nodefence.io]
   resources: [fencingrequests]
   verbs: [get, list, watch, record]
-# To write the answer.
+# To answer those requests.
 - apiGroups: [nodefence.io]
   resources: [fencingrequests/status]
   verbs: [update]
-# To ask whose token it is that somebody shows who wants its metrics.
+# To authenticate clients that request its metrics.
 - apiGroups: [authentication.k8s.io]
   resources: [tokenreviews]
   verbs: [create]
-# To ask whether they may have them.
+# To authorize those clients.
 - apiGroups: [authorization.k8s.io]
   resources: [subjectaccessreviews]
   verbs: [create]
@@ -89,16 +89,16 @@ metadata:
   name: nodefence
   namespace: nodefence
 rules:
-# To elect a leader, and to remember a storm.
+# To elect a leader and to record a storm.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch, create]
-# To stay the leader, and to see a storm through.
+# To renew the leader Lease and to update the storm record.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   resourceNames: [nodefence, nodefence-storm]
   verbs: [update]
-# To log in to the machines' BMCs: name each Secret here that the configuration names.
+# To log in to the machines' BMCs. List each Secret that the configuration references.
 - apiGroups: [""]
   resources: [secrets]
   resourceNames: [bmc]
@@ -118,14 +118,14 @@ subjects:
   name: nodefence
   namespace: nodefence
 ---
-# Where the kubelets' Leases are.
+# kube-node-lease contains the kubelets' Leases.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: nodefence-kubelets
   namespace: kube-node-lease
 rules:
-# To see which kubelets are alive.
+# To watch kubelet heartbeats.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch]
@@ -144,14 +144,14 @@ subjects:
   name: nodefence
   namespace: nodefence
 ---
-# Events about Nodes, cases and namespaces are kept in the namespace default.
+# Events about Nodes, cases and namespaces are stored in the default namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
   name: nodefence-events
   namespace: default
 rules:
-# To tell people.
+# To write Events.
 - apiGroups: [""]
   resources: [events]
   verbs: [create, patch]

@@ -1,8 +1,8 @@
-# Who may ask nodefence for what (docs/requests.md). The API server holds each request to
-# the name of who made it, and to a verb of their own for its action: the right to pause
-# nodes is not the right to vouch for a machine. And nobody but who made it, or an operator,
-# may delete one: that ends a pause. nodefence (who has the verb record) may delete those that
-# it has answered, and no pause. It needs Kubernetes 1.30.
+# Controls who may create and delete FencingRequests (docs/requests.md). Requires Kubernetes 1.30 or later.
+# - A request must name the user who creates it.
+# - Each action has its own verb, so permission to pause a node does not allow confirming a machine off.
+# - Only a request's creator or an operator may delete it, because deleting a pause ends the pause.
+# - nodefence, which has the verb record, may delete requests that it has answered, except pauses.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -26,7 +26,7 @@ spec:
     expression: "authorizer.group('nodefence.io').resource('fencingrequests')"
   validations:
   - expression: "variables.deletes || object.spec.requestedBy == request.userInfo.username"
-    messageExpression: "'spec.requestedBy must be ' + request.userInfo.username + ', who makes the request'"
+    messageExpression: "'spec.requestedBy must be ' + request.userInfo.username + ', the user who creates the request'"
   - expression: >-
       variables.deletes && (oldObject.spec.requestedBy == request.userInfo.username || variables.over && variables.requests.check('record').allowed()) ||
       variables.requests.check(variables.verb).allowed()
@@ -41,7 +41,7 @@ spec:
   policyName: nodefence-requests
   validationActions: [Deny]
 ---
-# For operators: everything that a person can ask. Bind it to a group of your own.
+# For operators: allows every kind of request. Bind it to your own group.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -50,11 +50,11 @@ rules:
 - apiGroups: [""]
   resources: [nodes]
   verbs: [get, list, watch]
-# To say with a request when the node was last heard of, and to find the silent ones of many.
+# To record the node's last heartbeat in a request, and to find the unresponsive nodes in a selection.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list]
-# To have a node looked at anew, and a replaced machine learned anew.
+# To make nodefence re-evaluate a node, or relearn a replaced machine.
 - apiGroups: [nodefence.io]
   resources: [fencingcases, fencingmachines]
   verbs: [get, list, watch, delete]
@@ -62,8 +62,7 @@ rules:
   resources: [fencingrequests]
   verbs: [get, list, watch, create, delete, confirm-off, power-off, release, trust, retire, pause, resume]
 ---
-# For those who maintain machines: to have them left alone, to end that again, and nothing
-# else.
+# For hardware maintainers: allows only pausing nodes and ending their own pauses.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

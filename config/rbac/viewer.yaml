@@ -1,8 +1,6 @@
-# For people who look and ask for nothing: nodefence status, explain, history, report and
-# replay. Bind it to a group of your own. It is no part of Kubernetes' role view, which many
-# have for their own workloads: cases name machines, their addresses, and pods of all
-# namespaces. Who wants it there all the same labels it
-# rbac.authorization.k8s.io/aggregate-to-view=true.
+# Read-only access for nodefence status, explain, history, report and replay. Bind it to your own group. It is not
+# aggregated into Kubernetes' widely granted view role, because cases reveal machines, their addresses, and pods
+# in all namespaces. To aggregate it anyway, add the label rbac.authorization.k8s.io/aggregate-to-view=true.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -14,7 +12,7 @@ rules:
 - apiGroups: [nodefence.io]
   resources: [fencingcases, fencingmachines, fencingrequests]
   verbs: [get, list, watch]
-# To see whether the notifications arrive.
+# To see whether notifications are being delivered.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   resourceNames: [nodefence-storm]

@@ -1,4 +1,4 @@
-# The agent of the watchdog driver (docs/providers/watchdog.md). It arms a watchdog only after that has passed a test.
+# The agent of the watchdog driver (docs/providers/watchdog.md). It arms only a watchdog that has passed its test.
 # Requires Kubernetes 1.30 or later.
 #
 # An agent needs the first four objects to disarm. Helm does not wait for pods to exit, so it must keep these objects.
@@ -109,7 +109,7 @@ spec:
       app.kubernetes.io/name: nodefence-agent
   updateStrategy:
     rollingUpdate: {maxSurge: 0, maxUnavailable: 10%}
-  # Until the new ones have found their peers.
+  # Gives each new agent time to find its peers.
   minReadySeconds: 20
   template:
     metadata:
@@ -119,7 +119,7 @@ spec:
       serviceAccountName: nodefence-agent
       priorityClassName: system-node-critical
       enableServiceLinks: false
-      # Peers must reach each other while the pods' network has no API server.
+      # Peers must be able to reach each other even if the pod network is down.
       hostNetwork: true
       # One year. The agent normally exits within two seconds. It cannot disarm while it cannot write its Lease, and
       # killing it then resets the machine.
@@ -150,16 +150,16 @@ spec:
             fieldRef: {fieldPath: status.hostIP}
         ports:
         - {name: peers, containerPort: 9470, protocol: UDP}
-        # No limits and no probes: what stops or kills the agent resets the machine.
+        # No limits and no probes, because stalling or killing the agent resets the machine.
         resources:
           requests: {cpu: 10m, memory: 20Mi}
         securityContext:
-          # No lesser setting lets a container open a device of the host.
+          # Only a privileged container can open a host device.
           privileged: true
           runAsUser: 0
           readOnlyRootFilesystem: true
         volumeMounts:
-        # Without the propagation it would keep volumes mounted that the kubelet has let go.
+        # Without propagation, the agent would keep volumes mounted after the kubelet unmounts them.
         - {name: host, mountPath: /host, readOnly: true, mountPropagation: HostToContainer}
         - {name: state, mountPath: /var/lib/nodefence-agent}
       volumes:
@@ -168,7 +168,7 @@ spec:
       - name: state
         hostPath: {path: /var/lib/nodefence-agent, type: DirectoryOrCreate}
 ---
-# A busy API server serves the agents' renewals as it does the kubelets'.
+# Gives the agents' Lease renewals the same priority as the kubelets'.
 apiVersion: flowcontrol.apiserver.k8s.io/v1
 kind: FlowSchema
 metadata:
@@ -209,7 +209,7 @@ spec:
     expression: request.userInfo.username == 'system:serviceaccount:nodefence-watchdog:nodefence-agent'
   validations:
   - expression: object.metadata.name in request.userInfo.?extra[?'authentication.kubernetes.io/node-name'].orValue([])
-    message: an agent writes the Lease of its own node alone
+    message: an agent may write only the Lease of its own node
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

@@ -65,7 +65,7 @@ func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoin
 	}
 	for _, group := range slices.Sorted(maps.Keys(gone)) {
 		for _, name := range gone[group] {
-			all = append(all, Change{Kind: Gone, Node: name, Group: group, What: "there is no such Node any more: its line can go"})
+			all = append(all, Change{Kind: Gone, Node: name, Group: group, What: "the Node no longer exists; you can remove its entry"})
 		}
 	}
 	return all
@@ -83,9 +83,9 @@ func (k Configured) compare(pairs map[string]Pair, missing map[string]Left) (Cha
 	case found && slices.Contains(k.Hosts, p.Machine.Address):
 		return Change{}, false
 	case found && p.Machine.Endpoint != k.Endpoint:
-		return Change{Kind: Moved, What: fmt.Sprintf("its machine answers at %s now, and no more at %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.Entry()}, true
+		return Change{Kind: Moved, What: fmt.Sprintf("its machine now responds at %s instead of %s (%s)", p.Machine.Address, k.Entry.Address, p.Proof), Entry: p.Entry()}, true
 	case k.otherCertificate():
-		c := Change{Kind: Certificate, What: fmt.Sprintf("%s shows another certificate than the pinned one: it was renewed, or somebody else answers. Compare it before you write it down", k.Entry.Address)}
+		c := Change{Kind: Certificate, What: fmt.Sprintf("%s presents a certificate that differs from the pinned one. Either the certificate was renewed or another device is responding. Verify the fingerprint before you pin it", k.Entry.Address)}
 		entry := Pair{Node: Node{NodeView: config.NodeView{Name: k.Node}}, Machine: Machine{Endpoint: &Endpoint{Address: k.Entry.Address, System: k.Entry.System, Fingerprint: k.Shown}, By: k.Driver}, Serial: k.Entry.Serial}
 		c.Entry = entry.Entry()
 		return c, true

@@ -5,35 +5,35 @@ package setup
 // watched says how often the machines of healthy nodes are read, and what that costs.
 var watched = map[string]struct{ every, cost string }{
 	"redfish":   {"5s", "two requests to each BMC, in a session that stays open"},
-	"ipmi":      {"10s", "a log-in to each BMC, which some write into their log"},
-	"vsphere":   {"5s", "a question to vCenter, for up to 200 machines together"},
-	"proxmox":   {"10s", "questions to Proxmox VE"},
-	"nutanix":   {"10s", "three calls to Prism Central, for up to 20 machines together"},
-	"libvirt":   {"5s", "a log-in by SSH to each host, which it writes into its log"},
-	"aws":       {"10s", "calls to EC2, each for many machines together"},
-	"gcp":       {"10s", "calls to Compute Engine, each for many machines together"},
-	"azure":     {"30s", "calls to Azure, of which a subscription has a limited number"},
-	"openstack": {"10s", "calls to Nova, each for many machines together"},
-	"hetzner":   {"30s", "a call to Hetzner, of which a project has a limited number"},
+	"ipmi":      {"10s", "a login to each BMC, which some BMCs log"},
+	"vsphere":   {"5s", "one request to vCenter for up to 200 machines"},
+	"proxmox":   {"10s", "requests to Proxmox VE"},
+	"nutanix":   {"10s", "three calls to Prism Central for up to 20 machines"},
+	"libvirt":   {"5s", "an SSH login to each host, which the host logs"},
+	"aws":       {"10s", "batched calls to EC2"},
+	"gcp":       {"10s", "batched calls to Compute Engine"},
+	"azure":     {"30s", "calls to Azure, which count against the subscription's rate limit"},
+	"openstack": {"10s", "batched calls to Nova"},
+	"hetzner":   {"30s", "a call to Hetzner, which counts against the project's rate limit"},
 	"kubevirt":  {"10s", "calls to the other cluster's API server for each machine"},
 }
 
 // held says for how long a machine has to read off, and why no less. The drivers' pages have the sources.
 var held = map[string]struct{ least, why string }{
-	"libvirt":    {"30s", "what has set the provider IDs may restart machines"},
-	"redfish":    {"30s", "a power cycle reads off"},
-	"ipmi":       {"30s", "a power cycle reads off"},
-	"tinkerbell": {"30s", "a power cycle reads off"},
-	"vsphere":    {"30s", "a reboot may be a power cycle, and HA may be yet to start it"},
-	"proxmox":    {"30s", "a reboot through the API reads stopped"},
+	"libvirt":    {"30s", "the platform that set the provider IDs may restart machines"},
+	"redfish":    {"30s", "a machine reads as off during a power cycle"},
+	"ipmi":       {"30s", "a machine reads as off during a power cycle"},
+	"tinkerbell": {"30s", "a machine reads as off during a power cycle"},
+	"vsphere":    {"30s", "a reboot may be a power cycle, and HA may be about to restart the machine"},
+	"proxmox":    {"30s", "a machine reads as stopped during a reboot through the API"},
 	"nutanix":    {"1m", "Prism Central lags behind its clusters"},
-	"aws":        {"30s", "EC2 may call an instance stopped that was started"},
-	"gcp":        {"30s", "Google starts instances again by itself"},
-	"azure":      {"30s", "a move to another host may read off"},
-	"openstack":  {"30s", "what restarts failed servers stops them first"},
-	"hetzner":    {"30s", "a reset may read off"},
-	"kubevirt":   {"1m", "a host that was cut off reads Ready for so long"},
-	"metal3":     {"2m", "the operator's record may be so old"},
+	"aws":        {"30s", "EC2 may still report a started instance as stopped"},
+	"gcp":        {"30s", "Google restarts instances automatically"},
+	"azure":      {"30s", "a machine may read as off while it moves to another host"},
+	"openstack":  {"30s", "tools that restart failed servers stop them first"},
+	"hetzner":    {"30s", "a machine may read as off during a reset"},
+	"kubevirt":   {"1m", "a disconnected host stays Ready for this long"},
+	"metal3":     {"2m", "the Metal3 operator's record may be this old"},
 }
 
 // explainFast says once what the settings are for that each group has.
@@ -42,17 +42,17 @@ func (d *draft) explainFast(groups []Group) {
 	for _, g := range groups {
 		restarts = restarts || readsOffInRestart(g)
 	}
-	d.say(0, "What has workloads run elsewhere sooner, and what it costs:")
-	d.say(0, "* proof.watch: so often the machines of healthy nodes are read. The proof then begins when a machine goes off, and not when "+
-		"its node has been silent for 15 s. The costs stand beside it; 0s is never.")
-	d.say(0, "* taint.fast: workloads leave as soon as the machine is proved off, without Kubernetes' own wait of 50 s and more. It costs two rights, "+
-		"which manifests --all brings along: whoever steals nodefence's token could taint healthy nodes, too. If that is too much, write false.")
+	d.say(0, "Settings that speed up failover, and their costs:")
+	d.say(0, "* proof.watch: how often nodefence reads the machines of healthy nodes. The proof then starts when a machine goes off, instead of after "+
+		"15 s without a heartbeat. The comment on each value gives its cost; 0s disables it.")
+	d.say(0, "* taint.fast: workloads fail over as soon as the machine is proved off, instead of after Kubernetes' own wait of 50 s or more. It needs two extra permissions, "+
+		"which manifests --all includes. With them, anyone who steals nodefence's token could also taint healthy nodes. Set it to false to avoid that risk.")
 	if restarts {
-		d.say(0, "* proof.hold: so long a machine must read off. A BMC reads off in the middle of a restart, too, and what restarts for longer than that "+
-			"is taken for a failure. If yours never do for more than 5 s, which is for you to measure, 10s saves another 20 s.")
+		d.say(0, "* proof.hold: the proof window, for which a machine must read as off. A BMC also reports off during a restart, and a restart that reads as off for longer "+
+			"is mistaken for a failure. If you have measured that yours never read as off for more than 5 s, setting 10s saves another 20 s.")
 	}
-	d.say(0, "* nodeLeaseDurationSeconds: 12 in the kubelets' configuration: they renew their Leases every 3 s instead of 10 s, "+
-		"and a node that hangs is noticed sooner. It costs three times as many writes to the API server.")
+	d.say(0, "* nodeLeaseDurationSeconds: 12 in the kubelet configuration makes kubelets renew their Leases every 3 s instead of 10 s, "+
+		"so nodefence detects a hung node sooner. It triples the Lease writes to the API server.")
 }
 
 func readsOffInRestart(g Group) bool { return g.Driver == "redfish" || g.Driver == "ipmi" }
@@ -60,17 +60,17 @@ func readsOffInRestart(g Group) bool { return g.Driver == "redfish" || g.Driver 
 func (d *draft) fast(g Group) {
 	d.line(2, "proof:")
 	if g.Driver == "tinkerbell" {
-		d.say(4, "Tinkerbell logs in to the BMC for each reading, which takes some seconds.")
+		d.say(4, "Tinkerbell logs in to the BMC for each reading, which takes several seconds.")
 		d.line(4, "timeout: 25s")
 		d.line(4, "freshness: 30s")
 	}
 	if w, ok := watched[g.Driver]; ok {
 		d.line(4, "watch: %s # %s", w.every, w.cost)
 	} else {
-		d.line(4, "watch: 0s # what answers has a record of the machine, and more questions would not renew it sooner")
+		d.line(4, "watch: 0s # the provider returns a stored record, which more frequent polling would not refresh")
 	}
 	if g.plainQEMU() {
-		d.line(4, "hold: 10s # QEMU does not read off in a restart; without plainQEMU, 30s count")
+		d.line(4, "hold: 10s # QEMU does not report off during a restart; without plainQEMU, the minimum is 30s")
 	} else {
 		d.line(4, "hold: %s # %s", held[g.Driver].least, held[g.Driver].why)
 	}

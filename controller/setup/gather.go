@@ -36,7 +36,7 @@ var (
 )
 
 // nobodyThere is said of an endpoint that has answered every question.
-const nobodyThere = "none of the Nodes that are without a machine is there"
+const nobodyThere = "it has no machine that matches an unmatched Node"
 
 // Failed tells whether something kept the endpoint from being read.
 func (e *Endpoint) Failed() bool { return e.Unasked != "" && e.Unasked != nobodyThere }
@@ -138,7 +138,7 @@ func Assign(endpoints []*Endpoint, accounts []Account) {
 			case r.Account != "" && at >= 0:
 				e.Account = accounts[at].Name
 			case r.Account != "":
-				e.Unasked = fmt.Sprintf("%s names the account %s, which was not given: --account %s=FILE", r.Place, r.Account, r.Account)
+				e.Unasked = fmt.Sprintf("%s names the account %s, which was not provided; add --account %s=FILE", r.Place, r.Account, r.Account)
 			case byUser >= 0:
 				e.Account = accounts[byUser].Name
 			}
@@ -146,7 +146,7 @@ func Assign(endpoints []*Endpoint, accounts []Account) {
 		switch {
 		case e.Account != "" || e.Unasked != "":
 		case len(accounts) == 0:
-			e.Unasked = "no account was given to read it with: --account bmc=FILE"
+			e.Unasked = "no account was provided to read it; add --account bmc=FILE"
 		default:
 			e.Account = accounts[0].Name
 		}

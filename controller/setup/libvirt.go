@@ -72,21 +72,21 @@ func (d *draft) libvirt(g Group) {
 	hosts := g.Pairs[0].Machine.pool
 	d.line(2, "options:")
 	if g.plainQEMU() {
-		d.say(4, "QEMU keeps a machine running while it restarts, which allows a hold of 10s. Remove this line if something stops and starts "+
-			"your machines by itself, as oVirt and OpenStack do.")
+		d.say(4, "QEMU keeps a machine running while it restarts, which allows a proof window of 10s. Remove this line if a platform stops and starts "+
+			"your machines automatically, as oVirt and OpenStack do.")
 		d.line(4, "plainQEMU: true")
 	}
 	if g.pooled() && len(hosts) > 1 {
-		d.say(4, "A machine is off when all of these say so. Add every other host to which it may move.")
+		d.say(4, "A machine is off only when all of these hosts report it as off. Add every other host to which it can migrate.")
 		d.line(4, "hosts:")
 		for _, h := range hosts {
 			if h.Failed() {
-				d.say(4, ChangeThis+": no machine is proved off until this host is read, too: %s", h.Unasked)
+				d.say(4, ChangeThis+": no machine can be proved off until this host can be read: %s", h.Unasked)
 			}
 			d.line(4, "- %s", quoted(h.Address))
 		}
 	}
-	d.say(4, "The SSH keys that you have accepted.")
+	d.say(4, "The SSH host keys that you accepted.")
 	d.line(4, "hostKeys:")
 	for _, h := range hosts {
 		if h.Fingerprint != "" {

@@ -105,7 +105,7 @@ func (s sightings) twin(m Machine) (Machine, bool) {
 }
 
 func twinSays(other Machine) string {
-	return fmt.Sprintf("the machine at %s says the same system UUID, so that it identifies neither: one of them is a copy, or lies", other.Address)
+	return fmt.Sprintf("the machine at %s reports the same system UUID, so the UUID identifies neither; one of them is a clone or reports a false UUID", other.Address)
 }
 
 // serialOf gives the serial number that the Node's machine has by what the cluster says, or else a list.
@@ -165,7 +165,7 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 		if names := e.Names(); len(names) > 0 {
 			l.Nearest = "listed as " + names[0]
 			if n := nearest(names[0], nodes); n != "" && !sameName(n, names[0]) {
-				l.Nearest += "; the nearest Node is " + n
+				l.Nearest += "; the closest Node name is " + n
 			}
 		}
 		left = append(left, l)
@@ -179,11 +179,11 @@ func whyStray(m Machine, seen sightings, pairs []Pair) string {
 	}
 	for _, p := range pairs {
 		if fencing.SameUUID(p.Machine.Identity.UUID, m.Identity.UUID) && fencing.UsableUUID(m.Identity.UUID) {
-			return fmt.Sprintf("it is the machine of %s, which is at %s already", p.Node.Name, p.Machine.Address)
+			return fmt.Sprintf("it is the machine of %s, which was already found at %s", p.Node.Name, p.Machine.Address)
 		}
 	}
 	if !fencing.UsableUUID(m.Identity.UUID) {
-		return fmt.Sprintf("it says no UUID that would identify it (%q), and no list gives the serial number %q for a Node", m.Identity.UUID, m.Identity.Serial)
+		return fmt.Sprintf("it reports no usable UUID (%q), and no inventory assigns its serial number %q to a Node", m.Identity.UUID, m.Identity.Serial)
 	}
 	return "no Node has its system UUID " + m.Identity.UUID
 }
@@ -193,9 +193,9 @@ func Missing(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pa
 	var left []Left
 	seen := sightingsOf(machines)
 	for _, n := range without(nodes, pairs) {
-		l := Left{Name: n.Name, Why: "no list gives its BMC's address, and no machine that was read has its system UUID " + n.SystemUUID}
+		l := Left{Name: n.Name, Why: "no inventory has its BMC address, and no machine that was read has its system UUID " + n.SystemUUID}
 		if !fencing.UsableUUID(n.SystemUUID) {
-			l.Why = fmt.Sprintf("its system UUID %q identifies nothing, and no serial number is known for it: a list can give that beside its name", n.SystemUUID)
+			l.Why = fmt.Sprintf("its system UUID %q cannot identify a machine, and its serial number is unknown; add the serial number to its inventory entry", n.SystemUUID)
 		}
 		if read := seen[fencing.UUIDKey(n.SystemUUID)]; len(read) > 0 {
 			if other, copied := seen.twin(read[0]); copied {
@@ -229,7 +229,7 @@ func whyMismatch(m Machine, n Node, seen sightings, pairs []Pair) string {
 	}
 	for _, p := range pairs {
 		if p.Machine.Endpoint == m.Endpoint {
-			return fmt.Sprintf("the machine at that address is the one of %s", p.Node.Name)
+			return fmt.Sprintf("the machine at that address belongs to %s", p.Node.Name)
 		}
 	}
 	_, why := fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}.Match(m.Identity)

@@ -121,7 +121,7 @@ func (v Visitor) each(ctx context.Context, endpoints []*Endpoint, visit func(*En
 }
 
 func afterRefusal(account, at string) string {
-	return fmt.Sprintf("not asked: the account %s was refused at %s, and further refusals may lock it", account, at)
+	return fmt.Sprintf("skipped: the account %s was rejected at %s, and more failed logins may lock it", account, at)
 }
 
 // goOn waits before the next endpoint. After a refusal there is none, and those that are left say why.
@@ -141,7 +141,7 @@ func (v Visitor) goOn(ctx context.Context, last *Endpoint, next []*Endpoint) boo
 	case refused:
 		why = afterRefusal(last.Account, last.Address)
 	case ctx.Err() != nil:
-		why = "not asked: it was interrupted"
+		why = "skipped: init was interrupted"
 	default:
 		return true
 	}
@@ -152,7 +152,7 @@ func (v Visitor) goOn(ctx context.Context, last *Endpoint, next []*Endpoint) boo
 }
 
 func refusal(e *Endpoint) string {
-	return fmt.Sprintf("the account %s is refused: correct its user name or password, and run this again", e.Account)
+	return fmt.Sprintf("the account %s was rejected; correct its user name or password, then run this command again", e.Account)
 }
 
 // drivers makes one of each kind, and gives what ends them.

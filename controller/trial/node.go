@@ -33,7 +33,7 @@ func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.
 	}
 	n, there := k.Node(t.Node)
 	if !there || !kube.IsReady(n) || n.Status.NodeInfo.BootID != boot {
-		return nil, fmt.Errorf("%w: the node is not Ready, or no agent has run since its machine started", ErrRefused)
+		return nil, fmt.Errorf("%w: the node is not Ready, or no agent has run since its machine booted", ErrRefused)
 	}
 	if plane := k.ControlPlane(); plane.Nodes[t.Node] {
 		why := plane.Quorum(t.Node, func(other string) bool { return t.well(ctx, k, other) }).Forbids()
@@ -43,11 +43,11 @@ func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.
 	}
 	pods, err := t.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + t.Node})
 	if err != nil {
-		return nil, fmt.Errorf("list its pods: %w", err)
+		return nil, fmt.Errorf("list the node's pods: %w", err)
 	}
 	writers := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !writes(&p) || drains && moves(&p) })
 	if len(writers) > 0 {
-		return nil, fmt.Errorf("%w: pods with volumes run there: %s; --drain moves those that can run elsewhere", ErrRefused, names(writers))
+		return nil, fmt.Errorf("%w: pods with volumes are running on the node: %s; use --drain to evict those that can run elsewhere", ErrRefused, names(writers))
 	}
 	return n, nil
 }
@@ -118,7 +118,7 @@ func (t Trial) drain(ctx context.Context) error {
 		return len(pods) == 0, err
 	})
 	if err != nil {
-		return fmt.Errorf("%w: the drain has not ended (%s): %w", ErrRefused, left, err)
+		return fmt.Errorf("%w: the drain did not finish (%s): %w", ErrRefused, left, err)
 	}
 	return nil
 }

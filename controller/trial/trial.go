@@ -73,7 +73,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	}
 	test, err := t.fire(ctx, before.BootID)
 	if err != nil {
-		return 0, fmt.Errorf("%w; the machine may be reset yet, so the node stays cordoned: see nodefence watchdog status, then kubectl uncordon %s", err, t.Node)
+		return 0, fmt.Errorf("%w; the machine may still be reset, so the node stays cordoned; once nodefence watchdog status shows that the test has ended, run: kubectl uncordon %s", err, t.Node)
 	}
 	if err := uncordon(); err != nil {
 		return 0, err
@@ -109,12 +109,12 @@ func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
 		_, err = t.await(ordering, func(s *protocol.Statement) bool { return s.Test.ID == order.ID })
 	}
 	if err != nil {
-		return protocol.Test{}, fmt.Errorf("the agent has not taken the order (does it run, and is the machine's clock right?): %w", err)
+		return protocol.Test{}, fmt.Errorf("the agent did not start the test (check that it is running and that the machine's clock is correct): %w", err)
 	}
-	fmt.Fprintln(t.Progress, "The watchdog is stopped, and then left to fire. Waiting until the machine has started again ...")
+	fmt.Fprintln(t.Progress, "The agent stops the watchdog, then lets it expire. Waiting for the machine to reboot ...")
 	s, err := t.await(ctx, func(s *protocol.Statement) bool { return s.Test.ID == order.ID && s.Test.Over() })
 	if err != nil {
-		return protocol.Test{}, fmt.Errorf("the agent has not come back: %w", err)
+		return protocol.Test{}, fmt.Errorf("the agent did not report a result: %w", err)
 	}
 	return s.Test, nil
 }

@@ -57,9 +57,9 @@ func TestRefusals(t *testing.T) {
 	}{
 		{ordered, func(*world) {}},
 		{ordered, func(w *world) { mounts(w); w.pod.Status.Phase = corev1.PodSucceeded }},
-		{"run there: shop/db-0", mounts},
-		{"run there: shop/db-0", func(w *world) { mounts(w); w.drain, w.pod.OwnerReferences = true, nil }},
-		{"has not ended (shop/db-0)", func(w *world) { mounts(w); w.drain = true }},
+		{"running on the node: shop/db-0", mounts},
+		{"running on the node: shop/db-0", func(w *world) { mounts(w); w.drain, w.pod.OwnerReferences = true, nil }},
+		{"did not finish (shop/db-0)", func(w *world) { mounts(w); w.drain = true }},
 		{"S7", func(w *world) { w.nodes[1].Status.Conditions = nil }},
 		{"S7", func(w *world) { w.nodes[1].Labels = nil }},
 		{"S7", func(w *world) { w.nodes[1].Spec.Unschedulable = true }},
@@ -68,7 +68,7 @@ func TestRefusals(t *testing.T) {
 			w.leases[0].Annotations[protocol.StatementKey] = `{"version":1,"bootID":"boot","unsuited":true,"why":"systemd has it"}`
 		}},
 		{"no agent has run on", func(w *world) { w.leases[0].Name = "other" }},
-		{"since its machine started", func(w *world) { w.nodes[0].Status.NodeInfo.BootID = "next" }},
+		{"since its machine booted", func(w *world) { w.nodes[0].Status.NodeInfo.BootID = "next" }},
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			w := newWorld()

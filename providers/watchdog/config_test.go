@@ -29,7 +29,7 @@ func TestConfigured(t *testing.T) {
 		}
 	}
 	_, err = config.Parse(append(sample, "  machine: {annotation: example.com/agent}\n"...), registry)
-	if err == nil || !strings.Contains(err.Error(), "leave it out") {
+	if err == nil || !strings.Contains(err.Error(), "remove it") {
 		t.Errorf("another address: %v", err)
 	}
 }

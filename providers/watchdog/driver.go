@@ -75,7 +75,7 @@ func NewWithReader(s providers.Settings, lease LeaseReader) (providers.Driver, e
 
 func checkName(name string) error {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		return providers.Problemf(fencing.Misconfigured, "the address is not the name of a node: leave machine out")
+		return providers.Problemf(fencing.Misconfigured, "the address is not a node name; remove the machine field from the configuration")
 	}
 	return nil
 }
@@ -89,7 +89,7 @@ func (*Driver) AmbientCredentials() string { return "the pod's own ServiceAccoun
 // CredentialsKey is where a Secret holds the kubeconfig of a controller that runs outside of it.
 func (*Driver) CredentialsKey() string { return "kubeconfig" }
 
-var errNoPower = errors.New("a watchdog switches no power: give the group a provider that does")
+var errNoPower = errors.New("a watchdog cannot switch power; add a provider to the group that can")
 
 // PowerOff refuses.
 func (d *Driver) PowerOff(_ context.Context, m providers.Machine) error {
@@ -172,7 +172,7 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	}
 	s, err := protocol.Parse(l.Annotations[protocol.StatementKey])
 	if err == nil && (l.UID == "" || l.ResourceVersion == "" || l.Spec.RenewTime == nil || s.Self.Node != node) {
-		err = errors.New("it is not as this node's agent writes it")
+		err = errors.New("its content was not written by this node's agent")
 	}
 	if err != nil {
 		return nil, renewed, providers.Problemf(fencing.Malformed, "Lease %s/%s: %v", protocol.Namespace, node, err)

@@ -1,4 +1,4 @@
-{{- /* What the fields are for stands in config/deploy/deployment.yaml. */ -}}
+{{- /* config/deploy/deployment.yaml explains these fields. */ -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,12 +1,12 @@
 {{- /*
-The resources and the permissions are the files that kustomize applies, too: crd and rbac
-are links, and so is alerts. Here and not in crds/, because Helm never upgrades what lies there.
+crd, rbac and alerts are symlinks to the same files that kustomize applies. The CRDs are
+templates because Helm never upgrades the contents of crds/.
 */}}
 {{- range $path, $_ := .Files.Glob "crd/*.yaml" }}
 ---
 {{ $.Files.Get $path }}
 {{- else }}
-{{- fail "the chart has no crd/: it is a link to config/crd, which this copy of the chart has lost" }}
+{{- fail "the chart has no crd/: this copy of the chart has lost its symlink to config/crd" }}
 {{- end }}
 {{- range $path, $_ := .Files.Glob "rbac/*.yaml" }}
 {{- if not (or (eq $path "rbac/namespace.yaml") (and (eq $path "rbac/owners.yaml") (not $.Values.owners))) }}

@@ -1,9 +1,9 @@
 {{- /*
-The agent's objects are the file that `nodefence watchdog manifests` prints: watchdog is a link.
-They have their own namespace, whatever the release's namespace is.
+watchdog is a symlink to the manifest that `nodefence watchdog manifests` prints. The agent's
+objects have their own namespace, regardless of the release namespace.
 */}}
 {{- if .Values.watchdog.enabled }}
-{{- $text := .Files.Get "watchdog/agent.yaml" | required "the chart has no watchdog/: it is a link to config/watchdog, which this copy of the chart has lost" }}
+{{- $text := .Files.Get "watchdog/agent.yaml" | required "the chart has no watchdog/: this copy of the chart has lost its symlink to config/watchdog" }}
 {{- range splitList "\n---\n" $text }}
 {{- $object := fromYaml . }}
 {{- if eq $object.kind "DaemonSet" }}

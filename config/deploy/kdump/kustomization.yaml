@@ -1,5 +1,5 @@
-# Optional: hear machines that write a crash dump (docs/configuration.md), on port 7410 of
-# the nodes on which the replicas run.
+# Optional: listen for machines that are writing a crash dump (docs/configuration.md), on host port 7410 of the
+# nodes that run the replicas.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,5 +1,5 @@
-# Optional, for detectors that ask by a resource of the remediator's own, as Medik8s' NodeHealthCheck and Cluster API's
-# MachineHealthCheck do (docs/detectors.md): the resource, its template, and who may do what with them.
+# Optional: the CRDs and permissions for detectors that request remediation by creating a resource, such as
+# Medik8s NodeHealthCheck and Cluster API MachineHealthCheck (docs/detectors.md).
 apiVersion: apiextensions.k8s.io/v1
 kind: CustomResourceDefinition
 metadata:
@@ -30,20 +30,20 @@ spec:
     - {name: Message, type: string, priority: 1, jsonPath: '.status.conditions[?(@.type=="Processing")].message'}
     schema:
       openAPIV3Schema:
-        description: FencingRemediation is what a detector asks of nodefence, for as long as it exists. The node is named by
-          the annotation remediation.medik8s.io/node-name, by the Machine of Cluster API that owns the resource, or else
-          by the resource itself.
+        description: FencingRemediation is a detector's request to remediate a node. The request is active while the
+          resource exists. nodefence identifies the node by the annotation remediation.medik8s.io/node-name, by the
+          Cluster API Machine that owns the resource, or otherwise by the resource's name.
         type: object
         properties:
           apiVersion: {type: string}
           kind: {type: string}
           metadata: {type: object}
           spec:
-            description: There is nothing to set. How a node is handled is said by its group in nodefence's configuration.
+            description: The spec has no fields. The node's group in the nodefence configuration determines how it is handled.
             type: object
             nullable: true
           status:
-            description: What becomes of it.
+            description: The progress and outcome of the remediation.
             type: object
             properties:
               conditions:
@@ -84,7 +84,7 @@ spec:
     storage: true
     schema:
       openAPIV3Schema:
-        description: FencingRemediationTemplate is what a detector makes a FencingRemediation from.
+        description: FencingRemediationTemplate is the template from which a detector creates a FencingRemediation.
         type: object
         required: [spec]
         properties:
@@ -100,7 +100,7 @@ spec:
                 required: [spec]
                 properties:
                   spec:
-                    description: There is nothing to set.
+                    description: The spec has no fields.
                     type: object
 ---
 apiVersion: rbac.authorization.k8s.io/v1
@@ -110,11 +110,11 @@ metadata:
   namespace: nodefence
   annotations: {nodefence.io/needed-for: detectors}
 rules:
-# To hear what detectors ask, and to keep it until the node is free of the taint (only with detectors.yaml).
+# To watch detectors' requests, and keep each one until the node's taint is removed (only with detectors.yaml).
 - apiGroups: [nodefence.io]
   resources: [fencingremediations]
   verbs: [get, list, watch, patch]
-# To tell them what becomes of it (only with detectors.yaml).
+# To report the outcome to the detector (only with detectors.yaml).
 - apiGroups: [nodefence.io]
   resources: [fencingremediations/status]
   verbs: [patch]
@@ -134,7 +134,7 @@ subjects:
   name: nodefence
   namespace: nodefence
 ---
-# Medik8s' NodeHealthCheck and Cluster API each take up the rules of every ClusterRole with their label.
+# Medik8s NodeHealthCheck and Cluster API each aggregate the rules of every ClusterRole that has their label.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -151,22 +151,22 @@ rules:
   resources: [fencingremediations]
   verbs: [get, list, watch, create, update, patch, delete]
 ---
-# For --cluster-api: bind it to nodefence's account in the namespace of the Cluster.
+# For --cluster-api. Bind it to nodefence's ServiceAccount in the namespace of the Cluster.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: nodefence-cluster-api
   annotations: {nodefence.io/needed-for: detectors}
 rules:
-# To hear Cluster API (only where you bind nodefence-cluster-api).
+# To list Cluster API's remediation requests (only where you bind nodefence-cluster-api).
 - apiGroups: [nodefence.io]
   resources: [fencingremediations]
   verbs: [list]
-# To answer it (only there).
+# To report the outcome to Cluster API (only where you bind nodefence-cluster-api).
 - apiGroups: [nodefence.io]
   resources: [fencingremediations/status]
   verbs: [patch]
-# To see which node it means (only there).
+# To find the node of a Machine (only where you bind nodefence-cluster-api).
 - apiGroups: [cluster.x-k8s.io]
   resources: [machines]
   verbs: [get]

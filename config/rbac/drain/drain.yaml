@@ -1,15 +1,15 @@
-# Optional, for groups that drain ill nodes (illness.drain).
+# Optional: permissions for groups that drain degraded nodes (illness.drain).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: nodefence-drain
   annotations: {nodefence.io/needed-for: illness.drain}
 rules:
-# To have the admission policy let it cordon an ill node (only with drain.yaml).
+# To pass the admission policy when cordoning a degraded node (only with drain.yaml).
 - apiGroups: [""]
   resources: [nodes]
   verbs: [cordon]
-# To drain it (only with drain.yaml).
+# To drain a degraded node (only with drain.yaml).
 - apiGroups: [""]
   resources: [pods/eviction]
   verbs: [create]
@@ -28,7 +28,7 @@ subjects:
   name: nodefence
   namespace: nodefence
 ---
-# An eviction without a grace period is a deletion by force: the pod would start elsewhere while it still runs.
+# An eviction without a grace period is a force deletion: the pod would start elsewhere while it is still running.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -47,7 +47,7 @@ spec:
     expression: request.userInfo.username == 'system:serviceaccount:nodefence:nodefence'
   validations:
   - expression: "!has(object.deleteOptions) || !has(object.deleteOptions.gracePeriodSeconds)"
-    message: nodefence evicts a pod only with the pod's own grace period
+    message: nodefence may evict a pod only with the pod's own grace period
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicyBinding

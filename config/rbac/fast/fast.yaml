@@ -1,15 +1,15 @@
-# Optional, for groups that do not wait for Kubernetes (taint.fast).
+# Optional: permissions for groups that use faster failover (taint.fast).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: nodefence-fast
   annotations: {nodefence.io/needed-for: taint.fast}
 rules:
-# To call a node not Ready whose machine is proved off (only with fast.yaml).
+# To mark a node NotReady when its machine is proved off (only with fast.yaml).
 - apiGroups: [""]
   resources: [nodes/status]
   verbs: [patch]
-# To delete pods of such a node without a grace period that are being deleted (only with fast.yaml).
+# To force-delete terminating pods on a node whose machine is proved off (only with fast.yaml).
 - apiGroups: [""]
   resources: [pods]
   verbs: [delete]

@@ -1,4 +1,4 @@
-# Optional, for a leader that works out what each node's loss would cost (impact.every).
+# Optional: permissions for the leader's periodic impact analysis (impact.every).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:

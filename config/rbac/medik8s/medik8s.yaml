@@ -1,5 +1,5 @@
-# Optional, for clusters with Medik8s, which has made the namespace medik8s-leases. Without it nodefence reads the Lease
-# of a node just before it acts.
+# Optional: for clusters in which Medik8s has created the namespace medik8s-leases. Without this role, nodefence
+# reads a node's Medik8s Lease only immediately before it acts.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -7,7 +7,7 @@ metadata:
   namespace: medik8s-leases
   annotations: {nodefence.io/needed-for: namespace medik8s-leases}
 rules:
-# To see at once which nodes Medik8s deals with (only with medik8s.yaml).
+# To watch which nodes Medik8s is handling (only with medik8s.yaml).
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
   verbs: [get, list, watch]

@@ -1,4 +1,4 @@
-# Optional, to delete the Node of a machine that will not come back (nodefence retire,
+# Optional: permission to delete the Node of a machine that will not return (nodefence retire,
 # untaint.deleteNodeAfter).
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -6,7 +6,7 @@ metadata:
   name: nodefence-retire
   annotations: {nodefence.io/needed-for: untaint.deleteNodeAfter}
 rules:
-# To delete the Node of a machine that will not come back (only with retire.yaml).
+# To delete the Node of a machine that will not return (only with retire.yaml).
 - apiGroups: [""]
   resources: [nodes]
   verbs: [delete]

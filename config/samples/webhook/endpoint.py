@@ -1,10 +1,10 @@
 #!/usr/bin/python3
-"""An endpoint for nodefence's driver `webhook` (docs/providers/webhook.md), to begin with.
+"""An example endpoint for nodefence's `webhook` driver (docs/providers/webhook.md).
 
-Run it as `endpoint.py CONFIG`; endpoint.json beside this file is an example. For each question it
-runs your program as `PROGRAM status|off|on MACHINE`. After status the program prints, as JSON, at
-least {"power": "On", "identity": {"uuid": "..."}}, freshly read from the machine itself. off cuts
-the power at once. Exit code 4 says that there is no such machine; any other but 0 is an error.
+Run it as `endpoint.py CONFIG`; see endpoint.json for an example. For each request it runs your
+program as `PROGRAM status|off|on MACHINE`. For status, the program must read the machine itself and
+print JSON with at least {"power": "On", "identity": {"uuid": "..."}}. For off, it must cut the power
+immediately. Exit code 4 means that the machine does not exist; any other non-zero code is an error.
 """
 import hashlib, hmac, http.server, json, ssl, subprocess, sys, threading, time
 
@@ -18,7 +18,7 @@ def sign(key, direction, at, nonce, body):
 
 
 def fresh(at, nonce):
-    """Takes each question once, while its time is right."""
+    """Accepts each request only once, and only if its timestamp is current."""
     now = time.time()
     with lock:
         for old in [n for n, t in seen.items() if t < now - 2 * SKEW]:
@@ -30,7 +30,7 @@ def fresh(at, nonce):
 
 
 class Refused(Exception):
-    """Has the status of the answer, and why."""
+    """Carries the HTTP status and the reason."""
 
 
 def run(action, machine):
@@ -50,7 +50,7 @@ class Endpoint(http.server.BaseHTTPRequestHandler):
             body = self.rfile.read(min(int(self.headers.get("Content-Length", 0)), 65536))
             given = self.headers.get("Nodefence-Signature", "").encode()
             if not account or not hmac.compare_digest(sign(account["key"], "question", at, nonce, body).encode(), given) or not fresh(at, nonce):
-                raise Refused(401, "unknown key, wrong signature, old question, or a clock that is wrong")
+                raise Refused(401, "unknown key, wrong signature, expired request, or clock skew")
             answer = self.answer(json.loads(body), account.get("mayPowerOff", False))
             answer["nonce"], now = nonce, str(int(time.time()))
             self.send(200, answer, lambda text: {"Nodefence-Time": now, "Nodefence-Signature": sign(account["key"], "answer", now, nonce, text)})
@@ -68,7 +68,7 @@ class Endpoint(http.server.BaseHTTPRequestHandler):
             if not may:
                 raise Refused(403, "this key may only read")
             if question.get("identity") != state.get("identity"):
-                raise Refused(409, "another machine is there by now")
+                raise Refused(409, "the machine's identity has changed")
             run(action, machine)
         return {"ageSeconds": 0, **state, "version": 1, "machine": machine, "mayPowerOff": may}
 

@@ -123,7 +123,7 @@ func TestEnds(t *testing.T) {
 				w.t.Error("it still runs")
 			}
 			w.pass(2 * time.Minute)
-			m.want("told to end", 0, 0)
+			m.want("shutting down", 0, 0)
 		},
 		"in order, without the API server": func(w *world, m *machine) {
 			w.away = true
@@ -131,7 +131,7 @@ func TestEnds(t *testing.T) {
 			w.pass(2 * time.Minute)
 			w.away = false
 			w.pass(time.Minute)
-			m.want("told to end", 0, 0)
+			m.want("shutting down", 0, 0)
 		},
 		"in order, cut off": func(w *world, m *machine) {
 			m.side = 1
@@ -145,7 +145,7 @@ func TestEnds(t *testing.T) {
 			}
 			w.pass(2 * time.Minute)
 			for _, m := range w.machines {
-				m.want("told to end", 0, 0)
+				m.want("shutting down", 0, 0)
 			}
 		},
 		"killed, and started again": func(w *world, m *machine) {
@@ -202,7 +202,7 @@ func TestEnds(t *testing.T) {
 			m.identity = "other"
 			m.boot()
 			w.pass(20 * time.Second)
-			m.want(`"lab" was tested`, 0, 0)
+			m.want(`the tested device was "lab"`, 0, 0)
 		},
 		"shared storage is mounted": func(w *world, m *machine) {
 			m.facts.Obstacle = "nfs"
@@ -232,21 +232,21 @@ func TestTrial(t *testing.T) {
 		resets int
 		bound  time.Duration
 	}{
-		"keeps its time":     {func(*machine) {}, "", 1, 46 * time.Second},
-		"takes twice":        {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
-		"takes half":         {func(m *machine) { m.takes /= 2 }, "may fire while all is well", 1, 0},
-		"is ignored":         {func(m *machine) { m.takes = 0 }, "is ignored", 0, 0},
-		"takes a minute":     {func(m *machine) { m.takes = time.Minute }, "is ignored", 0, 0},
-		"softdog":            {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
-		"the BMC's":          {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
-		"cannot be stopped":  {func(m *machine) { m.noWayOut = true }, "nowayout", 1, 0},
-		"is taken":           {func(m *machine) { m.identity = "" }, "another program", 0, 0},
-		"the disk stalls":    {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
-		"the disk is slow":   {meanwhile(func(m *machine) { m.stall = 1100 * time.Millisecond }), "", 1, 50 * time.Second},
-		"the agent restarts": {meanwhile(func(m *machine) { m.kill(); m.boot() }), "ended before", 0, 0},
-		"an old order":       {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
-		"of another boot":    {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
-		"virtual":            {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
+		"keeps its time":            {func(*machine) {}, "", 1, 46 * time.Second},
+		"takes twice":               {func(m *machine) { m.takes *= 2 }, "", 1, 76 * time.Second},
+		"takes half":                {func(m *machine) { m.takes /= 2 }, "could reset a healthy machine", 1, 0},
+		"did not reset the machine": {func(m *machine) { m.takes = 0 }, "did not reset the machine", 0, 0},
+		"takes a minute":            {func(m *machine) { m.takes = time.Minute }, "did not reset the machine", 0, 0},
+		"softdog":                   {func(m *machine) { m.identity = "Software Watchdog" }, "softdog", 0, 0},
+		"the BMC's":                 {func(m *machine) { m.identity = "IPMI" }, "BMC restarts", 0, 0},
+		"cannot be stopped":         {func(m *machine) { m.noWayOut = true }, "nowayout", 1, 0},
+		"is taken":                  {func(m *machine) { m.identity = "" }, "another program", 0, 0},
+		"the disk stalls":           {meanwhile(func(m *machine) { m.stall = 3 * time.Second }), "stalled", 0, 0},
+		"the disk is slow":          {meanwhile(func(m *machine) { m.stall = 1100 * time.Millisecond }), "", 1, 50 * time.Second},
+		"the agent restarts":        {meanwhile(func(m *machine) { m.kill(); m.boot() }), "exited before", 0, 0},
+		"an old order":              {func(m *machine) { m.order(m.facts.BootID, 0) }, "never tested", 0, 0},
+		"of another boot":           {func(m *machine) { m.order("earlier", time.Minute) }, "never tested", 0, 0},
+		"virtual":                   {func(m *machine) { m.kill(); m.facts.Virtual = "QEMU"; m.boot() }, "virtual", 0, 0},
 		"ignored, and the agent is killed long before a reboot": {func(m *machine) {
 			m.takes = 0
 			m.w.pass(56 * time.Second)
@@ -254,7 +254,7 @@ func TestTrial(t *testing.T) {
 			m.w.pass(bootsWithin + time.Minute)
 			m.powerOff()
 			m.boot()
-		}, "ended before", 0, 0},
+		}, "exited before", 0, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			play(t, "abc", func(w *world) {

@@ -67,7 +67,7 @@ func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
 	defer k.mu.Unlock()
 	switch o := k.order; {
 	case ctx.Err() != nil:
-		return "the agent was told to end", false
+		return "the agent is shutting down", false
 	case o.ID != "" && o.ID != k.test.ID && o.BootID == k.boot && time.Now().Before(o.Until):
 		return "the watchdog is being tested", true
 	case k.Machine.Uptime() < k.again:
@@ -114,7 +114,7 @@ func (k *keeper) feed() {
 	if may {
 		k.fail(k.dog.Feed())
 	} else if !k.starved {
-		k.Log.Error("neither the API server nor enough peers answer: the watchdog is not fed, and will reset the machine")
+		k.Log.Error("neither the API server nor enough peers are responding; the agent has stopped feeding the watchdog, which will reset the machine")
 	}
 	k.starved = !may
 }
@@ -138,7 +138,7 @@ func (k *keeper) arm() error {
 		return err
 	}
 	if is, was := k.dog.Identity(), k.memory.Test.Identity; is != was {
-		return fmt.Errorf("the device is %q, and %q was tested: nodefence watchdog test %s", is, was, k.Node)
+		return fmt.Errorf("the device is %q, but the tested device was %q; to test it, which resets the machine, run: nodefence watchdog test %s", is, was, k.Node)
 	}
 	k.say("")
 	return nil

@@ -28,7 +28,7 @@ func (a *Agent) renew(ctx context.Context) {
 		}
 		switch {
 		case err == nil && failures > 1:
-			a.Log.Info("the Lease is renewed again")
+			a.Log.Info("Lease renewals have resumed")
 		case err != nil && failures == 0:
 			next = time.After(0) // usually a test order has changed the Lease, or one API server of several has failed
 		case err != nil && failures%12 == 1:
@@ -100,7 +100,7 @@ func (a *Agent) owners(ctx context.Context) []map[string]any {
 	return []map[string]any{{"apiVersion": "v1", "kind": "Node", "name": a.Node, "uid": node.UID}}
 }
 
-var errNoLease = errors.New("the answer is not the Lease as the agent wrote it: a proxy or a webhook is in the way")
+var errNoLease = errors.New("the response is not the Lease that the agent wrote; a proxy or a webhook is interfering")
 
 // successor makes the Lease that can replace exactly the stored one, and takes over the order that it drops.
 func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {

@@ -62,9 +62,9 @@ func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 		k.memory.Slack = max(k.memory.Slack, 2*(lived-k.memory.Lived))
 		switch {
 		case k.memory.Slack > timeout/2:
-			return fmt.Errorf("the machine or its disk stalled for %s, so nothing can be measured: test it again", (lived - k.memory.Lived).Round(noteEvery))
+			return fmt.Errorf("the machine or its disk stalled for %s, so the test measured nothing; test it again", (lived - k.memory.Lived).Round(noteEvery))
 		case lived > ignoredAfter*timeout:
-			return fmt.Errorf("the timer is ignored: no reset %s after the last feed; allow it in the firmware's settings, or choose another device", ignoredAfter*timeout)
+			return fmt.Errorf("the watchdog did not reset the machine within %s of the last feed; enable it in the firmware settings, or choose another device", ignoredAfter*timeout)
 		}
 		k.memory.Lived = lived
 		err = k.Machine.Save(k.memory)
@@ -77,7 +77,7 @@ func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 
 // stops sees that the machine outlives a watchdog that was stopped. No driver says so when it is not.
 func (k *keeper) stops(ctx context.Context, timeout time.Duration) error {
-	k.memory.Test.Failure = "the machine or the agent ended while the watchdog was stopped: if it cannot be, load its driver with nowayout=0"
+	k.memory.Test.Failure = "the machine or the agent went down while the watchdog was stopped; if the watchdog cannot be stopped, load its driver with nowayout=0"
 	if err := k.open(); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (k *keeper) stops(ctx context.Context, timeout time.Duration) error {
 	return nil
 }
 
-const interrupted = "the agent ended before the machine did: test it again"
+const interrupted = "the agent exited before the machine was reset; test it again"
 
 // remember loads the machine's memory, and judges the test that the last agent has not outlived.
 func (k *keeper) remember() error {
@@ -110,7 +110,7 @@ func (k *keeper) remember() error {
 	case m.RunsIn == k.boot, time.Since(t.At)-k.Machine.Uptime() > bootsWithin:
 		t.Failure = interrupted
 	case m.Lived+m.Slack < k.facts.Timeout*3/4:
-		t.Failure = fmt.Sprintf("the machine was reset after %s of %s: such a timer may fire while all is well", m.Lived.Round(noteEvery), k.facts.Timeout)
+		t.Failure = fmt.Sprintf("the machine was reset after %s, but the timeout is %s; this watchdog could reset a healthy machine", m.Lived.Round(noteEvery), k.facts.Timeout)
 	default:
 		t.ResetWithin = protocol.Seconds(math.Ceil((m.Lived+m.Slack).Seconds()*10) / 10)
 	}

@@ -29,7 +29,7 @@ type device struct {
 func (l *Linux) Open() (Watchdog, error) {
 	fd, err := unix.Open(l.Device, unix.O_WRONLY|unix.O_CLOEXEC, 0)
 	if errors.Is(err, unix.EBUSY) {
-		return nil, fmt.Errorf("another program has %s, such as systemd, Talos (WatchdogTimerConfig), sbd or watchdogd: take it from that one, or choose another --device", l.Device)
+		return nil, fmt.Errorf("%s is in use by another program, such as systemd, Talos (WatchdogTimerConfig), sbd or watchdogd; stop that program from using it, or choose another --device", l.Device)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", l.Device, err)
@@ -37,14 +37,14 @@ func (l *Linux) Open() (Watchdog, error) {
 	info, err := unix.IoctlGetWatchdogInfo(fd)
 	if err != nil {
 		_ = unix.Close(fd) // nothing is written to what may be a disk
-		return nil, fmt.Errorf("%s is no watchdog: %w", l.Device, err)
+		return nil, fmt.Errorf("%s is not a watchdog: %w", l.Device, err)
 	}
 	d := &device{fd: fd, identity: unix.ByteSliceToString(info.Identity[:])}
 	// HPE's has the kernel panic nine seconds ahead. Most have no such thing, and say so.
 	_ = unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, 0)
 	// A driver may round it, and a chip ignore it: what counts is measured.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(l.Timeout/time.Second)); err != nil {
-		return nil, errors.Join(fmt.Errorf("%s (%s) refuses a timeout of %s: choose another --timeout: %w", l.Device, d.identity, l.Timeout, err), d.Disarm())
+		return nil, errors.Join(fmt.Errorf("%s (%s) rejected a timeout of %s; choose another --timeout: %w", l.Device, d.identity, l.Timeout, err), d.Disarm())
 	}
 	// Some start only with the first feed.
 	if err := d.Feed(); err != nil {

@@ -53,7 +53,7 @@ func (l *Linux) Inspect() Facts {
 		Device: l.Device, Timeout: l.Timeout, Virtual: l.virtual(), Settings: l.settings(),
 	}
 	if f.BootID == "" || f.SystemUUID == "" {
-		f.Obstacle = "the machine's boot ID or system UUID cannot be read below " + l.Root + ": the agent needs the host's files, as root"
+		f.Obstacle = "cannot read the machine's boot ID or system UUID under " + l.Root + "; the agent must run as root with the host's files mounted"
 		return f
 	}
 	f.Obstacle = cmp.Or(l.deviceObstacle(), l.rebootObstacle(), l.systemdObstacle(), l.sleepObstacle(), l.storageObstacle())
@@ -125,7 +125,7 @@ var (
 
 func (l *Linux) virtual() string {
 	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // the first processor of hundreds
-		return "its processor says so"
+		return "according to its CPU flags"
 	}
 	for _, name := range []string{
 		"sys/class/dmi/id/sys_vendor", "sys/class/dmi/id/product_name", "sys/hypervisor/type", "proc/device-tree/hypervisor/compatible",
@@ -139,7 +139,7 @@ func (l *Linux) virtual() string {
 	const at, bit = 0x13, 1 << 4
 	firmware := l.read("sys/firmware/dmi/entries/0-0/raw")
 	if len(firmware) > at && firmware[1] > at && firmware[at]&bit != 0 {
-		return "its firmware says so"
+		return "according to its firmware"
 	}
 	return ""
 }
@@ -182,9 +182,9 @@ func (l *Linux) deviceObstacle() string {
 	_, err := os.Stat(l.Device)
 	switch {
 	case err != nil:
-		return "there is no " + l.Device + ": load the driver of the machine's watchdog, and restart the agent"
+		return l.Device + " does not exist; load the machine's watchdog driver, then restart the agent"
 	case l.read(l.class()+"nowayout") == "1":
-		return "the watchdog cannot be stopped, so each upgrade of the agent would reset the machine: load its driver with nowayout=0"
+		return "the watchdog cannot be stopped, so each agent upgrade would reset the machine; load its driver with nowayout=0"
 	}
 	return protocol.Unreliable(l.read(l.class() + "identity"))
 }
@@ -197,5 +197,5 @@ func (l *Linux) rebootObstacle() string {
 	if !l.exists(parameters) || l.read(parameters+"/stop_on_reboot") == "0" {
 		return ""
 	}
-	return "the kernel may stop the watchdog during a reboot that then hangs: boot with watchdog.stop_on_reboot=0 (Linux 5.7 or later), then test the watchdog"
+	return "the kernel may stop the watchdog during a reboot that then hangs; boot with watchdog.stop_on_reboot=0 (Linux 5.7 or later), then test the watchdog"
 }

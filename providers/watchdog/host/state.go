@@ -20,7 +20,7 @@ func (l *Linux) Load(into any) error {
 	case errors.Is(err, fs.ErrNotExist):
 		return nil
 	case err == nil && json.Unmarshal(text, into) != nil:
-		return fmt.Errorf("%s is damaged: delete it, and test the watchdog again", l.stateFile())
+		return fmt.Errorf("%s is damaged; delete it, then test the watchdog again", l.stateFile())
 	}
 	return err
 }
@@ -61,7 +61,7 @@ func (l *Linux) Lock() error {
 	}
 	if err := unix.Flock(fd, unix.LOCK_EX|unix.LOCK_NB); err != nil {
 		_ = unix.Close(fd) // nothing was written
-		return fmt.Errorf("another agent runs on this machine: lock %s: %w", l.State, err)
+		return fmt.Errorf("another agent is running on this machine: lock %s: %w", l.State, err)
 	}
 	return nil
 }

@@ -26,7 +26,7 @@ var (
 func (l *Linux) storageObstacle() string {
 	writers, err := l.mountedShared()
 	if err != nil {
-		return fmt.Sprintf("it cannot be seen what the machine has mounted: %v", err)
+		return fmt.Sprintf("cannot read the machine's mounts: %v", err)
 	}
 	for line := range strings.Lines(l.read("etc/fstab")) {
 		f := append(strings.Fields(line), "defaults")
@@ -38,7 +38,7 @@ func (l *Linux) storageObstacle() string {
 		return ""
 	}
 	slices.Sort(writers)
-	return fmt.Sprintf("shared storage would be written to again after a reset, by %.300s; if no other machine takes it over, name its mount point with --unshared", strings.Join(slices.Compact(writers), ", "))
+	return fmt.Sprintf("after a reset, %.300s would write to shared storage again; if no other machine takes that storage over, pass its mount point to --unshared", strings.Join(slices.Compact(writers), ", "))
 }
 
 func hasOption(options, option string) bool {
@@ -57,7 +57,7 @@ func (l *Linux) mountedShared() (writers []string, err error) {
 		mount, filesystem, _ := strings.Cut(lines.Text(), " - ")
 		m, f := strings.Fields(mount), strings.Fields(filesystem)
 		if len(m) < 6 || len(f) < 2 {
-			return nil, fmt.Errorf("%s has a line that is no mount", file.Name())
+			return nil, fmt.Errorf("%s has a line that is not a mount entry", file.Name())
 		}
 		device, point, options := m[2], m[4], m[5]
 		if !hasOption(options, "ro") && !ofKubelet.MatchString(point) && (sharedFilesystem.MatchString(f[0]) || l.onRemoteDisk(device, f[1])) {

@@ -17,7 +17,7 @@ func (l *Linux) systemdObstacle() string {
 	on := func(key string) bool { return !slices.Contains([]string{"", "0", "0s", "off"}, set[key]) }
 	var found []string
 	if on("RuntimeWatchdogSec") {
-		found = append(found, "systemd has the device: set RuntimeWatchdogSec=off in system.conf")
+		found = append(found, "systemd is using the device: set RuntimeWatchdogSec=off in system.conf")
 	}
 	for _, key := range []string{"RebootWatchdogSec", "KExecWatchdogSec"} {
 		if on(key) {
@@ -34,7 +34,7 @@ func (l *Linux) sleepObstacle() string {
 	if l.NeverSleeps || l.read("sys/power/state") == "" || l.hasSystemd() && mask == os.DevNull {
 		return ""
 	}
-	return "the machine may sleep, which stops the watchdog: systemctl mask sleep.target, or see to it otherwise and say --never-sleeps"
+	return "the machine can be suspended, which stops the watchdog; run systemctl mask sleep.target, or prevent suspension another way and set --never-sleeps"
 }
 
 // managerSettings reads as systemd-system.conf(5) says: the first main file that is there, then the drop-ins by their

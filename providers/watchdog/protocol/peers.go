@@ -55,16 +55,16 @@ func Choose(node, domain string, others []Statement) (peers []Peer, caution stri
 	for name, lost := range taken {
 		rest := len(peers) - int(lost)
 		if name != domain && rest < ToExcuse(len(peers)) {
-			return peers, "it is reset if the failure domain of most of its peers is lost with the API server" + spread
+			return peers, "the machine will be reset if the API server and the failure domain of most of its peers fail together" + spread
 		}
 	}
 	if len(peers)-int(taken[domain]) < ToProve(len(peers)) {
-		return peers, "it may not be released when its whole rack fails" + spread
+		return peers, "the node may not be fenced if its whole failure domain fails" + spread
 	}
 	return peers, ""
 }
 
-const spread = ": give --domain-label three values or more"
+const spread = "; use a --domain-label that has at least three values"
 
 // Ledger is whom an agent has excused. Each excuse changes it before it is given, and it never looks the same again.
 type Ledger struct {

@@ -135,9 +135,9 @@ func (p *Proof) Silent() time.Duration { return max(0, p.silent.to.Sub(p.silent.
 func (p *Proof) String() string {
 	s := &p.last.Statement
 	if p.Silent() < s.Bound() {
-		return fmt.Sprintf("the agent's Lease was seen unchanged for %s of %s", p.Silent().Truncate(time.Second), s.Bound())
+		return fmt.Sprintf("the agent's Lease has been unchanged for %s of the required %s", p.Silent().Truncate(time.Second), s.Bound())
 	}
 	_, witnesses := p.best()
-	return fmt.Sprintf("the agent's Lease was unchanged for %s, and %d of its %d peers have said that they did not excuse it meanwhile (%d are needed)",
+	return fmt.Sprintf("the agent's Lease was unchanged for %s, and %d of its %d peers confirmed that they did not excuse it during that time (%d are needed)",
 		s.Bound(), witnesses, len(s.Peers), ToProve(len(s.Peers)))
 }

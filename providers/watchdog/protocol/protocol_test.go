@@ -36,9 +36,9 @@ func TestUncovered(t *testing.T) {
 		{"have changed", func(s *Statement) { s.Settings = "another kernel" }},
 		{"is ignored", func(s *Statement) { s.Test.Failure = "it is ignored" }},
 		{"being tested", func(s *Statement) { s.Test.ResetWithin = 0 }},
-		{"cannot be", func(s *Statement) { s.Limit = -100 }},
-		{"cannot be", func(s *Statement) { s.Timeout = 0 }},
-		{"cannot be", func(s *Statement) { s.Test.ResetWithin = math.MaxFloat64 }},
+		{"implausible times", func(s *Statement) { s.Limit = -100 }},
+		{"implausible times", func(s *Statement) { s.Timeout = 0 }},
+		{"implausible times", func(s *Statement) { s.Test.ResetWithin = math.MaxFloat64 }},
 		{"no boot", func(s *Statement) { s.BootID = "" }},
 		{"fewer than 2", func(s *Statement) { s.Peers = peers("a") }},
 		{"twice", func(s *Statement) { s.Peers = peers("a", "a") }},
@@ -164,7 +164,7 @@ func TestChoose(t *testing.T) {
 		caution string
 	}{
 		{[]int{1, 1, 1}, ""}, {[]int{2, 2, 1}, ""}, {[]int{2, 2, 2}, ""}, {[]int{3, 3, 3}, ""}, {[]int{3, 40, 3}, ""}, {[]int{40, 3, 3}, ""}, {[]int{20, 20, 20, 20}, ""},
-		{[]int{30}, "not be released"}, {[]int{20, 20}, "not be released"}, {[]int{2, 20}, "is reset"},
+		{[]int{30}, "not be fenced"}, {[]int{20, 20}, "not be fenced"}, {[]int{2, 20}, "will be reset"},
 	} {
 		var all []Statement
 		for rack, n := range c.racks {

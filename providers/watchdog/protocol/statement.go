@@ -94,10 +94,10 @@ func (t Test) Over() bool { return t.ResetWithin > 0 || t.Failure != "" }
 func Parse(text string) (Statement, error) {
 	var s Statement
 	if json.Unmarshal([]byte(text), &s) != nil {
-		return Statement{}, errors.New("the annotation " + StatementKey + " is missing, or no agent has written it")
+		return Statement{}, errors.New("the annotation " + StatementKey + " is missing, or was not written by an agent")
 	}
 	if s.Version != Version {
-		return Statement{}, fmt.Errorf("the agent keeps the rules of version %d, and this program those of %d: run the same release of both", s.Version, Version)
+		return Statement{}, fmt.Errorf("the agent uses protocol version %d, but this program uses version %d; run the same release of both", s.Version, Version)
 	}
 	return s, nil
 }
@@ -107,41 +107,41 @@ func Parse(text string) (Statement, error) {
 func Unreliable(identity string) string {
 	switch identity {
 	case "Software Watchdog":
-		return "the device is the kernel's softdog, which hangs with the kernel: load the driver of a hardware watchdog"
+		return "the device is the kernel's softdog, which hangs when the kernel hangs; load the driver of a hardware watchdog"
 	case "IPMI":
-		return "the device is the BMC's timer, which is lost when the BMC restarts or hangs: choose the chipset's, such as --device=/dev/watchdog0"
+		return "the device is the BMC's timer, which is lost when the BMC restarts or hangs; use the chipset's watchdog, such as --device=/dev/watchdog0"
 	}
 	return ""
 }
 
 // What is said of machines that no test can help.
 const (
-	NoAgent   = "no agent has run on the node: nodefence watchdog manifests | kubectl apply -f -"
-	IsVirtual = "the machine is virtual, and its watchdog stands still while it is paused: use the driver of its hypervisor"
+	NoAgent   = "no agent has run on the node; install it with: nodefence watchdog manifests | kubectl apply -f -"
+	IsVirtual = "the machine is virtual, and its watchdog stops while it is paused; use its hypervisor's driver"
 )
 
 // Unfit says why the watchdog would prove nothing even if it were armed, or nothing. virtual lets a virtual machine pass.
 func (s *Statement) Unfit(virtual bool) string {
-	again := ": nodefence watchdog test " + s.Self.Node
+	again := "; to test it, which resets the machine, run: nodefence watchdog test " + s.Self.Node
 	switch t := s.Test; {
 	case s.Virtual != "" && !virtual:
 		return IsVirtual + " (" + s.Virtual + ")"
 	case t.ID == "":
 		return "the watchdog was never tested on this machine" + again
 	case t.Settings != s.Settings:
-		return "kernel, firmware or settings have changed since the watchdog was tested" + again
+		return "the kernel, firmware or settings have changed since the watchdog was tested" + again
 	case Unreliable(t.Identity) != "":
 		return Unreliable(t.Identity)
 	case t.Failure != "":
-		return "the watchdog has failed its test: " + t.Failure
+		return "the watchdog failed its test: " + t.Failure
 	case !t.Over():
 		return "the watchdog is being tested"
 	case s.BootID == "" || s.Settings == "" || !s.Limit.plausible() || !s.Timeout.plausible() || !t.ResetWithin.plausible():
-		return "the agent names no boot, or times that cannot be" + again
+		return "the agent reports no boot ID or settings, or implausible times" + again
 	case len(s.Peers) < LeastPeers:
-		return fmt.Sprintf("fewer than %d other agents answer, so an outage of the API server would reset the machine: run the agent on all nodes, and open its UDP port between them", LeastPeers)
+		return fmt.Sprintf("fewer than %d other agents are responding, so an API server outage would reset the machine; run the agent on all nodes, and open its UDP port between them", LeastPeers)
 	case len(s.Peers) > MostPeers || !distinct(append([]Peer{s.Self}, s.Peers...)):
-		return "the agent names too many peers, or one of them twice"
+		return "the agent lists too many peers, or lists one twice"
 	}
 	return ""
 }
