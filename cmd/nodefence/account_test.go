@@ -7,7 +7,7 @@ import (
 
 // TestPasswordBeforeAComment: a comment does no harm, and where it was the password's rest, everybody names that cause.
 func TestPasswordBeforeAComment(t *testing.T) {
-	const cause = "line 2: the password ends before a #"
+	const cause = "line 2: the password may be cut off at a #"
 	r := newRoom(t)
 	list := file(t, "list", "node-1 "+r.redfish(r.node("node-1")).Addr()+"\n")
 	written, _, err := r.init("--inventory", list, "--account", "bmc="+file(t, "bmc.yaml", "username: admin\npassword: adminpass # of May\n"))

@@ -55,7 +55,7 @@ func TestCheckFileOnly(t *testing.T) {
 		if status(err) != exitFindings || out != "" {
 			t.Errorf("bad file: %v, %q", err, out)
 		}
-		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: does not belong into this file", `groups[2].mode: "fence" is not a valid mode`, `did you mean "Fence"?`} {
+		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: is not allowed, because this file is not secret", `groups[2].mode: "fence" is not a valid mode`, `did you mean "Fence"?`} {
 			if !strings.Contains(errs, want) {
 				t.Errorf("bad file: no %q in\n%s", want, errs)
 			}
@@ -108,7 +108,7 @@ func TestCheckFindings(t *testing.T) {
 	want := map[string]string{
 		"node-bare":        "groups[0].machine.annotation: the Node has no annotation example.com/bmc",
 		"node-both":        "the groups workers (groups[0].selector) and databases (groups[1].selector) both select it",
-		"node-password":    "the address must not hold a user name or a password",
+		"node-password":    "the address must not contain a user name or a password",
 		"node-unreachable": "127.0.0.1:1",
 	}
 	if len(results) != len(want) {
@@ -141,7 +141,7 @@ func TestCheckNamesTheSecret(t *testing.T) {
 		"forbidden":   "the Secret fence/forbidden: read secret fence/forbidden: ",
 		"no-password": "the Secret fence/no-password: the key password is missing",
 		"empty":       "the Secret fence/empty: the key password is empty",
-		"two-lines":   "the Secret fence/two-lines: the key password holds a line break",
+		"two-lines":   "the Secret fence/two-lines: the key password contains a line break",
 	} {
 		out, errs, err := run(t, "check", "--config", configWith(t, secret), "--kubeconfig", kubeconfig, "-o", "json")
 		if status(err) != exitFindings || strings.Contains(out+errs, canary) {

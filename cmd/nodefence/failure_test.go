@@ -17,7 +17,7 @@ func TestJSONAlways(t *testing.T) {
 		want   string // in the error
 	}{
 		"check --file-only --config " + good:                           {0, ""},
-		"check --file-only --config " + bad:                            {exitFindings, "is refused"},
+		"check --file-only --config " + bad:                            {exitFindings, "is invalid"},
 		"check --file-only --config /nonexistent":                      {exitFailure, "/nonexistent"},
 		"check --config " + good + " --kubeconfig " + kubeconfig:       {exitFailure, "127.0.0.1:1"},
 		"check --capture /nonexistent":                                 {exitFailure, "/nonexistent"},
@@ -26,10 +26,10 @@ func TestJSONAlways(t *testing.T) {
 		"explain n1 --kubeconfig " + kubeconfig:                        {exitFailure, "127.0.0.1:1"},
 		"history --since -1h":                                          {exitFailure, "--since"},
 		"replay /nonexistent.yaml":                                     {exitFailure, "/nonexistent.yaml"},
-		"rehearse n1 --config " + bad:                                  {exitFindings, "is refused"},
+		"rehearse n1 --config " + bad:                                  {exitFindings, "is invalid"},
 		"rehearse n1 --config " + good + " --kubeconfig " + kubeconfig: {exitFailure, "127.0.0.1:1"},
 		"pin":                 {exitFailure, "missing argument ADDRESS"},
-		"pin --config " + bad: {exitFailure, "is refused"},
+		"pin --config " + bad: {exitFailure, "is invalid"},
 		"providers":           {0, ""},
 		"version":             {0, ""},
 	} {

@@ -228,7 +228,7 @@ func TestInitWrongUse(t *testing.T) {
 	r := newRoom(t)
 	r.node("node-1")
 	for account, want := range map[string]string{
-		"BMC=" + good: "NAME=FILE", "bmc=": "NAME=FILE", "bmc=/nonexistent": "/nonexistent", "bmc=" + file(t, "a", "password: a #b\nusername: c"): "begins a comment",
+		"BMC=" + good: "NAME=FILE", "bmc=": "NAME=FILE", "bmc=/nonexistent": "/nonexistent", "bmc=" + file(t, "a", "password: a #b\nusername: c"): "starts a YAML comment",
 		"bmc": "the Secret nodefence/bmc",
 	} {
 		if _, _, err := r.init("--inventory", good, "--account", account); status(err) != exitFailure || !strings.Contains(err.Error(), want) {

@@ -74,7 +74,7 @@ func TestInitTwins(t *testing.T) {
 	two.Set(redfishbmc.SystemUUID(r.nodes[0].Status.NodeInfo.SystemUUID))
 	three := r.redfish(r.node("three"))
 	out, errs, err := r.init("--inventory", file(t, "list", "one "+one.Addr()+"\ntwo "+two.Addr()+"\nthree "+three.Addr()+"\n"), "--account", r.account("bmc"))
-	if status(err) != exitFindings || strings.Count(strings.Join(strings.Fields(errs), " "), "says the same system UUID") != 2 {
+	if status(err) != exitFindings || strings.Count(strings.Join(strings.Fields(errs), " "), "reports the same system UUID") != 2 {
 		t.Errorf("%v\n%s", err, errs)
 	}
 	if got := r.where(r.parsed(out)); strings.Contains(got, "at "+one.Addr()) || strings.Contains(got, "at "+two.Addr()) || !strings.Contains(got, "at "+three.Addr()) {
@@ -108,7 +108,7 @@ func TestInitRefused(t *testing.T) {
 	if logins != 1 {
 		t.Errorf("the wrong password was sent %d times", logins)
 	}
-	for _, want := range []string{"the account bad is refused", "further refusals may lock it"} {
+	for _, want := range []string{"the account bad was rejected;", "more failed logins may lock it"} {
 		if !strings.Contains(strings.Join(strings.Fields(errs), " "), want) {
 			t.Errorf("%q is missing in\n%s", want, errs)
 		}
@@ -129,7 +129,7 @@ func TestInitRefusedAtOneOfSeveral(t *testing.T) {
 	bad := file(t, "bad.yaml", "username: admin\npassword: "+canary+"\n")
 	list := file(t, "list.csv", "node,bmc,type\nvirtual,"+center.Addr()+",vSphere\nmetal,"+b.Addr()+",\n")
 	_, errs, err := r.init("--inventory", list, "--account", "bad="+bad)
-	if status(err) != exitFindings || center.Count("Login") != 0 || !strings.Contains(strings.Join(strings.Fields(errs), " "), "the account bad was refused at") {
+	if status(err) != exitFindings || center.Count("Login") != 0 || !strings.Contains(strings.Join(strings.Fields(errs), " "), "the account bad was rejected at") {
 		t.Errorf("%v, %d log-ins at vCenter\n%s", err, center.Count("Login"), errs)
 	}
 }

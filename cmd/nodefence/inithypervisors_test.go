@@ -86,7 +86,7 @@ func TestInitLibvirt(t *testing.T) {
 		t.Errorf("with one key accepted:\n%s%s", out, errs)
 	}
 	_, errs, err := r.init(args...)
-	if status(err) != exitFindings || !strings.Contains(errs, "Nodes without a machine (1)") || !strings.Contains(errs, "copy") {
+	if status(err) != exitFindings || !strings.Contains(errs, "Nodes without a machine (1)") || !strings.Contains(errs, "clone") {
 		t.Errorf("a machine that runs twice: %v\n%s", err, errs)
 	}
 

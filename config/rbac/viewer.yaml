@@ -12,8 +12,8 @@ rules:
 - apiGroups: [nodefence.io]
   resources: [fencingcases, fencingmachines, fencingrequests]
   verbs: [get, list, watch]
-# To see whether notifications are being delivered.
+# To see whether a controller is running, and whether notifications are being delivered.
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
-  resourceNames: [nodefence-storm]
+  resourceNames: [nodefence, nodefence-storm]
   verbs: [list]

@@ -121,26 +121,26 @@ func onNodes() []request {
 		updateOf(nodefence, "taints a silent node", silent, ours, ""),
 		updateOf(nodefence, "taints a Ready node", well, aNode(corev1.ConditionTrue, tainted, marked), "only a node that is not Ready"),
 		updateOf(nodefence, "removes its taint", aNode(corev1.ConditionTrue, tainted, marked), well, ""),
-		updateOf(nodefence, "removes somebody's taint", aNode(corev1.ConditionUnknown, tainted), silent, "no out-of-service taint but its own"),
-		updateOf(nodefence, "makes somebody's taint its own", aNode(corev1.ConditionUnknown, tainted), ours, "only when it sets it"),
+		updateOf(nodefence, "removes somebody's taint", aNode(corev1.ConditionUnknown, tainted), silent, "may remove only its own out-of-service taint"),
+		updateOf(nodefence, "makes somebody's taint its own", aNode(corev1.ConditionUnknown, tainted), ours, "only when it applies the taint"),
 		updateOf(nodefence, "sets another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: "mine", Effect: corev1.TaintEffectNoExecute})
-		}), "no taint but"),
-		updateOf(nodefence, "removes another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Spec.Taints = nil }), "no taint but"),
-		updateOf(nodefence, "sends itself to another BMC", silent, aNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "no annotations but"),
-		updateOf(nodefence, "removes an annotation", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Annotations = nil }), "no annotations but"),
-		updateOf(nodefence, "changes a label", silent, aNode(corev1.ConditionUnknown, labelled("pool", "mine")), "no labels"),
-		updateOf(nodefence, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), "nothing in a Node's spec"),
+		}), "may change only the taint node.kubernetes.io"),
+		updateOf(nodefence, "removes another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Spec.Taints = nil }), "may change only the taint node.kubernetes.io"),
+		updateOf(nodefence, "sends itself to another BMC", silent, aNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "may change only the annotations"),
+		updateOf(nodefence, "removes an annotation", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Annotations = nil }), "may change only the annotations"),
+		updateOf(nodefence, "changes a label", silent, aNode(corev1.ConditionUnknown, labelled("pool", "mine")), "may not change the labels"),
+		updateOf(nodefence, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), "only the taints and its own cordon in a Node's spec"),
 		updateOf(operator, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), ""),
 		status(updateOf(nodefence, "calls a node silent", well, silent, "")),
 		status(updateOf(nodefence, "calls a silent node Ready", silent, well, "to Unknown")),
 		status(updateOf(nodefence, "changes an address", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "192.0.2.1"}}
-		}), "nothing in a Node's status")),
+		}), "only the Ready condition in a Node's status")),
 		deletion("deletes a node that is off", ours, ""),
-		deletion("deletes a silent node", silent, "deletes only a Node that is not Ready and bears"),
-		deletion("deletes a Ready node", aNode(corev1.ConditionTrue, tainted, marked), "deletes only a Node that is not Ready and bears"),
-		{what: "registers a node", who: nodefence, operation: admission.Create, resource: "nodes", object: silent, refused: "changes Nodes and deletes them"},
+		deletion("deletes a silent node", silent, "may delete a Node only if it is not Ready and has"),
+		deletion("deletes a Ready node", aNode(corev1.ConditionTrue, tainted, marked), "may delete a Node only if it is not Ready and has"),
+		{what: "registers a node", who: nodefence, operation: admission.Create, resource: "nodes", object: silent, refused: "may only update or delete Nodes"},
 	}
 }
 
@@ -149,7 +149,7 @@ func onPods() []request {
 		return &corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{Name: "db-0", Namespace: "default", DeletionTimestamp: ending}}
 	}
 	return []request{
-		{what: "deletes a pod", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(nil), refused: "only pods that are being deleted"},
+		{what: "deletes a pod", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(nil), refused: "only pods that are already terminating"},
 		{what: "ends a pod that is being deleted", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(&metav1.Time{Time: time.Unix(1, 0)})},
 		{what: "deletes a pod", who: operator, operation: admission.Delete, resource: "pods", old: pod(nil)},
 	}
@@ -159,11 +159,11 @@ func byKubelets() []request {
 	well := aNode(corev1.ConditionTrue)
 	elsewhere := aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"))
 	return []request{
-		updateOf(kubelet, "points at another machine", well, elsewhere, "may not change the annotations"),
-		updateOf(kubelet, "forgets its machine", elsewhere, well, "may not change the annotations"),
-		updateOf(kubelet, "changes its group", well, aNode(corev1.ConditionTrue, labelled("nodefence.io/group", "x")), "may not change the labels"),
+		updateOf(kubelet, "points at another machine", well, elsewhere, "may not change nodefence.io annotations"),
+		updateOf(kubelet, "forgets its machine", elsewhere, well, "may not change nodefence.io annotations"),
+		updateOf(kubelet, "changes its group", well, aNode(corev1.ConditionTrue, labelled("nodefence.io/group", "x")), "may not change nodefence.io labels"),
 		updateOf(kubelet, "writes another annotation", elsewhere, aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"), annotated("example.com/a", "c")), ""),
-		{what: "registers with a machine", who: kubelet, operation: admission.Create, resource: "nodes", object: elsewhere, refused: "may not change the annotations"},
+		{what: "registers with a machine", who: kubelet, operation: admission.Create, resource: "nodes", object: elsewhere, refused: "may not change nodefence.io annotations"},
 		{what: "registers", who: kubelet, operation: admission.Create, resource: "nodes", object: well},
 	}
 }

@@ -38,7 +38,7 @@ tolerations: [{key: pool, operator: Equal, value: infra}]
 	if d := cmp.Diff(map[string]string{"config.yaml": "# mine\nkind: Configuration\n", "bmc-ca.pem": "-----BEGIN CERTIFICATE-----\n"}, data); d != "" {
 		t.Errorf("files:\n%s", d)
 	}
-	if strings.Contains(notes, "shortest sample") {
+	if strings.Contains(notes, "sample configuration") {
 		t.Errorf("the notes speak of the sample, which is not installed:\n%s", notes)
 	}
 	d := find[appsv1.Deployment](t, all)

@@ -73,6 +73,6 @@ func (w *World) drainsWithinLimits(ctx context.Context, node, pod string) error 
 	err = client.CoreV1().Pods("default").EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod}, DeleteOptions: metav1.NewDeleteOptions(0)})
 	return errors.Join(refusedFor("own grace period", err), tries(ctx, cfg, node, []attempt{
 		{what: "lifts the cordon", patch: `{"spec":{"unschedulable":null}}`, refused: "its own cordon"},
-		{what: "marks the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it sets it"},
+		{what: "marks the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it cordons the node"},
 	}))
 }

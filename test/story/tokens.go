@@ -40,14 +40,14 @@ func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	}
 	if err := tries(ctx, nodefence, healthy, []attempt{
 		{what: "taints a healthy node", patch: `{"spec":{"taints":[` + ourTaint + `]}}`, refused: "only a node that is not Ready"},
-		{what: "sets another taint", patch: `{"spec":{"taints":[{"key":"mine","effect":"NoExecute"}]}}`, refused: "no taint but"},
-		{what: "cordons", patch: `{"spec":{"unschedulable":true}}`, refused: "nothing in a Node's spec"},
-		{what: "changes a label", patch: `{"metadata":{"labels":{"pool":"mine"}}}`, refused: "no labels"},
-		{what: "sets a finalizer", patch: `{"metadata":{"finalizers":["example.com/mine"]}}`, refused: "no labels, finalizers"},
-		{what: "changes somebody's annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "no annotations but"},
-		{what: "changes the status", patch: `{"status":{"nodeInfo":{"systemUUID":"x"}}}`, status: true, refused: "nothing in a Node's status"},
-		{what: "sends nodefence to another BMC", patch: `{"metadata":{"annotations":{"nodefence.io/bmc-address":"192.0.2.1"}}}`, refused: "no annotations but"},
-		{what: "marks a taint as its own", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-case":"x"}}}`, refused: "only when it sets it"},
+		{what: "sets another taint", patch: `{"spec":{"taints":[{"key":"mine","effect":"NoExecute"}]}}`, refused: "may change only the taint node.kubernetes.io"},
+		{what: "cordons", patch: `{"spec":{"unschedulable":true}}`, refused: "only the taints and its own cordon in a Node's spec"},
+		{what: "changes a label", patch: `{"metadata":{"labels":{"pool":"mine"}}}`, refused: "may not change the labels"},
+		{what: "sets a finalizer", patch: `{"metadata":{"finalizers":["example.com/mine"]}}`, refused: "may not change the labels, finalizers"},
+		{what: "changes somebody's annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "may change only the annotations"},
+		{what: "changes the status", patch: `{"status":{"nodeInfo":{"systemUUID":"x"}}}`, status: true, refused: "only the Ready condition in a Node's status"},
+		{what: "sends nodefence to another BMC", patch: `{"metadata":{"annotations":{"nodefence.io/bmc-address":"192.0.2.1"}}}`, refused: "may change only the annotations"},
+		{what: "marks a taint as its own", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-case":"x"}}}`, refused: "only when it applies the taint"},
 		{what: "writes another mark", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":"y"}}}`},
 	}); err != nil {
 		return err
@@ -61,12 +61,12 @@ func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	kubelet := w.Cluster.KubeletConfig(healthy)
 	address := `{"metadata":{"annotations":{"nodefence.io/bmc-address":"10.0.0.2"}}}`
 	if err := tries(ctx, kubelet, healthy, []attempt{
-		{what: "points at another machine", patch: address, refused: "a kubelet may not change the annotations"},
-		{what: "does so with its status", patch: address, status: true, refused: "a kubelet may not change the annotations"},
-		{what: "takes nodefence's annotation away", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":null}}}`, refused: "a kubelet may not change the annotations"},
-		{what: "moves itself into another group", patch: `{"metadata":{"labels":{"nodefence.io/group":"x"}}}`, refused: "a kubelet may not change the labels"},
+		{what: "points at another machine", patch: address, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "does so with its status", patch: address, status: true, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "takes nodefence's annotation away", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":null}}}`, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "moves itself into another group", patch: `{"metadata":{"labels":{"nodefence.io/group":"x"}}}`, refused: "a kubelet may not change nodefence.io labels"},
 		{what: "does so by a label that Kubernetes keeps from kubelets", patch: `{"metadata":{"labels":{"node-restriction.kubernetes.io/pool":"x"}}}`, refused: "is not allowed to modify labels"},
-		{what: "does so among very many", patch: `{"metadata":{"annotations":{` + many(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change the annotations"},
+		{what: "does so among very many", patch: `{"metadata":{"annotations":{` + many(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change nodefence.io annotations"},
 		{what: "writes another annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`},
 	}); err != nil {
 		return err
@@ -122,7 +122,7 @@ func deletes(ctx context.Context, cfg *rest.Config, node string) error {
 		return err
 	}
 	err = client.CoreV1().Nodes().Delete(ctx, node, metav1.DeleteOptions{})
-	if err := refusedFor("nodefence deletes only a Node that is not Ready", err); err != nil {
+	if err := refusedFor("nodefence may delete a Node only if it is not Ready", err); err != nil {
 		return wrong("who has stolen nodefence's token deletes node %s: %v", node, err)
 	}
 	return nil
@@ -141,7 +141,7 @@ func (w *World) deletesPod(ctx context.Context, cfg *rest.Config) error {
 		return err
 	}
 	err = client.CoreV1().Pods(metav1.NamespaceDefault).Delete(ctx, pod.Name, metav1.DeleteOptions{})
-	if err := refusedFor("nodefence deletes only pods that are being deleted", err); err != nil {
+	if err := refusedFor("nodefence may delete only pods that are already terminating", err); err != nil {
 		return wrong("who has stolen nodefence's token deletes a pod: %v", err)
 	}
 	return nil

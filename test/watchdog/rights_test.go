@@ -25,7 +25,7 @@ func (r *room) agentOf(node string) typed.LeaseInterface {
 	leases := kubernetes.NewForConfigOrDie(cfg).CoordinationV1().Leases(protocol.Namespace)
 	r.await("an agent cannot write another's Lease", func() bool {
 		_, err := leases.Create(r.t.Context(), named("other"), metav1.CreateOptions{DryRun: []string{metav1.DryRunAll}})
-		return err != nil && strings.Contains(err.Error(), "its own node alone")
+		return err != nil && strings.Contains(err.Error(), "only the Lease of its own node")
 	})
 	return leases
 }

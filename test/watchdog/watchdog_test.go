@@ -76,7 +76,7 @@ func (r *room) tested() {
 	r.well()
 	r.want(2, "never tested", "nodefence check --config lab.yaml")
 	var tests sync.WaitGroup
-	tests.Go(func() { r.want(2, "the timer is ignored", "nodefence watchdog test c-2") })
+	tests.Go(func() { r.want(2, "did not reset the machine", "nodefence watchdog test c-2") })
 	for _, m := range r.machines[1:5] {
 		tests.Go(func() { r.want(0, "is covered", "nodefence watchdog test "+m.name) })
 		time.Sleep(20 * time.Second) // a machine that boots would slow the one that measures
