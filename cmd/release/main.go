@@ -46,12 +46,12 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	r, at, architectures := release{}, "", ""
 	fl := flag.NewFlagSet("release", flag.ContinueOnError)
-	fl.StringVar(&r.root, "root", "../..", "the repository")
-	fl.StringVar(&r.out, "out", "../../dist", "directory for the files; what is in it is removed")
+	fl.StringVar(&r.root, "root", "../..", "root directory of the repository")
+	fl.StringVar(&r.out, "out", "../../dist", "output directory; files from an earlier release are deleted from it")
 	fl.StringVar(&r.version, "version", "", "version, such as v1.2.3")
-	fl.StringVar(&r.commit, "commit", "", "commit that is built")
-	fl.StringVar(&architectures, "arch", "amd64,arm64", "architectures, with commas between them")
-	fl.StringVar(&at, "commit-date", "", "its time, as RFC 3339 has it")
+	fl.StringVar(&r.commit, "commit", "", "hash of the commit being built")
+	fl.StringVar(&architectures, "arch", "amd64,arm64", "comma-separated list of architectures")
+	fl.StringVar(&at, "commit-date", "", "time of the commit, in RFC 3339 format")
 	if err := fl.Parse(args); err != nil {
 		return err
 	}
@@ -67,10 +67,10 @@ var semver = regexp.MustCompile(`^v(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-[0-
 
 func (r *release) check(at string) (err error) {
 	if !semver.MatchString(r.version) {
-		return fmt.Errorf("the version is %q, but must be one such as v1.2.3: make release VERSION=v1.2.3", r.version)
+		return fmt.Errorf("%q is not a semantic version with a leading v; run, for example: make release VERSION=v1.2.3", r.version)
 	}
 	if r.at, err = time.Parse(time.RFC3339, at); err != nil {
-		return fmt.Errorf("the commit's time: %w", err)
+		return fmt.Errorf("invalid -commit-date: %w", err)
 	}
 	r.at = r.at.UTC()
 	if r.root, err = filepath.Abs(r.root); err != nil {
@@ -94,11 +94,11 @@ func (r *release) build(ctx context.Context) error {
 		what string
 		do   func(context.Context, string) error
 	}{
-		{"the program", r.compile}, {"the licences of its parts", r.licences}, {"the list of its parts", r.materials},
-		{"the archives", r.archives}, {"the image", r.image}, {"the chart", r.chart}, {"the manifests", r.manifests}, {"kubectl's plugin", r.plugin},
+		{"the binaries", r.compile}, {"the third-party licence texts", r.licences}, {"the software bill of materials", r.materials},
+		{"the archives", r.archives}, {"the image", r.image}, {"the chart", r.chart}, {"the manifests", r.manifests}, {"the kubectl plugin manifest", r.plugin},
 		{"the checksums", r.checksums},
 	} {
-		fmt.Println("Making", step.what, "...")
+		fmt.Println("Building", step.what, "...")
 		if err := step.do(ctx, work); err != nil {
 			return fmt.Errorf("%s: %w", step.what, err)
 		}
@@ -115,7 +115,7 @@ func (r *release) empty() error {
 	known := regexp.MustCompile(`^(nodefence[-_].*|nodefence\.yaml|SHA256SUMS.*)$`)
 	for _, f := range old {
 		if !known.MatchString(f.Name()) || f.IsDir() {
-			return fmt.Errorf("%s holds %s, which is no part of a release: choose another directory", r.out, f.Name())
+			return fmt.Errorf("%s contains %s, which is not a release file; choose another output directory", r.out, f.Name())
 		}
 	}
 	for _, f := range old {

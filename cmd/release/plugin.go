@@ -37,10 +37,10 @@ func (r *release) plugin(context.Context, string) error {
 	p := manifest{
 		APIVersion: "krew.googlecontainertools.github.com/v1alpha2", Kind: "Plugin", Metadata: map[string]string{"name": "nodefence"},
 		Spec: pluginSpec{
-			Version: r.version, Homepage: source, ShortDescription: "Show why silent nodes were fenced, or not",
-			Description: `Shows which nodes are silent, what is known of their machines, and why a node was
-fenced or not; and tells nodefence what you know: that a machine is off, or that a
-node is to be left alone. nodefence itself has to run in the cluster.
+			Version: r.version, Homepage: source, ShortDescription: "Inspect and control node fencing",
+			Description: `Shows which nodes are unresponsive, the state of their machines, and why a node
+was or was not fenced. You can also confirm that a machine is off, or pause
+fencing for a node. Requires nodefence to be running in the cluster.
 `,
 		},
 	}

@@ -63,7 +63,7 @@ func sourceCopy(t *testing.T) string {
 // TestRelease builds everything twice, from two places, and looks at each part with the tools that read it.
 func TestRelease(t *testing.T) {
 	if testing.Short() {
-		t.Skip("builds four programs; -short leaves it out")
+		t.Skip("builds four binaries; skipped with -short")
 	}
 	first, second := filepath.Join(t.TempDir(), "dist"), filepath.Join(t.TempDir(), "dist")
 	if err := run(t.Context(), args("../..", first)); err != nil {
@@ -242,9 +242,9 @@ func TestRefusals(t *testing.T) {
 		t.Fatal(err)
 	}
 	for want, args := range map[string][]string{
-		"make release VERSION=v1.2.3":  {"-version", "55991fe-dirty", "-commit-date", "2026-12-01T00:00:00Z"},
-		"the commit's time":            {"-version", version, "-commit-date", "yesterday"},
-		"thesis.txt, which is no part": {"-version", version, "-commit-date", "2026-12-01T00:00:00Z", "-out", home},
+		"make release VERSION=v1.2.3":             {"-version", "55991fe-dirty", "-commit-date", "2026-12-01T00:00:00Z"},
+		"invalid -commit-date":                    {"-version", version, "-commit-date", "yesterday"},
+		"thesis.txt, which is not a release file": {"-version", version, "-commit-date", "2026-12-01T00:00:00Z", "-out", home},
 	} {
 		if err := run(t.Context(), args); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: %v, want %q", args, err, want)

@@ -169,8 +169,8 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 		return err
 	}
 	begin := time.Now()
-	fmt.Fprintf(progress, "Building Kubernetes %s and what the tests need with it from Go modules into %s.\n", r.kubernetes, dir)
-	fmt.Fprintln(progress, "The first time this takes 10 to 15 minutes on two cores; afterwards it is cached.")
+	fmt.Fprintf(progress, "Building Kubernetes %s and the supporting test programs from Go modules into %s.\n", r.kubernetes, dir)
+	fmt.Fprintln(progress, "This takes 10 to 15 minutes on two cores. Later runs use the cached result.")
 	if err := r.goBuild(ctx, module, staging, work, begin, progress); err != nil {
 		return fmt.Errorf("build Kubernetes %s: %w", r.kubernetes, err)
 	}
@@ -215,7 +215,7 @@ func (r recipe) goBuild(ctx context.Context, module, out, work string, begin tim
 	for {
 		select {
 		case <-tick.C:
-			fmt.Fprintf(progress, "        %s so far\n", time.Since(begin).Round(time.Second))
+			fmt.Fprintf(progress, "  still building (%s elapsed)\n", time.Since(begin).Round(time.Second))
 		case err := <-done:
 			if err != nil && ctx.Err() != nil {
 				return context.Cause(ctx)
@@ -240,7 +240,7 @@ func Root() (string, error) {
 		}
 		parent := filepath.Dir(dir)
 		if parent == dir {
-			return "", errors.New("find test/controlplane/binaries: run inside nodefence's source tree")
+			return "", errors.New("cannot find test/controlplane/binaries: run this command from the nodefence source tree")
 		}
 		dir = parent
 	}
@@ -287,7 +287,7 @@ func lock(ctx context.Context, path, what string, progress io.Writer) (unlock fu
 			return nil, fmt.Errorf("lock %s: %w", path, err)
 		}
 		if !told {
-			fmt.Fprintf(progress, "Somebody else builds %s; waiting for it ...\n", what)
+			fmt.Fprintf(progress, "Waiting for another process to finish building %s ...\n", what)
 			told = true
 		}
 		select {

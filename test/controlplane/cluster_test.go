@@ -19,7 +19,7 @@ import (
 func start(t *testing.T) (context.Context, *controlplane.Cluster) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	binaries, err := controlplane.EnsureBinaries(context.Background(), testWriter{t})
 	if err != nil {

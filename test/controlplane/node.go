@@ -46,7 +46,7 @@ func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error
 		return nil, fmt.Errorf("node %s: the cluster is stopped", o.Name)
 	}
 	if n := c.nodes[o.Name]; n != nil && !n.process.Exited() {
-		return nil, fmt.Errorf("node %s runs already", o.Name)
+		return nil, fmt.Errorf("node %s is already running", o.Name)
 	}
 	// Short: the kubelet's sockets lie below it. What the last boot left there is
 	// the machine's disk.

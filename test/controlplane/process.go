@@ -113,9 +113,9 @@ func (p *Process) Stop(grace time.Duration) {
 func (p *Process) Failure() error {
 	body, err := os.ReadFile(p.Log)
 	if err != nil {
-		return fmt.Errorf("%s ended: %w", p.Name, p.err)
+		return fmt.Errorf("%s exited: %w", p.Name, p.err)
 	}
-	return fmt.Errorf("%s ended (%w); its last lines:\n%s", p.Name, p.err, tail(string(body), 12))
+	return fmt.Errorf("%s exited (%w); its log ends with:\n%s", p.Name, p.err, tail(string(body), 12))
 }
 
 // ProcessorTime is what the process has used so far (proc(5)).

@@ -19,9 +19,9 @@ import (
 func main() { os.Exit(run()) }
 
 func run() int {
-	defaults := flag.Bool("defaults", false, "run with Kubernetes' and nodefence's own default times (about 30 minutes)")
-	stay := flag.Bool("stay", false, "keep everything running after the last story, to look around")
-	zones := flag.Bool("zones", false, "play outages of whole zones instead, in a cluster of nine nodes (about 3 minutes)")
+	defaults := flag.Bool("defaults", false, "use the default timers of Kubernetes and nodefence instead of shortened ones (about 30 minutes)")
+	stay := flag.Bool("stay", false, "keep the cluster running after the last scenario, so that you can inspect it")
+	zones := flag.Bool("zones", false, "run the zone outage scenarios instead, in a cluster of 9 nodes (about 3 minutes)")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -37,13 +37,13 @@ func run() int {
 	err := play(ctx, story.Options{Timing: timing, Out: os.Stdout, Progress: os.Stdout, Stay: *stay})
 	switch {
 	case err != nil && ctx.Err() != nil:
-		fmt.Println("\nStopped; everything that was started has ended.")
+		fmt.Println("\nInterrupted. The demo stopped all of its processes.")
 		return 130
 	case err != nil:
 		fmt.Fprintln(os.Stderr, "\ndemo:", err)
 		return 1
 	}
-	fmt.Printf("\nAll stories went as told, in %s. Nothing is left behind.\n", time.Since(begin).Round(time.Second))
+	fmt.Printf("\nAll scenarios passed in %s. The demo stopped its processes and removed its temporary files.\n", time.Since(begin).Round(time.Second))
 	if errors.Is(ctx.Err(), context.Canceled) {
 		return 130
 	}

@@ -13,7 +13,7 @@ import (
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	peers.Require(t, "dbus-daemon")
 	sender := peers.Require(t, "fence_kdump_send")

@@ -75,7 +75,7 @@ type finding struct{ Status, What, Message, Remedy string }
 // TestFirstHourInTheCloud does.
 func TestRemedies(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)

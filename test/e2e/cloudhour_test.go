@@ -25,7 +25,7 @@ const (
 func TestFirstHourInTheCloud(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)

@@ -26,7 +26,7 @@ func TestDetectors(t *testing.T) {
 func TestClusterAPI(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	capi, err := controlplane.EnsureClusterAPI(t.Context(), writer{t})
 	must(t, err)

@@ -20,7 +20,7 @@ import (
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), writer{t})
 	must(t, err)

@@ -19,7 +19,7 @@ import (
 // no file is left; when it is killed, no process.
 func TestInterrupted(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	if _, err := controlplane.EnsureBinaries(t.Context(), writer{t}); err != nil {
 		t.Fatal(err)
@@ -32,9 +32,9 @@ func TestInterrupted(t *testing.T) {
 	}{
 		{"demo while it builds", "demo", nil, "Building nodefence", syscall.SIGINT},
 		{"demo while it starts", "demo", nil, "Starting etcd", syscall.SIGINT},
-		{"demo within a story", "demo", nil, "loses its power", syscall.SIGTERM},
-		{"demo killed within a story", "demo", nil, "loses its power", syscall.SIGKILL},
-		{"tests", "runtests", []string{"./test/controlplane"}, "Compiling in", syscall.SIGINT},
+		{"demo within a story", "demo", nil, "node-1 loses power", syscall.SIGTERM},
+		{"demo killed within a story", "demo", nil, "node-1 loses power", syscall.SIGKILL},
+		{"tests", "runtests", []string{"./test/controlplane"}, "Compiling the tests", syscall.SIGINT},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			interrupt(t, c.command, c.args, c.when, c.signal)

@@ -39,7 +39,7 @@ func worldOf(t testing.TB, o story.Options) (context.Context, *story.World) {
 func worldFor(t testing.TB, limit time.Duration, o story.Options) (context.Context, *story.World) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	// What is built for the first time takes as long as it takes.
 	o.Out, o.Progress = outputs(t)
@@ -111,7 +111,7 @@ func TestCrashes(t *testing.T) {
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	if !story.HasEarlier(t.Context()) {
-		t.Skip("this clone has no history to build an earlier version from: git fetch --unshallow")
+		t.Skip("needs the Git history to build an earlier version; run git fetch --unshallow")
 	}
 	timing := story.Shortened()
 	timing.StableFor = 12 * time.Second // longer than it takes to change the version twice

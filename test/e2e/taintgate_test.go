@@ -24,7 +24,7 @@ import (
 // refused, unless the configuration says that the gate is on.
 func TestTaintGate(t *testing.T) {
 	if os.Getenv("NODEFENCE_TEST_OLDEST") == "" {
-		t.Skip("builds another Kubernetes: make oldest")
+		t.Skip("builds another Kubernetes version; run make oldest")
 	}
 	binaries, err := controlplane.OldestBinaries(t.Context(), writer{t})
 	must(t, err)
@@ -53,7 +53,7 @@ func TestTaintGate(t *testing.T) {
 // TestOnOldest: nodefence moves what runs on a dead machine on the first Kubernetes that has the taint.
 func TestOnOldest(t *testing.T) {
 	if os.Getenv("NODEFENCE_TEST_OLDEST") == "" {
-		t.Skip("builds another Kubernetes: make oldest")
+		t.Skip("builds another Kubernetes version; run make oldest")
 	}
 	ctx, w := worldOf(t, story.Options{Timing: story.Defaults(), Oldest: true})
 	fleet, err := w.AddFleet(ctx, story.FleetOptions{Nodes: 3, PodsEach: 1, BMCs: true})

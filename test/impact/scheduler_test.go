@@ -36,7 +36,7 @@ var says = map[impact.Cause][]string{
 // they may differ now and then.
 func TestAsTheScheduler(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	binaries, err := controlplane.EnsureBinaries(t.Context(), os.Stderr)
 	must(t, err)

@@ -27,9 +27,9 @@ import (
 func main() { os.Exit(status()) }
 
 func status() int {
-	only := flag.String("only", "", "try only the mutations whose rule and name this regular expression matches")
-	all := flag.Bool("all", false, "run all suites on each mutation, not only up to the first that notices")
-	search := flag.Bool("search", false, "see what the search of the core finds alone, and what Check stops where Decide alone is wrong")
+	only := flag.String("only", "", "run only the mutations whose rule and name match this regular expression")
+	all := flag.Bool("all", false, "run every test suite on each mutation, instead of stopping at the first that fails")
+	search := flag.Bool("search", false, "show which mutations the state search detects by itself, and which ones Check blocks when only Decide is mutated")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -75,7 +75,7 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 	if err != nil {
 		return err
 	}
-	fmt.Println("| rule | switched off | noticed by |\n|---|---|---|")
+	fmt.Println("| Rule | Disabled part | Detected by |\n|---|---|---|")
 	var missed []string
 	for _, m := range mutations {
 		if !chosen.MatchString(m.rule + " " + m.what) {
@@ -94,7 +94,7 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 		fmt.Printf("| %s | %s | %s |\n", m.rule, m.what, strings.Join(by, "; "))
 	}
 	if len(missed) > 0 {
-		return fmt.Errorf("nothing notices: %s", strings.Join(missed, "; "))
+		return fmt.Errorf("no test detected these mutations: %s", strings.Join(missed, "; "))
 	}
 	return nil
 }
@@ -122,7 +122,7 @@ func sound(ctx context.Context, dir string) error {
 			return err
 		}
 		if failed != "" {
-			return fmt.Errorf("with every rule in force, %s fail: %s", s.name, failed)
+			return fmt.Errorf("suite %q fails without any mutation: %s", s.name, failed)
 		}
 	}
 	return nil
@@ -146,7 +146,7 @@ func plant(dir string, edits []edit) (undo func(), err error) {
 			before[name] = body
 		}
 		if n := bytes.Count(body, []byte(e.old)); n != 1 {
-			return undo, fmt.Errorf("%s has %d places like %q: the code has changed, and this table must, too", e.file, n, e.old)
+			return undo, fmt.Errorf("%s has %d matches for %q: update the mutation table to match the code", e.file, n, e.old)
 		}
 		if err := os.WriteFile(name, bytes.Replace(body, []byte(e.old), []byte(e.new), 1), 0o644); err != nil {
 			return undo, err

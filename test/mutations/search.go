@@ -21,7 +21,7 @@ var (
 // searched tries the rules of the core that are chosen: without the rule in Decide and Check the search has to
 // find harm, and without it in Decide alone Check has to prevent it.
 func searched(ctx context.Context, dir string, chosen *regexp.Regexp) error {
-	fmt.Println("| rule | switched off | in both: found after | in Decide alone |\n|---|---|---|---|")
+	fmt.Println("| Rule | Disabled part | Disabled in Decide and Check: detected after | Disabled in Decide only |\n|---|---|---|---|")
 	for _, m := range mutations {
 		core := !slices.ContainsFunc(m.edits, func(e edit) bool { return !strings.HasPrefix(e.file, "fencing/") })
 		if !core || !chosen.MatchString(m.rule+" "+m.what) {
@@ -40,7 +40,7 @@ func searched(ctx context.Context, dir string, chosen *regexp.Regexp) error {
 		if failed != "" && len(ofDecide) > 0 && len(ofDecide) < len(m.edits) {
 			_, out, err := m.search(ctx, dir, ofDecide)
 			if err != nil {
-				return fmt.Errorf("%s, %s, in Decide alone: %w", m.rule, m.what, err)
+				return fmt.Errorf("%s, %s, in Decide only: %w", m.rule, m.what, err)
 			}
 			alone = "Check refuses it"
 			if harm.Match(out) {

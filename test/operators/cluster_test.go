@@ -56,7 +56,7 @@ func TestMain(m *testing.M) {
 func server(t *testing.T) *dynamic.DynamicClient {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	cluster.once.Do(func() { cluster.err = startCluster(t) })
 	if cluster.err != nil {

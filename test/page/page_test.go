@@ -30,7 +30,7 @@ var screens = []screen{
 // does not see them.
 func TestPages(t *testing.T) {
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	chromium, axe := peers.Require(t, "chromium"), accessibilityCheck(t)
 	ctx, w := world(t)

@@ -45,16 +45,16 @@ var run = func(ctx context.Context, args ...string) error {
 // mayInstall says why packages may not be installed here, or nil.
 var mayInstall = func() error {
 	if os.Getenv("NODEFENCE_INSTALL") == "no" {
-		return errors.New("NODEFENCE_INSTALL=no forbids installing it")
+		return errors.New("automatic installation is disabled by NODEFENCE_INSTALL=no")
 	}
 	if os.Geteuid() != 0 {
-		return errors.New("only root may install it")
+		return errors.New("automatic installation requires root")
 	}
 	if _, err := os.Stat("/etc/debian_version"); err != nil {
-		return errors.New("this is not Debian")
+		return errors.New("automatic installation requires Debian")
 	}
 	if _, err := exec.LookPath("apt-get"); err != nil {
-		return errors.New("there is no apt-get")
+		return errors.New("automatic installation requires apt-get")
 	}
 	return nil
 }
@@ -66,7 +66,7 @@ func get(ctx context.Context, w want) (string, error) {
 		return path, nil
 	}
 	if w.pkg == "" {
-		return "", fmt.Errorf("%w, and no package is known to bring it", err)
+		return "", fmt.Errorf("%w, and no Debian package is known to provide it", err)
 	}
 	if no := mayInstall(); no != nil {
 		return "", fmt.Errorf("%w (Debian package %s): %w", err, w.pkg, no)
@@ -97,7 +97,7 @@ func install(ctx context.Context, w want) error {
 	failed := filepath.Join(dir, "failed-"+w.pkg)
 	if fresh(failed, 10*time.Minute) {
 		why, _ := os.ReadFile(failed)
-		return fmt.Errorf("installing %s failed a moment ago: %s", w.pkg, why)
+		return fmt.Errorf("not retrying, because installing %s failed within the last 10 minutes: %s", w.pkg, why)
 	}
 	updated := filepath.Join(dir, "updated")
 	if !fresh(updated, time.Hour) {

@@ -12,7 +12,7 @@ import (
 )
 
 // Prefix begins the reason of every test that was skipped for want of a peer.
-const Prefix = "NOT RUN: real peer "
+const Prefix = "NOT RUN: external tool "
 
 // packages tells which Debian package brings an executable.
 var packages = map[string]string{
@@ -113,7 +113,7 @@ func missing(t testing.TB, name string, err error) {
 	if file := os.Getenv("NODEFENCE_NOT_RUN"); file != "" {
 		if err := note(file, t.Name()+"\t"+reason+"\n"); err != nil {
 			// A skip that nobody would learn of is worse than a failure.
-			t.Fatalf("%s (and NODEFENCE_NOT_RUN: %v)", reason, err)
+			t.Fatalf("%s (cannot write to the file in NODEFENCE_NOT_RUN: %v)", reason, err)
 			return
 		}
 	}

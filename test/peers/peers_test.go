@@ -69,7 +69,7 @@ func TestMissingPeerIsSkippedAndNoted(t *testing.T) {
 	t.Setenv("NODEFENCE_NOT_RUN", file)
 	t.Setenv("CI", "")
 	r := require(t, "no_such_peer")
-	if !strings.HasPrefix(r.skipped, "NOT RUN: real peer no_such_peer is missing: ") {
+	if !strings.HasPrefix(r.skipped, "NOT RUN: external tool no_such_peer is missing: ") {
 		t.Errorf("skipped with %q", r.skipped)
 	}
 	got, err := os.ReadFile(file)

@@ -73,9 +73,9 @@ func run(ctx context.Context, args []string) error {
 	case r.failed > 0:
 		return fmt.Errorf("%d tests failed", r.failed)
 	case r.passed == 0:
-		return errors.New("no test ran")
+		return errors.New("no tests ran")
 	case len(missing) > 0 && os.Getenv("CI") != "":
-		return fmt.Errorf("%d tests did not run, and under CI each must", len(missing))
+		return fmt.Errorf("%d tests did not run, which is a failure when CI is set", len(missing))
 	}
 	return nil
 }
@@ -92,7 +92,7 @@ func compileOnce() error {
 
 // prepareControlPlane fetches the modules of the tests meanwhile: by itself, that would leave the processors idle.
 func prepareControlPlane(ctx context.Context) error {
-	fmt.Println("Preparing the real control plane (built once, then cached) ...")
+	fmt.Println("Preparing the Kubernetes control plane (built once, then cached) ...")
 	var fetching sync.WaitGroup
 	defer fetching.Wait()
 	meanwhile, stop := context.WithCancel(ctx)

@@ -86,7 +86,7 @@ func choose(ctx context.Context, args []string) (plan, error) {
 	})
 	slices.Reverse(others) // drivers and labs wait longer than most
 	slices.SortStableFunc(others, func(a, b string) int { return turn(a) - turn(b) })
-	fmt.Println("Left to `make nightly`: the longer stories and simulations, measurements, the pages in a browser, the image's build, watchdogs under QEMU, and deeper searches.")
+	fmt.Println("Run `make nightly` for the slow tests: longer scenarios and simulations, measurements, browser tests, the image build, watchdog tests on QEMU, and deeper state searches.")
 	return everyDay(others), nil
 }
 
@@ -110,13 +110,13 @@ func (p plan) modules() (dirs []string) {
 // compile compiles what the lanes share, which each would do for itself, and beside tests that measure time.
 func (p plan) compile(ctx context.Context) error {
 	for _, dir := range p.modules() {
-		fmt.Printf("Compiling in %s ...\n", dir)
+		fmt.Printf("Compiling the tests in directory %q ...\n", dir)
 		// Unlike go build this takes the tests in, and unlike go vet, which `make lint` has, it analyses no dependency.
 		compile := command(ctx, "-C", dir, "list", "-export", "-test", "./...")
 		compile.Env = roomy()
 		compile.Stderr = os.Stdout
 		if err := compile.Run(); err != nil {
-			return fmt.Errorf("compile in %s: %w", dir, err)
+			return fmt.Errorf("compile the tests in directory %q: %w", dir, err)
 		}
 	}
 	return nil

@@ -11,8 +11,8 @@ import (
 )
 
 var (
-	depth  = flag.Int("depth", 0, "how many deeds follow each other at most; 0 for no limit")
-	states = flag.Int("states", 8000, "how many states of each setting are looked at")
+	depth  = flag.Int("depth", 0, "maximum length of a sequence of events; 0 for no limit")
+	states = flag.Int("states", 8000, "number of states to search for each setting")
 )
 
 // TestSearch: no state is reached in which something is so that must never be. A find is printed as a

@@ -13,9 +13,9 @@ import (
 )
 
 var (
-	oneSeed = flag.Int("seed", -1, "play only this seed of TestSeeds, and tell its story")
-	seeds   = flag.Int("seeds", 0, "how many seeds TestSeeds plays; 0 for its own choice")
-	soak    = flag.Int("soak", -1, "play seeds from this one on until one fails, or it is stopped")
+	oneSeed = flag.Int("seed", -1, "run only this seed of TestSeeds, and print its timeline")
+	seeds   = flag.Int("seeds", 0, "number of seeds that TestSeeds runs; 0 for the default")
+	soak    = flag.Int("soak", -1, "run consecutive seeds, starting with this one, until one fails or you interrupt the test")
 )
 
 // TestSeeds plays lives of a cluster in which everything goes wrong, each drawn

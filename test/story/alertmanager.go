@@ -61,7 +61,7 @@ func (w *World) followAlerts(ctx context.Context) {
 		if now, err := w.alerts.active(ctx); err == nil { // it starts, or ends with the world
 			for id, a := range now {
 				if active[id] == "" {
-					active[id] = a.Labels["alertname"] + " of " + a.Labels["node"]
+					active[id] = a.Labels["alertname"] + " for " + a.Labels["node"]
 					w.mu.Lock()
 					w.alerts.had[id] = a
 					w.mu.Unlock()
@@ -70,7 +70,7 @@ func (w *World) followAlerts(ctx context.Context) {
 			}
 			for id, name := range active {
 				if _, still := now[id]; !still {
-					w.Timeline.Add("alerts", "%s has ended", name)
+					w.Timeline.Add("alerts", "%s is resolved", name)
 					delete(active, id)
 				}
 			}

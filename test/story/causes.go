@@ -19,12 +19,12 @@ import (
 // ShutDown: somebody shuts a machine down, and its kubelet notices. It ends its pods, says so, and the machine goes off.
 // What the kubelet has left behind moves, too.
 func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("An orderly shutdown of "+n.Name, "The kubelet says good-bye. Its workload runs elsewhere, and nobody is alarmed.")
+	w.Timeline.Title("Graceful shutdown of "+n.Name, "The kubelet reports the shutdown. The workload moves to another node, and no alert fires.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
 	agent := n.os.current()
-	since := w.fail(n, "%s is shut down in order", func(string) error { return agent.ShutDown() })
+	since := w.fail(n, "%s begins a graceful shutdown", func(string) error { return agent.ShutDown() })
 	if err := w.Cluster.WaitNode(ctx, n.Name, "said to shut down", func(node *corev1.Node) bool { return controlplane.Ready(node) == corev1.ConditionFalse }); err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 	if err != nil {
 		return err
 	}
-	w.Timeline.Add("story", "the workload runs on %s, %.1f s after the shutdown began", on, time.Since(since).Seconds())
+	w.Timeline.Add("scenario", "the workload is running on %s, %.1f s after the shutdown began", on, time.Since(since).Seconds())
 	if err := n.Machine.PowerOn("the story"); err != nil {
 		return err
 	}
@@ -51,7 +51,7 @@ func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 // Deleted: a cloud instance is deleted by mistake. It is off for good, and its workload moves. Then the cloud's own
 // controller deletes the Node, and the case ends.
 func Deleted(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("The instance of "+n.Name+" is deleted", "EC2 calls it terminated, which is off.")
+	w.Timeline.Title("The instance of "+n.Name+" is deleted", "EC2 reports the instance as terminated, which counts as off.")
 	i, ok := n.BMC.(*instance)
 	if !ok {
 		return wrong("%s is no cloud instance", n.Name)
@@ -63,7 +63,7 @@ func Deleted(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.moves(ctx, n, app, since); err != nil {
 		return err
 	}
-	w.Timeline.Add("operator", "the cloud's controller deletes the Node %s", n.Name)
+	w.Timeline.Add("operator", "the cloud controller manager deletes Node %s", n.Name)
 	if err := w.Cluster.Admin.CoreV1().Nodes().Delete(ctx, n.Name, metav1.DeleteOptions{}); err != nil {
 		return err
 	}
@@ -74,7 +74,7 @@ func Deleted(ctx context.Context, w *World, n *Node, app string) error {
 // Unplugged: a node loses its network, and its machine runs on. Nothing is done to it in mode Confirm, and once the
 // network is back it goes on where it was.
 func Unplugged(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title(n.Name+" loses its network", "Its machine runs on, with its disk: held and announced.")
+	w.Timeline.Title(n.Name+" loses its network connection", "The machine keeps running with its volume attached, so nodefence holds the case and alerts you.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -87,7 +87,7 @@ func Unplugged(ctx context.Context, w *World, n *Node, app string) error {
 
 // Switch: a switch fails, and hides several nodes whose machines run on. Not even mode Fence powers one off.
 func Switch(ctx context.Context, w *World, hidden ...*Node) error {
-	w.Timeline.Title("A switch fails", fmt.Sprintf("It hides %d nodes. Their machines run, and are left alone in mode Fence, too.", len(hidden)))
+	w.Timeline.Title("A switch fails", fmt.Sprintf("%d nodes become unreachable, but their machines keep running. nodefence does not power them off, even in Fence mode.", len(hidden)))
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -96,7 +96,7 @@ func Switch(ctx context.Context, w *World, hidden ...*Node) error {
 	}
 	since := time.Now()
 	for _, n := range hidden {
-		w.fail(n, "%s is hidden by a switch", n.unplug)
+		w.fail(n, "%s is cut off by the failed switch", n.unplug)
 	}
 	if err := pause(ctx, w.Timing.poweredOffWithin()); err != nil {
 		return err
@@ -107,7 +107,7 @@ func Switch(ctx context.Context, w *World, hidden ...*Node) error {
 // Panic: a kernel crashes and writes its memory to disk, which a power-off would destroy. kdump says so, and mode Fence
 // waits until the machine restarts by itself. w.Flags has nodefence listen at address, and sender is ClusterLabs'.
 func Panic(ctx context.Context, w *World, n *Node, app, address, sender string) error {
-	w.Timeline.Title("The kernel of "+n.Name+" crashes", "It says that it writes a crash dump, and is not powered off.")
+	w.Timeline.Title("The kernel of "+n.Name+" crashes", "kdump reports that it is writing a crash dump, so nodefence does not power the machine off.")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -132,7 +132,7 @@ func Panic(ctx context.Context, w *World, n *Node, app, address, sender string) 
 	if _, err := w.WaitCase(ctx, n, since, "waiting for the dump", heldFor("CrashDump")); err != nil {
 		return err
 	}
-	w.Timeline.Add("machine", "%s has written its dump, and restarts", n.Name)
+	w.Timeline.Add("machine", "%s finishes its crash dump and reboots", n.Name)
 	if err := n.Machine.Reset("the kernel"); err != nil {
 		return err
 	}
@@ -142,7 +142,7 @@ func Panic(ctx context.Context, w *World, n *Node, app, address, sender string) 
 // OutOfMemory: a node without memory cannot start containers. Its kubelet goes on to speak, and says so: that is no matter
 // of power, and nodefence leaves it to Kubernetes in mode Fence, too.
 func OutOfMemory(ctx context.Context, w *World, n *Node) error {
-	w.Timeline.Title(n.Name+" has no memory left", "Its kubelet says that the node is not Ready. nodefence does nothing.")
+	w.Timeline.Title(n.Name+" runs out of memory", "The kubelet reports NotReady but still sends heartbeats, so nodefence takes no action.")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -200,7 +200,7 @@ func (n *Node) unplug(string) error { n.os.network.Cut(true); return nil }
 // runsOn mends the network, and sees that the nodes are well again without having been touched.
 func (w *World) runsOn(ctx context.Context, since time.Time, nodes ...*Node) error {
 	for _, n := range nodes {
-		w.Timeline.Add("machine", "%s is well again", n.Name)
+		w.Timeline.Add("machine", "%s is healthy again", n.Name)
 		n.os.network.Cut(false)
 	}
 	return each(ctx, nodes, func(ctx context.Context, n *Node) error {

@@ -65,7 +65,7 @@ func Manage(ctx context.Context, w *World, management *controlplane.Cluster, cap
 // refused; then for the right one, which is powered off, proved off and released. It deletes its resource when the node
 // is well.
 func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.Cluster, n *Node, app string) error {
-	w.Timeline.Title("Cluster API asks for "+n.Name, "The machine hangs. The MachineHealthCheck asks, nodefence proves and releases.")
+	w.Timeline.Title("Cluster API requests remediation of "+n.Name, "The machine hangs. A MachineHealthCheck requests remediation, and nodefence fences the node.")
 	here := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
 	here.kubectl(ctx, "patch", "node", n.Name, "-p", `spec: {providerID: "lab://ours"}`)
 	info := here.kubectl(ctx, "get", "node", n.Name, "-o", "jsonpath={.status.nodeInfo}")
@@ -84,7 +84,7 @@ func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.
 	}
 	addMachine(n.Name, "lab://elsewhere")
 	await("machinehealthcheck/workers", "jsonpath={.status.currentHealthy}=1")
-	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
 	await("fencingremediation/"+n.Name, "create", "condition=Succeeded=False")
 	if s.err != nil {
 		return s.err

@@ -12,7 +12,7 @@ import (
 // Check runs `nodefence check` as a person would before anything fails: every
 // machine can be reached, is the right one, and is on.
 func Check(ctx context.Context, w *World) error {
-	w.Timeline.Title("nodefence check", "Before anything fails: can every machine be reached, is it the right one, is it on?")
+	w.Timeline.Title("nodefence check", "Before any failure, verify that each node's machine is reachable, has the expected identity and is powered on.")
 	table, err := w.check(ctx, "table")
 	if err != nil {
 		return err

@@ -15,7 +15,7 @@ import (
 // Crashes: the controller is killed in every state of one case and started again
 // each time; the case goes on where it was.
 func Crashes(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Killed in every state", "nodefence is killed in each state of a case on "+n.Name+" and goes on where it was.")
+	w.Timeline.Title("Controller crash in every case state", "nodefence is killed in each state of a case for "+n.Name+", and resumes the case after each restart.")
 	if err := w.inEachState(ctx, n, app, func(goOn func() error) error {
 		w.KillNodefence()
 		if err := goOn(); err != nil {
@@ -55,7 +55,7 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 			if err := w.moves(ctx, n, app, since); err != nil {
 				return err
 			}
-			w.Timeline.Add("machine", "%s is switched on", n.Name)
+			w.Timeline.Add("machine", "%s is powered on", n.Name)
 			return n.Machine.PowerOn("the story")
 		}, after: func() error { return w.mayPatchNodes(ctx, false) }},
 		{state: "Untainting", after: func() error { return w.mayPatchNodes(ctx, true) }},
@@ -70,7 +70,7 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 		if err != nil {
 			return err
 		}
-		w.Timeline.Add("story", "interrupted in state %s (%s)", s.state, fc.Name)
+		w.Timeline.Add("scenario", "interrupted in state %s (%s)", s.state, fc.Name)
 		if err := interrupt(s.after); err != nil {
 			return err
 		}

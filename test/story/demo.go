@@ -74,7 +74,7 @@ func demonstrate(ctx context.Context, o Options, tell func(*World) error) error 
 		return err
 	}
 	defer w.Close()
-	fmt.Fprintf(o.Progress, "Starting nodefence with its service account. Times: %s.\n", o.Timing)
+	fmt.Fprintf(o.Progress, "Starting nodefence with its service account. The timers are:\n%s\n", o.Timing)
 	program := findAlertmanager()
 	if program != "" {
 		if err := w.StartAlertmanager(program); err != nil {
@@ -91,24 +91,25 @@ func demonstrate(ctx context.Context, o Options, tell func(*World) error) error 
 	if err := w.GroundTruth(); err != nil || !o.Stay {
 		return err
 	}
-	fmt.Fprint(o.Progress, "\nAll stories went as told. Everything runs on until you press Ctrl-C.\n", w.howToFollow())
+	fmt.Fprint(o.Progress, "\nAll scenarios passed. The cluster keeps running until you press Ctrl-C.\n", w.howToFollow())
 	<-ctx.Done()
 	return ctx.Err()
 }
 
 // howToFollow says how people see the stories in the tools that they would use at night.
 func (w *World) howToFollow() string {
-	alertmanager := "not installed: on Debian, apt install prometheus-alertmanager brings it, and the next demonstration tells it"
+	alertmanager := "not installed (optional). To see alerts, install it and rerun the demo. On Debian: apt install prometheus-alertmanager"
 	if w.alerts != nil {
 		alertmanager = w.alerts.url
 	}
-	return fmt.Sprintf(`To follow the stories in another terminal:
+	return fmt.Sprintf(`To follow the scenarios from another terminal, run:
   export KUBECONFIG=%s PATH=%s:%s:$PATH
-  nodefence status --watch       the fleet and its open cases
-  nodefence explain NODE         why it was fenced, or not
-  nodefence history              closed cases; nodefence report CASE has all of one
+  nodefence status --watch       # watch the nodes and their open cases
+  nodefence explain NODE         # show why a node was or was not fenced
+  nodefence history              # list closed cases
+  nodefence report CASE          # show the full record of one case
   kubectl get fencingcases
-In a browser:  %s
+Web page:      %s
 Alertmanager:  %s
 `, w.Cluster.Kubeconfig(), filepath.Dir(w.binary), filepath.Dir(w.Cluster.Binaries().Kubectl), w.PageURL(), alertmanager)
 }

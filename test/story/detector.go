@@ -97,7 +97,7 @@ func MarkedByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 	const far, snr = "remediation.medik8s.io/fence-agents-remediation", "remediation.medik8s.io/self-node-remediation"
 	s := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
 	s.kubectl(ctx, "taint", "node", n.Name, far+":NoSchedule", snr+":NoSchedule")
-	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	for _, key := range []string{far, snr} {
 		if s.err == nil {
 			_, s.err = w.WaitCase(ctx, n, since, "held for "+key, func(fc *v1alpha1.FencingCase) bool {
@@ -125,7 +125,7 @@ func (w *World) takeLease(ctx context.Context, node, holder string, at time.Time
 // Detector: a machine hangs, and its group leaves it to a detector to say when that has lasted long enough. It asks, the
 // machine is powered off and proved off, the workload moves; and the resource ends as the detector expects it.
 func Detector(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("A detector asks for "+n.Name, "The machine hangs. NodeHealthCheck asks, nodefence proves and releases; the resource goes when the node is well and free.")
+	w.Timeline.Title("A detector requests remediation of "+n.Name, "The machine hangs. NodeHealthCheck requests remediation, and nodefence fences the node.\nThe remediation resource is removed once the node is healthy and untainted.")
 	h, err := w.startHealthCheck(ctx, n)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func Detector(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
 	if err := w.Cluster.WaitNode(ctx, n.Name, "not Ready", func(node *corev1.Node) bool { return controlplane.Ready(node) == corev1.ConditionUnknown }); err != nil {
 		return err
 	}
@@ -246,7 +246,7 @@ func (h *healthCheck) ask(ctx context.Context) error {
 	if _, err := h.remediations().Create(ctx, r, metav1.CreateOptions{}); err != nil {
 		return err
 	}
-	h.w.Timeline.Add("detector", "asks for %s", h.node)
+	h.w.Timeline.Add("detector", "requests remediation of %s", h.node)
 	return nil
 }
 
@@ -265,7 +265,7 @@ func (h *healthCheck) await(ctx context.Context, kind, status string) error {
 			if c, ok := c.(map[string]any); ok && c["type"] == kind {
 				if now := fmt.Sprintf("%s=%s (%s): %s", kind, c["status"], c["reason"], c["message"]); now != said {
 					said = now
-					h.w.Timeline.Add("detector", "is told %s", said)
+					h.w.Timeline.Add("detector", "sees the condition %s", said)
 				}
 				if c["status"] == status {
 					return nil
@@ -294,7 +294,7 @@ func (h *healthCheck) end(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	h.w.Timeline.Add("detector", "its resource is gone")
+	h.w.Timeline.Add("detector", "the remediation resource has been removed")
 	if node, err := h.w.node(ctx, h.node); err != nil || outOfService(node) {
 		return wrong("the resource is gone, and %s still carries the taint (%v)", h.node, err)
 	}

@@ -49,7 +49,7 @@ spec:
 // machine loses its power. Its dead pods use up the budget, and the drain waits until nodefence has
 // moved them. Takes three nodes.
 func Drains(ctx context.Context, w *World, first, second, third *Node) error {
-	w.Timeline.Title("Power loss during an upgrade", "The dead node's pods use up a disruption budget: the drain of another node waits until they have moved.")
+	w.Timeline.Title("Power loss during an upgrade", "The failed node's pods use up a PodDisruptionBudget, which blocks the drain of another node until they fail over.")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -114,7 +114,7 @@ func (w *World) drainCutShort(ctx context.Context, o *owner, drained, lost *Node
 	if err := w.foretell(ctx, lost); err != nil {
 		return time.Time{}, err
 	}
-	since := w.fail(lost, "%s loses its power", lost.Machine.PowerLoss)
+	since := w.fail(lost, "%s loses power", lost.Machine.PowerLoss)
 	if err := w.Cluster.WaitNode(ctx, lost.Name, "not Ready", func(n *corev1.Node) bool { return controlplane.Ready(n) != corev1.ConditionTrue }); err != nil {
 		return since, err
 	}
@@ -133,7 +133,7 @@ func (w *World) drainCutShort(ctx context.Context, o *owner, drained, lost *Node
 	case err := <-done:
 		return since, wrong("the drain of %s did not wait: %v", drained.Name, err)
 	default:
-		w.Timeline.Add("story", "the case of %s says that the drain of %s waits", lost.Name, drained.Name)
+		w.Timeline.Add("scenario", "the case for %s reports that the drain of %s is blocked", lost.Name, drained.Name)
 	}
 	if err := o.reads(ctx, "deployment/shop", "status"); err != nil {
 		return since, err
@@ -170,7 +170,7 @@ func (w *World) available(ctx context.Context, names ...string) error {
 			}
 		}
 	}
-	w.Timeline.Add("story", "all replicas of %v are available", names)
+	w.Timeline.Add("scenario", "all replicas of %v are available", names)
 	return nil
 }
 

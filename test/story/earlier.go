@@ -44,7 +44,7 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 		return "", err
 	}
 	defer os.RemoveAll(work)
-	fmt.Fprintf(progress, "Building the nodefence of commit %.7s into %s (a few minutes, once) ...\n", earlierCommit, dir)
+	fmt.Fprintf(progress, "Building nodefence at commit %.7s into %s (takes a few minutes; the result is cached) ...\n", earlierCommit, dir)
 	archive := filepath.Join(work, "source.tar")
 	for _, args := range [][]string{
 		{"git", "-C", root, "archive", "--output", archive, earlierCommit},
@@ -52,7 +52,7 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 		{"go", "build", "-C", work, "-buildvcs=false", "-ldflags=-s -w", "-o", "nodefence", "./cmd/nodefence"},
 	} {
 		if err := build(ctx, work, args...); err != nil {
-			return "", fmt.Errorf("build the nodefence of commit %s (a clone without its history has not got it: git fetch --unshallow): %w", earlierCommit, err)
+			return "", fmt.Errorf("build nodefence at commit %s (if this is a shallow clone, run git fetch --unshallow first): %w", earlierCommit, err)
 		}
 	}
 	// Whole or not at all, whoever else builds it.

@@ -13,7 +13,7 @@ import (
 // Followed is a power loss as somebody sees it who may only look: by the commands alone,
 // from the first doubt to the post-mortem.
 func Followed(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Power loss on "+n.Name+", followed from a terminal", "status, explain, history, report and replay say what happened, to somebody who may only look.")
+	w.Timeline.Title("Power loss on "+n.Name+", followed from a terminal", "A user with read-only access follows the case with status, explain, history, report and replay.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func Followed(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	defer stop()
-	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if err := w.moves(ctx, n, app, since); err != nil {
 		return err
 	}

@@ -61,6 +61,6 @@ func (w *World) cameTrue(app string, took time.Duration) error {
 	if took > 2*said+20*time.Second {
 		return wrong("the workload %s was down for %s, and nodefence impact had said %s", app, took, said)
 	}
-	w.Timeline.Add("story", "nodefence impact had said: down for about %d s", f.Down.Seconds)
+	w.Timeline.Add("scenario", "nodefence impact predicted about %d s of downtime", f.Down.Seconds)
 	return nil
 }

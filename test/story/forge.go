@@ -20,7 +20,7 @@ func ForgedOrder(ctx context.Context, w *World, n *Node) error {
 	if err := w.place(ctx, "db", n); err != nil { // or nothing would be gained by a power-off
 		return err
 	}
-	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
 	fc, err := w.WaitCase(ctx, n, since, "held because it is powered on", heldFor("PoweredOn"))
 	if err != nil {
 		return err
@@ -36,7 +36,7 @@ func ForgedOrder(ctx context.Context, w *World, n *Node) error {
 	if err := w.putOrder(ctx, thief, fc); err != nil {
 		return err
 	}
-	w.Timeline.Add("thief", "writes into the case of %s that jane has it powered off", n.Name)
+	w.Timeline.Add("attacker", "forges a power-off request from jane in the case for %s", n.Name)
 	_, err = w.WaitCase(ctx, n, since, "without an order that counts", func(fc *v1alpha1.FencingCase) bool {
 		return len(fc.Status.Requests) == 1 && fc.Status.Requests[0].Void
 	})

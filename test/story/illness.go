@@ -13,7 +13,7 @@ import (
 // Illness: a node shows a sign. It is cordoned once nodefence has the right, and the next leader moves its workload
 // once the budget allows. Its cordon ends when it is well; one that a person has set in its place stays.
 func Illness(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title(n.Name+" is ill", "Its kubelet speaks: it is drained, and neither tainted nor powered off.")
+	w.Timeline.Title(n.Name+" is degraded", "The kubelet still sends heartbeats. nodefence drains the node, but does not taint it or power it off.")
 	since := time.Now()
 	w.mode = "Fence"
 	w.illness = `{signs: [{condition: KernelDeadlock, status: "True", for: 10s}], drain: true, wellFor: 10s}`

@@ -15,7 +15,7 @@ import (
 // taint is withdrawn, and that BMC is believed no more until a person says so,
 // also by a controller that starts anew.
 func Liar(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("A BMC that lies: "+n.Name+" ("+string(n.BMC.Kind())+")", "It says Off of a machine that hangs. Found out, the taint is withdrawn, and it is believed no more.")
+	w.Timeline.Title("False readings from the BMC of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC reports a hung machine as off. When heartbeats resume, nodefence removes the taint and stops trusting the BMC.")
 	bmc, ok := n.BMC.(*ipmiBMC)
 	if !ok {
 		return wrong("the story needs an in-process IPMI BMC on %s", n.Name)
@@ -43,7 +43,7 @@ func Liar(ctx context.Context, w *World, n *Node, app string) error {
 	if node, err := w.node(ctx, n.Name); err != nil || outOfService(node) || again.Name != fc.Name {
 		return wrong("node %s was tainted again, or has another case: %s, before %s (%v)", n.Name, again.Name, fc.Name, err)
 	}
-	w.Timeline.Add("story", "it is not believed any more, not even by a controller that has started anew")
+	w.Timeline.Add("scenario", "the case is still distrusted after a controller restart")
 	return w.trustAgain(ctx, n, bmc, again, app+"-again")
 }
 
@@ -54,11 +54,11 @@ func (w *World) findOut(ctx context.Context, n *Node, bmc *ipmiBMC, app string) 
 	}
 	w.setLies(n, true)
 	bmc.SetFaults(ipmibmc.Faults{ReadsOff: true})
-	since = w.fail(n, "%s hangs, and its BMC says that it is off", n.Machine.Hang)
+	since = w.fail(n, "%s hangs, and its BMC wrongly reports it as off", n.Machine.Hang)
 	if _, err := w.WaitCase(ctx, n, since, "tainted", inState("Tainted")); err != nil {
 		return nil, since, err
 	}
-	w.Timeline.Add("machine", "%s runs on", n.Name)
+	w.Timeline.Add("machine", "%s recovers from the hang", n.Name)
 	if err := n.Machine.Unhang("the story"); err != nil {
 		return nil, since, err
 	}
@@ -81,7 +81,7 @@ func (w *World) trustAgain(ctx context.Context, n *Node, bmc *ipmiBMC, fc *v1alp
 	if err := w.WaitReady(ctx, n); err != nil {
 		return err
 	}
-	w.Timeline.Add("operator", "the BMC of %s is mended; deletes the case %s", n.Name, fc.Name)
+	w.Timeline.Add("operator", "fixes the BMC of %s and deletes case %s", n.Name, fc.Name)
 	deleted := time.Now()
 	if err := w.cases().Delete(ctx, fc.Name, metav1.DeleteOptions{}); err != nil {
 		return err
@@ -90,11 +90,11 @@ func (w *World) trustAgain(ctx context.Context, n *Node, bmc *ipmiBMC, fc *v1alp
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if _, err := w.WaitCase(ctx, n, deleted, "tainted", inState("Tainted")); err != nil {
 		return err
 	}
-	w.Timeline.Add("story", "its BMC is believed again")
+	w.Timeline.Add("scenario", "nodefence trusts the BMC again")
 	return w.comesBack(ctx, n, since, n.Machine.PowerRestore)
 }
 

@@ -31,7 +31,7 @@ func (w *World) Place(ctx context.Context, app string, n *Node) error { return w
 // Measure takes the power from the machine under an app that was placed there, and waits until
 // the app runs elsewhere.
 func (w *World) Measure(ctx context.Context, n *Node, app string) (m Moments, err error) {
-	m.Failed = w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	m.Failed = w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if _, err := w.Cluster.WaitRunning(ctx, "default", app+"-0", n.Name); err != nil {
 		return m, err
 	}

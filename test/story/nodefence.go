@@ -37,7 +37,7 @@ func buildNodefence(ctx context.Context, progress io.Writer) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	fmt.Fprintln(progress, "Building nodefence (a minute or two the first time) ...")
+	fmt.Fprintln(progress, "Building nodefence (the first build takes 1 to 2 minutes) ...")
 	binary, err := controlplane.BuildNodefence(ctx, dir, progress)
 	if err != nil {
 		_ = os.RemoveAll(dir)

@@ -57,7 +57,7 @@ func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest 
 // MovesOne takes the power from one node of the fleet, and waits until its pods have left.
 func (f *Fleet) MovesOne(ctx context.Context) error {
 	n := f.nodes[0]
-	since := f.w.fail(&Node{Name: n.name}, "%s loses its power", func(by string) error {
+	since := f.w.fail(&Node{Name: n.name}, "%s loses power", func(by string) error {
 		n.dead.Store(true)
 		return n.machine.PowerLoss(by)
 	})

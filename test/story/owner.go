@@ -33,7 +33,7 @@ type owner struct {
 // Owner has a StatefulSet in a namespace where they have the role edit, and no other right. Its node is lost. By kubectl
 // and nodefence alone they learn that it is down, what it waits for, and when it was over and where the time went.
 func Owner(ctx context.Context, w *World, n *Node) error {
-	w.Timeline.Title("The owner of a lost workload", "Their rights end at one namespace: they ask nodefence's page.")
+	w.Timeline.Title("A workload owner follows a failover", "The owner has access to only one namespace, so the commands query nodefence instead of the API server.")
 	const shop = "shop"
 	o, err := w.newOwner(ctx, shop)
 	if err != nil {
@@ -62,7 +62,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 	if err := o.reads(ctx, "None.", "status"); err != nil {
 		return err
 	}
-	w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if err := o.reads(ctx, "statefulset/db  1     ", "status"); err != nil {
 		return err
 	}

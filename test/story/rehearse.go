@@ -74,7 +74,7 @@ func (w *World) cameAsSaid(said rehearsed, failure string, since time.Time, mome
 			return err
 		}
 		took := m.at.Sub(since)
-		w.Timeline.Add("story", "%s after %.1f s; %s was foretold", m.event, took.Seconds(), foretold)
+		w.Timeline.Add("scenario", "%s after %.1f s (predicted: %s)", m.event, took.Seconds(), foretold)
 		if took > foretold+late || took < foretold-early-m.chance {
 			return wrong("%s came %s after the %s, and %s was foretold", m.event, took, failure, foretold)
 		}
@@ -88,7 +88,7 @@ const podgc = 25 * time.Second
 
 // Rehearsed rehearses a node, then really takes the power from its machine, and holds what was foretold against what happens.
 func Rehearsed(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Rehearsal of "+n.Name, "What would follow if its machine lost its power is foretold, and comes true.")
+	w.Timeline.Title("Rehearsal of "+n.Name, "nodefence rehearse predicts the response to a power loss. The scenario then cuts the power and checks the prediction.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -110,7 +110,7 @@ func Rehearsed(ctx context.Context, w *World, n *Node, app string) error {
 
 // RehearsedHang does the same with a machine that hangs, in mode Fence.
 func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Rehearsal of "+n.Name+" in mode Fence", "What would follow if it hung is foretold, and comes true.")
+	w.Timeline.Title("Rehearsal of "+n.Name+" in Fence mode", "nodefence rehearse predicts the response to a hang. The scenario then hangs the machine and checks the prediction.")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -121,7 +121,7 @@ func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
 	if err != nil {
 		return err
 	}
-	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
 	fc, err := w.WaitCase(ctx, n, since, "evacuated", evacuated)
 	if err != nil {
 		return err

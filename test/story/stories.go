@@ -11,11 +11,11 @@ import (
 // PowerLoss: a machine with a stateful workload loses power. It is proved off,
 // tainted, its pod and its disk move; it comes back and the taint goes.
 func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Power loss on "+n.Name+" ("+string(n.BMC.Kind())+")", "Proof, taint, the pod and its disk move; the machine comes back, the taint goes.")
+	w.Timeline.Title("Power loss on "+n.Name+" ("+string(n.BMC.Kind())+")", "nodefence proves that the machine is off and taints the node, so the pod and its volume fail over.\nWhen the node is healthy again, nodefence removes the taint.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if err := w.moves(ctx, n, app, since); err != nil {
 		return err
 	}
@@ -28,11 +28,11 @@ func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 // Faster is the same where nodefence does not wait for Kubernetes: the workload runs elsewhere
 // before the control plane would even have called the node not Ready.
 func Faster(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Power loss on "+n.Name+", not waited for", "The proof is enough: not Ready, taint and the end of the pods come at once.")
+	w.Timeline.Title("Power loss on "+n.Name+", with taint.fast", "As soon as the machine is proved off, nodefence marks the node NotReady, taints it and deletes its pods.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	if err := w.moves(ctx, n, app, since); err != nil {
 		return err
 	}
@@ -88,9 +88,9 @@ func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time)
 	if len(attachments) != 0 {
 		return wrong("%d disks are still attached to %s", len(attachments), n.Name)
 	}
-	w.Timeline.Add("story", "the workload runs on %s, %.1f s after the failure", on, time.Since(since).Seconds())
+	w.Timeline.Add("scenario", "the workload is running on %s, %.1f s after the failure", on, time.Since(since).Seconds())
 	if took, ok := w.taintLatency(fc, since); ok {
-		w.Timeline.Add("story", "from the complete proof and not Ready to the taint: %.3f s", took.Seconds())
+		w.Timeline.Add("scenario", "nodefence applied the taint %.3f s after the proof was complete and the node was NotReady", took.Seconds())
 	}
 	return w.GroundTruth()
 }
@@ -98,7 +98,7 @@ func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time)
 // comesBack powers the machine on and waits until the case is closed.
 func (w *World) comesBack(ctx context.Context, n *Node, since time.Time, powerOn func(by string) error) error {
 	before := n.Machine.BootID()
-	w.Timeline.Add("machine", "%s gets its power back", n.Name)
+	w.Timeline.Add("machine", "power is restored to %s", n.Name)
 	if err := powerOn("the story"); err != nil {
 		return err
 	}
@@ -119,13 +119,13 @@ func (w *World) comesBack(ctx context.Context, n *Node, since time.Time, powerOn
 	if node, err := w.node(ctx, n.Name); err != nil || outOfService(node) {
 		return wrong("node %s still carries the taint (%v)", n.Name, err)
 	}
-	w.Timeline.Add("story", "%s is back, the taint is gone, the case is closed", n.Name)
+	w.Timeline.Add("scenario", "%s is Ready again; nodefence removed the taint and closed the case", n.Name)
 	return nil
 }
 
 // Reset: a warm reset. The power never goes; the node is silent while it boots.
 func Reset(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Reset of "+n.Name+" ("+string(n.BMC.Kind())+")", "The node is silent while its machine boots. It is never tainted.")
+	w.Timeline.Title("Reset of "+n.Name+" ("+string(n.BMC.Kind())+")", "The node is unresponsive while its machine reboots. The machine stays on, so nodefence does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -135,7 +135,7 @@ func Reset(ctx context.Context, w *World, n *Node, app string) error {
 
 // PowerCycle: the machine reads Off for a while and starts again.
 func PowerCycle(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("Power cycle of "+n.Name+" ("+string(n.BMC.Kind())+")", "It reads Off for "+w.Timing.CycleOff.String()+" and starts again. It is never tainted.")
+	w.Timeline.Title("Power cycle of "+n.Name+" ("+string(n.BMC.Kind())+")", "The machine reads Off for "+w.Timing.CycleOff.String()+" and then boots. That is shorter than the proof window, so nodefence does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (w *World) neverTainted(ctx context.Context, n *Node, since time.Time) erro
 	if seen := w.watch.tainted(n.Name, since); len(seen) > 0 || fc.Status.Taint != nil {
 		return wrong("node %s was tainted during a reboot", n.Name)
 	}
-	w.Timeline.Add("story", "%s is back after its reboot; it was never tainted", n.Name)
+	w.Timeline.Add("scenario", "%s is Ready again after the reboot, and was never tainted", n.Name)
 	return nil
 }
 
@@ -163,11 +163,11 @@ func (w *World) neverTainted(ctx context.Context, n *Node, since time.Time) erro
 // held and announced; in mode Fence the machine is powered off, and then all goes
 // as after a power loss.
 func Hang(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("A hung machine: "+n.Name+" ("+string(n.BMC.Kind())+")", "Mode Confirm holds the case and alerts; mode Fence powers the machine off, proves it, and goes on.")
+	w.Timeline.Title("Hung machine on "+n.Name+" ("+string(n.BMC.Kind())+")", "Confirm mode never powers a machine off, so nodefence holds (blocks) the case and alerts you.\nIn Fence mode, nodefence powers the machine off, proves that it is off and taints the node.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s hangs: its kubelet is silent, its power is on", n.Machine.Hang)
+	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
 	if _, err := w.WaitCase(ctx, n, since, "held because it is powered on", heldFor("PoweredOn")); err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func Hang(ctx context.Context, w *World, n *Node, app string) error {
 	if seen := w.watch.tainted(n.Name, since); len(seen) > 0 {
 		return wrong("node %s was tainted in mode Confirm while its machine was on", n.Name)
 	}
-	w.Timeline.Add("story", "held and announced; nothing was done")
+	w.Timeline.Add("scenario", "nodefence held the case and raised an alert, without tainting the node")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
@@ -196,12 +196,12 @@ func Hang(ctx context.Context, w *World, n *Node, app string) error {
 // Unreachable: the machine is off and its BMC does not answer. Nothing is done until a
 // person vouches for it.
 func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("A BMC that cannot be reached: "+n.Name+" ("+string(n.BMC.Kind())+")", "The machine may be off; nobody can say. Held and announced, nothing done, until a person has looked and says so.")
+	w.Timeline.Title("Unreachable BMC on "+n.Name+" ("+string(n.BMC.Kind())+")", "nodefence cannot read the power state, so it holds the case and alerts you.\nIt taints the node only after an operator has checked the machine and confirmed that it is off.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
 	n.BMC.Unreachable(true)
-	since := w.fail(n, "%s loses its power, and its BMC does not answer", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power, and its BMC stops responding", n.Machine.PowerLoss)
 	if err := w.staysHeld(ctx, n, since, "Unreachable"); err != nil {
 		return err
 	}
@@ -209,7 +209,7 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 	if err != nil {
 		return err
 	}
-	if err := jane.asks(ctx, "confirm-off", n.Name, "--reason", "the rack has no power: I looked at the strip"); err != nil {
+	if err := jane.asks(ctx, "confirm-off", n.Name, "--reason", "checked the PDU: the rack has no power"); err != nil {
 		return err
 	}
 	fc, err := w.WaitCase(ctx, n, since, "evacuated", evacuated)
@@ -228,14 +228,14 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 
 // WrongMachine: the address leads to another machine, which is off. Nothing is done.
 func WrongMachine(ctx context.Context, w *World, n *Node, app string) error {
-	w.Timeline.Title("The wrong machine behind the address of "+n.Name+" ("+string(n.BMC.Kind())+")", "Another machine answers, and it is off. Held and announced, nothing done.")
+	w.Timeline.Title("Wrong machine at the BMC address of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC that responds belongs to a different machine, which is off.\nnodefence detects the identity mismatch, holds the case and alerts you. It does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
 	if err := n.BMC.AnswersForAnother(true); err != nil {
 		return err
 	}
-	since := w.fail(n, "%s loses its power, and another machine answers at its address", n.Machine.PowerLoss)
+	since := w.fail(n, "%s loses power, and a different machine responds at its BMC address", n.Machine.PowerLoss)
 	return w.heldUntilMended(ctx, n, since, "WrongMachine", func() error { return n.BMC.AnswersForAnother(false) })
 }
 
@@ -251,7 +251,7 @@ func (w *World) heldUntilMended(ctx context.Context, n *Node, since time.Time, r
 	if err := n.Machine.PowerOn("the story"); err != nil {
 		return err
 	}
-	w.Timeline.Add("machine", "%s gets its power back, and its BMC is mended", n.Name)
+	w.Timeline.Add("machine", "power is restored to %s, and its BMC is fixed", n.Name)
 	if err := mend(); err != nil {
 		return err
 	}
@@ -279,6 +279,6 @@ func (w *World) staysHeld(ctx context.Context, n *Node, since time.Time, reason 
 	if err := w.measured(ctx, fmt.Sprintf(`nodefence_held_cases{reason=%q,severity="Warning"} 1`, reason)); err != nil {
 		return err
 	}
-	w.Timeline.Add("story", "held and announced; nothing was done for longer than a proof takes")
+	w.Timeline.Add("scenario", "nodefence held the case and raised an alert; a full proof window later, the node is still not tainted")
 	return nil
 }

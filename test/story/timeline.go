@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"io"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -104,7 +105,7 @@ func (t *Timeline) print(l Line) {
 	}
 	switch {
 	case l.title:
-		fmt.Fprintf(t.out, "\n━━ %s\n   %s\n", l.Who, l.What)
+		fmt.Fprintf(t.out, "\n━━ %s\n   %s\n", l.Who, strings.ReplaceAll(l.What, "\n", "\n   "))
 	case l.text:
 		fmt.Fprint(t.out, l.What)
 	case !l.zero:

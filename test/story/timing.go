@@ -69,6 +69,9 @@ func (t Timing) suspected() time.Duration { return max(t.SuspectAfter, t.Lease*3
 
 // String says the figures that matter to a reader of the timeline.
 func (t Timing) String() string {
-	return fmt.Sprintf("not Ready after %s of silence, suspect after %s, off proved by 3 readings over %s (a power cycle reads Off for %s), untaint after %s Ready",
+	return fmt.Sprintf(`  Kubernetes marks a node NotReady after %s without a heartbeat.
+  nodefence starts polling the node's machine after %s without a heartbeat.
+  The proof window is %s, with at least 3 Off readings. A simulated power cycle reads Off for %s.
+  nodefence removes the taint after the node has been Ready for %s.`,
 		t.GracePeriod, t.suspected(), t.Hold, t.CycleOff, t.StableFor)
 }

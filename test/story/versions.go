@@ -19,7 +19,7 @@ import (
 // one is distrusted. Each goes on, whoever leads, and also where the cluster has the earlier version's resources,
 // which drop what they do not know: helm upgrade leaves them as they are.
 func Versions(ctx context.Context, w *World, n, liar, kept *Node) error {
-	w.Timeline.Title("An upgrade, and its way back", "Two versions of nodefence take the lead from each other in each state of a case on "+n.Name+".")
+	w.Timeline.Title("Upgrade and rollback", "Leadership passes between two versions of nodefence in each state of a case for "+n.Name+".")
 	bmc, ok := liar.BMC.(*ipmiBMC)
 	if !ok || w.earlier == "" {
 		return wrong("the story needs an earlier version, and an in-process IPMI BMC on %s", liar.Name)
@@ -27,7 +27,7 @@ func Versions(ctx context.Context, w *World, n, liar, kept *Node) error {
 	if err := w.place(ctx, "kept", kept, corev1.Toleration{Key: corev1.TaintNodeOutOfService, Operator: corev1.TolerationOpExists}); err != nil {
 		return err
 	}
-	since := w.fail(kept, "%s loses its power, and its pod tolerates the taint", kept.Machine.PowerLoss)
+	since := w.fail(kept, "%s loses power, and its pod tolerates the taint", kept.Machine.PowerLoss)
 	if _, _, err := w.findOut(ctx, liar, bmc, "lied-to"); err != nil {
 		return err
 	}
@@ -72,7 +72,7 @@ func (w *World) takeResources(ctx context.Context, binary string) error {
 			return err
 		}
 	}
-	w.Timeline.Add("operator", "replaces the definitions of the resources by those of %s", filepath.Base(binary))
+	w.Timeline.Add("operator", "replaces the CRDs with those of %s", filepath.Base(binary))
 	return nil
 }
 
@@ -111,7 +111,7 @@ func (w *World) handOver(ctx context.Context, between func() error) error {
 			return resumed[name] && (now[name] != before[name] || before[name] == "")
 		})
 		if err == nil && len(waiting) == 0 {
-			w.Timeline.Add("story", "the other version leads, and has %d open cases", len(before))
+			w.Timeline.Add("scenario", "the other version is now the leader, with %d open cases", len(before))
 			return nil
 		}
 		if w.nodefence.Exited() {

@@ -86,7 +86,7 @@ func (s *watcher) node(before, after *corev1.Node) {
 	}
 	switch a, b := outOfService(before), outOfService(after); {
 	case !a && b:
-		t.Add("kubernetes", "node %s: tainted out-of-service", after.Name)
+		t.Add("kubernetes", "node %s: out-of-service taint applied", after.Name)
 		seen := taintSeen{node: after.Name, at: time.Now()}
 		if m := s.w.machine(after.Name); m != nil {
 			seen.off = m.History().OffAt(seen.at) || s.w.lies(after.Name)
@@ -95,7 +95,7 @@ func (s *watcher) node(before, after *corev1.Node) {
 		s.taints = append(s.taints, seen)
 		s.mu.Unlock()
 	case a && !b:
-		t.Add("kubernetes", "node %s: taint removed", after.Name)
+		t.Add("kubernetes", "node %s: out-of-service taint removed", after.Name)
 	}
 }
 
@@ -128,14 +128,14 @@ func (s *watcher) pod(before, after *corev1.Pod) {
 	t := s.w.Timeline
 	switch {
 	case after == nil:
-		t.Add("kubernetes", "pod %s is gone from %s", before.Name, before.Spec.NodeName)
+		t.Add("kubernetes", "pod %s was deleted from %s", before.Name, before.Spec.NodeName)
 		s.mu.Lock()
 		s.gone[before.Name] = time.Now()
 		s.mu.Unlock()
 	case before != nil && before.DeletionTimestamp == nil && after.DeletionTimestamp != nil:
 		t.Add("kubernetes", "pod %s on %s is being deleted", after.Name, after.Spec.NodeName)
 	case before != nil && before.Status.Phase != after.Status.Phase && after.Status.Phase == corev1.PodRunning:
-		t.Add("kubernetes", "pod %s runs on %s", after.Name, after.Spec.NodeName)
+		t.Add("kubernetes", "pod %s is running on %s", after.Name, after.Spec.NodeName)
 	}
 }
 
@@ -143,9 +143,9 @@ func (s *watcher) attachment(before, after *storagev1.VolumeAttachment) {
 	t := s.w.Timeline
 	switch {
 	case after == nil:
-		t.Add("kubernetes", "disk %s is detached from %s", disk(before), before.Spec.NodeName)
+		t.Add("kubernetes", "volume %s is detached from %s", disk(before), before.Spec.NodeName)
 	case after.Status.Attached && (before == nil || !before.Status.Attached):
-		t.Add("kubernetes", "disk %s is attached to %s", disk(after), after.Spec.NodeName)
+		t.Add("kubernetes", "volume %s is attached to %s", disk(after), after.Spec.NodeName)
 	}
 }
 

@@ -120,7 +120,7 @@ func New(ctx context.Context, o Options) (*World, error) {
 			return nil, err
 		}
 	}
-	fmt.Fprintln(o.Progress, "Starting etcd, kube-apiserver, kube-controller-manager, kube-scheduler and the disks ...")
+	fmt.Fprintln(o.Progress, "Starting etcd, kube-apiserver, kube-controller-manager, kube-scheduler and the simulated storage ...")
 	cluster, err := controlplane.Start(ctx, controlplane.Options{Binaries: binaries, NodeMonitorGracePeriod: o.Timing.GracePeriod, NodeMonitorPeriod: o.Timing.MonitorPeriod, Large: o.Large, FeatureGates: gates, NoStorage: o.Oldest})
 	if err != nil {
 		_ = os.RemoveAll(filepath.Dir(binary))
@@ -150,7 +150,7 @@ func (w *World) populate(ctx context.Context, o Options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(o.Progress, "Powering on %d machines ...\n", len(o.Nodes))
+	fmt.Fprintf(o.Progress, "Powering on %d simulated machines ...\n", len(o.Nodes))
 	for name, kind := range o.Nodes {
 		n, err := w.addNode(ctx, name, kind, o.Zones[name])
 		if err != nil {
@@ -264,7 +264,7 @@ func (k *kubelet) Thaw() {
 }
 
 // ErrStory is the cause when what was to be shown did not happen, or something wrong did.
-var ErrStory = errors.New("the story went another way")
+var ErrStory = errors.New("the scenario failed")
 
 func wrong(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrStory, fmt.Sprintf(format, args...))

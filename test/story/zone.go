@@ -40,7 +40,7 @@ type outage struct {
 // ZoneOutage: a zone loses its power, while its BMCs have a supply of their own. Each machine is
 // proved off and released beside the others.
 func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
-	w.Timeline.Title("Zone "+zone+" loses its power", "Its workloads run elsewhere, all at the same time; the other zones go on; people get one alert. Then the power comes back.")
+	w.Timeline.Title("Zone "+zone+" loses power", "The zone's workloads fail over concurrently, and the other zones are unaffected.\nYou get one alert for the whole outage. Then power is restored.")
 	o, err := w.loseZone(ctx, zone, app)
 	if err != nil {
 		return err
@@ -56,7 +56,7 @@ func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
 // DarkZone: the BMCs have lost their power, too, and nobody can say whether the machines are off. A
 // person who has looked releases all with one command.
 func DarkZone(ctx context.Context, w *World, zone, app string) error {
-	w.Timeline.Title("Zone "+zone+" loses its power, and so do its BMCs", "Nothing is done until somebody has looked, and vouches for all its machines at once.")
+	w.Timeline.Title("Zone "+zone+" loses power, including its BMCs", "nodefence cannot read the power states, so it holds the cases.\nAn operator checks the zone, then confirms with one command that all of its machines are off.")
 	o, err := w.loseZone(ctx, zone, app)
 	if err != nil {
 		return err
@@ -74,7 +74,7 @@ func DarkZone(ctx context.Context, w *World, zone, app string) error {
 	if err != nil {
 		return err
 	}
-	if err := jane.asks(ctx, "confirm-off", "-l", corev1.LabelTopologyZone+"="+zone, "--yes", "--reason", "the hall has no power: I stand in it"); err != nil {
+	if err := jane.asks(ctx, "confirm-off", "-l", corev1.LabelTopologyZone+"="+zone, "--yes", "--reason", "checked on site: the data hall has no power"); err != nil {
 		return err
 	}
 	if err := o.moves(ctx); err != nil {
@@ -103,7 +103,7 @@ func (w *World) loseZone(ctx context.Context, zone, app string) (*outage, error)
 	}
 	o.since = time.Now()
 	for _, n := range o.lost {
-		w.fail(n, "%s loses its power", n.Machine.PowerLoss)
+		w.fail(n, "%s loses power", n.Machine.PowerLoss)
 	}
 	return o, nil
 }
@@ -131,7 +131,7 @@ func (o *outage) ends(ctx context.Context) error {
 	}); err != nil {
 		return err
 	}
-	o.w.Timeline.Add("story", "the nodes of zone %s take pods again", o.zone)
+	o.w.Timeline.Add("scenario", "the nodes in zone %s accept pods again", o.zone)
 	if err := o.sparesOthers(); err != nil {
 		return err
 	}

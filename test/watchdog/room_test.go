@@ -34,7 +34,7 @@ type room struct {
 
 func newRoom(t testing.TB) *room {
 	if testing.Short() {
-		t.Skip("needs the control plane; -short leaves it out")
+		t.Skip("needs the control plane; skipped with -short")
 	}
 	w, err := story.New(t.Context(), story.Options{Timing: story.Defaults(), Out: t.Output(), Progress: t.Output()})
 	must(t, err)

@@ -20,9 +20,9 @@ func TestMachines(t *testing.T) {
 	r.ownedByNodes()
 	r.rackWithoutPower(r.machines[:2])
 	r.rackCutOff(r.machines[2:4])
-	r.unharmed("The Service kubernetes breaks on every node", r.serviceBroken)
+	r.unharmed("The kubernetes Service is unreachable from every node", r.serviceBroken)
 	r.onlyPeersReachable(r.machines[4])
-	r.unharmed("An agent is upgraded, and another is killed and started again", func() {
+	r.unharmed("One agent is upgraded, and another is killed and restarted", func() {
 		upgraded, killed := r.machines[2], r.machines[4]
 		upgraded.tell("terminate")
 		killed.tell("kill")
@@ -30,7 +30,7 @@ func TestMachines(t *testing.T) {
 		time.Sleep(25 * time.Second)
 		upgraded.tell("start")
 	})
-	r.unharmed("The API server is away for two minutes", func() {
+	r.unharmed("The API server is unavailable for 2 minutes", func() {
 		r.Cluster.StopAPIServer()
 		time.Sleep(2 * time.Minute)
 		must(t, r.Cluster.StartAPIServer(t.Context()))
@@ -72,7 +72,7 @@ func (m *machine) place(app string) {
 }
 
 func (r *room) tested() {
-	r.Timeline.Title("Each watchdog is tested", "One takes twice the time that it says, and one is ignored.")
+	r.Timeline.Title("Test each watchdog", "One watchdog takes twice its reported timeout to reset the machine, and another never resets it.")
 	r.well()
 	r.want(2, "never tested", "nodefence check --config lab.yaml")
 	var tests sync.WaitGroup
@@ -124,7 +124,7 @@ func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			ran := m.ran[boot].Sub(since)
-			r.Timeline.Add("story", "%s: its boot ran for %.1f s more, it was tainted after %.1f s, its workload ran elsewhere after %.1f s", m.name, ran.Seconds(), took[i].Seconds(), time.Since(since).Seconds())
+			r.Timeline.Add("scenario", "%s: the machine kept running for %.1f s, the node was tainted after %.1f s, and the workload failed over after %.1f s", m.name, ran.Seconds(), took[i].Seconds(), time.Since(since).Seconds())
 			if ran >= took[i]-time.Second {
 				r.t.Errorf("a process on %s has outlived the taint", m.name)
 			}
@@ -135,7 +135,7 @@ func (r *room) released(rack []*machine, fail func(*machine)) time.Duration {
 }
 
 func (r *room) rackWithoutPower(rack []*machine) {
-	r.Timeline.Title("A rack loses its power", "It has no BMCs, and nobody is asked.")
+	r.Timeline.Title("A rack loses power", "The machines have no BMCs. Their workloads fail over without manual confirmation.")
 	if took := r.released(rack, func(m *machine) { m.powerOff() }); took > 90*time.Second {
 		r.t.Errorf("released after %s; the goal is 90 s", took)
 	}
@@ -146,7 +146,7 @@ func (r *room) rackWithoutPower(rack []*machine) {
 }
 
 func (r *room) rackCutOff(rack []*machine) {
-	r.Timeline.Title("A rack is cut off", "Its machines see each other. They are reset first, and released then.")
+	r.Timeline.Title("A rack is cut off", "The rack's machines can reach only each other. Their watchdogs reset them before nodefence taints the nodes.")
 	r.released(rack, func(m *machine) { m.cut(true) })
 	for _, m := range rack {
 		m.cut(false)
@@ -170,14 +170,14 @@ func (r *room) serviceBroken() {
 
 // onlyPeersReachable succeeds only if the peers can read the kubelet's Lease: until then they excuse the machine.
 func (r *room) onlyPeersReachable(m *machine) {
-	r.Timeline.Title("One machine loses the API server, but not its peers", "They excuse it until its kubelet's Lease has expired.")
+	r.Timeline.Title("One machine loses the API server, but not its peers", "The peers keep the machine from being reset until its kubelet's Lease expires.")
 	r.released([]*machine{m}, func(m *machine) { m.cutFromAPIServer(true) })
 	m.cutFromAPIServer(false)
 }
 
 func (r *room) unharmed(title string, do func()) {
 	r.well()
-	r.Timeline.Title(title, "Nobody is reset.")
+	r.Timeline.Title(title, "No machine is reset.")
 	resets := func() (all []int) {
 		for _, m := range r.machines {
 			_, n := m.state()
