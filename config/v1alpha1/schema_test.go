@@ -83,7 +83,7 @@ func TestSchemaKeepsNothingForeign(t *testing.T) {
 // its own.
 func TestGeneratedFilesAreCurrent(t *testing.T) {
 	if testing.Short() {
-		t.Skip("-short: controller-gen has to be built")
+		t.Skip("builds controller-gen; skipped with -short")
 	}
 	out := t.TempDir()
 	for _, args := range [][]string{

@@ -71,7 +71,7 @@ func worked(t *testing.T) time.Duration {
 // takes, and a rule that looks at every pod for every pod would need hours.
 func TestScale(t *testing.T) {
 	if testing.Short() {
-		t.Skip("takes seconds; -short leaves it out")
+		t.Skip("takes several seconds; skipped with -short")
 	}
 	for _, filled := range []int{60, 100} {
 		t.Run(fmt.Sprintf("%d %% asked for", filled), func(t *testing.T) {

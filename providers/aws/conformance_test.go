@@ -155,8 +155,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.UUID:           "EC2's API does not tell the SMBIOS UUID of an instance",
-		providertest.NoIdentity:     "EC2 tells of instances by their IDs; one without is no answer",
+		providertest.UUID:           "EC2's API does not report the SMBIOS UUID of an instance",
+		providertest.NoIdentity:     "EC2 identifies instances by ID, so a response without an ID is invalid",
 		providertest.CountsSessions: "the API has no sessions",
 	}})
 }

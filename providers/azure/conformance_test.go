@@ -164,7 +164,7 @@ func TestConformance(t *testing.T) {
 			providertest.Run(t, providertest.Harness{
 				Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint { return start(t, spec, set) },
 				Lacks: map[providertest.Capability]string{
-					providertest.NoIdentity:     "Azure tells of machines by their resource IDs; one without is no answer",
+					providertest.NoIdentity:     "Azure identifies machines by resource ID, so a response without an ID is invalid",
 					providertest.CountsSessions: "the API has no sessions",
 				},
 			})

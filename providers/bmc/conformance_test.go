@@ -33,8 +33,8 @@ func harness(options string) providertest.Harness {
 			return end
 		},
 		Lacks: map[providertest.Capability]string{
-			providertest.UUID:            "of identities bmclib tells only the serial number",
-			providertest.TellsPermission: "bmclib does not tell what an account may do",
+			providertest.UUID:            "the only identity that bmclib reports is the serial number",
+			providertest.TellsPermission: "bmclib does not report an account's permissions",
 		},
 	}
 }

@@ -211,12 +211,12 @@ func startDevice(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 }
 
 func TestConformance(t *testing.T) {
-	const words, log = "an agent knows no states but on and off", "an agent logs in as it likes, and does not tell a refused password from a device that is not there"
+	const words, log = "a fence agent reports only on and off", "a fence agent manages its own logins, and does not distinguish a rejected password from an unreachable device"
 	providertest.Run(t, providertest.Harness{
 		Start: startDevice,
 		Lacks: map[providertest.Capability]string{
-			providertest.Identity: "an agent tells nothing by which a machine could be known", providertest.UUID: "the same",
-			providertest.NoIdentity: "the same", providertest.Suspended: words,
+			providertest.Identity: "a fence agent reports no machine identity", providertest.UUID: "a fence agent reports no UUID",
+			providertest.NoIdentity: "a fence agent never reports an identity", providertest.Suspended: words,
 			providertest.Accounts: log, providertest.Privileges: log, providertest.CountsLogIns: log, providertest.CountsSessions: log,
 			providertest.TellsPermission: log,
 		},

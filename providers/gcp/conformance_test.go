@@ -231,8 +231,8 @@ func identity(i gceapi.Instance) fencing.Identity {
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.UUID:           "the API does not tell the SMBIOS UUID of an instance",
-		providertest.NoIdentity:     "the API tells of instances by name and ID; one without is no answer",
+		providertest.UUID:           "the API does not report the SMBIOS UUID of an instance",
+		providertest.NoIdentity:     "the API identifies instances by name and ID, so a response without them is invalid",
 		providertest.CountsSessions: "the API has no sessions",
 	}})
 }

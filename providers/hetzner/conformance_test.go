@@ -149,10 +149,10 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 // powered off: TestDedicated has them.
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.UUID:            "Hetzner does not tell the SMBIOS UUID of a server",
-		providertest.NoIdentity:      "Hetzner tells of servers by their IDs; one without is no answer",
+		providertest.UUID:            "Hetzner does not report the SMBIOS UUID of a server",
+		providertest.NoIdentity:      "Hetzner identifies servers by ID, so a response without an ID is invalid",
 		providertest.CountsSessions:  "the API has no sessions",
-		providertest.TellsPermission: "Hetzner tells what a token permits only to who tries",
+		providertest.TellsPermission: "Hetzner reveals a token's permissions only when an action is attempted",
 		providertest.Suspended:       "Hetzner has no suspended servers",
 	}})
 }

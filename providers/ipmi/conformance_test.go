@@ -146,11 +146,11 @@ func TestConformanceSimulator(t *testing.T) {
 			return b.end
 		},
 		Lacks: map[providertest.Capability]string{
-			providertest.NoState:        "ipmi_sim always answers chassis status in full; the in-process controller plays this",
-			providertest.NoIdentity:     "ipmi_sim takes its GUID from the configuration at its start; the in-process controller plays this",
-			providertest.RefusesWhenOff: "ipmi_sim obeys power down in every state; the in-process controller plays this",
-			providertest.Privileges:     "ipmi_sim enforces the level of a session, and lets any account open one of any level; the in-process controller plays this",
-			providertest.CountsSessions: "ipmi_sim does not tell how many sessions are open",
+			providertest.NoState:        "ipmi_sim always returns the full chassis status; the in-process BMC covers this case",
+			providertest.NoIdentity:     "ipmi_sim reads its GUID from its configuration at startup; the in-process BMC covers this case",
+			providertest.RefusesWhenOff: "ipmi_sim accepts a power-off in every state; the in-process BMC covers this case",
+			providertest.Privileges:     "ipmi_sim enforces a session's privilege level, but lets any account request any level; the in-process BMC covers this case",
+			providertest.CountsSessions: "ipmi_sim does not report how many sessions are open",
 		},
 		// Its script takes 30 ms and it does one thing at a time.
 		Impatient: 600 * time.Millisecond, Slack: 300 * time.Millisecond,

@@ -106,9 +106,9 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.CountsSessions:  "each request logs in by itself",
-		providertest.PoweringOff:     "a guest that shuts down is ON",
+		providertest.CountsSessions:  "each request is authenticated separately",
+		providertest.PoweringOff:     "a guest that is shutting down is reported as ON",
 		providertest.NoIdentity:      "every virtual machine has a UUID",
-		providertest.TellsPermission: "Prism Central does not tell an account what it may do",
+		providertest.TellsPermission: "Prism Central does not report an account's permissions",
 	}})
 }

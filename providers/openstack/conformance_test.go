@@ -152,9 +152,9 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 // TestConformance: Nova always refuses to stop what is stopped and to start what runs.
 func TestConformance(t *testing.T) {
 	providertest.Run(t, providertest.Harness{Start: start, Lacks: map[providertest.Capability]string{
-		providertest.UUID:            "Nova does not tell the SMBIOS UUID; with some hypervisors it is the server's ID, with others not",
-		providertest.NoIdentity:      "Nova tells of servers by their IDs; one without is no answer",
-		providertest.CountsSessions:  "Keystone's tokens end by themselves",
-		providertest.TellsPermission: "Nova tells what a role permits only to who tries",
+		providertest.UUID:            "Nova does not report the SMBIOS UUID, which equals the server's ID only on some hypervisors",
+		providertest.NoIdentity:      "Nova identifies servers by ID, so a response without an ID is invalid",
+		providertest.CountsSessions:  "Keystone tokens expire automatically",
+		providertest.TellsPermission: "Nova reveals a role's permissions only when an action is attempted",
 	}})
 }

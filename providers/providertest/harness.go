@@ -154,7 +154,7 @@ func (h Harness) needs(t *testing.T, caps ...Capability) {
 	t.Helper()
 	for _, c := range caps {
 		if reason, lacks := h.Lacks[c]; lacks {
-			t.Skipf("does not apply, the endpoint lacks %q: %s", c, reason)
+			t.Skipf("not applicable: the test endpoint lacks the capability %q: %s", c, reason)
 		}
 	}
 }

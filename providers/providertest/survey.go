@@ -46,7 +46,7 @@ func testSurvey(t *testing.T, h Harness) {
 	s := start(t, h)
 	d, ok := s.end.Driver.(providers.Surveyor)
 	if !ok {
-		t.Skip("does not apply, the driver tells no more than a reading")
+		t.Skip("not applicable: the driver does not implement providers.Surveyor")
 	}
 	tells := h.Lacks[TellsPermission] == ""
 	want := func(who string, powerOff bool, permission fencing.Permission) {
@@ -85,7 +85,7 @@ func testSurveyFaults(t *testing.T, h Harness) {
 	s := start(t, h)
 	d, ok := s.end.Driver.(providers.Surveyor)
 	if !ok {
-		t.Skip("does not apply, the driver tells no more than a reading")
+		t.Skip("not applicable: the driver does not implement providers.Surveyor")
 	}
 	if h.Lacks[Accounts]+h.Lacks[CountsLogIns] == "" {
 		right := s.m.Credentials

@@ -49,7 +49,7 @@ func harness(options string, lacks map[providertest.Capability]string) providert
 
 func TestConformance(t *testing.T) {
 	providertest.Run(t, harness("", map[providertest.Capability]string{
-		providertest.CountsSessions: "they are kept on purpose; TestKeptSession counts them",
+		providertest.CountsSessions: "the driver deliberately keeps sessions open; TestKeptSession counts them",
 	}))
 }
 

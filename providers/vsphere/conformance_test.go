@@ -113,7 +113,7 @@ func start(t *testing.T, spec providertest.Spec, keep string) *providertest.Endp
 }
 
 func conformance(t *testing.T, keep string, lacks map[providertest.Capability]string) {
-	lacks[providertest.NoIdentity] = "vCenter finds machines by their UUIDs; one without is not found"
+	lacks[providertest.NoIdentity] = "vCenter looks up machines by UUID, so it cannot find a machine that has none"
 	providertest.Run(t, providertest.Harness{Lacks: lacks, Start: func(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		return start(t, spec, keep)
 	}})
@@ -122,7 +122,7 @@ func conformance(t *testing.T, keep string, lacks map[providertest.Capability]st
 func TestConformance(t *testing.T) { conformance(t, "0s", map[providertest.Capability]string{}) }
 
 func TestConformanceWithKeptSessions(t *testing.T) {
-	conformance(t, "1m", map[providertest.Capability]string{providertest.CountsSessions: "they are kept on purpose; TestSessions counts them"})
+	conformance(t, "1m", map[providertest.Capability]string{providertest.CountsSessions: "the driver deliberately keeps sessions open; TestSessions counts them"})
 }
 
 func timeout(t *testing.T, d time.Duration) (context.Context, context.CancelFunc) {
