@@ -115,8 +115,11 @@ func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 		return Verdict{Kind: Unverifiable, Reason: ReasonStateUnknown,
 			Message: fmt.Sprintf("%s at %s reports an unknown power state: %s", e.Driver, e.Address, e.Raw)}, true
 	}
-	return Verdict{Kind: Unverifiable, Reason: failureReason(e.Failure.Kind),
-		Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, e.Failure.Message)}, true
+	message := e.Failure.Message
+	if e.Driver != "" { // It is empty if the reading failed before the driver was called, such as for a missing Secret.
+		message = fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, message)
+	}
+	return Verdict{Kind: Unverifiable, Reason: failureReason(e.Failure.Kind), Message: message}, true
 }
 
 // doubtIdentity: without the right machine no state means anything (S3).

@@ -23,8 +23,8 @@ type pause struct {
 	unaware bool
 }
 
-// noticeBound is how long after resuming an unaware process may take to find out that it was deposed: one renewal period.
-const noticeBound = 4 * time.Second
+// An unaware process finds out that it was deposed when it next reads the leader's Lease, or when that expires by its clock.
+const noticeBound, leaseDuration = time.Second, 30 * time.Second
 
 // pauseSoon plans a pause at one of the process's next calls.
 func (p *process) pauseSoon(next pause) {
@@ -39,16 +39,36 @@ func (p *process) beginPause() {
 	if p.frozen != nil {
 		return
 	}
-	p.frozen, p.resumes, p.unaware = make(chan struct{}), time.Now().Add(p.pause.lasts), p.pause.unaware
-	p.w.api.delayWatches(p.name, p.resumes)
+	resumes := time.Now().Add(p.pause.lasts)
+	p.frozen, p.unaware = make(chan struct{}), p.pause.unaware
+	if p.unaware {
+		p.misledUntil = resumes.Add(leaseDuration)
+	}
+	p.w.api.delayWatches(p.name, resumes)
 	time.AfterFunc(p.pause.lasts, p.thaw)
 }
 
-// pausedUnaware reports whether the process is frozen without knowing it, or resumed less than margin ago.
-func (p *process) pausedUnaware(margin time.Duration) bool {
+// pausedUnaware reports whether the process is frozen without knowing it.
+func (p *process) pausedUnaware() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.unaware && (p.frozen != nil || margin > 0 && time.Since(p.resumes) < margin)
+	return p.unaware && p.frozen != nil
+}
+
+// misled reports whether the process cannot know yet that it was paused.
+func (p *process) misled() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return time.Now().Before(p.misledUntil)
+}
+
+// readElection records that the process has received the leader's Lease.
+func (p *process) readElection() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if soon := time.Now().Add(noticeBound); p.frozen == nil && soon.Before(p.misledUntil) {
+		p.misledUntil = soon
+	}
 }
 
 // writers records which leader last wrote each object.
@@ -85,7 +105,7 @@ func (w *world) checkWrite(p *process, c call, written object) {
 
 // checkReport checks an Event or a notification: a process that can know that it was deposed sends none (S8).
 func (w *world) checkReport(p *process, what string) {
-	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.pausedUnaware(noticeBound) {
+	if holder := w.holder(); holder != "" && holder != p.name && !p.isDead() && !p.misled() {
 		w.violate("S8: %s reports %s while %s leads", p.name, what, holder)
 	}
 }

@@ -81,10 +81,11 @@ type process struct {
 	last string
 	// frozen is closed when a process that stands still goes on.
 	frozen chan struct{}
-	// pause is the next one that is planned. resumes and unaware describe the last one that began.
+	// pause is the next one that is planned. unaware describes the last one that began.
 	pause   pause
-	resumes time.Time
 	unaware bool
+	// misledUntil is when the process must have noticed a pause of which it was unaware.
+	misledUntil time.Time
 	// skew is by how many seconds its clock is wrong.
 	skew atomic.Int64
 }
@@ -245,7 +246,7 @@ func (p *process) die() {
 
 // ask carries out one call to the API server, unless something keeps it from that.
 func (p *process) ask(ctx context.Context, c call, store func() (object, error)) (object, error) {
-	if c.election() && c.verb == "update" && p.pausedUnaware(0) {
+	if c.election() && c.verb == "update" && p.pausedUnaware() {
 		return c.object, nil
 	}
 	if err := p.goOn(ctx); err != nil {
@@ -289,6 +290,9 @@ func (p *process) ask(ctx context.Context, c call, store func() (object, error))
 	}
 	if err != nil {
 		return nil, err
+	}
+	if c.election() && c.verb == "get" {
+		p.readElection()
 	}
 	if err := p.goOn(context.WithoutCancel(ctx)); err != nil {
 		return nil, err
