@@ -48,13 +48,13 @@ var texts = map[Reason]wording{
 	ReasonUnreachable: {
 		sentence:     "The machine's provider is unreachable.",
 		why:          "A BMC without power looks the same as a broken network, so neither proves that the machine is off.",
-		first:        "Restore the network connection to the BMC or provider, or its power.",
+		first:        "Check that the BMC or provider has power and a network connection.",
 		unresponsive: confirmManually,
 	},
 	ReasonUntrusted: {
 		sentence:     "The provider's TLS certificate is not trusted.",
 		why:          "An endpoint that cannot be authenticated may belong to another machine.",
-		first:        "Set the provider's CA bundle, or pin its certificate fingerprint.",
+		first:        "Verify the certificate, then set the provider's CA bundle or pin the fingerprint.",
 		unresponsive: confirmManually,
 	},
 	ReasonRefused: {
@@ -84,7 +84,7 @@ var texts = map[Reason]wording{
 	ReasonAmbiguous: {
 		sentence:     "The address leads to several machines, and none is identified as the node's.",
 		why:          "nodefence does not guess which of them runs the node.",
-		first:        "Specify the machine's system in the configuration.",
+		first:        "Set the node's system, serial or uuid in the configuration.",
 		unresponsive: confirmManually,
 	},
 	ReasonMalformed: {
@@ -118,7 +118,7 @@ var texts = map[Reason]wording{
 		sentence:     "nodefence cannot verify that this machine belongs to the node.",
 		why:          "An identifier that is missing, shared or a vendor default does not identify a machine.",
 		first:        "Configure the machine's serial number or UUID.",
-		then:         "If you are certain of the group's addresses, you can set allowUnproved instead.",
+		then:         "If you are certain of the group's addresses, you can set identity.allowUnproved instead.",
 		unresponsive: confirmManually,
 	},
 	ReasonWitnessConflict: {
@@ -148,13 +148,13 @@ var texts = map[Reason]wording{
 		why:          "The machine may be hung, or only disconnected from the network. It may still be writing to its volumes.",
 		first:        "Repair the machine or power it off.",
 		then:         "nodefence continues automatically once it is off.",
-		unresponsive: "In mode Fence, nodefence powers it off for you. In mode Confirm, you can request a power-off: nodefence fence NODE --reason WHY",
+		unresponsive: "Unless the node is tainted, its kubelet is sending heartbeats or its mode is Observe, you can request a power-off: nodefence fence NODE --reason WHY",
 	},
 	ReasonOffNotProved: {
 		sentence:     "The machine is reported as off, but is not proved off yet.",
 		why:          "A machine also reads Off briefly during a power cycle, so nodefence needs several readings that span the proof window. The window is longer if the provider has failed since it last reported On. If several machines read Off together, or one server reports on many, the same management path must also report a healthy machine as on.",
-		first:        "If the case is held, check the management path to the machine.",
-		then:         "The message says what the proof still lacks. No action is needed while the proof is in progress.",
+		first:        "If the case is held, check the machine's BMC or provider.",
+		then:         "Otherwise, wait for the proof to finish. The message says what the proof still lacks.",
 		unresponsive: confirmManually,
 	},
 	ReasonEnded: {
@@ -166,7 +166,7 @@ var texts = map[Reason]wording{
 		sentence:     "It is not proved yet that the machine's watchdog has fired.",
 		why:          "The agent must send no heartbeat for the whole bound (the longest time the watchdog needs to fire), and enough of its peers must confirm that they did not keep it alive. If the agent is renewing its Lease, its machine is running.",
 		first:        "If the case is held, check the watchdog agents on this node and its peers.",
-		then:         "No action is needed while the proof is in progress.",
+		then:         "Otherwise, wait for the proof to finish.",
 		unresponsive: confirmManually,
 	},
 	ReasonNotCovered: {
@@ -184,8 +184,8 @@ var texts = map[Reason]wording{
 		sentence: "Possible split brain: a machine reported as off may have been running.",
 		why:      "Other evidence contradicts the provider's Off reading or the manual confirmation. nodefence removes its taint, if it had applied one.",
 		impact:   "Workloads that failed over may have run twice and corrupted their data. nodefence will not fence this node until you restore trust.",
-		first:    "Check the data of any workloads that failed over.",
-		then:     "Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, run: nodefence trust PROVIDER/NODE --reason WHY",
+		first:    "Make sure that no workload is running twice.",
+		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, restore trust (the provider's name is optional): nodefence trust PROVIDER/NODE --reason WHY",
 	},
 	ReasonSupplied: {
 		sentence:     "The machine's outlet is on, but its power state is unknown.",
@@ -202,15 +202,15 @@ var texts = map[Reason]wording{
 		sentence: "Possible split brain: a machine manually confirmed off was running.",
 		why:      "The kubelet sent heartbeats from the same boot, or the provider shows that the machine was never reset. nodefence removes the taint.",
 		impact:   "Workloads that failed over may have run twice and corrupted their data. nodefence will not fence this node until you restore trust.",
-		first:    "Check the machine and its workloads' data immediately.",
-		then:     "Only after that, run: nodefence trust NODE --reason WHY",
+		first:    "Make sure that no workload is running twice.",
+		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. Only after that, run: nodefence trust NODE --reason WHY",
 	},
 	ReasonWordDoubted: {
-		sentence: "Possible split brain: the machine is on, and no provider proved it off.",
-		why:      "The machine may have been running ever since the manual confirmation. Either its last reset was before the failure, or it has had enough time to boot. The taint stays until the node returns or the confirmation is refuted.",
+		sentence: "Possible split brain: a machine manually confirmed off is now on.",
+		why:      "No provider proved the machine off, so it may have been running ever since the manual confirmation. Either its last reset was before the failure, or it has had enough time to boot. The taint stays until the node returns or the confirmation is refuted.",
 		impact:   "The node is tainted, so its workloads may be running both there and on other nodes.",
-		first:    "Unless you know that the machine was off, power it off yourself now.",
-		then:     "nodefence does not power off the machine of a tainted node. Then check the workloads' data.",
+		first:    "Unless you know that it was off when confirmed, power the machine off now.",
+		then:     "You must do this yourself, because nodefence does not power off the machine of a tainted node. Then check the workloads' data.",
 	},
 	ReasonRetireWaits: {
 		sentence:     "The Node cannot be deleted yet.",
@@ -223,7 +223,7 @@ var texts = map[Reason]wording{
 		sentence:     "Two providers disagree about whether the machine is off.",
 		why:          "One of them is wrong or delayed. nodefence cannot tell which, so it relies on neither.",
 		first:        "If they keep disagreeing, check the machine and fix the provider that is wrong.",
-		unresponsive: confirmManually,
+		unresponsive: "To fail over now, check the machine's power state yourself. Only if it is off, override the provider that reports it as on: nodefence confirm-off NODE --force --reason WHY",
 	},
 	ReasonObserveOnly: {
 		sentence: "nodefence would act on this node now, but its group is in mode Observe.",
@@ -235,7 +235,7 @@ var texts = map[Reason]wording{
 		sentence:     "The machine's power-off is delayed, because the power-off budget is used up.",
 		why:          "nodefence limits concurrent power-offs, so that a mistake affects few machines. A machine that is already off does not wait for the budget.",
 		first:        "Wait for the other power-offs to finish, or raise budget.maxConcurrent.",
-		unresponsive: confirmManually,
+		unresponsive: "To fail over sooner, power the machine off yourself. nodefence taints the node once the machine is proved off.",
 	},
 	ReasonStorm: {
 		sentence:     "Many nodes are unresponsive, so nodefence is not powering off any machine.",
@@ -248,7 +248,7 @@ var texts = map[Reason]wording{
 		sentence: "The pause annotation on the Node has no effect.",
 		why:      "The time in the annotation nodefence.io/paused-until is in the past. It may be left over from an earlier pause.",
 		impact:   "The node is not paused, so nodefence can still fence it.",
-		first:    "Set nodefence.io/paused-until to a future time, or remove it.",
+		first:    "Set nodefence.io/paused-until to a future RFC 3339 time, or remove it.",
 		then:     "To remove it, run: kubectl annotate node NODE nodefence.io/paused-until-",
 	},
 	ReasonStormOver: {
@@ -278,19 +278,20 @@ var texts = map[Reason]wording{
 		why:      "Whoever applied the taint must remove it. nodefence does not.",
 		impact:   "While the taint stays, Kubernetes force-detaches volumes from the node, even if it is healthy.",
 		first:    "Find out who applied the taint.",
-		then:     "Only once the node is back, remove it: kubectl taint node NODE node.kubernetes.io/out-of-service-",
+		then:     "Only once the node is Ready again, remove it: kubectl taint node NODE node.kubernetes.io/out-of-service-",
 	},
 	ReasonTaintRemoved: {
 		sentence: "The taint that nodefence applied was removed before the node recovered.",
 		why:      "nodefence does not reapply a taint that someone else removed.",
 		impact:   "Workloads that are still on the node cannot fail over.",
 		first:    "Only if the machine is off and workloads are still stuck, apply the out-of-service taint yourself.",
+		then:     "You must also remove that taint yourself when the node is Ready again.",
 	},
 	ReasonLeaseMissing: {
 		sentence:     "The node has no Lease.",
 		why:          "Without the Lease, nodefence cannot tell whether the kubelet is running, so it does not act, even on a manual confirmation.",
 		first:        "Find out why the node's Lease is missing from the namespace kube-node-lease.",
-		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself.",
+		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself. You must also remove that taint yourself when the node is Ready again.",
 	},
 	ReasonSilentButReady: {
 		sentence: "The node has stopped sending heartbeats, but Kubernetes still shows it as Ready.",
@@ -299,10 +300,11 @@ var texts = map[Reason]wording{
 		then:     "Then check its --node-monitor-grace-period.",
 	},
 	ReasonPowerOffFailed: {
-		sentence: "nodefence could not power off the machine.",
-		why:      "All attempts have failed, or no provider that may power off the machine can reach it.",
-		first:    "Power the machine off at its console or outlet.",
-		then:     "nodefence continues automatically once it is off.",
+		sentence:     "nodefence could not power off the machine.",
+		why:          "All attempts have failed, or no provider that may power off the machine can reach it.",
+		first:        "Power the machine off at its console or outlet.",
+		then:         "nodefence continues automatically once a provider proves that it is off.",
+		unresponsive: "If no provider can prove it, and only if you have verified that it is off, run: nodefence confirm-off NODE --reason WHY",
 	},
 	ReasonPowerOnFailed: {
 		sentence: "nodefence could not power the machine back on.",
@@ -312,7 +314,7 @@ var texts = map[Reason]wording{
 		then:     "nodefence removes the taint once the node is back.",
 	},
 	ReasonOffByWhom: {
-		sentence: "nodefence will not power the machine on, because it may not have powered it off.",
+		sentence: "nodefence cannot tell who powered the machine off, so it will not power it on.",
 		why:      "nodefence starts only machines that it has definitely powered off itself, because someone may be working on the machine.",
 		impact:   "The node stays out of service.",
 		first:    "Make sure that nobody is working on the machine, then power it on yourself.",
@@ -337,20 +339,20 @@ var texts = map[Reason]wording{
 		why:      "nodefence retries every second, but the API server rejects the change or the final safety check blocks it each time.",
 		impact:   "The failover or recovery of this node is stalled.",
 		first:    "Check nodefence's log for the error.",
-		then:     "Then check its metric of refused actions, its RBAC permissions and your admission webhooks.",
+		then:     "Then check its RBAC permissions, your admission webhooks and the metric nodefence_last_look_refusals_total.",
 	},
 	ReasonClaimed: {
 		sentence: "Another controller is handling this node.",
 		why:      "Two fencing controllers on one machine undo each other's work, so nodefence leaves the node to the controller that claimed it.",
 		impact:   "nodefence will not fence the node, so failover depends on the other controller.",
 		first:    "Let the other controller finish, or remove its claim.",
-		then:     "To ignore its claims for this group, add it to leaveAlone.ignoreClaims.",
+		then:     "Only if that controller does not fence these nodes, add its name to the group's leaveAlone.ignoreClaims.",
 	},
 	ReasonCordoned: {
 		sentence: "The node is cordoned, so nodefence is not fencing it.",
 		why:      "The group sets leaveAlone.cordoned, which leaves a cordoned node to whoever cordoned it.",
 		first:    "Find out whether someone is working on the node.",
-		then:     "If not, set the group's leaveAlone.cordoned to false, or run: kubectl uncordon NODE",
+		then:     "Without the cordon, nodefence can taint the node and, in mode Fence, power off its machine. Only if nobody is working on it, set the group's leaveAlone.cordoned to false, or run: kubectl uncordon NODE",
 	},
 	ReasonCrashDump: {
 		sentence: "The machine reports that it is writing a crash dump.",
@@ -362,7 +364,7 @@ var texts = map[Reason]wording{
 		sentence: "No pod on the node is being deleted yet.",
 		why:      "The group's taint has the effect NoSchedule, which helps only pods that are being deleted. The case continues as soon as there is such a pod.",
 		first:    nothingToDo,
-		then:     "Kubernetes deletes the pods when their tolerations for the unresponsive node expire, after 5 minutes by default. To fail over sooner, delete the pods or set the group's taint.effect to NoExecute.",
+		then:     "Kubernetes deletes the pods when their tolerations for the unresponsive node expire, after 5 minutes by default. To fail over sooner, delete the pods without --force, or set the group's taint.effect to NoExecute.",
 	},
 	ReasonNothingToMove: {
 		sentence: "The node has no workloads that need to fail over.",
@@ -542,7 +544,7 @@ var texts = map[Reason]wording{
 		sentence: "The Node object was deleted.",
 		why:      "There is no Node left to taint, so the case is closed.",
 		impact:   "Kubernetes force-deletes the node's pods even if the machine is running, so they could run twice.",
-		first:    "If the machine is still on, power it off before its volumes are used elsewhere.",
+		first:    "If the machine is still on, power it off now, before its volumes are used elsewhere.",
 	},
 	ReasonClosedReplaced: {
 		sentence: "The Node was replaced by another with the same name.",
@@ -602,7 +604,7 @@ var texts = map[Reason]wording{
 		why:      "A PodDisruptionBudget blocks their eviction, or they do not terminate, have no owner or were created after the cordon.",
 		impact:   "These pods keep running on a node that has a problem.",
 		first:    "Move the pods yourself, or power the machine off.",
-		then:     "Do not force-delete them, because they may still be writing to their volumes.",
+		then:     "Deleting a pod moves it only if it has an owner that recreates it. Do not force-delete pods, because they may still be writing to their volumes.",
 	},
 	ReasonWell: {
 		sentence: "The node is no longer degraded.",

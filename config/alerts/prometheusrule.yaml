@@ -17,7 +17,7 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "Possible split brain: a machine reported as off was still running"
-        description: "Workloads of {{ $value }} node(s) may have run twice and damaged data. Stop duplicates (if unsure, power the machine off), then check the data. Run: kubectl get fencingcases"
+        description: "Workloads of {{ $value }} node(s) may have run twice. If they could still be running twice, power the machine off. Then check their data. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
     # Kubernetes force-detaches a volume 6 minutes after the last pod stops needing it (safety rule S16).
     - alert: NodefenceDetachNear
@@ -25,7 +25,7 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "Volume is about to be detached from a node that may still be running"
-        description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }}. Two machines could then write to it. Power the node's machine off now. Run: kubectl get fencingcases -o wide"
+        description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }}. Two machines could then write to it. Power the machine off now. To find it: kubectl get fencingcases -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
     # The second expression covers a counter whose first scraped value is already 1,
     # because increase() returns 0 for it.
@@ -37,14 +37,14 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "Volume was detached from a node that may still have been running"
-        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. To find it: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
     - alert: NodefenceCaseHeld
       expr: max by (reason) (nodefence_held_cases{severity="Critical", reason!="Contradiction"}) > 0
       labels: {severity: critical}
       annotations:
         summary: "Possible split brain on a tainted node: {{ $labels.reason }}"
-        description: "{{ $value }} machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        description: "{{ $value }} machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld
@@ -103,7 +103,7 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "nodefence has had no leader for 2 minutes"
-        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
     - alert: NodefenceStorm
       expr: max(nodefence_storm) == 1
@@ -125,14 +125,14 @@ spec:
       labels: {severity: warning}
       annotations:
         summary: "nodefence rejected an invalid configuration change"
-        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix the file. For the error, run: kubectl events -n default --for namespace/nodefence"
+        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix its ConfigMap. For the error, run: kubectl events -n default --for namespace/nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceconfigurationrefused
     - alert: NodefenceTurnsFailing
       expr: sum(increase(nodefence_turn_errors_total[10m])) > 20
       labels: {severity: warning}
       annotations:
         summary: "nodefence's requests to the API server are failing"
-        description: "{{ $value | humanize }} errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        description: "{{ $value | humanize }} errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing
   - name: nodefence.machines
     rules:

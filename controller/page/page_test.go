@@ -53,7 +53,7 @@ func TestBrokenCase(t *testing.T) {
 	if status != http.StatusOK {
 		t.Errorf("status %d", status)
 	}
-	contains(t, body, "<title>2 nodes need attention", "Restore the network connection", "More nodes need attention", "node-2-0123456789")
+	contains(t, body, "<title>2 nodes need attention", "Check that the BMC or provider has power", "More nodes need attention", "node-2-0123456789")
 }
 
 // TestOutages: a channel that fails is on the first page, with what to do, and nothing that a service says becomes markup.

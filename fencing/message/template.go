@@ -128,9 +128,13 @@ func Samples() []Notice {
 	over := notice(Closed, entry(fencing.ReasonClosedRecovered, fencing.Info, "the node is back"))
 	over.Over = true
 	over.Case.State = fencing.Closed
+	fenced := notice(Step, entry(fencing.ReasonTaintApplied, fencing.Info, "the out-of-service taint is applied"))
+	fenced.Case.State = fencing.Tainted
+	fenced.Case.Hold = fencing.Hold{}
+	fenced.Case.Verdict = fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonProvedOff, Message: "ipmi at 192.0.2.3 reads Off", Since: at}
 	return []Notice{
 		notice(Held, entry(fencing.ReasonPoweredOn, fencing.Warning, kase.Hold.Message)),
-		notice(Step, entry(fencing.ReasonTaintApplied, fencing.Info, "the out-of-service taint is applied")),
+		fenced,
 		notice(Detail, entry(fencing.ReasonOpened, fencing.Info, "the node is unresponsive")),
 		over,
 		OfStorm(entry(fencing.ReasonStorm, fencing.Warning, "7 of 9 nodes are unresponsive")),

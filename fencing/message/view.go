@@ -82,7 +82,7 @@ func (n Notice) View(cluster string) View {
 		sentence = "This is a test of nodefence's notifications."
 		v.Command = "nodefence check --config FILE"
 	case Channel:
-		v.Command = "nodefence notify test " + n.Channel
+		v.Command = "nodefence notify test " + n.Channel + " --config FILE"
 		v.Remedy = cmp.Or(n.Remedy, "Check the channel's address and Secret, and whether the service is up.")
 		sentence = "Notifications to channel \"" + n.Channel + "\" are failing."
 		if n.Over {
@@ -103,7 +103,7 @@ func (n Notice) View(cluster string) View {
 		v.Command = "kubectl describe fencingmachine " + n.Node
 		v.Remedy = n.Entry.Reason.Mend(n.Node)
 		if r := n.Entry.Reason; r != fencing.ReasonTrustEnds && r != fencing.ReasonSetting { // These warn of a future problem.
-			sentence = "nodefence could not fence this node if it failed now. " + text.Sentence
+			sentence = "If this node failed now, nodefence could not fence it. " + text.Sentence
 		}
 		if n.Over {
 			sentence = "The machine can be fenced again."

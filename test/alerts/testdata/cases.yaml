@@ -16,7 +16,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "Possible split brain: a machine reported as off was still running"
-        description: "Workloads of 1 node(s) may have run twice and damaged data. Stop duplicates (if unsure, power the machine off), then check the data. Run: kubectl get fencingcases"
+        description: "Workloads of 1 node(s) may have run twice. If they could still be running twice, power the machine off. Then check their data. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
   - {eval_time: 7m, alertname: NodefenceContradiction, exp_alerts: []}
 
@@ -32,7 +32,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "Volume is about to be detached from a node that may still be running"
-        description: "Kubernetes force-detaches it in 4m 0s. Two machines could then write to it. Power the node's machine off now. Run: kubectl get fencingcases -o wide"
+        description: "Kubernetes force-detaches it in 4m 0s. Two machines could then write to it. Power the machine off now. To find it: kubectl get fencingcases -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
   - {eval_time: 8m, alertname: NodefenceDetachNear, exp_alerts: []}
 
@@ -49,7 +49,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "Volume was detached from a node that may still have been running"
-        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. To find it: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - eval_time: 60m
     alertname: NodefenceDetachedUnproved
@@ -57,7 +57,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "Volume was detached from a node that may still have been running"
-        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. To find it: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - {eval_time: 70m, alertname: NodefenceDetachedUnproved, exp_alerts: []}
 
@@ -73,7 +73,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "Volume was detached from a node that may still have been running"
-        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. Run: kubectl get fencingcases"
+        description: "Kubernetes force-detached it, so two machines may have written to it. Make sure that the node's machine is off, then check the data. To find it: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - {eval_time: 135m, alertname: NodefenceDetachedUnproved, exp_alerts: []}
 
@@ -94,7 +94,7 @@ tests:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
         summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
   - eval_time: 2m
     alertname: NodefenceCaseHeld
@@ -102,7 +102,7 @@ tests:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
         summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:
@@ -115,7 +115,7 @@ tests:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
         summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) manually confirmed off are on. Workloads may be running twice. Unless you know they were off, power them off now. Run: kubectl get fencingcases"
+        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:

@@ -35,7 +35,7 @@ tests:
     - exp_labels: {severity: critical}
       exp_annotations:
         summary: "nodefence has had no leader for 2 minutes"
-        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        description: "Failed nodes are not fenced, so their workloads stay stuck. Check its access to the API server: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenoleader
 
 - name: a switch fails
@@ -85,7 +85,7 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: "nodefence rejected an invalid configuration change"
-        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix the file. For the error, run: kubectl events -n default --for namespace/nodefence"
+        description: "The old configuration is still in use, but a restarted pod will fail to start. Fix its ConfigMap. For the error, run: kubectl events -n default --for namespace/nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceconfigurationrefused
   - {eval_time: 3m, alertname: NodefenceConfigurationRefused, exp_alerts: []}
 
@@ -101,5 +101,5 @@ tests:
     - exp_labels: {severity: warning}
       exp_annotations:
         summary: "nodefence's requests to the API server are failing"
-        description: "60 errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs -l app.kubernetes.io/name=nodefence"
+        description: "60 errors in 10 minutes. Fencing may be stalled. Check the API server, then run: kubectl -n nodefence logs --tail=100 -l app.kubernetes.io/name=nodefence"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceturnsfailing
