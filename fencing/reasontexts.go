@@ -285,13 +285,13 @@ var texts = map[Reason]wording{
 		why:      "nodefence does not reapply a taint that someone else removed.",
 		impact:   "Workloads that are still on the node cannot fail over.",
 		first:    "Only if the machine is off and workloads are still stuck, apply the out-of-service taint yourself.",
-		then:     "You must also remove that taint yourself when the node is Ready again.",
+		then:     "You must also remove that taint yourself when the node is Ready again. To apply it: kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 	},
 	ReasonLeaseMissing: {
 		sentence:     "The node has no Lease.",
 		why:          "Without the Lease, nodefence cannot tell whether the kubelet is running, so it does not act, even on a manual confirmation.",
 		first:        "Find out why the node's Lease is missing from the namespace kube-node-lease.",
-		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself. You must also remove that taint yourself when the node is Ready again.",
+		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself. You must also remove that taint yourself when the node is Ready again. To apply it: kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 	},
 	ReasonSilentButReady: {
 		sentence: "The node has stopped sending heartbeats, but Kubernetes still shows it as Ready.",

@@ -25,7 +25,7 @@ spec:
       labels: {severity: critical}
       annotations:
         summary: "Volume is about to be detached from a node that may still be running"
-        description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }}. Two machines could then write to it. Power the machine off now. To find it: kubectl get fencingcases -o wide"
+        description: "Kubernetes force-detaches it in {{ $value | humanizeDuration }} (overdue if negative). Two machines could write to it. Power the machine off. See: kubectl get fencingcases -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
     # The second expression covers a counter whose first scraped value is already 1,
     # because increase() returns 0 for it.

@@ -220,7 +220,7 @@ func (s Status) channels(now time.Time) Page {
 	}
 	p := Part{Title: "Failing notification channels", Head: []string{"channel", "age", "error", "next step"}}
 	for _, o := range s.Channels {
-		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{o.Channel, age(now, o.Since), o.Answer, o.Remedy + " Then run: nodefence notify test " + o.Channel}})
+		p.Rows = append(p.Rows, Row{Tone: Alarming, Cells: []string{o.Channel, age(now, o.Since), o.Answer, o.Remedy + " Then run: nodefence notify test " + o.Channel + " --config FILE"}})
 	}
 	return Page{p}
 }

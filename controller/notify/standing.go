@@ -92,7 +92,7 @@ func (w *worker) failed(err error) {
 	w.standing.mu.Unlock()
 	w.s.Log.Warn("failed to send a notification; will retry", zap.String("channel", w.ch.Name), zap.Error(err))
 	if say {
-		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are failing: %v; to test the channel, run: nodefence notify test %s", w.ch.Name, err, w.ch.Name))
+		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are failing: %v; to test the channel, run: nodefence notify test %s --config FILE", w.ch.Name, err, w.ch.Name))
 	}
 	if tell {
 		n := message.OfChannel(w.ch.Name, o.Answer, o.Tried)

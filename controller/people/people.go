@@ -118,7 +118,7 @@ func (p *Teller) Machine(n *corev1.Node, result fencing.Readiness) {
 		return
 	}
 	event := "NotFenceable"
-	message := "nodefence could not fence this node if it failed now: "
+	message := "if this node failed now, nodefence would be unable to fence it: "
 	if result.Warning {
 		event = "FenceableNotForLong"
 		message = "the machine's readings work now, but fencing it may fail later: "
