@@ -316,11 +316,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	c.memory.Cases.Reset(pages)
 	for _, kase := range c.memory.Cases.Open() {
 		c.log.Info("case resumed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("state", kase.State))
-		if kase.Held() && !kase.Hold.ToldForAll() {
-			// The last leader may have ended between storing the hold and telling
-			// people of it (S14). Twice is better than never.
-			c.people.Alert(kase, kase.Hold.Alert(c.clock.Now()))
-		}
+		c.repeatAlert(kase)
 	}
 	return nil
 }

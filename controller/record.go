@@ -184,13 +184,24 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 				c.pendingTaints.Store(node, true)
 			}
 		}
+		before, _ := c.memory.Cases.Get(node)
 		c.memory.Cases.Put(kase, fc)
 		if !kase.Open() {
 			c.asides.Close(node, fc)
 		}
 		if doubted {
 			c.tellLate(dec, fc)
+		} else if kase.Hold.Reason != before.Hold.Reason {
+			c.repeatAlert(kase)
 		}
+	}
+}
+
+// repeatAlert raises the alert of a hold that another leader stored. That leader may have stopped, or been deposed, before
+// it could raise the alert itself (S14).
+func (c *Controller) repeatAlert(kase fencing.Case) {
+	if kase.Held() && !kase.Hold.ToldForAll() {
+		c.people.Alert(kase, kase.Hold.Alert(c.clock.Now()))
 	}
 }
 

@@ -44,6 +44,8 @@ func TestAlive(t *testing.T) {
 		{"a stalled watch delivers four old ones", fencing.ReadyTrue, "boot-1", []renewal{{59, 59}, {69, 120}, {79, 120}, {89, 120}, {99, 120}}, false},
 		{"a watch that lags steadily", fencing.ReadyTrue, "boot-1", []renewal{{69, 69}, {79, 104}, {89, 114}, {99, 124}}, false},
 		{"the watch replays what a direct read has seen", fencing.ReadyTrue, "boot-1", []renewal{{85, 85}, {101, -102}, {95, 103}, {101, 103}}, false},
+		{"six renewals without a status, one of them replayed", fencing.ReadyUnknown, "boot-1",
+			[]renewal{{95, 95}, {125, -126}, {105, 127}, {115, 127}, {125, 127}, {135, 135}, {145, 145}, {155, 155}}, false},
 		{"the watch overtakes a direct read", fencing.ReadyTrue, "boot-1", []renewal{{95, 95}, {105, 105}, {95, -105}, {105, -106}}, false},
 		{"a stalled watch delivers ten old ones", fencing.ReadyTrue, "boot-1", burst, false},
 		{"the kubelet's clock is set back a little", fencing.ReadyTrue, "boot-1", []renewal{{85, 85}, {-5, 95}, {5, 105}, {15, 115}}, true},

@@ -166,7 +166,7 @@ func (c *chaos) second() {
 			h.unseen = time.Now()
 		}
 		if !bmcWell(h) {
-			h.troubled = time.Now()
+			h.troubled = latest(h.troubled, time.Now())
 		}
 		switch {
 		case h.m.state() != fencing.Off:

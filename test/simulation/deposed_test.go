@@ -266,8 +266,13 @@ func TestLateCaseIsContinued(t *testing.T) {
 			_, err := w.api.create(v1alpha1.FencingCases, stored.DeepCopy())
 			return err
 		})
+		alerts := func() int { return len(w.eventsOf("Node", "node-1", "Unreachable")) }
+		before := alerts()
 		w.start()
 		w.run(3 * time.Minute)
+		if alerts() <= before {
+			t.Errorf("the new leader has not raised the alert of the hold: %s", w.describe())
+		}
 		if got := w.newestCase("node-1").Status.OpenedAt; !got.Equal(opened) {
 			t.Errorf("the case was opened at %s, and now says %s", opened, got)
 		}

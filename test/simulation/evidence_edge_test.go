@@ -6,6 +6,8 @@ import (
 	"testing"
 	"time"
 
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -180,6 +182,54 @@ func TestRateLimitDoesNotLengthenTheProof(t *testing.T) {
 		}
 		if tainted := w.until(2*time.Minute, func() bool { return w.tainted("node-1") }); tainted != throttled {
 			w.t.Errorf("tainted: %t; %s", tainted, w.describe())
+		}
+	})
+}
+
+// A case keeps its readings when the provider is renamed.
+func TestCaseFollowsARenamedProvider(t *testing.T) {
+	inWorld(t, func(w *world) {
+		p := w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		w.run(time.Minute)
+		renamed := time.Now()
+		p.reload(strings.ReplaceAll(w.config, "bmcs", "idrac"))
+		w.mute("node-1")
+		w.run(20 * time.Second)
+		witnesses := w.newestCase("node-1").Status.Witnesses
+		if len(witnesses) != 1 || witnesses[0].Provider != "idrac" || !witnesses[0].Readings[0].AskedAt.Time.Before(renamed) {
+			t.Errorf("the readings from before %s are lost: %+v", renamed, witnesses)
+		}
+	})
+}
+
+// Without FencingMachines, only the open case has the contradiction. The next leader keeps it after the case has closed.
+func TestContradictionOutlastsItsCase(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config, w.deceived = surveyed(baseConfig), func(string) bool { return true }
+		w.intercept(func(c call) error {
+			if c.resource == v1alpha1.FencingMachines.Resource {
+				return apierrors.NewNotFound(v1alpha1.FencingMachines.GroupResource(), "")
+			}
+			return nil
+		})
+		p := w.start()
+		w.run(time.Minute)
+		w.lie(0, "node-1")
+		w.run(4 * time.Minute)
+		w.hang("node-1")
+		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == string(fencing.ReasonOffWhileReady) })
+		p.kill()
+		w.config = baseConfig
+		w.start()
+		w.run(time.Minute)
+		w.kubelets["node-1"].running = true
+		w.await(time.Minute, "closed", func() bool { return w.state("node-1") == "Closed" })
+		w.hang("node-1")
+		w.run(5 * time.Minute)
+		if w.taints > 0 {
+			t.Errorf("a running machine was tainted: %s", w.describe())
 		}
 	})
 }

@@ -161,6 +161,9 @@ var controllerDeeds = []deed{
 	toOne("a controller loses the BMCs", 2, func(c *chaos, p *process) {
 		until := c.inTime(5*time.Second, 90*time.Second)
 		c.setNet(func(n *network) { n.blind[p.name] = until })
+		for _, h := range c.hosts {
+			h.troubled = latest(h.troubled, until) // The controller cannot tell this from a restart of every BMC (S1).
+		}
 	}),
 	toOne("a controller learns of changes late", 3, func(c *chaos, p *process) { c.api.delayWatches(p.name, c.inTime(2*time.Second, 30*time.Second)) }),
 	toOne("a controller's watches break", 2, func(c *chaos, p *process) { c.api.breakWatches(p.name, false) }),

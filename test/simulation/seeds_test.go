@@ -169,7 +169,7 @@ func (c *chaos) step() {
 // is clean.
 func (c *chaos) atRest() bool {
 	for _, v := range c.truth.cases {
-		if v.state != "Distrusted" {
+		if !c.awaitsTrust(v) {
 			return false
 		}
 	}
@@ -181,6 +181,16 @@ func (c *chaos) atRest() bool {
 	return true
 }
 
+// awaitsTrust reports whether a case is distrusted, or is an empty one that is closed only after its node's distrusted case.
+func (c *chaos) awaitsTrust(v *caseView) bool {
+	for _, other := range c.truth.cases {
+		if other.state == "Distrusted" && (other == v || other.node == v.node && v.state == "") {
+			return true
+		}
+	}
+	return false
+}
+
 // checkRest: in peace no taint of ours stays, nobody else's was touched, and each
 // case comes to its end, unless a BMC's lie was found out (S10, S11).
 func (c *chaos) checkRest() {
@@ -190,7 +200,7 @@ func (c *chaos) checkRest() {
 		}
 	}
 	for _, v := range c.truth.cases {
-		if v.state != "Distrusted" {
+		if !c.awaitsTrust(v) {
 			c.violateFor(v.node, "S9: case %s is %s still\n%s", v.name, v.state, c.describeNode(v.node))
 		}
 	}
