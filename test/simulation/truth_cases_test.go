@@ -28,7 +28,8 @@ func (c *chaos) lookAtCase(v *caseView) {
 	v.told = true
 	// Of a storm people are told once, and not of each case.
 	inOutage := slices.ContainsFunc(c.toldOfStorm(fencing.ReasonStorm), func(e event) bool {
-		return !e.at.Before(v.heldSince) && strings.Contains(e.message, " "+v.node+" ")
+		// A hold that ends and returns within the alert interval is one alert.
+		return v.heldSince.Sub(e.at) < fencing.DefaultPolicy().AlertEvery && strings.Contains(e.message, " "+v.node+" ")
 	})
 	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.hold))+len(c.toldOfStorm(fencing.Reason(v.hold))) == 0 {
 		c.violateFor(v.node, "S14: case %s has been held for %s since %s, and no Event says so", v.name, v.hold, v.heldSince.Format("15:04:05"))
