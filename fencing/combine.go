@@ -102,10 +102,10 @@ func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
 
 // choose returns the verdict that decides: the strongest for CombineAny, the first conclusive one for CombineLevels, and the
 // weakest for CombineAll. If none stands out, it returns the first, with the messages of all.
-func (how Combine) choose(vs []sourceVerdict) Verdict {
+func (c Combine) choose(vs []sourceVerdict) Verdict {
 	type test = func(sourceVerdict) bool
 	order := []test{sourceVerdict.alive, sourceVerdict.supplied, func(v sourceVerdict) bool { return !v.saysOff() }, func(v sourceVerdict) bool { return !proved(v) }}
-	switch how {
+	switch c {
 	case CombineAny:
 		order = []test{proved, sourceVerdict.alive, sourceVerdict.saysOff, sourceVerdict.supplied}
 	case CombineLevels:

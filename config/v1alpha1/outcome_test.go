@@ -26,7 +26,7 @@ func TestClosedCaseShowsOutcome(t *testing.T) {
 	} {
 		fc := &v1alpha1.FencingCase{Status: v1alpha1.FencingCaseStatus{
 			State: tt.state, Taint: tt.taint, Verdict: &v1alpha1.Verdict{Kind: "Rebooting", Reason: "Restarted"},
-			Timeline:   []v1alpha1.TimelineEntry{{Reason: "CaseOpened"}, {Reason: "NodeRecovered"}},
+			Timeline: []v1alpha1.TimelineEntry{{Reason: "CaseOpened"}, {Reason: "NodeRecovered"}},
 		}}
 		fc.Status.SetOutcome()
 		if got := cell(t, fc, "Verdict") + " " + cell(t, fc, "Reason"); got != tt.want {
