@@ -151,8 +151,8 @@ spec:
                 type: string
               conditions:
                 description: |-
-                  Proved is true if the verdict is Off. Held is true if the case is blocked. Tainted is true while the node has this
-                  case's taint. Evacuated is true once all pods and volumes that had to leave the node are gone.
+                  Proved: true if the verdict is Off. Held: true if the case is blocked. Tainted: true while the node has this
+                  case's taint. Evacuated: true once all pods and volumes that had to leave the node are gone.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.

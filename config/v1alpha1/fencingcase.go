@@ -176,8 +176,8 @@ type FencingCaseStatus struct {
 	// +optional
 	// +listType=atomic
 	Watchdogs []string `json:"watchdogs,omitempty"`
-	// Proved is true if the verdict is Off. Held is true if the case is blocked. Tainted is true while the node has this
-	// case's taint. Evacuated is true once all pods and volumes that had to leave the node are gone.
+	// Proved: true if the verdict is Off. Held: true if the case is blocked. Tainted: true while the node has this
+	// case's taint. Evacuated: true once all pods and volumes that had to leave the node are gone.
 	// +optional
 	// +listType=map
 	// +listMapKey=type

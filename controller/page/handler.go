@@ -230,5 +230,5 @@ func (p *pages) fencingCase(r *http.Request, l *look) (title string, page any, e
 			return "", nil, err
 		}
 	}
-	return "Case for " + fc.Spec.NodeName, l.view(fc), nil
+	return "Case of " + fc.Spec.NodeName, l.view(fc), nil
 }

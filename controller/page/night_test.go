@@ -144,7 +144,7 @@ func TestCasePicture(t *testing.T) {
 	c.Status.Witnesses[0].Provider = `<script>"`
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
 	_, body := s.get(t, "/fleet/cases/"+c.Name)
-	inOrder(t, body, "<h1>Case for node-1</h1>", "<figure", `<svg `, `role="img"`, "no response", "</figure>", "What to do", "Timeline (newest first)")
+	inOrder(t, body, "<h1>Case of node-1</h1>", "<figure", `<svg `, `role="img"`, "no response", "</figure>", "What to do", "Timeline (newest first)")
 	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script") || !strings.Contains(body, "&lt;script&gt;&#34; reports") {
 		t.Errorf("the picture is not as it should be:\n%s", body)
 	}

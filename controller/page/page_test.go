@@ -115,7 +115,7 @@ func TestCase(t *testing.T) {
 	if status != http.StatusOK || strings.Contains(body, "<script") {
 		t.Errorf("status %d, and what a BMC says is taken for a part of the page: %s", status, body)
 	}
-	contains(t, body, "Case for node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)
+	contains(t, body, "Case of node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)
 	for _, path := range []string{"/fleet/cases/none", "/fleet/cases/..%2f..%2fsecrets", "/fleet/none"} {
 		if status, _ := s.get(t, path); status != http.StatusNotFound {
 			t.Errorf("%s: status %d", path, status)

@@ -99,7 +99,10 @@ var clusterDeeds = []deed{
 	{"the mode is Observe", 1, nil, func(c *chaos, _ *host) { c.setMode("Observe") }},
 	{"the mode is Confirm", 2, nil, func(c *chaos, _ *host) { c.setMode("Confirm") }},
 	{"the mode is Fence", 4, nil, func(c *chaos, _ *host) { c.setMode("Fence") }},
-	{"the provider is renamed", 2, nil, func(c *chaos, _ *host) { c.swapName("bmcs", "idrac") }},
+	{"the provider is renamed", 2, nil, func(c *chaos, _ *host) {
+		c.swapName("bmcs", "idrac")
+		c.truth.upset = time.Now() // Running proofs start again.
+	}},
 	{"the nodes move to another group", 1, nil, func(c *chaos, _ *host) { c.swapName("name: workers", "name: storage") }},
 	{"the API server fails now and then", 4, nil, func(c *chaos, _ *host) {
 		until := c.inTime(3*time.Second, 40*time.Second)

@@ -160,7 +160,8 @@ func (w *world) watchStorm(percent int) {
 	for _, name := range w.nodes {
 		if n := w.node(name); n != nil {
 			total++
-			if ready(n) == corev1.ConditionUnknown && w.runs(name) {
+			drained := n.Spec.Unschedulable && w.leftOn(name) == 0
+			if ready(n) == corev1.ConditionUnknown && w.runs(name) && !drained {
 				silent++
 			}
 		}
