@@ -16,7 +16,7 @@ import (
 
 const (
 	securityPage = "../docs/security.md"
-	rightsBegin  = "<!-- made from config/rbac; write it anew with: go test ./config -run Rights -update -->\n"
+	rightsBegin  = "<!-- Generated from config/rbac. Regenerate with: go test ./config -run Rights -update -->\n"
 )
 
 // role is a ClusterRole or a Role as it is written, with its comments.

@@ -140,7 +140,7 @@ type Counts struct {
 // Silent is how many nodes are not heard of for no reason that is known.
 func (c Counts) Silent() int { return c.NotReady + c.Late - c.Explained }
 
-// unhealthy returns how many nodes count against MaxUnhealthy. Our own power-off does not explain why a node fell silent,
+// unhealthy returns how many nodes count against MaxUnhealthy. Our own power-off does not explain why a node failed,
 // so it must not take the node out of the count: a slow trickle of kubelet failures would power off the whole cluster.
 func (c Counts) unhealthy() int { return c.Silent() + c.PoweredOff }
 

@@ -128,7 +128,7 @@ func (d *decider) advance() {
 		d.close(ReasonClosedRestarted, fmt.Sprintf("the node reported from another boot (%q, before %q), and is not Ready", d.o.Node.BootID, d.c.BootID))
 		return
 	}
-	// An early case has no silent node yet, so a false Off only closes it.
+	// An early case's node is not unresponsive yet, so a false Off only closes it.
 	if why := cmp.Or(d.refutation(), falseOff); why != "" && !d.c.Early && d.c.State != Distrusted {
 		d.distrust(why)
 	}

@@ -31,9 +31,8 @@ func (c Case) withConfirmation(_ Policy, o Observation, v Verdict) Verdict {
 	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; without this confirmation: %s", r.words(), v.Message)}
 }
 
-// forced tells whether a person answers for the machine by force: the budget, the
-// quorum, other fencers and a cordon stand back, the API server's own knowledge of
-// the node does not (S4). Once the taint is on, there is nothing left to force.
+// forced reports whether an operator has used --force. That overrides the budget, the quorum, other fencers and a cordon,
+// but not the final safety check (S4). It has no effect once the taint is applied.
 func (c Case) forced(o Observation) bool {
 	if c.State == Tainted {
 		return false
@@ -56,8 +55,7 @@ func (d *decider) modeNow() Mode {
 	return mode
 }
 
-// wanted tells whether a person wants the node dealt with although nothing on it has
-// to move.
+// wanted reports whether an operator wants the node fenced although it has no workload to fail over.
 func (d *decider) wanted() bool {
 	_, off := d.c.confirmation(d.o)
 	_, power := d.c.counted(RequestPowerOff, d.o)

@@ -158,7 +158,7 @@ func (e *Election) Confirm(ctx context.Context) error {
 	return nil
 }
 
-// noteHolder ends the term if the lease, as just read, belongs to another process. client-go would go on trying to renew
+// noteHolder ends the term if the lease, as just read, belongs to another process. client-go would keep trying to renew
 // it, and keep the term running, for the whole RenewDeadline.
 func (e *Election) noteHolder(holder string) {
 	e.mu.Lock()

@@ -41,7 +41,7 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	a := Assignment{Managed: true, Policy: group.Policy()}
 	for _, w := range group.Ways() {
 		way := f.way(w, view)
-		// Two providers may reach one address by different means, such as two fence agents. Neither may vouch for the other.
+		// Two providers may reach one address by different means, such as two fence agents. Each needs its own record.
 		if way.Path != "" && slices.ContainsFunc(a.Ways, func(other Way) bool { return other.Path == way.Path }) {
 			way.Path += " " + way.Provider
 		}
