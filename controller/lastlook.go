@@ -114,6 +114,10 @@ func (c *Controller) lastLook(ctx context.Context, kase fencing.Case, action fen
 // power-off has no resource version that would refuse it then (S5).
 func (c *Controller) stillIntended(kase fencing.Case) error {
 	now, _ := c.memory.Cases.Get(kase.Node)
+	// On a slow API server, the case may already have recorded the attempt as lost.
+	if !now.PowerOff.EndedAt.Equal(kase.PowerOff.EndedAt) || !now.PowerOn.EndedAt.Equal(kase.PowerOn.EndedAt) {
+		return fmt.Errorf("power command for node %s: %w: the attempt has timed out", kase.Node, errForbidden)
+	}
 	if now.Name != kase.Name || now.State != kase.State || !now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt) ||
 		!now.PowerOn.IntendedAt.Equal(kase.PowerOn.IntendedAt) || !reflect.DeepEqual(now.Requests, kase.Requests) {
 		return fmt.Errorf("power-off of node %s: %w: its case has changed", kase.Node, errForbidden)

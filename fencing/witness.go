@@ -150,8 +150,10 @@ func (c *Case) matchWitnesses(sources []Source) {
 		if w := c.Witness(s.Provider); w != nil {
 			w.Path = s.Path
 		} else if i >= 0 {
-			if c.Taint.Provider == c.Witnesses[i].Provider {
-				c.Taint.Provider = s.Provider
+			for _, name := range []*string{&c.Taint.Provider, &c.PowerOff.Provider, &c.PowerOn.Provider} {
+				if *name == c.Witnesses[i].Provider {
+					*name = s.Provider
+				}
 			}
 			c.Witnesses[i].Provider = s.Provider
 		}

@@ -79,5 +79,6 @@ var ofEvidence = []mutation{
 	{"S8", "a leader that sees another holder stops", []edit{{electionFile, "if holder != \"\" && holder", "if false && holder"}}},
 	{"S8", "the final check confirms the leadership", []edit{{lookFile, "return c.election.Confirm(ctx)", "return nil"}}},
 	{"S14", "a hold that a deposed leader stored is alerted", []edit{{"controller/record.go", "} else if kase.Hold.Reason != before.Hold.Reason {", "} else if false && kase.Hold.Reason != before.Hold.Reason {"}}},
+	{"S9", "an attempt that was recorded as lost is not sent", []edit{{lookFile, "if !now.PowerOff.EndedAt.Equal(kase.PowerOff.EndedAt) ||", "if"}}},
 	{"S8", "another leader's open case is not replaced", []edit{{recordFile, "if err == nil && out.Status.State != \"\" &&", "if false &&"}}},
 }

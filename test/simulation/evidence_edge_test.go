@@ -6,9 +6,11 @@ import (
 	"testing"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -230,6 +232,52 @@ func TestContradictionOutlastsItsCase(t *testing.T) {
 		w.run(5 * time.Minute)
 		if w.taints > 0 {
 			t.Errorf("a running machine was tainted: %s", w.describe())
+		}
+	})
+}
+
+// Renaming the provider does not grant further attempts to power a machine off.
+func TestAttemptsFollowARenamedProvider(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = promptConfig
+		p := w.start()
+		w.run(30 * time.Second)
+		m := w.machine("node-1")
+		m.set(func(m *machine) { m.deaf = true })
+		w.hang("node-1")
+		w.await(5*time.Minute, "an attempt", func() bool { return m.timesPoweredOff() == 1 })
+		w.run(5 * time.Second)
+		p.reload(strings.ReplaceAll(w.config, "bmcs", "idrac"))
+		w.run(30 * time.Minute)
+		if n := m.timesPoweredOff(); n != 3 {
+			t.Errorf("%d attempts, want 3: %s", n, w.describe())
+		}
+	})
+}
+
+// A slow API server delays both the intent and the final safety check. The case records the attempt as lost meanwhile, so
+// the command must not be sent any more (S9).
+func TestLostAttemptIsNotSent(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = promptConfig
+		w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
+		w.run(55 * time.Second)
+		w.intercept(func(c call) error {
+			switch {
+			case c.resource == v1alpha1.FencingCases.Resource && c.writes() && w.state("node-1") == "Suspected":
+				time.Sleep(kube.StoreDeadline - time.Second/2)
+			case c.resource == "nodes" && c.verb == "get":
+				time.Sleep(fencing.DefaultPolicy().PowerOffTimeout - time.Second/2)
+			}
+			return nil
+		})
+		w.await(time.Minute, "lost", func() bool { return len(w.eventsOf("Node", "node-1", string(fencing.ReasonPowerOffLost))) > 0 })
+		w.run(5 * time.Second)
+		if n := w.machine("node-1").timesPoweredOff(); n > 0 {
+			t.Errorf("%d power-offs: %s", n, w.describe())
 		}
 	})
 }

@@ -42,7 +42,9 @@ func (c *chaos) checkDistrust(v *caseView) {
 	if h == nil || fc == nil || fc.Status.Taint != nil && fc.Status.Taint.Provider == "" {
 		return // an adopted taint was set for what was said before the case
 	}
-	if h.unreported {
+	// A stalled watch can delay a boot ID that was already late beyond the minute that nodefence waits for it.
+	delayed := time.Since(h.k.postsFrom) < time.Minute && time.Since(c.truth.upset) < time.Minute
+	if h.unreported || delayed {
 		return
 	}
 	// What was read before the case was opened belongs to it, too.
