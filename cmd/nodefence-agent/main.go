@@ -47,7 +47,7 @@ func parse(args []string, out io.Writer) (*options, error) {
 	port := f.String("port", "9470", "UDP port at which other agents reach this one")
 	f.StringVar(&o.DomainLabel, "domain-label", "topology.kubernetes.io/zone", "node label that defines failure domains; peers are spread across its values")
 	f.DurationVar(&o.Interval, "interval", 5*time.Second, "time between renewals of the Lease, 2s to 30s")
-	f.StringVar(&o.machine.Device, "device", "path of the watchdog device", "the watchdog")
+	f.StringVar(&o.machine.Device, "device", "/dev/watchdog", "path of the watchdog device")
 	f.DurationVar(&o.machine.Timeout, "timeout", 10*time.Second, "watchdog timeout, 5s to 5m")
 	f.Func("unshared", "network `mount point` that no other machine takes over; can be repeated", func(point string) error {
 		o.machine.Unshared = append(o.machine.Unshared, point)
