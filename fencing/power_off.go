@@ -207,6 +207,9 @@ func (d *decider) stepPoweringOff() {
 // (S6).
 const outcomeWithin = 10 * time.Minute
 
+// reportWaitAfter is how long after a power-off the case may wait for a restarted machine before it is held (S14).
+const reportWaitAfter = 2 * time.Minute
+
 // retryPowerOff tries again a machine that a power-off has not stopped.
 func (d *decider) retryPowerOff() {
 	po := d.c.PowerOff
@@ -216,6 +219,11 @@ func (d *decider) retryPowerOff() {
 		due = latest(due, d.startsUntil()) // it may have started anew, and a new leader knows the Lease only since now
 	}
 	if d.o.Now.Before(due) || !e.AskedAt.After(po.EndedAt) {
+		if report := po.EndedAt.Add(max(reportWaitAfter, d.p.PowerOffRetry)); d.o.Now.Before(report) {
+			due = earliest(due, report)
+		} else {
+			d.hold(d.c.Verdict.Reason, d.c.Verdict.Message)
+		}
 		d.wake(due)
 		return
 	}

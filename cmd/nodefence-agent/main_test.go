@@ -16,6 +16,19 @@ func TestFlags(t *testing.T) {
 	}
 }
 
+// The DaemonSet relies on the defaults.
+func TestDefaults(t *testing.T) {
+	o, err := parse(strings.Fields("--node=n1 --address=::1 --server=https://127.0.0.1"), io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	got := strings.Join([]string{o.machine.Device, o.machine.Timeout.String(), o.machine.Root, o.machine.State, o.DomainLabel, o.account}, " ")
+	want := "/dev/watchdog 10s /host /var/lib/nodefence-agent topology.kubernetes.io/zone /var/run/secrets/kubernetes.io/serviceaccount"
+	if got != want {
+		t.Errorf("the defaults are %q, want %q", got, want)
+	}
+}
+
 func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
 	r, w := io.Pipe()
 	defer r.Close()

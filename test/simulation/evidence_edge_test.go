@@ -10,7 +10,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
-	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -259,18 +258,15 @@ func TestAttemptsFollowARenamedProvider(t *testing.T) {
 // the command must not be sent any more (S9).
 func TestLostAttemptIsNotSent(t *testing.T) {
 	inWorld(t, func(w *world) {
-		w.config = promptConfig
+		w.config = fenceConfig + "  powerOff: {startWithin: 0s, timeout: 5s}\n"
 		w.start()
 		w.run(30 * time.Second)
 		w.hang("node-1")
 		w.await(2*time.Minute, "NotReady", func() bool { return ready(w.node("node-1")) == corev1.ConditionUnknown })
 		w.run(55 * time.Second)
 		w.intercept(func(c call) error {
-			switch {
-			case c.resource == v1alpha1.FencingCases.Resource && c.writes() && w.state("node-1") == "Suspected":
-				time.Sleep(kube.StoreDeadline - time.Second/2)
-			case c.resource == "nodes" && c.verb == "get":
-				time.Sleep(fencing.DefaultPolicy().PowerOffTimeout - time.Second/2)
+			if storesState(c, "PoweringOff") && w.state("node-1") == "Suspected" || c.resource == "nodes" && c.verb == "get" {
+				time.Sleep(4 * time.Second)
 			}
 			return nil
 		})
@@ -278,6 +274,24 @@ func TestLostAttemptIsNotSent(t *testing.T) {
 		w.run(5 * time.Second)
 		if n := w.machine("node-1").timesPoweredOff(); n > 0 {
 			t.Errorf("%d power-offs: %s", n, w.describe())
+		}
+	})
+}
+
+// A machine is started again right after its power-off, and its kubelet stays away. The long wait for it is reported (S14).
+func TestWaitForARestartedMachineIsHeld(t *testing.T) {
+	inWorld(t, func(w *world) {
+		w.config = fenceConfig
+		w.start()
+		w.run(30 * time.Second)
+		w.hang("node-1")
+		m := w.machine("node-1")
+		w.await(10*time.Minute, "powered off", func() bool { return m.timesPoweredOff() == 1 })
+		w.run(3 * time.Second)
+		m.set(func(m *machine) { m.power = fencing.On })
+		w.await(150*time.Second, "held", func() bool { return w.heldFor("node-1") != "" })
+		if w.state("node-1") != "PoweringOff" || m.timesPoweredOff() != 1 {
+			t.Errorf("%d power-offs: %s", m.timesPoweredOff(), w.describe())
 		}
 	})
 }
