@@ -245,3 +245,79 @@ func (p Policy) Validate() []FieldError {
 	p.Budget.validate(check)
 	return errs
 }
+
+// Recover is what becomes of a machine that nodefence has powered off, once its
+// workloads have left.
+type Recover uint8
+
+// The ways to recover. The zero value leaves it to people.
+const (
+	// LeaveOff: the machine stays off until somebody starts it.
+	LeaveOff Recover = iota
+	// PowerOnAgain: nodefence starts it.
+	PowerOnAgain
+)
+
+var recoverNames = [...]string{"LeaveOff", "PowerOn"}
+
+// String gives the name.
+func (r Recover) String() string { return enumName(recoverNames[:], uint8(r), "Recover") }
+
+// MarshalText gives the name.
+func (r Recover) MarshalText() ([]byte, error) {
+	return enumMarshal(recoverNames[:], uint8(r), "recovery policy")
+}
+
+// UnmarshalText takes exactly the names above.
+func (r *Recover) UnmarshalText(text []byte) error {
+	v, err := enumParse(recoverNames[:], string(text), "recovery policy")
+	*r = Recover(v)
+	return err
+}
+
+// PowerOnRecord is what a case knows of its own power-ons: the same as of its
+// power-offs.
+type PowerOnRecord PowerOffRecord
+
+// PowerOnResult is how a power-on command ended.
+type PowerOnResult PowerOffResult
+
+// TaintEffect is what the out-of-service taint does to pods that are not being
+// deleted. What Kubernetes does about those that are, and about their volumes,
+// depends on the taint's key alone.
+type TaintEffect uint8
+
+// The effects, by Kubernetes' names.
+const (
+	// NoExecute: every pod that does not tolerate the taint is deleted at once. The
+	// configuration's default.
+	NoExecute TaintEffect = iota
+	// NoSchedule: the taint itself deletes nothing.
+	NoSchedule
+)
+
+var effectNames = [...]string{"NoExecute", "NoSchedule"}
+
+// String gives the effect's name.
+func (e TaintEffect) String() string { return enumName(effectNames[:], uint8(e), "TaintEffect") }
+
+// MarshalText gives the effect's name.
+func (e TaintEffect) MarshalText() ([]byte, error) {
+	return enumMarshal(effectNames[:], uint8(e), "taint effect")
+}
+
+// UnmarshalText takes exactly the names above.
+func (e *TaintEffect) UnmarshalText(text []byte) error {
+	v, err := enumParse(effectNames[:], string(text), "taint effect")
+	*e = TaintEffect(v)
+	return err
+}
+
+// TaintEffect is the effect of the case's taint; before one is intended, that of the
+// policy. A change of the configuration does not change a taint that is there.
+func (c Case) TaintEffect(p Policy) TaintEffect {
+	if c.Taint.IntendedAt.IsZero() && c.Taint.AppliedAt.IsZero() {
+		return p.TaintEffect
+	}
+	return c.Taint.Effect
+}

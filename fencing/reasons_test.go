@@ -116,7 +116,7 @@ Events, metrics, notifications and the conditions of a FencingCase. If you are r
 In commands, replace NODE with the node's name, PROVIDER with the provider's name, FILE with your configuration file, and
 WHY with a note for the record.
 
-<!-- Generated from fencing/reasontexts.go. Regenerate with: go test ./fencing -run ReasonsPage -update -->
+<!-- Generated from fencing/reasons_table.go. Regenerate with: go test ./fencing -run ReasonsPage -update -->
 `)
 	for _, g := range groups {
 		fmt.Fprintf(&b, "\n## %s\n", strings.TrimSuffix(g, "."))

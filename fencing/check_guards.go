@@ -84,3 +84,60 @@ func (k *checker) requireWitness(s Source, from time.Time, span time.Duration) {
 		k.require(asked && n.On > 0 || long && nobody && (!n.Server || n.Off == 0), "S6", "%s: the same path has reported no healthy machine as on, and %d others as off", s.Provider, n.Off)
 	}
 }
+
+// requireUnclaimed: nobody else deals with the node (S8).
+func (k *checker) requireUnclaimed() {
+	if k.byForce() {
+		return
+	}
+	for _, c := range k.o.Node.Claims {
+		ignored := false
+		for _, r := range k.o.Orders {
+			ignored = ignored || r.Holder != "" && r.Holder == c.Holder
+		}
+		for _, name := range k.p.IgnoreClaims {
+			ignored = ignored || name == c.By
+		}
+		k.require(ignored, "S8", "%s claims the node: %s", c.By, c.Sign)
+	}
+	k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned, "S5", "the node is cordoned")
+}
+
+// ordered: a detector asks for a machine that hangs, and has asked in this outage (S5).
+func (k *checker) ordered() bool {
+	asks := false
+	for _, r := range k.o.Orders {
+		asks = asks || r.At.After(k.c.OpenedAt)
+	}
+	return asks && k.c.Verdict.Kind == Running
+}
+
+// requireNotRemoved: the taint that is intended was not set already and removed by
+// somebody else (S10).
+func (k *checker) requireNotRemoved() {
+	t := k.o.Node.Taint
+	again := t.Removed == k.c.Name && t.RemovedSince.Equal(k.c.Taint.IntendedAt.Truncate(time.Second))
+	k.require(!again, "S10", "someone else removed this case's taint after it was applied")
+}
+
+// requireQuorum: etcd keeps its majority without this machine, another API server is
+// left, and no other machine of the control plane is missing (S7).
+func (k *checker) requireQuorum() {
+	if !k.o.Node.ControlPlane || k.byForce() {
+		return
+	}
+	q := k.o.Quorum
+	majority := q.Members/2 + 1
+	k.require(q.Members > 0 && q.Sound >= majority, "S7", "this is a control plane node: %d other etcd members are healthy, but quorum needs %d of %d", q.Sound, majority, q.Members)
+	k.require(q.APIServers > 0, "S7", "this is a control plane node, and no other API server is known to be healthy")
+	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
+}
+
+// requireNoDump: no crash dump is destroyed, nor the restart after it interrupted, that
+// there is still time for.
+func (k *checker) requireNoDump() {
+	_, asked := k.word(RequestPowerOff)
+	silent := k.o.Now.Sub(k.c.NotReadySince)
+	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+k.p.PowerOffAfter
+	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)
+}

@@ -108,7 +108,7 @@ func TestClaimedHold(t *testing.T) {
 func TestClaimsPage(t *testing.T) {
 	const (
 		page  = "../docs/claims.md"
-		begin = "<!-- Generated from fencing/claims.go. Regenerate with: go test ./fencing -run ClaimsPage -update -->\n"
+		begin = "<!-- Generated from fencing/guard_claims.go. Regenerate with: go test ./fencing -run ClaimsPage -update -->\n"
 		end   = "<!-- end of claims -->\n"
 	)
 	var b strings.Builder
@@ -145,5 +145,13 @@ func TestClaimsPage(t *testing.T) {
 	}
 	if err := os.WriteFile(page, []byte(head+begin+b.String()+end+tail), 0o644); err != nil {
 		t.Fatal(err)
+	}
+}
+
+// TestLongHolder: a Lease may have a holder of any length, and what becomes part of a case has to be stored.
+func TestLongHolder(t *testing.T) {
+	claim, ok := fencing.LeaseClaim("medik8s-leases", "operator "+strings.Repeat("é", 20_000), at(0), time.Hour, at(60))
+	if !ok || len(claim.Sign) > 1000 || !strings.Contains(claim.Sign, "operator é") {
+		t.Errorf("%d bytes: %.100s", len(claim.Sign), claim.Sign)
 	}
 }

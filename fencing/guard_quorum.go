@@ -40,16 +40,3 @@ func (q QuorumFacts) Forbids() string {
 	}
 	return ""
 }
-
-// requireQuorum: etcd keeps its majority without this machine, another API server is
-// left, and no other machine of the control plane is missing (S7).
-func (k *checker) requireQuorum() {
-	if !k.o.Node.ControlPlane || k.byForce() {
-		return
-	}
-	q := k.o.Quorum
-	majority := q.Members/2 + 1
-	k.require(q.Members > 0 && q.Sound >= majority, "S7", "this is a control plane node: %d other etcd members are healthy, but quorum needs %d of %d", q.Sound, majority, q.Members)
-	k.require(q.APIServers > 0, "S7", "this is a control plane node, and no other API server is known to be healthy")
-	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
-}

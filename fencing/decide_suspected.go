@@ -1,10 +1,6 @@
 package fencing
 
-import (
-	"fmt"
-	"strings"
-	"time"
-)
+import "time"
 
 // recovered tells whether the kubelet is back: it has renewed the Lease since the
 // case was opened and renews it still, and says that the node is Ready, or that
@@ -161,135 +157,10 @@ func (d *decider) holdWhileUnproved() {
 	d.holdForVerdict(settle)
 }
 
-// considerTaint intends the taint of a machine that is proved off (S9), where the mode allows it. It
-// takes nothing from the cluster, and waits for nobody (S6).
-func (d *decider) considerTaint() {
-	if d.modeNow() == Observe {
-		d.hold(ReasonObserveOnly, "would taint the node now: "+d.c.Verdict.Message)
-		return
-	}
-	d.intendTaint()
-}
-
-func (d *decider) intendTaint() {
-	d.release()
-	d.c.State = Tainting
-	d.c.Taint = TaintRecord{Effect: d.p.TaintEffect, IntendedAt: d.o.Now}
-	d.recordProof()
-	d.note(Info, ReasonTaintIntended, d.c.Verdict.Message)
-	d.actions = append(d.actions, Action{Kind: ActionTaint})
-	d.wake(d.o.Now.Add(retryAction))
-}
-
 // retryAction is when an action that did not show its effect is decided anew.
 const retryAction = time.Second
-
-// stepTainting sees the intended taint through, or withdraws the intent.
-func (d *decider) stepTainting() {
-	n := d.o.Node
-	blind := d.blind()
-	claimed, _ := d.claimedBy()
-	forced := d.c.forced(d.o)
-	switch {
-	case d.ourTaint():
-		d.seeTaint()
-	case n.Taint.Removed == d.c.Name && n.Taint.RemovedSince.Unix() == d.c.Taint.IntendedAt.Unix():
-		d.seeTaintRemoved()
-	case claimed != "" && !forced:
-		d.withdrawTaint(claimed)
-	case n.Cordoned && d.p.HoldCordoned && !forced:
-		d.withdrawTaint("the node was cordoned")
-	case n.Host:
-		d.withdrawTaint("the leader is running on this node")
-	case blind != "":
-		d.withdrawTaint(blind)
-	case n.Taint.Present || !n.NotReady() || n.Paused != "" || !d.o.Lease.Exists || d.modeNow() == Observe:
-		d.withdrawTaint("the node's state has changed")
-	case d.c.Verdict.Kind == VerdictOff:
-		d.actions = append(d.actions, Action{Kind: ActionTaint})
-		d.wake(d.o.Now.Add(retryAction))
-		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
-	case d.c.Verdict.Reason == ReasonOffNotProved && d.c.longestRun() >= d.p.Readings:
-		// The proof has only grown old, or another leader has seen the most of it: the next
-		// readings renew it or end it.
-		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
-	default:
-		d.withdrawTaint(d.c.Verdict.Message)
-	}
-}
-
-// taintableSince is when the taint was intended, or when this leader could have proved the machine
-// off that another one meant to taint for.
-func (d *decider) taintableSince() time.Time {
-	w := d.c.Witness(d.c.Verdict.Provider)
-	switch {
-	case w == nil || w.Streak.Count == 0:
-		return d.c.Taint.IntendedAt
-	case w.Streak.CountedFrom.IsZero():
-		return d.o.Now // its first answer to this leader is awaited
-	}
-	return latest(d.c.Taint.IntendedAt, w.Streak.CountedFrom.Add(d.longestWindow()))
-}
-
-func (d *decider) withdrawTaint(why string) {
-	d.release()
-	d.c.State = Suspected
-	// It may be carried out yet: then what it rested on tells whether the machine ran on (S11).
-	d.c.Taint = TaintRecord{Provider: d.c.Taint.Provider, Proof: d.c.Taint.Proof, OffSince: d.c.Taint.OffSince, LastReset: d.c.Taint.LastReset, Effect: d.c.Taint.Effect, WithdrawnAt: d.o.Now}
-	d.note(Warning, ReasonTaintWithdrawn, why)
-	d.wake(d.o.Now.Add(retryAction))
-}
 
 // ArrivesWithin is after how long a patch that was given up cannot take effect any more:
 // an API server ends every request after a minute, unless it is told otherwise
 // (kube-apiserver --request-timeout).
 const ArrivesWithin = time.Minute
-
-// forgetWithdrawn ends the time in which the patch of a taint that was withdrawn may arrive (S6).
-func (d *decider) forgetWithdrawn() {
-	if d.c.Taint.WithdrawnAt.IsZero() {
-		return
-	}
-	over := d.c.Taint.WithdrawnAt.Add(ArrivesWithin)
-	if d.o.Now.Before(over) {
-		d.wake(over)
-		return
-	}
-	d.c.Taint.WithdrawnAt = time.Time{}
-}
-
-// seeTaint records that our taint is on the Node.
-func (d *decider) seeTaint() {
-	d.release()
-	d.c.State = Tainted
-	d.c.Taint.AppliedAt = d.o.Now
-	d.note(Info, ReasonTaintApplied, "the out-of-service taint is applied; "+listing("pods to evict", d.o.Workloads.Leaving)+
-		"; "+listing("volumes to detach", d.o.Workloads.Attachments)+"; "+listing("pods that stay", d.o.Workloads.Staying)+d.c.Disruption.words())
-	d.wake(d.o.Now.Add(retryAction))
-}
-
-// seeTaintRemoved records that our taint was on the Node and that somebody else has
-// removed it before it was seen. It is not put back: that would never end (S10).
-func (d *decider) seeTaintRemoved() {
-	d.release()
-	d.c.State = Tainted
-	d.c.Taint.AppliedAt = d.o.Now
-	d.taintVanished()
-}
-
-// listing names at most five of the names.
-func listing(what string, names []string) string { return listingOf(what, names, len(names)) }
-
-// listingOf is listing where only the first of total names are known.
-func listingOf(what string, names []string, total int) string {
-	const most = 5
-	if total == 0 {
-		return what + ": none"
-	}
-	shown := names[:min(len(names), most)]
-	text := what + ": " + strings.Join(shown, ", ")
-	if total > len(shown) {
-		text += fmt.Sprintf(" and %d more", total-len(shown))
-	}
-	return text
-}

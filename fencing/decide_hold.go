@@ -177,3 +177,95 @@ func latest(a, b time.Time) time.Time {
 	}
 	return b
 }
+
+// What nodefence may not touch, and nobody would notice, people are told of (S14): somebody else's taint
+// on a node that is well, and a pod that no taint moves from a node that is dead.
+
+// othersTaint tells whether a healthy node carries an out-of-service taint that is not ours. Whoever set it
+// may be about to remove it.
+func (d *decider) othersTaint() bool {
+	return d.o.Node.Ready == ReadyTrue && d.leaseFresh() && d.o.Node.Taint.Present && !d.ourTaint()
+}
+
+// holdOthersTaint tells people of such a taint that stays: each volume is detached from the node by force.
+func (d *decider) holdOthersTaint() {
+	if due := d.c.ReadySince.Add(d.p.MaxWait); d.o.Now.Before(due) {
+		d.wake(due)
+		return
+	}
+	d.hold(ReasonForeignTaint, "the node is Ready, but has an out-of-service taint that nodefence did not apply: its volumes are force-detached, and only pods that tolerate the taint can run there")
+}
+
+// holdKept tells people of pods that tolerate the taint and keep their volumes on the silent node.
+func (d *decider) holdKept() {
+	d.hold(ReasonVolumeKept, listing("pods that tolerate the taint and keep their volumes on the node", d.o.Workloads.Kept))
+}
+
+// watchKept does so once everything else has left the tainted node.
+func (d *decider) watchKept() {
+	left := !d.c.Taint.EvacuatedAt.IsZero()
+	switch kept := left && len(d.o.Workloads.Kept) > 0; {
+	case kept && !d.c.Held():
+		d.holdKept()
+	case !kept && d.c.Hold.Reason == ReasonVolumeKept:
+		d.release()
+	}
+}
+
+// NothingToMove tells whether nothing on the node would be helped by a taint: every
+// pod that it makes leave belongs to a DaemonSet or has finished, and no volume has to
+// be detached. Lists that could not be made are no emptiness.
+func (w Workloads) NothingToMove() bool {
+	return w.Known && len(w.Attachments) == 0 && w.Idle == len(w.Leaving)
+}
+
+// Parked tells whether the node was cordoned and emptied before anybody called it not Ready,
+// as for an upgrade: its silence is no sign of a broken network (S6).
+func (o *Observation) Parked() bool { return o.Node.Cordoned && o.Workloads.NothingToMove() }
+
+// nothingToMove holds the case of a silent node that hosts nothing that has to move:
+// one that was drained, or whose pods left in a graceful shutdown. Whatever its
+// machine does, a taint or a power-off would gain nothing. The case goes on when a
+// pod or a volume turns up.
+func (d *decider) nothingToMove() bool {
+	if !d.o.Workloads.NothingToMove() {
+		return false
+	}
+	if len(d.o.Workloads.Kept) > 0 {
+		d.holdKept()
+		return true
+	}
+	if d.p.TaintEffect == NoSchedule {
+		d.hold(ReasonNothingLeaving, "the taint's effect is NoSchedule, and no pod on the node is being deleted; "+listing("pods that stay", d.o.Workloads.Staying))
+		return true
+	}
+	message := "nothing on the node needs to fail over: no volume is attached, and every pod tolerates the taint, has finished or belongs to a DaemonSet"
+	switch n := d.o.Node; {
+	case !d.c.ShutdownAt.IsZero() && n.Cordoned:
+		message += "; it was cordoned, and its kubelet announced a shutdown"
+	case !d.c.ShutdownAt.IsZero():
+		message += "; its kubelet announced a shutdown"
+	case n.Cordoned:
+		message += "; it is cordoned"
+	}
+	d.hold(ReasonNothingToMove, message)
+	return true
+}
+
+// noteShutdown records once that the kubelet has announced a graceful shutdown. The
+// control plane overwrites that word when it calls the node Unknown.
+func (d *decider) noteShutdown() {
+	if d.o.Node.ShuttingDown && d.c.ShutdownAt.IsZero() {
+		d.c.ShutdownAt = d.o.Now
+		d.note(Info, ReasonShutdownAnnounced, "the kubelet reports that the node is shutting down")
+	}
+}
+
+// quiet tells whether a hold is told once and not again: nothing is wrong with it.
+func (h Hold) quiet() bool {
+	switch h.Reason {
+	case ReasonNothingToMove, ReasonNothingLeaving, ReasonCrashDump:
+		return true
+	}
+	return false
+}

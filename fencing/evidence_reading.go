@@ -171,3 +171,47 @@ func (r Reading) Failed() bool { return r.Failure.Kind != NoFailure }
 func (r Reading) SaysOff() bool {
 	return r.Power == Off && !r.Failed() && r.Hints.Conflict == ""
 }
+
+// PowerState is what a machine's power is, as its provider says. The zero value
+// is Unknown: a state that nobody set is never Off.
+type PowerState uint8
+
+// The power states. There are no others: a driver maps every word of its vendor
+// to one of these, and what it does not know to Unknown.
+const (
+	// Unknown: no answer, an answer that is not understood, or a word that the
+	// driver does not know.
+	Unknown PowerState = iota
+	// On: the machine is powered, whatever its operating system does.
+	On
+	// Off: no power, no memory; what ran before will not run on.
+	Off
+	// PoweringOn: on its way from Off to On.
+	PoweringOn
+	// PoweringOff: on its way from On to Off; it may still write.
+	PoweringOff
+	// Suspended: paused, asleep or hibernated. It resumes with its old memory,
+	// its pods and its open files, so it is not Off (S12).
+	Suspended
+)
+
+var powerNames = [...]string{"Unknown", "On", "Off", "PoweringOn", "PoweringOff", "Suspended"}
+
+// String gives the state's one name.
+func (p PowerState) String() string { return enumName(powerNames[:], uint8(p), "PowerState") }
+
+// MarshalText gives the state's name; a value outside the enumeration is an error.
+func (p PowerState) MarshalText() ([]byte, error) {
+	return enumMarshal(powerNames[:], uint8(p), "power state")
+}
+
+// UnmarshalText takes exactly the names above. Anything else is an error, and
+// the receiver is Unknown.
+func (p *PowerState) UnmarshalText(text []byte) error {
+	v, err := enumParse(powerNames[:], string(text), "power state")
+	*p = PowerState(v)
+	return err
+}
+
+// Transitional tells whether the machine is between two states.
+func (p PowerState) Transitional() bool { return p == PoweringOn || p == PoweringOff }

@@ -1,0 +1,111 @@
+package fencing
+
+import (
+	"fmt"
+	"time"
+)
+
+// stepTainted watches the workloads leave and the machine stay off.
+func (d *decider) stepTainted() {
+	n := d.o.Node
+	if !d.ourTaint() {
+		d.taintVanished()
+		return
+	}
+	d.noteEvacuation()
+	e, ok := d.c.Deciding()
+	switch {
+	case d.untaintAsked():
+	case n.Ready == ReadyTrue:
+		d.recover(ReasonNodeReady, "the node is Ready again")
+	case ok && e.AskedAt.After(d.c.Taint.AppliedAt) && d.c.Verdict.Kind.alive():
+		d.recover(ReasonMachineOn, d.c.Verdict.Message)
+	case d.newBoot():
+		// It was started and fell silent again between two readings: off is proved anew.
+		d.recover(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
+	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():
+		d.holdWhileStuck()
+	case !d.considerDeletion():
+		d.considerPowerOn()
+	}
+	if d.c.State == Tainted {
+		d.forceDelete()
+		d.watchKept()
+	}
+}
+
+// alive tells whether the verdict is that the right machine has power.
+func (k VerdictKind) alive() bool { return k == Running || k == Rebooting || k == VerdictSuspended }
+
+// noteEvacuation records once that everything that had to leave has left.
+func (d *decider) noteEvacuation() {
+	if t := &d.c.Taint; t.EvacuatedAt.IsZero() && t.StuckAt.IsZero() {
+		if due := t.AppliedAt.Add(d.p.MaxWait); d.o.Now.Before(due) {
+			d.wake(due)
+		} else {
+			t.StuckAt = d.o.Now
+		}
+	}
+	if d.c.Taint.EvacuatedAt.IsZero() && d.o.Workloads.Gone() {
+		d.c.Taint.EvacuatedAt = d.o.Now
+		d.note(Info, ReasonEvacuated, fmt.Sprintf("all pods that had to leave are gone and all volumes are detached, %s after the taint; %s",
+			d.o.Now.Sub(d.c.Taint.AppliedAt).Round(100*time.Millisecond), listing("pods that stay", d.o.Workloads.Staying)))
+	}
+}
+
+// holdWhileStuck tells people when workloads cannot leave. Some may begin to leave
+// when others have left: those that tolerate the taint, or all where its effect is
+// NoSchedule, until somebody deletes them.
+func (d *decider) holdWhileStuck() {
+	since := d.c.Taint.AppliedAt
+	if !d.c.Taint.EvacuatedAt.IsZero() {
+		if d.c.Hold.Since.IsZero() {
+			d.c.Hold.Since = d.o.Now
+		}
+		since = d.c.Hold.Since
+	}
+	due := since.Add(d.p.MaxWait)
+	if d.o.Now.Before(due) {
+		d.wake(due)
+		return
+	}
+	d.hold(ReasonWorkloadsStuck, d.leftovers())
+}
+
+func (d *decider) leftovers() string {
+	w := d.o.Workloads
+	if !w.Known {
+		return "nodefence could not list the pods and volumes that remain on the node"
+	}
+	text := listing("pods that have not left", w.Leaving) + "; " + listing("volumes that are not detached", w.Attachments)
+	if d.o.TaintGateMayBeOff {
+		text += "; if nothing leaves, check whether kube-controller-manager has the feature gate NodeOutOfServiceVolumeDetach disabled"
+	}
+	return text
+}
+
+// taintVanished deals with a taint that somebody else removed.
+func (d *decider) taintVanished() {
+	if d.o.Node.Ready == ReadyTrue {
+		d.recover(ReasonNodeReady, "the node is Ready again, and someone else has removed the taint")
+		return
+	}
+	d.holdTaintRemoved()
+}
+
+// holdTaintRemoved holds the case for what somebody else did to our taint.
+func (d *decider) holdTaintRemoved() {
+	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
+		d.c.Taint.RemovedAt = d.o.Now
+		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
+	}
+	if d.o.Node.Taint.Present {
+		d.hold(ReasonForeignTaint, "the out-of-service taint is no longer marked as belonging to this case")
+		return
+	}
+	if r, asked := d.c.granted(RequestRelease); asked && r.Force {
+		d.hold(ReasonTaintRemoved, "nodefence will not reapply the taint: "+r.words())
+		return
+	}
+	d.hold(ReasonTaintRemoved, "someone else removed the taint while the node was NotReady")
+}
