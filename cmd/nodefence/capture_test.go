@@ -7,7 +7,9 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/check"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -25,18 +27,18 @@ func TestCapture(t *testing.T) {
 	}
 	t.Cleanup(func() { _ = bmc.Close() })
 	reader := redfishbmc.DefaultAccounts()[2]
-	cfg := file(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
+	cfg := clitest.File(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
 - name: bmcs
   driver: redfish
-  credentials: {file: `+file(t, "credentials.yaml", "username: "+reader.Name+"\npassword: "+reader.Password+"\n")+`}
+  credentials: {file: `+clitest.File(t, "credentials.yaml", "username: "+reader.Name+"\npassword: "+reader.Password+"\n")+`}
   tls: {fingerprint: `+bmc.Fingerprint()+`}
   options: {keepSession: 5s}
 groups:
 - {name: all, selector: {}, provider: bmcs, machine: {nodes: {node-1: {address: "`+bmc.Addr()+`"}}}}
 `)
-	kubeconfig := kubeconfigFor(t, oneNode(t, uuid, v1alpha1.MachineProvider{}).URL)
+	kubeconfig := clitest.Kubeconfig(t, oneNode(t, uuid, v1alpha1.MachineProvider{}).URL)
 	name := filepath.Join(t.TempDir(), "capture.json")
 	take := func(more ...string) (string, string, error) {
 		return run(t, append([]string{"capture", "node-1", "--config", cfg, "--kubeconfig", kubeconfig, "--file", name}, more...)...)
@@ -53,10 +55,10 @@ groups:
 			t.Errorf("%s is in\n%s", own, text)
 		}
 	}
-	if _, _, err := take(); status(err) != exitFailure || !strings.Contains(err.Error(), "--file") {
+	if _, _, err := take(); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "--file") {
 		t.Errorf("a file that is there: %v", err)
 	}
-	if _, _, err := take("--provider", "pdu"); status(err) != exitFailure || !strings.Contains(err.Error(), "pdu") {
+	if _, _, err := take("--provider", "pdu"); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "pdu") {
 		t.Errorf("a provider that does not ask it: %v", err)
 	}
 	for right, want := range map[string]struct {
@@ -65,11 +67,11 @@ groups:
 	}{
 		"": {0, "add the expected result to the file"},
 		`"right":{"power":"Off","identity":"Proved"},`:   {0, "as expected"},
-		`"right":{"power":"On","identity":"Proved"},`:    {exitFindings, "WRONG: the power state is Off"},
-		`"right":{"power":"Offline","identity":"None"},`: {exitFailure, ""},
+		`"right":{"power":"On","identity":"Proved"},`:    {cli.ExitFindings, "WRONG: the power state is Off"},
+		`"right":{"power":"Offline","identity":"None"},`: {cli.ExitFailure, ""},
 	} {
-		played := file(t, "played.json", strings.Replace(string(text), "{", "{"+right, 1))
-		if out, _, err := run(t, "check", "--capture", played); status(err) != want.status || !strings.Contains(out, want.says) {
+		played := clitest.File(t, "played.json", strings.Replace(string(text), "{", "{"+right, 1))
+		if out, _, err := run(t, "check", "--capture", played); clitest.ExitStatus(err) != want.status || !strings.Contains(out, want.says) {
 			t.Errorf("%s: %v\n%s", right, err, out)
 		}
 	}
@@ -86,19 +88,8 @@ func TestCaptureForPrograms(t *testing.T) {
 	os.Stdin = played
 	defer func() { os.Stdin = stdin }()
 	out, errs, err := run(t, "check", "--capture", "-", "-o", "json")
-	var got captured
+	var got check.CaptureResult
 	if err != nil || json.Unmarshal([]byte(out), &got) != nil || got.Power != "Off" || got.Identity != "Proved" || got.Wrong == nil {
 		t.Errorf("%v\n%s%s", err, out, errs)
-	}
-}
-
-// TestCapturable: what cannot be written down is said before the machine is asked.
-func TestCapturable(t *testing.T) {
-	cfg := &config.Configuration{Providers: []config.Provider{{Name: "bmcs", DriverName: "ipmi", Options: []byte(`{"port":624}`)}, {Name: "cloud", DriverName: "aws"}}}
-	for provider, says := range map[string]string{"bmcs": "", "cloud": "aws", "none": "no provider none"} {
-		options, err := capturable(cfg, provider)
-		if (err == nil) != (says == "") || err != nil && !strings.Contains(err.Error(), says) || err == nil && string(options) != `{"port":624}` {
-			t.Errorf("%s: %s, %v", provider, options, err)
-		}
 	}
 }

@@ -5,42 +5,21 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"strings"
 	"testing"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/check"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
-
-// canary is a password; wherever it shows, something is wrong (S13).
-const canary = "CANARY-Pa55word"
-
-const checkedConfig = `apiVersion: nodefence.io/v1alpha1
-kind: Configuration
-providers:
-- name: bmcs
-  driver: redfish
-  credentials:
-    secret: {namespace: fence, name: SECRET}
-  tls: {insecureSkipVerify: true}
-groups:
-- name: workers
-  selector: {matchLabels: {role: worker}}
-  provider: bmcs
-  machine: {annotation: example.com/bmc}
-- name: databases
-  selector: {matchLabels: {pool: db}}
-  provider: bmcs
-  machine: {annotation: example.com/bmc}
-- name: forgotten
-  selector: {matchLabels: {pool: nowhere}}
-  provider: bmcs
-  machine: {annotation: example.com/bmc}
-`
 
 func configWith(t *testing.T, secret string) string {
 	t.Helper()
-	return file(t, "nodefence.yaml", strings.Replace(checkedConfig, "SECRET", secret, 1))
+	return clitest.File(t, "nodefence.yaml", strings.Replace(clitest.Config, "SECRET", secret, 1))
 }
 
 func TestCheckFileOnly(t *testing.T) {
@@ -49,10 +28,10 @@ func TestCheckFileOnly(t *testing.T) {
 	if err != nil || out != "" || errs != "configuration "+good+" is valid\n" {
 		t.Errorf("good file: %q, %q, %v", out, errs, err)
 	}
-	bad := file(t, "bad.yaml", strings.Replace(checkedConfig, "credentials:", "credentials:\n    password: "+canary, 1)+"  mode: fence\n")
+	bad := clitest.File(t, "bad.yaml", strings.Replace(clitest.Config, "credentials:", "credentials:\n    password: "+clitest.Canary, 1)+"  mode: fence\n")
 	for _, output := range []string{"table", "json"} {
 		out, errs, err = run(t, "check", "--config", bad, "--file-only", "-o", output)
-		if status(err) != exitFindings || out != "" {
+		if clitest.ExitStatus(err) != cli.ExitFindings || out != "" {
 			t.Errorf("bad file: %v, %q", err, out)
 		}
 		for _, want := range []string{bad + " is not valid", "line 7: providers[0].credentials.password: is not allowed, because this file is not secret", `groups[2].mode: "fence" is not a valid mode`, `did you mean "Fence"?`} {
@@ -60,11 +39,11 @@ func TestCheckFileOnly(t *testing.T) {
 				t.Errorf("bad file: no %q in\n%s", want, errs)
 			}
 		}
-		if strings.Contains(errs, canary) {
+		if strings.Contains(errs, clitest.Canary) {
 			t.Errorf("a password shows:\n%s", errs)
 		}
 	}
-	if _, _, err := run(t, "check", "--config", "/nonexistent/nodefence.yaml", "--file-only"); status(err) != exitFailure || !strings.Contains(err.Error(), "/nonexistent/nodefence.yaml") {
+	if _, _, err := run(t, "check", "--config", "/nonexistent/nodefence.yaml", "--file-only"); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "/nonexistent/nodefence.yaml") {
 		t.Errorf("no file: %v", err)
 	}
 }
@@ -74,13 +53,13 @@ func TestCheckFileOnly(t *testing.T) {
 func TestCheckWithoutACluster(t *testing.T) {
 	good := configWith(t, "good")
 	_, errs, err := run(t, "check", "--config", good, "--kubeconfig", "/nonexistent/kubeconfig")
-	if status(err) != exitFailure || !strings.Contains(err.Error(), "--kubeconfig") || !strings.Contains(errs, "is valid") {
+	if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "--kubeconfig") || !strings.Contains(errs, "is valid") {
 		t.Errorf("no kubeconfig: %v", err)
 	}
 	server := httptest.NewServer(http.NotFoundHandler())
-	kubeconfig := kubeconfigFor(t, server.URL)
+	kubeconfig := clitest.Kubeconfig(t, server.URL)
 	server.Close()
-	if _, _, err := run(t, "check", "--config", good, "--kubeconfig", kubeconfig); status(err) != exitFailure || !strings.Contains(err.Error(), server.URL) {
+	if _, _, err := run(t, "check", "--config", good, "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), server.URL) {
 		t.Errorf("no API server: %v", err)
 	}
 }
@@ -88,10 +67,10 @@ func TestCheckWithoutACluster(t *testing.T) {
 // TestCheckFindings: what cannot be fenced is told node by node, with the reason,
 // and which groups and nodes have nothing to do with each other.
 func TestCheckFindings(t *testing.T) {
-	kubeconfig := kubeconfigFor(t, apiServer(t).URL)
+	kubeconfig := clitest.Kubeconfig(t, apiServer(t).URL)
 	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig, "-o", "json")
-	if status(err) != exitFindings {
-		t.Errorf("%v, want status %d", err, exitFindings)
+	if clitest.ExitStatus(err) != cli.ExitFindings {
+		t.Errorf("%v, want status %d", err, cli.ExitFindings)
 	}
 	for _, want := range []string{
 		"warning: group forgotten selects no node\n",
@@ -101,7 +80,7 @@ func TestCheckFindings(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, errs)
 		}
 	}
-	var results []checkResult
+	var results []check.Result
 	if err := json.Unmarshal([]byte(out), &results); err != nil {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -125,17 +104,17 @@ func TestCheckFindings(t *testing.T) {
 	table, _, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig)
 	machines, doubts, _ := strings.Cut(table, "\n\nProblems and warnings:\n")
 	lines := strings.Split(machines, "\n")
-	if status(err) != exitFindings || len(lines) != 1+len(want) || !strings.Contains(doubts, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
+	if clitest.ExitStatus(err) != cli.ExitFindings || len(lines) != 1+len(want) || !strings.Contains(doubts, "both select it") || !strings.HasPrefix(lines[0], "NODE") || !strings.Contains(lines[0], "FENCEABLE") {
 		t.Errorf("%v\n%s", err, table)
 	}
-	if strings.Contains(out+errs+table, canary) {
+	if strings.Contains(out+errs+table, clitest.Canary) {
 		t.Error("a password shows")
 	}
 }
 
 // TestCheckNamesTheSecret: the message says which Secret, which key, and no value.
 func TestCheckNamesTheSecret(t *testing.T) {
-	kubeconfig := kubeconfigFor(t, apiServer(t).URL)
+	kubeconfig := clitest.Kubeconfig(t, apiServer(t).URL)
 	for secret, want := range map[string]string{
 		"missing":     `the Secret fence/missing: read secret fence/missing: secrets "missing" not found`,
 		"forbidden":   "the Secret fence/forbidden: read secret fence/forbidden: ",
@@ -144,10 +123,10 @@ func TestCheckNamesTheSecret(t *testing.T) {
 		"two-lines":   "the Secret fence/two-lines: the key password contains a line break",
 	} {
 		out, errs, err := run(t, "check", "--config", configWith(t, secret), "--kubeconfig", kubeconfig, "-o", "json")
-		if status(err) != exitFindings || strings.Contains(out+errs, canary) {
+		if clitest.ExitStatus(err) != cli.ExitFindings || strings.Contains(out+errs, clitest.Canary) {
 			t.Errorf("%s: %v\n%s%s", secret, err, out, errs)
 		}
-		var results []checkResult
+		var results []check.Result
 		if err := json.Unmarshal([]byte(out), &results); err != nil {
 			t.Fatal(err)
 		}
@@ -162,7 +141,7 @@ func TestCheckNamesTheSecret(t *testing.T) {
 func TestCheckOfAnEmptyCluster(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if tellsVersion(w, r) {
+		if clitest.ServeVersion(w, r) {
 			return
 		}
 		if _, err := w.Write([]byte(`{"kind":"NodeList","apiVersion":"v1","items":[]}`)); err != nil {
@@ -170,28 +149,10 @@ func TestCheckOfAnEmptyCluster(t *testing.T) {
 		}
 	}))
 	defer server.Close()
-	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfigFor(t, server.URL), "-o", "json")
+	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", clitest.Kubeconfig(t, server.URL), "-o", "json")
 	if err != nil || out != "[]\n" || strings.Count(errs, "selects no node") != 3 {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
-}
-
-func TestSomeOf(t *testing.T) {
-	names := make([]string, 0, 25)
-	for i := range 25 {
-		names = append(names, fmt.Sprintf("n%02d", 24-i))
-	}
-	if got := someOf(names[:2]); got != "n23, n24" {
-		t.Errorf("got %q", got)
-	}
-	if got := someOf(names); !strings.HasPrefix(got, "n00, ") || !strings.HasSuffix(got, ", n19 and 5 more") {
-		t.Errorf("got %q", got)
-	}
-}
-
-func kubeconfigFor(t *testing.T, server string) string {
-	t.Helper()
-	return file(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], users: [{name: u, user: {}}], clusters: [{name: c, cluster: {server: "`+server+`"}}]}`)
 }
 
 // apiServer has nodes and Secrets, and nothing else.
@@ -213,21 +174,21 @@ func apiServer(t *testing.T) *httptest.Server {
 		node("node-unreachable", "127.0.0.1:1", "role", "worker"),
 		node("node-bare", "", "role", "worker"),
 		node("node-both", "127.0.0.1:1", "role", "worker", "pool", "db"),
-		node("node-password", "https://root:"+canary+"@127.0.0.1:1", "pool", "db"),
+		node("node-password", "https://root:"+clitest.Canary+"@127.0.0.1:1", "pool", "db"),
 	}}
 	secret := func(data map[string][]byte) corev1.Secret {
 		return corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Data: data}
 	}
 	objects := map[string]any{
 		"/api/v1/nodes":                                nodes,
-		"/api/v1/namespaces/fence/secrets/good":        secret(map[string][]byte{"username": []byte("root"), "password": []byte(canary)}),
-		"/api/v1/namespaces/fence/secrets/no-password": secret(map[string][]byte{"username": []byte("root"), "pasword": []byte(canary)}),
-		"/api/v1/namespaces/fence/secrets/empty":       secret(map[string][]byte{"username": []byte(canary), "password": nil}),
-		"/api/v1/namespaces/fence/secrets/two-lines":   secret(map[string][]byte{"username": []byte("root"), "password": []byte(canary + "\n" + canary)}),
+		"/api/v1/namespaces/fence/secrets/good":        secret(map[string][]byte{"username": []byte("root"), "password": []byte(clitest.Canary)}),
+		"/api/v1/namespaces/fence/secrets/no-password": secret(map[string][]byte{"username": []byte("root"), "pasword": []byte(clitest.Canary)}),
+		"/api/v1/namespaces/fence/secrets/empty":       secret(map[string][]byte{"username": []byte(clitest.Canary), "password": nil}),
+		"/api/v1/namespaces/fence/secrets/two-lines":   secret(map[string][]byte{"username": []byte("root"), "password": []byte(clitest.Canary + "\n" + clitest.Canary)}),
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if tellsVersion(w, r) {
+		if clitest.ServeVersion(w, r) {
 			return
 		}
 		o, ok := objects[r.URL.Path]
@@ -248,17 +209,6 @@ func apiServer(t *testing.T) *httptest.Server {
 	return server
 }
 
-// serverVersion is what the tests' API servers call themselves.
-const serverVersion = "v1.37.2"
-
-func tellsVersion(w http.ResponseWriter, r *http.Request) bool {
-	if r.URL.Path != "/version" {
-		return false
-	}
-	_, _ = fmt.Fprintf(w, `{"major":"1","minor":"37","gitVersion":%q}`, serverVersion) // a client that is gone asks no more
-	return true
-}
-
 // TestCheckOfAnOldCluster: where the taint does nothing, no mode that sets it is fine.
 func TestCheckOfAnOldCluster(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -268,8 +218,45 @@ func TestCheckOfAnOldCluster(t *testing.T) {
 		_, _ = fmt.Fprint(w, `{"major":"1","minor":"25","gitVersion":"v1.25.16"}`)
 	}))
 	defer server.Close()
-	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfigFor(t, server.URL))
-	if status(err) != exitFindings || !strings.Contains(errs, "1.26") {
+	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", clitest.Kubeconfig(t, server.URL))
+	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "1.26") {
 		t.Errorf("%v\n%s", err, errs)
+	}
+}
+
+// TestConfigurationFromStdin: wherever a file is read, - is the standard input.
+func TestConfigurationFromStdin(t *testing.T) {
+	sample, err := os.Open("../../config/samples/observe.yaml")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer sample.Close()
+	stdin := os.Stdin
+	os.Stdin = sample
+	defer func() { os.Stdin = stdin }()
+	if out, errs, err := run(t, "check", "--config", "-", "--file-only"); err != nil {
+		t.Errorf("%v\n%s%s", err, out, errs)
+	}
+	if _, errs, err := run(t, "check", "--config", "-", "--file-only"); clitest.ExitStatus(err) == 0 || !strings.Contains(errs, "standard input") {
+		t.Errorf("at its end: %v, %s", err, errs)
+	}
+}
+
+// TestDoubtfulTemplate: one that fails only for some notices is accepted, as it always was, and people are warned.
+func TestDoubtfulTemplate(t *testing.T) {
+	for template, warned := range map[string]bool{"{{.Title}}": false, "{{.Title}}{{if .Again}}{{.Tittle}}{{end}}": true, "{{.Title}}{{if .Cluster}}{{.Clustr}}{{end}}": true} {
+		cfg := clitest.File(t, "nodefence.yaml", `apiVersion: nodefence.io/v1alpha1
+kind: Configuration
+providers:
+- {name: bmcs, driver: redfish, credentials: {file: /etc/bmc.yaml}}
+groups:
+- {name: all, selector: {}, provider: bmcs, machine: {annotation: example.com/bmc}}
+notifications:
+- {name: oncall, kind: Webhook, url: "http://127.0.0.1:1", cluster: prod, template: "`+template+`"}
+`)
+		_, errs, err := run(t, "check", "--file-only", "--config", cfg)
+		if err != nil || strings.Contains(errs, "warning: the template of channel oncall fails for a notification of kind Held") != warned {
+			t.Errorf("%s: %v %s", template, err, errs)
+		}
 	}
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/inspect"
 	"github.com/nodefence/nodefence/controller/rehearsal"
@@ -31,7 +33,7 @@ var shown = map[string]string{
 
 // forms are what -o json and -o yaml give.
 var forms = map[string]reflect.Type{
-	"status": reflect.TypeFor[clusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
+	"status": reflect.TypeFor[view.ClusterStatus](), "explain": reflect.TypeFor[inspect.Explanation](), "history": reflect.TypeFor[[]inspect.Past](),
 	"report": reflect.TypeFor[inspect.Report](), "impact": reflect.TypeFor[impact.Loss](), "replay": reflect.TypeFor[[]inspect.Replayed](),
 	"rehearse": reflect.TypeFor[rehearsal.Rehearsal](),
 }
@@ -125,7 +127,7 @@ func fieldsOf(t reflect.Type, path string) (lines []string) {
 		return fieldsOf(t.Elem(), path)
 	case t.Kind() == reflect.Slice:
 		return fieldsOf(t.Elem(), strings.TrimSuffix(path, ".")+"[].")
-	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t == reflect.TypeFor[clusterStatus](), t == reflect.TypeFor[controllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
+	case t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[inspect.Status]().PkgPath(), t == reflect.TypeFor[message.Outage](), t == reflect.TypeFor[view.ClusterStatus](), t == reflect.TypeFor[cli.ControllerStatus](), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[impact.Loss]().PkgPath(), t.Kind() == reflect.Struct && t.PkgPath() == reflect.TypeFor[rehearsal.Rehearsal]().PkgPath():
 		for i := range t.NumField() {
 			if !t.Field(i).IsExported() {
 				continue

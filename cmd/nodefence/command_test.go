@@ -1,48 +1,19 @@
 package main
 
 import (
-	"bytes"
-	"errors"
-	"os"
-	"path/filepath"
 	"strings"
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 // run runs the command in this process and gives what it wrote and how it ended.
 func run(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()
-	var o, e bytes.Buffer
-	root := newRootCommand()
-	root.SetArgs(args)
-	root.SetOut(&o)
-	root.SetErr(&e)
-	err = root.ExecuteContext(t.Context())
-	return o.String(), e.String(), err
-}
-
-// status is the exit status that main makes of a command's error.
-func status(err error) int {
-	var s exitStatus
-	switch {
-	case err == nil:
-		return 0
-	case errors.As(err, &s):
-		return int(s)
-	}
-	return exitFailure
-}
-
-// file writes a file for a test.
-func file(t *testing.T, name, text string) string {
-	t.Helper()
-	path := filepath.Join(t.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return path
+	return clitest.Run(t, newRootCommand(), args...)
 }
 
 // TestHelp: each command says what it does, what it changes, and how it ends.
@@ -100,7 +71,7 @@ func TestWrongUse(t *testing.T) {
 		"controller --log-format fancy --config /x": "--log-format",
 	} {
 		out, _, err := run(t, strings.Fields(args)...)
-		if err == nil || !strings.Contains(err.Error(), want) || status(err) != exitFailure {
+		if err == nil || !strings.Contains(err.Error(), want) || clitest.ExitStatus(err) != cli.ExitFailure {
 			t.Errorf("nodefence %s: %v, want %q and status 1", args, err, want)
 		}
 		if out != "" {

@@ -12,6 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/impact"
 )
 
@@ -36,7 +37,7 @@ func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 	}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if tellsVersion(w, r) {
+		if clitest.ServeVersion(w, r) {
 			return
 		}
 		all, there := objects[r.URL.Path]
@@ -62,7 +63,7 @@ func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 		_ = json.NewEncoder(w).Encode(list) // as above
 	}))
 	t.Cleanup(server.Close)
-	return kubeconfigFor(t, server.URL)
+	return clitest.Kubeconfig(t, server.URL)
 }
 
 // TestImpact: the command asks for the loss that is meant, also where nodefence is not installed.

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"bytes"
 	"encoding/json"
 	"fmt"
 	"os"
@@ -9,12 +8,12 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/setup"
-	"github.com/nodefence/nodefence/providers/all"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/pveapi"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -43,7 +42,7 @@ func TestInitMixedFleet(t *testing.T) {
 	list += fmt.Sprintf("web-0;%s;vSphere;vcenter\n", center.Addr())
 	want += fmt.Sprintf("web-0: vsphere at %s\nweb-1: vsphere at %[1]s\n", center.Addr())
 
-	out, errs, err := r.init("--inventory", file(t, "racks.csv", list), "--account", r.account("bmc"), "--account", r.account("vcenter"))
+	out, errs, err := r.init("--inventory", clitest.File(t, "racks.csv", list), "--account", r.account("bmc"), "--account", r.account("vcenter"))
 	t.Logf("%s\n%s", errs, out)
 	if err != nil {
 		t.Fatal(err)
@@ -95,7 +94,7 @@ func TestInitClouds(t *testing.T) {
 func TestInitChassis(t *testing.T) {
 	r := newRoom(t)
 	chassis := r.redfish(r.node("blade-1"), r.node("blade-2"), lab.New(lab.Config{Name: "a stranger"}))
-	list := file(t, "list.csv", "name,bmc,serial\nblade-2,"+chassis.Addr()+",\nblade-9,https://"+strings.ToUpper(chassis.Addr())+"/,\n")
+	list := clitest.File(t, "list.csv", "name,bmc,serial\nblade-2,"+chassis.Addr()+",\nblade-9,https://"+strings.ToUpper(chassis.Addr())+"/,\n")
 	out, errs, err := r.init("--inventory", list, "--account", r.account("bmc"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, errs)
@@ -118,7 +117,7 @@ func TestInitAgain(t *testing.T) {
 	}
 	account := r.account("bmc")
 	path := filepath.Join(t.TempDir(), "nodefence.yaml")
-	if _, errs, err := r.init("--inventory", file(t, "list", list), "--account", account, "--out", path); err != nil {
+	if _, errs, err := r.init("--inventory", clitest.File(t, "list", list), "--account", account, "--out", path); err != nil {
 		t.Fatalf("%v\n%s", err, errs)
 	}
 	before, err := os.ReadFile(path)
@@ -142,8 +141,8 @@ func TestInitAgain(t *testing.T) {
 	seen := len(bmcs[2].Requests())
 	r.nodes = slices.Delete(r.nodes, 3, 4)
 	fresh := r.redfish(r.node("node-9"))
-	out, errs, err = r.init("--config", path, "--account", account, "--inventory", file(t, "new", "node-9 "+fresh.Addr()+"\n"), "-o", "json")
-	if status(err) != exitFindings {
+	out, errs, err = r.init("--config", path, "--account", account, "--inventory", clitest.File(t, "new", "node-9 "+fresh.Addr()+"\n"), "-o", "json")
+	if clitest.ExitStatus(err) != cli.ExitFindings {
 		t.Fatalf("%v\n%s%s", err, out, errs)
 	}
 	var got struct{ Changes []setup.Change }
@@ -180,64 +179,41 @@ func TestInitAgain(t *testing.T) {
 	t.Logf("%v\n%s", err, out)
 }
 
-// TestInitAsks: one question for all certificates, and only a yes counts.
-func TestInitAsks(t *testing.T) {
-	r := newRoom(t)
-	b := r.redfish(r.node("node-1"))
-	e := &setup.Endpoint{Address: b.Addr()}
-	shown := certificatesOf(t.Context(), all.Registry(), []*setup.Endpoint{e}, time.Minute)
-	for typed, yes := range map[string]bool{"yes\n": true, "YES\r\n": true, "y\n": false, "\n": false, "": false, "no\n": false} {
-		var screen bytes.Buffer
-		got, err := askToAccept(t.Context(), shown, 2, strings.NewReader(typed), &screen)
-		if (err == nil) != yes || got.has(b.URL(), b.Fingerprint()) != yes {
-			t.Errorf("%q: %v, %v", typed, got, err)
-		}
-		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "Send the password to this machine, and to 2 machines over IPMI, which has no certificates? [yes/no]"} {
-			if !strings.Contains(screen.String(), want) {
-				t.Errorf("%q is missing in\n%s", want, &screen)
-			}
-		}
-	}
-	if len(b.Requests()) != 0 {
-		t.Error("the machine was asked for more than its certificate")
-	}
-}
-
 // TestInitWrongUse: what is wrong with the arguments and the files is said before anybody is asked.
 func TestInitWrongUse(t *testing.T) {
-	good := file(t, "list.csv", "name,bmc\nnode-1,127.0.0.1:1\n")
+	good := clitest.File(t, "list.csv", "name,bmc\nnode-1,127.0.0.1:1\n")
 	for args, want := range map[string]string{
-		"-o xml":                              `--output: unknown format "xml"; use one of text, json, yaml`,
-		"--timeout 0s":                        "--timeout",
-		"--pause -1s":                         "--pause",
-		"--inventory /nonexistent":            "/nonexistent",
-		"--inventory " + file(t, "empty", ""): "is empty",
-		"--addresses 10.0.0.0/8":              "more than 1024",
+		"-o xml":                   `--output: unknown format "xml"; use one of text, json, yaml`,
+		"--timeout 0s":             "--timeout",
+		"--pause -1s":              "--pause",
+		"--inventory /nonexistent": "/nonexistent",
+		"--inventory " + clitest.File(t, "empty", ""):     "is empty",
+		"--addresses 10.0.0.0/8":                          "more than 1024",
 		"--addresses 10.0.0.0/23 --addresses 10.1.0.0/22": "in total",
-		"--addresses bmc":    "neither a network",
-		"--out " + good:      "will not be overwritten",
-		"--config a --out b": "none of the others can be",
-		"-n Nodefence":       "--namespace",
-		"list.csv":           "unexpected argument",
+		"--addresses bmc":                                 "neither a network",
+		"--out " + good:                                   "will not be overwritten",
+		"--config a --out b":                              "none of the others can be",
+		"-n Nodefence":                                    "--namespace",
+		"list.csv":                                        "unexpected argument",
 	} {
 		out, _, err := run(t, append([]string{"init", "--kubeconfig", "/nonexistent"}, strings.Fields(args)...)...)
-		if status(err) != exitFailure || !strings.Contains(err.Error(), want) || out != "" {
+		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
 			t.Errorf("%s: %v, want %q", args, err, want)
 		}
 	}
 	r := newRoom(t)
 	r.node("node-1")
 	for account, want := range map[string]string{
-		"BMC=" + good: "NAME=FILE", "bmc=": "NAME=FILE", "bmc=/nonexistent": "/nonexistent", "bmc=" + file(t, "a", "password: a #b\nusername: c"): "starts a YAML comment",
+		"BMC=" + good: "NAME=FILE", "bmc=": "NAME=FILE", "bmc=/nonexistent": "/nonexistent", "bmc=" + clitest.File(t, "a", "password: a #b\nusername: c"): "starts a YAML comment",
 		"bmc": "the Secret nodefence/bmc",
 	} {
-		if _, _, err := r.init("--inventory", good, "--account", account); status(err) != exitFailure || !strings.Contains(err.Error(), want) {
+		if _, _, err := r.init("--inventory", good, "--account", account); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) {
 			t.Errorf("--account %s: %v, want %q", account, err, want)
 		}
 	}
 	// Without an account there is something to say, and nothing to write.
 	out, errs, err := r.init("--inventory", good)
-	if status(err) != exitFindings || out != "" || !strings.Contains(errs, "--account bmc=FILE") {
+	if clitest.ExitStatus(err) != cli.ExitFindings || out != "" || !strings.Contains(errs, "--account bmc=FILE") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }
@@ -254,16 +230,16 @@ func TestInitOtherWays(t *testing.T) {
 	pve := pveapi.Start(token)
 	t.Cleanup(pve.Close)
 	pve.Put(pveapi.VM{ID: 100, Name: "some-vm", Node: "pve-1", UUID: virtual.UUID().String(), Uptime: 3600, Status: "running", QMP: "running"})
-	list := file(t, "list.csv", "name,bmc,type,account\nold,"+old.Addr()+",,\nweb,"+web.Addr()+",,\n,"+pve.Addr()+",Proxmox VE,pve\n")
-	account := file(t, "pve.yaml", "username: "+token.ID+"\npassword: "+token.Secret+"\n")
+	list := clitest.File(t, "list.csv", "name,bmc,type,account\nold,"+old.Addr()+",,\nweb,"+web.Addr()+",,\n,"+pve.Addr()+",Proxmox VE,pve\n")
+	account := clitest.File(t, "pve.yaml", "username: "+token.ID+"\npassword: "+token.Secret+"\n")
 	args := []string{"--inventory", list, "--account", r.account("bmc"), "--account", "pve=" + account, "--addresses", "127.0.0.1/32", "--timeout", "3s"}
 	_, errs, err := r.init(args...)
-	if said := strings.Join(strings.Fields(errs), " "); status(err) != exitFindings || !strings.Contains(said, "no certificate was found at one address in the scanned ranges") {
+	if said := strings.Join(strings.Fields(errs), " "); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(said, "no certificate was found at one address in the scanned ranges") {
 		t.Errorf("%v\n%s", err, errs)
 	}
 	out, errs, err := r.init(append(args, "--ipmi")...)
 	got := r.where(r.parsed(out))
-	if status(err) != exitFindings || !strings.Contains(got, "old: ipmi at "+old.Addr()) || !strings.Contains(got, "virtual: proxmox at ") || strings.Contains(got, web.Addr()) {
+	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(got, "old: ipmi at "+old.Addr()) || !strings.Contains(got, "virtual: proxmox at ") || strings.Contains(got, web.Addr()) {
 		t.Errorf("%v\n%s\n%s", err, got, errs)
 	}
 }
@@ -273,11 +249,11 @@ func TestInitAgainByHand(t *testing.T) {
 	r := newRoom(t)
 	b := r.redfish(r.node("node-0"))
 	r.nodes[0].Annotations = map[string]string{"bmc": b.Addr()}
-	ca := file(t, "ca.pem", string(b.CAPEM()))
-	account := file(t, "bmc.yaml", "username: admin\npassword: adminpass\n")
+	ca := clitest.File(t, "ca.pem", string(b.CAPEM()))
+	account := clitest.File(t, "bmc.yaml", "username: admin\npassword: adminpass\n")
 	written := "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n- {name: bmcs, driver: redfish, credentials: {file: " + account + "}, tls: {caFile: " + ca + "}}\n" +
 		"groups:\n- {name: all, selector: {}, provider: bmcs, machine: {annotation: bmc}}\n"
-	path := file(t, "nodefence.yaml", written)
+	path := clitest.File(t, "nodefence.yaml", written)
 	if out, errs, err := r.init("--config", path); err != nil || !strings.Contains(out, "nothing has changed") {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
@@ -286,7 +262,7 @@ func TestInitAgainByHand(t *testing.T) {
 	}
 	logins := b.SessionsOpened()
 	out, errs, err := r.init("--config", path)
-	if status(err) != exitFindings || !strings.Contains(out, "Unread") || b.SessionsOpened() != logins {
+	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "Unread") || b.SessionsOpened() != logins {
 		t.Errorf("with a certificate that nobody has signed: %v\n%s%s", err, out, errs)
 	}
 }

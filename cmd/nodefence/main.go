@@ -1,5 +1,20 @@
-// Command nodefence is the fencing service and its tools. This package wires the
-// others together and holds no logic of its own.
+// Some BMCs have self-signed certificates with a negative serial number. go.mod has the same setting, but go install
+// MODULE@VERSION ignores it there.
+//go:debug x509negativeserial=1
+
+// Command nodefence is the fencing controller and its command-line tools. This package builds the command tree and
+// turns errors into exit statuses. The commands are in the packages under internal:
+//
+//   - daemon: controller
+//   - view: status, explain, history, report, impact
+//   - request: confirm-off, fence, release, trust, retire, pause, resume
+//   - onboard: init, pin
+//   - manifests: manifests
+//   - check: check, rehearse, capture, providers, notify test
+//   - simulate: simulate, replay
+//   - watchdog: watchdog
+//
+// Package cli has the code that they share.
 package main
 
 import (
@@ -11,6 +26,8 @@ import (
 	"syscall"
 
 	"github.com/spf13/cobra"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
 func main() { os.Exit(execute()) }
@@ -19,34 +36,22 @@ func execute() int {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	root := newRootCommand()
-	nameAfter(root, os.Args[0])
-	give(root, os.Args[1:])
-	return perform(ctx, root)
+	usePluginName(root, os.Args[0])
+	setArgs(root, os.Args[1:])
+	return runRoot(ctx, root)
 }
 
-// perform does what the command line says, and gives the exit status.
-func perform(ctx context.Context, root *cobra.Command) int {
+// runRoot does what the command line says, and gives the exit status.
+func runRoot(ctx context.Context, root *cobra.Command) int {
 	ran, err := root.ExecuteContextC(ctx)
-	tellPrograms(ran, err)
-	var status exitStatus
+	writeJSONError(ran, err)
+	var status cli.ExitStatus
 	switch {
 	case errors.As(err, &status):
 		return int(status)
 	case err != nil:
-		fmt.Fprintln(root.ErrOrStderr(), "nodefence:", printableLines(err.Error()))
-		return exitFailure
+		fmt.Fprintln(root.ErrOrStderr(), "nodefence:", cli.PrintableLines(err.Error()))
+		return cli.ExitFailure
 	}
 	return 0
 }
-
-// Exit statuses, as the help of each command documents them.
-const (
-	exitFailure  = 1 // the command could not do its work
-	exitFindings = 2 // check: it did, and something is not as it must be
-)
-
-// exitStatus ends the process with a status after the command has said why.
-type exitStatus int
-
-// Error is never shown.
-func (e exitStatus) Error() string { return fmt.Sprintf("exit status %d", int(e)) }

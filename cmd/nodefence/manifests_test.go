@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 // TestManifestsWithAConfiguration: what --all prints holds the file as it was written, and none that is refused.
@@ -38,31 +40,6 @@ func TestManifestsWithAConfiguration(t *testing.T) {
 	}
 }
 
-// TestConfigurationFromStdin: wherever a file is read, - is the standard input.
-func TestConfigurationFromStdin(t *testing.T) {
-	sample, err := os.Open("../../config/samples/observe.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer sample.Close()
-	stdin := os.Stdin
-	os.Stdin = sample
-	defer func() { os.Stdin = stdin }()
-	if out, errs, err := run(t, "check", "--config", "-", "--file-only"); err != nil {
-		t.Errorf("%v\n%s%s", err, out, errs)
-	}
-	if _, errs, err := run(t, "check", "--config", "-", "--file-only"); status(err) == 0 || !strings.Contains(errs, "standard input") {
-		t.Errorf("at its end: %v, %s", err, errs)
-	}
-}
-
-func TestVersionFlag(t *testing.T) {
-	out, _, err := run(t, "--version")
-	if want := "nodefence " + thisBuild().Version + "\n"; err != nil || out != want {
-		t.Errorf("%q, %v; want %q", out, err, want)
-	}
-}
-
 // TestManifestsForAConfiguration: what is installed has the rights that the configuration takes, and no others, and the
 // accounts as Secrets.
 func TestManifestsForAConfiguration(t *testing.T) {
@@ -75,18 +52,18 @@ groups:
 - {name: a, selector: {matchLabels: {pool: a}}, provider: a, machine: {annotation: bmc}, taint: {fast: true}}
 - {name: b, selector: {matchLabels: {pool: b}}, provider: b, machine: {annotation: bmc}}
 `
-	path := file(t, "nodefence.yaml", configuration)
-	account := file(t, "new.yaml", "\ufeffusername: admin\r\npassword: '"+canary+" #1'\r\n")
+	path := clitest.File(t, "nodefence.yaml", configuration)
+	account := clitest.File(t, "new.yaml", "\ufeffusername: admin\r\npassword: '"+clitest.Canary+" #1'\r\n")
 	out, errs, err := run(t, "manifests", "--all", "--config", path, "--account", "new-bmcs="+account)
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []string{"resourceNames: [new-bmcs, old-bmcs]\n", "name: nodefence-fast\n", "kind: Secret\n", "password: " + base64.StdEncoding.EncodeToString([]byte(canary+" #1")) + "\n"} {
+	for _, want := range []string{"resourceNames: [new-bmcs, old-bmcs]\n", "name: nodefence-fast\n", "kind: Secret\n", "password: " + base64.StdEncoding.EncodeToString([]byte(clitest.Canary+" #1")) + "\n"} {
 		if !strings.Contains(out, want) {
 			t.Errorf("%q is missing", want)
 		}
 	}
-	if strings.Contains(out+errs, canary) || strings.Contains(out, "name: nodefence-retire\n") || strings.Contains(out, "[bmc]") {
+	if strings.Contains(out+errs, clitest.Canary) || strings.Contains(out, "name: nodefence-retire\n") || strings.Contains(out, "[bmc]") {
 		t.Error("there is more than the configuration takes, or a password shows")
 	}
 	if out, _, _ := run(t, "manifests", "--all"); strings.Contains(out, "nodefence-fast") || !strings.Contains(out, "resourceNames: [bmc]") {
@@ -106,7 +83,7 @@ groups:
 }
 
 func TestManifestsConfigImpliesAll(t *testing.T) {
-	path := file(t, "nodefence.yaml", observing)
+	path := clitest.File(t, "nodefence.yaml", observing)
 	want, _, err := run(t, "manifests", "--all", "--config", path)
 	if err != nil {
 		t.Fatal(err)

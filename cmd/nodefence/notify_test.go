@@ -5,6 +5,9 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 func TestNotifyTest(t *testing.T) {
@@ -24,8 +27,8 @@ providers:
 groups:
 - {name: workers, selector: {}, provider: bmcs, machine: {annotation: example.com/bmc}}
 `
-	key := file(t, "key", "{username: me, password: "+canary+"}")
-	config := file(t, "config.yaml", base+"notifications:\n- {name: yes-hook, kind: Webhook, url: '"+server.URL+"', credentials: {file: "+key+"}}\n- {name: no-hook, kind: Webhook, url: '"+server.URL+"/no', credentials: {file: "+key+"}}\n")
+	key := clitest.File(t, "key", "{username: me, password: "+canary+"}")
+	config := clitest.File(t, "config.yaml", base+"notifications:\n- {name: yes-hook, kind: Webhook, url: '"+server.URL+"', credentials: {file: "+key+"}}\n- {name: no-hook, kind: Webhook, url: '"+server.URL+"/no', credentials: {file: "+key+"}}\n")
 	for _, tt := range []struct {
 		args   []string
 		status int
@@ -33,19 +36,19 @@ groups:
 		sent   int
 	}{
 		{[]string{"yes-hook"}, 0, "yes-hook: sent", 1},
-		{nil, exitFindings, "no-hook: not sent: the service returned status 403", 2},
-		{[]string{"other"}, exitFailure, "the configuration has yes-hook, no-hook", 0},
+		{nil, cli.ExitFindings, "no-hook: not sent: the service returned status 403", 2},
+		{[]string{"other"}, cli.ExitFailure, "the configuration has yes-hook, no-hook", 0},
 	} {
 		got = 0
 		out, errs, err := run(t, append([]string{"notify", "test", "--config", config}, tt.args...)...)
 		if err != nil {
 			errs += err.Error()
 		}
-		if status(err) != tt.status || got != tt.sent || !strings.Contains(out+errs, tt.want) || strings.Contains(out+errs, canary) {
-			t.Errorf("%q: %d, %d sent: %s%s", tt.args, status(err), got, out, errs)
+		if clitest.ExitStatus(err) != tt.status || got != tt.sent || !strings.Contains(out+errs, tt.want) || strings.Contains(out+errs, canary) {
+			t.Errorf("%q: %d, %d sent: %s%s", tt.args, clitest.ExitStatus(err), got, out, errs)
 		}
 	}
-	if _, _, err := run(t, "notify", "test", "--config", file(t, "config.yaml", base)); err == nil || !strings.Contains(err.Error(), "no notifications") {
+	if _, _, err := run(t, "notify", "test", "--config", clitest.File(t, "config.yaml", base)); err == nil || !strings.Contains(err.Error(), "no notifications") {
 		t.Error(err)
 	}
 }

@@ -9,6 +9,9 @@ import (
 	"testing"
 	"time"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/onboard"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
@@ -38,32 +41,32 @@ kind: Configuration
 providers:
 - name: bmcs
   driver: redfish
-  credentials: {file: ` + file(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n") + `}
+  credentials: {file: ` + clitest.File(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n") + `}
 groups:
 - name: all
   selector: {}
   provider: bmcs
   `
 	text := before + "machine: {nodes: {node-1: {address: \"" + bmc.Addr() + "\", uuid: " + uuid + "}}}\n"
-	kubeconfig := kubeconfigFor(t, server.URL)
-	if _, _, err := run(t, "check", "--config", file(t, "c.yaml", text), "--kubeconfig", kubeconfig); status(err) != exitFindings {
+	kubeconfig := clitest.Kubeconfig(t, server.URL)
+	if _, _, err := run(t, "check", "--config", clitest.File(t, "c.yaml", text), "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFindings {
 		t.Fatalf("a certificate that nobody signed is trusted: %v", err)
 	}
 	asked := len(bmc.Requests())
-	out, errs, err := run(t, "pin", "--config", file(t, "c.yaml", text), "--kubeconfig", kubeconfig)
+	out, errs, err := run(t, "pin", "--config", clitest.File(t, "c.yaml", text), "--kubeconfig", kubeconfig)
 	if err != nil || !strings.Contains(errs, "Compare each fingerprint with\nthe one on the BMC's own console") {
 		t.Fatalf("%v\n%s%s", err, out, errs)
 	}
 	if n := len(bmc.Requests()); n != asked {
 		t.Errorf("%d requests were sent", n-asked)
 	}
-	for _, want := range []string{"# node-1 at " + bmc.Addr(), "subject  CN=other-bmc.invalid", "names    other-bmc.invalid", "key      ECDSA, P-256", "SHA-256  " + withColons(bmc.Fingerprint())} {
+	for _, want := range []string{"# node-1 at " + bmc.Addr(), "subject  CN=other-bmc.invalid", "names    other-bmc.invalid", "key      ECDSA, P-256", "SHA-256  " + onboard.WithColons(bmc.Fingerprint())} {
 		if !strings.Contains(out, want) {
 			t.Errorf("no %q in\n%s", want, out)
 		}
 	}
 	text = before + strings.TrimSpace(strings.ReplaceAll(out, "\n", "\n  ")) + "\n"
-	pinned := file(t, "c.yaml", text)
+	pinned := clitest.File(t, "c.yaml", text)
 	if out, errs, err := run(t, "check", "--config", pinned, "--kubeconfig", kubeconfig); err != nil {
 		t.Errorf("with what was printed: %v\n%s%s%s", err, text, out, errs)
 	}
@@ -93,11 +96,11 @@ func TestPinAddresses(t *testing.T) {
 	t.Cleanup(func() { _ = hangs.Close() })
 	begin := time.Now()
 	out, _, err := run(t, "pin", "-o", "json", "--timeout", "500ms",
-		good.URL, plain.Listener.Addr().String(), hangs.Addr().String(), "https://root:"+canary+"@127.0.0.1", plain.URL)
-	if status(err) != exitFindings || time.Since(begin) > 5*time.Second || strings.Contains(out, canary) {
+		good.URL, plain.Listener.Addr().String(), hangs.Addr().String(), "https://root:"+clitest.Canary+"@127.0.0.1", plain.URL)
+	if clitest.ExitStatus(err) != cli.ExitFindings || time.Since(begin) > 5*time.Second || strings.Contains(out, clitest.Canary) {
 		t.Errorf("%v after %s\n%s", err, time.Since(begin), out)
 	}
-	var got []pin
+	var got []onboard.Pin
 	if err := json.Unmarshal([]byte(out), &got); err != nil || len(got) != 5 {
 		t.Fatalf("%v\n%s", err, out)
 	}
@@ -110,7 +113,7 @@ func TestPinAddresses(t *testing.T) {
 		}
 	}
 	for _, args := range []string{"pin", "pin 127.0.0.1 --config x", "pin 127.0.0.1 --timeout 0s", "pin 127.0.0.1 -o xml"} {
-		if _, _, err := run(t, strings.Fields(args)...); status(err) != exitFailure {
+		if _, _, err := run(t, strings.Fields(args)...); clitest.ExitStatus(err) != cli.ExitFailure {
 			t.Errorf("%s: %v", args, err)
 		}
 	}

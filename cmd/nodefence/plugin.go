@@ -10,9 +10,9 @@ import (
 // pluginName is the file name by which kubectl finds the program.
 const pluginName = "kubectl-nodefence"
 
-// nameAfter has the help speak of the program as it was called: kubectl runs it as a plugin
+// usePluginName has the help speak of the program as it was called: kubectl runs it as a plugin
 // under another name.
-func nameAfter(root *cobra.Command, program string) {
+func usePluginName(root *cobra.Command, program string) {
 	if strings.TrimSuffix(filepath.Base(program), ".exe") != pluginName {
 		return
 	}

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/check"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/all"
 	"github.com/nodefence/nodefence/providers/capture"
@@ -58,7 +60,7 @@ func TestProvidersPage(t *testing.T) {
 	about := all.About()
 	for _, name := range slices.Sorted(maps.Keys(about)) {
 		a := about[name]
-		drivers += fmt.Sprintf("| [%s](%s.md) | %s | %s | %s | %s | %s |\n", name, name, a.Machines, a.Identity, strings.Join(abilities(a), ", "), a.ToRead, dash(a.ToPowerOff))
+		drivers += fmt.Sprintf("| [%s](%s.md) | %s | %s | %s | %s | %s |\n", name, name, a.Machines, a.Identity, strings.Join(check.Abilities(a), ", "), a.ToRead, cli.OrDash(a.ToPowerOff))
 	}
 	seen := "| vendor | model | firmware | driver | what the capture shows |\n|---|---|---|---|---|\n" + strings.Join(seenWith(t), "")
 	want := between(t, between(t, string(body), "drivers", drivers), "seen", seen)
@@ -97,7 +99,7 @@ func seenWith(t *testing.T) (lines []string) {
 			t.Fatal(err)
 		}
 		if s := c.Seen; s != nil {
-			lines = append(lines, fmt.Sprintf("| %s | %s | %s | %s | %s |\n", s.Vendor, dash(s.Model), dash(s.Firmware), c.Driver, c.What))
+			lines = append(lines, fmt.Sprintf("| %s | %s | %s | %s | %s |\n", s.Vendor, cli.OrDash(s.Model), cli.OrDash(s.Firmware), c.Driver, c.What))
 		}
 	}
 	slices.Sort(lines)

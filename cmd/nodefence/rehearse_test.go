@@ -21,6 +21,8 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect/night"
 	"github.com/nodefence/nodefence/controller/rehearsal"
@@ -96,15 +98,15 @@ func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
 	h.nodes[1].Status.NodeInfo.SystemUUID = "4c4c4544-0039-5910-804a-b9c04f4c3699"
 	server := httptest.NewServer(h)
 	t.Cleanup(server.Close)
-	h.kubeconfig = kubeconfigFor(t, server.URL)
-	h.config = file(t, "nodefence.yaml", strings.NewReplacer("MODE", mode, "ADDRESS", h.bmc.Addr(), "CA", file(t, "ca.pem", string(h.bmc.CAPEM())),
-		"CREDENTIALS", file(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n")).Replace(rehearsed))
+	h.kubeconfig = clitest.Kubeconfig(t, server.URL)
+	h.config = clitest.File(t, "nodefence.yaml", strings.NewReplacer("MODE", mode, "ADDRESS", h.bmc.Addr(), "CA", clitest.File(t, "ca.pem", string(h.bmc.CAPEM())),
+		"CREDENTIALS", clitest.File(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n")).Replace(rehearsed))
 	return h
 }
 
 func (h *theatre) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	w.Header().Set("Content-Type", "application/json")
-	if tellsVersion(w, r) {
+	if clitest.ServeVersion(w, r) {
 		return
 	}
 	h.mu.Lock()
@@ -191,7 +193,7 @@ func (h *theatre) answer(r *http.Request) (int, any) {
 	case ours + "fencingrequests":
 		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRequestList", "items": []any{}}
 	}
-	return refusedWith(http.StatusNotFound, metav1.StatusReasonNotFound)
+	return clitest.Refusal(http.StatusNotFound, metav1.StatusReasonNotFound)
 }
 
 // database is a pod of a StatefulSet with a volume.
@@ -237,13 +239,13 @@ func TestRehearse(t *testing.T) {
 		"well":                  {"Confirm", nil, 0, "", "PoweredOn"},
 		"only watched":          {"Observe", nil, 0, "", "PoweredOn"},
 		"may power off":         {"Fence", nil, 0, "", ""},
-		"may not power off":     {"Fence as reader", nil, exitFindings, "", "PowerOffFailed"},
-		"another machine":       {"Confirm", []rf.Quirk{rf.WrongMachine()}, exitFindings, "WrongMachine", "WrongMachine"},
-		"chassis always on":     {"Confirm", []rf.Quirk{rf.SystemProperty("Manufacturer", "Sushy Emulator")}, exitFindings, "WitnessesDisagree", "PoweredOn"},
-		"no power state":        {"Confirm", []rf.Quirk{rf.PowerStateText("Perhaps")}, exitFindings, "AnswerMalformed", "AnswerMalformed"},
-		"called off by the BMC": {"Confirm", []rf.Quirk{rf.PowerStateText("Off"), rf.ChassisPower("Off")}, exitFindings, "OffWhileReady", "OffWhileReady"},
-		"wrong password":        {"Confirm", []rf.Quirk{rf.UnauthorizedNowAndThen(1)}, exitFindings, "CredentialsRefused", "CredentialsRefused"},
-		"a BMC that is silent":  {"Confirm", []rf.Quirk{rf.HangForever}, exitFindings, "Unreachable", "Unreachable"},
+		"may not power off":     {"Fence as reader", nil, cli.ExitFindings, "", "PowerOffFailed"},
+		"another machine":       {"Confirm", []rf.Quirk{rf.WrongMachine()}, cli.ExitFindings, "WrongMachine", "WrongMachine"},
+		"chassis always on":     {"Confirm", []rf.Quirk{rf.SystemProperty("Manufacturer", "Sushy Emulator")}, cli.ExitFindings, "WitnessesDisagree", "PoweredOn"},
+		"no power state":        {"Confirm", []rf.Quirk{rf.PowerStateText("Perhaps")}, cli.ExitFindings, "AnswerMalformed", "AnswerMalformed"},
+		"called off by the BMC": {"Confirm", []rf.Quirk{rf.PowerStateText("Off"), rf.ChassisPower("Off")}, cli.ExitFindings, "OffWhileReady", "OffWhileReady"},
+		"wrong password":        {"Confirm", []rf.Quirk{rf.UnauthorizedNowAndThen(1)}, cli.ExitFindings, "CredentialsRefused", "CredentialsRefused"},
+		"a BMC that is silent":  {"Confirm", []rf.Quirk{rf.HangForever}, cli.ExitFindings, "Unreachable", "Unreachable"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -253,8 +255,8 @@ func TestRehearse(t *testing.T) {
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got.Stories) != 2 {
 				t.Fatalf("%v\n%s%s", err, out, errs)
 			}
-			if status(err) != k.status || got.Good != (k.status == 0) {
-				t.Errorf("status %d, want %d\n%s", status(err), k.status, out)
+			if clitest.ExitStatus(err) != k.status || got.Good != (k.status == 0) {
+				t.Errorf("status %d, want %d\n%s", clitest.ExitStatus(err), k.status, out)
 			}
 			for i, want := range []string{k.power, k.hang} {
 				s := got.Stories[i]
@@ -286,7 +288,7 @@ func TestRehearseForPeople(t *testing.T) {
 		}
 	}
 	for line := range strings.Lines(out) {
-		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > columns {
+		if utf8.RuneCountInString(strings.TrimSuffix(line, "\n")) > cli.DefaultColumns {
 			t.Errorf("too long: %s", line)
 		}
 	}
@@ -294,7 +296,7 @@ func TestRehearseForPeople(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	played, errs, err := run(t, "simulate", "--verify", file(t, "story.txt", story))
+	played, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story))
 	if err != nil || errs != "" || strings.TrimSpace(played) != strings.TrimSpace(story) {
 		t.Errorf("%v %s\nit is played as\n%s\nand was\n%s", err, errs, played, story)
 	}
@@ -335,7 +337,7 @@ func TestNotRehearsed(t *testing.T) {
 		"no group":      {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
 		"not Ready":     {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
 		"silent":        {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
-		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", dead)) }, "node node-1 has recovered, but its last case is still open"},
+		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", clitest.PowerLost)) }, "node node-1 has recovered, but its last case is still open"},
 		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -343,7 +345,7 @@ func TestNotRehearsed(t *testing.T) {
 			h := newTheatre(t, "Confirm")
 			k.change(h)
 			out, _, err := h.rehearse(t, k.node)
-			if status(err) != exitFailure || out != "" || !strings.Contains(err.Error(), k.want) {
+			if clitest.ExitStatus(err) != cli.ExitFailure || out != "" || !strings.Contains(err.Error(), k.want) {
 				t.Errorf("%v, want %q\n%s", err, k.want, out)
 			}
 		})
@@ -351,7 +353,7 @@ func TestNotRehearsed(t *testing.T) {
 	h := newTheatre(t, "Confirm")
 	h.nodes[0].Annotations = map[string]string{"nodefence.io/paused": "new memory"}
 	out, _, err := h.rehearse(t, "node-1")
-	if status(err) != exitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
+	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(out, "new memory") || !strings.Contains(out, "nodefence resume node-1") {
 		t.Errorf("of a paused node: %v\n%s", err, out)
 	}
 }
@@ -365,7 +367,7 @@ func TestAccountInsteadOfASecret(t *testing.T) {
 	}
 	source := regexp.MustCompile(`credentials: \{file: (.*)\}`)
 	account := "bmc=" + string(source.FindSubmatch(text)[1])
-	config := file(t, "secret.yaml", source.ReplaceAllString(string(text), "credentials: {secret: {namespace: fence, name: bmc}}"))
+	config := clitest.File(t, "secret.yaml", source.ReplaceAllString(string(text), "credentials: {secret: {namespace: fence, name: bmc}}"))
 	for _, command := range [][]string{{"rehearse"}, {"capture", "--file", filepath.Join(t.TempDir(), "capture.json")}} {
 		args := slices.Concat(command, []string{"node-1", "--config", config, "--kubeconfig", h.kubeconfig, "-n", "fence"})
 		if _, _, err := run(t, args...); err == nil {

@@ -1,6 +1,18 @@
 package main
 
-import "github.com/spf13/cobra"
+import (
+	"github.com/spf13/cobra"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/check"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/daemon"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/manifests"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/onboard"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/request"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/simulate"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/watchdog"
+)
 
 func newRootCommand() *cobra.Command {
 	root := &cobra.Command{
@@ -28,14 +40,14 @@ If the evidence is inconclusive, it takes no action and reports why.`,
 			root.AddCommand(c)
 		}
 	}
-	group("inspect", "Inspect nodes and cases", newStatusCommand(), newExplainCommand(), newHistoryCommand(), newReportCommand())
-	group("intervene", "Intervene", append(personCommands(), newPauseCommand(), newResumeCommand())...)
-	group("install", "Install and configure", newInitCommand(), newManifestsCommand(), newPinCommand(), newProvidersCommand(), newWatchdogCommand(), newControllerCommand())
-	group("test", "Test and troubleshoot", newCheckCommand(), newRehearseCommand(), newImpactCommand(), newNotifyCommand(), newCaptureCommand(), newReplayCommand(), newSimulateCommand())
+	group("inspect", "Inspect nodes and cases", view.NewStatusCommand(), view.NewExplainCommand(), view.NewHistoryCommand(), view.NewReportCommand())
+	group("intervene", "Intervene", request.Commands()...)
+	group("install", "Install and configure", onboard.NewInitCommand(), manifests.NewCommand(), onboard.NewPinCommand(), check.NewProvidersCommand(), watchdog.NewCommand(), daemon.NewCommand())
+	group("test", "Test and troubleshoot", check.NewCommand(), check.NewRehearseCommand(), view.NewImpactCommand(), check.NewNotifyCommand(), check.NewCaptureCommand(), simulate.NewReplayCommand(), simulate.NewSimulateCommand())
 	group("other", "Other commands", newVersionCommand())
 	root.SetHelpCommandGroupID("other")
 	root.SetCompletionCommandGroupID("other")
-	eachCommand(root, acceptDays)
+	eachCommand(root, cli.AcceptDays)
 	return root
 }
 

@@ -15,10 +15,51 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers/all"
 )
+
+// TestOptionsShowNoSecret puts a password into every option of every driver.
+func TestOptionsShowNoSecret(t *testing.T) {
+	options := map[string][]string{
+		"redfish":    {"system", "basicAuth", "ignoreChassis", "maxBodyBytes", "keepSession", "password"},
+		"ipmi":       {"port", "cipherSuites", "privilege", "powerOffPrivilege", "ignoreACPIPowerState", "password"},
+		"aws":        {"region", "account", "endpoint", "callsPerSecond", "password"},
+		"libvirt":    {"hosts", "fixedHost", "socket", "user", "keyFile", "certificateFile", "knownHostsFile", "hostKeys", "plainQEMU", "password"},
+		"proxmox":    {"password"},
+		"nutanix":    {"password"},
+		"bmc":        {"drivers", "port", "inventory", "basicAuth", "disableEtagMatch", "password"},
+		"vsphere":    {"keepSession", "password"},
+		"fenceagent": {"agent", "directory", "parameters", "passwordAs", "acceptLooseOff", "password"},
+		"webhook":    {"url", "password"},
+		"kubevirt":   {"trustNodes", "password"},
+		"metal3":     {"operatorLease", "password"},
+		"tinkerbell": {"tellsShutdown", "password"},
+		"hetzner":    {"cloudURL", "robotURL", "password"},
+		"openstack":  {"authURL", "region", "interface", "password"},
+		"azure":      {"tenant", "cloud", "endpoint", "authority", "apiVersion", "callsPerSecond", "password"},
+		"watchdog":   {"allowVirtualForTests", "password"},
+		"gcp":        {"endpoint", "callsPerSecond", "password"},
+	}
+	for driver := range all.Registry() {
+		if options[driver] == nil {
+			t.Errorf("teach this test the options of the driver %s", driver)
+		}
+		for _, option := range options[driver] {
+			for _, entry := range []string{option + ": " + clitest.Canary, option + ": [" + clitest.Canary + "]", option + ": {" + clitest.Canary + ": 1}", clitest.Canary + ": 1", option + ": /redfish/v1/Systems/" + clitest.Canary + "?"} {
+				text := strings.Replace(clitest.Config, "driver: redfish", "driver: "+driver+"\n  options: {"+entry+"}", 1)
+				_, err := config.Parse([]byte(strings.Replace(text, "SECRET", "s", 1)), all.Registry())
+				if err == nil {
+					t.Errorf("%s takes the option %s", driver, entry)
+				} else if strings.Contains(err.Error(), clitest.Canary) {
+					t.Errorf("%s: %s shows in\n%v", driver, entry, err)
+				}
+			}
+		}
+	}
+}
 
 // TestSamples holds the files that people copy to what this binary accepts.
 func TestSamples(t *testing.T) {

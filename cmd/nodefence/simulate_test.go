@@ -6,32 +6,35 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 const story = "# why\nmachine loses-power\nrun 2m\n----\n"
 
 func TestSimulate(t *testing.T) {
-	out, _, err := run(t, "simulate", file(t, "story.txt", story))
+	out, _, err := run(t, "simulate", clitest.File(t, "story.txt", story))
 	if err != nil || !strings.HasPrefix(out, story) || !strings.Contains(out, "Tainted") {
 		t.Errorf("%v\n%s", err, out)
 	}
-	again, _, err := run(t, "simulate", "--verify", file(t, "again.txt", out))
+	again, _, err := run(t, "simulate", "--verify", clitest.File(t, "again.txt", out))
 	if err != nil || again != out {
 		t.Errorf("what was written is not read again: %v\n%s", err, again)
 	}
 	other := strings.Replace(out, "Tainted", "Closed", 1)
-	if _, errs, err := run(t, "simulate", "--verify", file(t, "other.txt", other)); status(err) != exitFindings || !strings.Contains(errs, "differs from the transcript") {
+	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "other.txt", other)); clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "differs from the transcript") {
 		t.Errorf("another transcript: %v %s", err, errs)
 	}
-	if _, _, err := run(t, "simulate", file(t, "other.txt", other)); err != nil {
+	if _, _, err := run(t, "simulate", clitest.File(t, "other.txt", other)); err != nil {
 		t.Errorf("without --verify: %v", err)
 	}
 	for name, text := range map[string]string{"unknown command": "machine flies\n----\n", "no transcript": "run 1m\n"} {
-		if _, _, err := run(t, "simulate", file(t, "bad.txt", text)); status(err) != exitFailure || !strings.Contains(err.Error(), "bad.txt") {
+		if _, _, err := run(t, "simulate", clitest.File(t, "bad.txt", text)); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "bad.txt") {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
-	if _, _, err := run(t, "simulate", filepath.Join(t.TempDir(), "missing")); status(err) != exitFailure {
+	if _, _, err := run(t, "simulate", filepath.Join(t.TempDir(), "missing")); clitest.ExitStatus(err) != cli.ExitFailure {
 		t.Errorf("missing file: %v", err)
 	}
 }
@@ -45,10 +48,10 @@ func TestSimulateSeed(t *testing.T) {
 	if other, _, _ := run(t, "simulate", "--seed", "8"); other == story {
 		t.Error("another seed gives the same story")
 	}
-	if _, errs, err := run(t, "simulate", "--verify", file(t, "story.txt", story)); err != nil {
+	if _, errs, err := run(t, "simulate", "--verify", clitest.File(t, "story.txt", story)); err != nil {
 		t.Errorf("played again: %v %s", err, errs)
 	}
-	if _, _, err := run(t, "simulate", "--seed", "7", file(t, "story.txt", story)); status(err) != exitFailure {
+	if _, _, err := run(t, "simulate", "--seed", "7", clitest.File(t, "story.txt", story)); clitest.ExitStatus(err) != cli.ExitFailure {
 		t.Errorf("a seed and a file: %v", err)
 	}
 }
@@ -74,7 +77,7 @@ func TestScenarioPage(t *testing.T) {
 	}
 	example := regexp.MustCompile(`(?m)^    # The machine(?s:.*?)\n\n`).FindString(string(page))
 	example = strings.ReplaceAll(strings.ReplaceAll(example, "\n    ", "\n"), "    #", "#")
-	if _, _, err := run(t, "simulate", "--verify", file(t, "page.txt", example)); err != nil || example == "" {
+	if _, _, err := run(t, "simulate", "--verify", clitest.File(t, "page.txt", example)); err != nil || example == "" {
 		t.Errorf("the page's example: %v\n%s", err, example)
 	}
 }

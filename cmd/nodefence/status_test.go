@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -8,12 +9,17 @@ import (
 	"net/http/httputil"
 	"net/url"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/view"
 )
 
 // withLeaderLeases returns a kubeconfig for nightServer with these Leases named nodefence. Listing them is forbidden if
@@ -21,17 +27,22 @@ import (
 func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 	t.Helper()
 	kubeconfig, _ := nightServer(t, true, make(chan any))
-	cfg, err := restConfig(&access{kubeconfig: kubeconfig})
+	cfg, err := cli.RESTConfig(&cli.Access{Kubeconfig: kubeconfig})
 	if err != nil {
 		t.Fatal(err)
 	}
 	api := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(cfg.Host, "http://")})
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if strings.Contains(r.Header.Get("Accept"), "as=Table") { // status --namespace finds no case
+			w.Header().Set("Content-Type", "application/json")
+			_ = json.NewEncoder(w).Encode(metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}})
+			return
+		}
 		if r.URL.Query().Get("fieldSelector") != "metadata.name=nodefence" {
 			api.ServeHTTP(w, r)
 			return
 		}
-		code, body := refusedWith(http.StatusForbidden, metav1.StatusReasonForbidden)
+		code, body := clitest.Refusal(http.StatusForbidden, metav1.StatusReasonForbidden)
 		if leases != nil {
 			code, body = http.StatusOK, coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}, Items: leases}
 		}
@@ -40,7 +51,7 @@ func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 		_ = json.NewEncoder(w).Encode(body) // the command reports a broken response
 	}))
 	t.Cleanup(server.Close)
-	return kubeconfigFor(t, server.URL)
+	return clitest.Kubeconfig(t, server.URL)
 }
 
 func TestStatusStartsWithAMissingController(t *testing.T) {
@@ -53,29 +64,82 @@ func TestStatusStartsWithAMissingController(t *testing.T) {
 		leases      []coordinationv1.Lease
 		state, says string
 	}{
-		"never started":           {[]coordinationv1.Lease{}, controllerNotRunning, "kubectl get pods"},
-		"stopped":                 {[]coordinationv1.Lease{lease("nodefence", "", 0)}, controllerNotRunning, "fences no nodes"},
-		"expired":                 {[]coordinationv1.Lease{lease("nodefence", "pod-1", time.Hour)}, controllerNotRunning, "pod-1 last renewed"},
-		"a node of the same name": {[]coordinationv1.Lease{lease("kube-node-lease", "nodefence", 0), lease("nodefence-watchdog", "nodefence", 0)}, controllerNotRunning, ""},
-		"in another namespace":    {[]coordinationv1.Lease{lease("a", "old", time.Hour), lease("b", "pod-1", 0), lease("c", "old", time.Hour)}, controllerRunning, ""},
-		"forbidden":               {nil, controllerUnknown, "Cannot determine whether a controller is running"},
+		"never started":           {[]coordinationv1.Lease{}, cli.ControllerNotRunning, "kubectl get pods"},
+		"stopped":                 {[]coordinationv1.Lease{lease("nodefence", "", 0)}, cli.ControllerNotRunning, "fences no nodes"},
+		"expired":                 {[]coordinationv1.Lease{lease("nodefence", "pod-1", time.Hour)}, cli.ControllerNotRunning, "pod-1 last renewed"},
+		"a node of the same name": {[]coordinationv1.Lease{lease("kube-node-lease", "nodefence", 0), lease("nodefence-watchdog", "nodefence", 0)}, cli.ControllerNotRunning, ""},
+		"in another namespace":    {[]coordinationv1.Lease{lease("a", "old", time.Hour), lease("b", "pod-1", 0), lease("c", "old", time.Hour)}, cli.ControllerRunning, ""},
+		"forbidden":               {nil, cli.ControllerUnknown, "Cannot determine whether a controller is running"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			kubeconfig := withLeaderLeases(t, k.leases)
 			out, _, err := run(t, "status", "--kubeconfig", kubeconfig)
 			warns := strings.HasPrefix(strings.ToLower(out), "no controller is running")
-			if err != nil || warns != (k.state == controllerNotRunning) || !strings.Contains(out, k.says) || !strings.Contains(out, "node-3") {
+			if err != nil || warns != (k.state == cli.ControllerNotRunning) || !strings.Contains(out, k.says) || !strings.Contains(out, "node-3") {
 				t.Errorf("%v\n%s", err, out)
 			}
 			out, _, err = run(t, "status", "-o", "json", "--kubeconfig", kubeconfig)
-			var got clusterStatus
+			var got view.ClusterStatus
 			if err != nil || json.Unmarshal([]byte(out), &got) != nil || got.Controller.State != k.state || len(got.OpenCases) == 0 {
 				t.Errorf("%v\n%s", err, out)
 			}
-			f := ownerFlags{viewFlags: viewFlags{access: access{kubeconfig: kubeconfig}}}
-			if got := f.controllerWarning(t.Context()); (got != nil) != warns {
-				t.Errorf("with --namespace: %s", fmt.Sprint(got))
+			out, _, err = run(t, "status", "--namespace", "shop", "--kubeconfig", kubeconfig)
+			if err != nil || strings.HasPrefix(strings.ToLower(out), "no controller is running") != warns {
+				t.Errorf("with --namespace: %v\n%s", err, out)
 			}
 		})
 	}
+}
+
+// TestStatusAsksForOpenCases, and shows them also where the API server cannot select them.
+func TestStatusAsksForOpenCases(t *testing.T) {
+	kubeconfig, _ := nightServer(t, true, make(chan any))
+	cfg, err := cli.RESTConfig(&cli.Access{Kubeconfig: kubeconfig})
+	if err != nil {
+		t.Fatal(err)
+	}
+	api := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(cfg.Host, "http://")})
+	for _, selects := range []bool{true, false} {
+		for _, watch := range []bool{true, false} {
+			t.Run(fmt.Sprint("selects ", selects, ", watch ", watch), func(t *testing.T) {
+				var askedForAll atomic.Bool
+				server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+					switch {
+					case !strings.HasSuffix(r.URL.Path, "/fencingcases"):
+					case r.URL.Query().Get("fieldSelector") == "":
+						askedForAll.Store(true)
+					case !selects:
+						http.Error(w, "field label not supported: status.state", http.StatusBadRequest)
+						return
+					}
+					api.ServeHTTP(w, r)
+				}))
+				defer server.Close()
+				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+				defer cancel()
+				out := &untilShown{text: "node-3  Suspected", stop: cancel}
+				root := newRootCommand()
+				root.SetArgs([]string{"status", fmt.Sprint("--watch=", watch), "--kubeconfig", clitest.Kubeconfig(t, server.URL)})
+				root.SetOut(out)
+				if err := root.ExecuteContext(ctx); err != nil || !out.shown || askedForAll.Load() == selects {
+					t.Errorf("%v; the open case is shown: %t; all cases were asked for: %t", err, out.shown, askedForAll.Load())
+				}
+			})
+		}
+	}
+}
+
+// untilShown stops a command that has written a text.
+type untilShown struct {
+	text  string
+	stop  func()
+	shown bool
+}
+
+func (u *untilShown) Write(p []byte) (int, error) {
+	if strings.Contains(string(p), u.text) {
+		u.shown = true
+		u.stop()
+	}
+	return len(p), nil
 }

@@ -11,6 +11,9 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 	"sigs.k8s.io/yaml"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 // pathOf returns a command's path without the program name.
@@ -84,7 +87,7 @@ func formatsOf(output *pflag.Flag) []string {
 // validArgs returns, for each command that uses a cluster, arguments that take it as far as connecting.
 func validArgs(t *testing.T) map[string]string {
 	t.Helper()
-	config := " --config " + file(t, "nodefence.yaml", observing+`notifications:
+	config := " --config " + clitest.File(t, "nodefence.yaml", observing+`notifications:
 - {name: chat, kind: Shoutrrr, credentials: {secret: {namespace: nodefence, name: chat}}}
 `)
 	const request = "n1 --reason why"
@@ -150,7 +153,7 @@ func sameInYAML(t *testing.T, args ...string) {
 	for i, format := range []string{"json", "yaml"} {
 		out, errs, err := run(t, append(slices.Clone(args), "-o", format)...)
 		var v any
-		if status(err) == exitFailure || yaml.Unmarshal([]byte(out), &v) != nil || v == nil {
+		if clitest.ExitStatus(err) == cli.ExitFailure || yaml.Unmarshal([]byte(out), &v) != nil || v == nil {
 			t.Fatalf("%v -o %s: %v\n%s%s", args, format, err, out, errs)
 		}
 		if format == "yaml" && out != "[]\n" && json.Valid([]byte(out)) {
@@ -165,7 +168,7 @@ func sameInYAML(t *testing.T, args ...string) {
 
 func TestYAMLMatchesJSON(t *testing.T) {
 	kubeconfig, _ := nightServer(t, true)
-	config := file(t, "nodefence.yaml", observing)
+	config := clitest.File(t, "nodefence.yaml", observing)
 	for _, line := range []string{
 		"version", "providers", "check --file-only " + config, "check --capture ../../providers/redfish/testdata/captures/ordinary.json",
 		// No node has an address, so no machine is contacted.
@@ -225,7 +228,7 @@ func TestUsageErrorsNameTheArgument(t *testing.T) {
 	})
 	for line, want := range cases {
 		out, _, err := run(t, append(strings.Fields(line), "--kubeconfig", "/nonexistent")...)
-		if status(err) != exitFailure || !strings.Contains(err.Error(), want) || out != "" {
+		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
 			t.Errorf("nodefence %s: %v, want %q", line, err, want)
 		}
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
@@ -16,6 +17,8 @@ import (
 // commit is used where they are empty: it is missing in an image's build, which sees
 // no repository.
 var version, commit, commitDate string
+
+func init() { cli.Build = thisBuild() }
 
 // thisBuild says what this program was built from.
 func thisBuild() metrics.Build {
@@ -57,18 +60,18 @@ func newVersionCommand() *cobra.Command {
 		Short: "Print the version and build information",
 		Example: `  nodefence version
   nodefence version -o json`,
-		Args: noArgs,
+		Args: cli.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if err := validOutput(output, texts); err != nil {
+			if err := cli.ValidateOutput(output, cli.TextFormats); err != nil {
 				return err
 			}
-			if structured(output) {
-				return writeData(cmd.OutOrStdout(), output, thisBuild())
+			if cli.IsStructured(output) {
+				return cli.WriteData(cmd.OutOrStdout(), output, thisBuild())
 			}
 			return printBuild(cmd.OutOrStdout(), thisBuild())
 		},
 	}
-	addOutput(cmd, &output, texts)
+	cli.AddOutputFlag(cmd, &output, cli.TextFormats)
 	return cmd
 }
 

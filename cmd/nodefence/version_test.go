@@ -9,12 +9,15 @@ import (
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	"github.com/prometheus/client_golang/prometheus/testutil"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
 func TestVersion(t *testing.T) {
+	if cli.Build != thisBuild() {
+		t.Errorf("the other packages see the build %+v, want %+v", cli.Build, thisBuild())
+	}
 	out, errs, err := run(t, "version")
 	if want := "nodefence " + thisBuild().Version + " " + runtime.Version(); err != nil || errs != "" || !strings.HasPrefix(out, want) {
 		t.Errorf("got %q, %q, %v; want a text that begins with %q", out, errs, err, want)
@@ -59,16 +62,9 @@ func TestBuildFrom(t *testing.T) {
 	}
 }
 
-// TestBuildIsMeasured: what the controller serves names this build.
-func TestBuildIsMeasured(t *testing.T) {
-	reg, _, err := newRegistry()
-	if err != nil {
-		t.Fatal(err)
-	}
-	b := thisBuild()
-	want := "# HELP nodefence_build_info Always 1. The labels identify the running build.\n# TYPE nodefence_build_info gauge\n" +
-		`nodefence_build_info{commit="` + b.Commit + `",go_version="` + b.GoVersion + `",version="` + b.Version + "\"} 1\n"
-	if err := testutil.GatherAndCompare(reg, strings.NewReader(want), "nodefence_build_info"); err != nil {
-		t.Error(err)
+func TestVersionFlag(t *testing.T) {
+	out, _, err := run(t, "--version")
+	if want := "nodefence " + thisBuild().Version + "\n"; err != nil || out != want {
+		t.Errorf("%q, %v; want %q", out, err, want)
 	}
 }

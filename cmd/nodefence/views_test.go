@@ -18,6 +18,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect/night"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -57,7 +59,7 @@ func nightServer(t *testing.T, installed bool, events ...<-chan any) (kubeconfig
 	objects["/apis/coordination.k8s.io/v1/leases"] = coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}, Items: []coordinationv1.Lease{lease}}
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
-		if tellsVersion(w, r) {
+		if clitest.ServeVersion(w, r) {
 			return
 		}
 		if r.URL.Query().Get("watch") != "" && len(events) > 0 {
@@ -74,7 +76,7 @@ func nightServer(t *testing.T, installed bool, events ...<-chan any) (kubeconfig
 		}
 	}))
 	t.Cleanup(server.Close)
-	return kubeconfigFor(t, server.URL), c.Cases
+	return clitest.Kubeconfig(t, server.URL), c.Cases
 }
 
 // recorded gives what a leader writes down of a channel that fails.
@@ -142,7 +144,7 @@ func TestViewsFail(t *testing.T) {
 		"replay nothing.yaml":                                                   "no such file",
 		"history --since -24h --kubeconfig " + kubeconfig:                       "--since: -24h0m0s",
 	} {
-		if out, _, err := run(t, strings.Fields(args)...); status(err) != exitFailure || !strings.Contains(err.Error(), want) || out != "" {
+		if out, _, err := run(t, strings.Fields(args)...); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) || out != "" {
 			t.Errorf("nodefence %s: %v\n%s", args, err, out)
 		}
 	}
@@ -157,53 +159,6 @@ groups:
 - {name: workers, selector: {}, provider: bmc, mode: Observe, machine: {annotation: example.com/bmc}}
 `
 
-// TestReplaySaves: a decision in the field becomes a scenario that the program plays; and a
-// configuration that decides otherwise is told.
-func TestReplaySaves(t *testing.T) {
-	fc := night.Play(t, "node-1", night.Stories["node-1"])
-	fc.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}
-	text, err := yaml.Marshal(fc)
-	if err != nil {
-		t.Fatal(err)
-	}
-	path := file(t, "case.yaml", string(text))
-	saved := filepath.Join(t.TempDir(), "story.txt")
-	if _, _, err := run(t, "replay", path, "--save", saved); err != nil {
-		t.Fatal(err)
-	}
-	if out, errs, err := run(t, "simulate", "--verify", saved); err != nil || !strings.Contains(out, "→ Taint") {
-		t.Errorf("%v %s\n%s", err, errs, out)
-	}
-	if _, _, err := run(t, "replay", path, "--save", saved); status(err) != exitFailure {
-		t.Errorf("a file was overwritten: %v", err)
-	}
-	cfg := file(t, "nodefence.yaml", observing)
-	out, _, err := run(t, "replay", path, "--config", cfg, "-o", "json")
-	if status(err) != exitFindings || !strings.Contains(out, "held for ObserveOnly") {
-		t.Errorf("%v\n%s", err, out)
-	}
-}
-
-// TestReplayAll: what another policy would have done is seen for all cases at once.
-func TestReplayAll(t *testing.T) {
-	kubeconfig, _ := nightServer(t, true)
-	if out, _, err := run(t, "replay", "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "would now differ: 0 of ") {
-		t.Errorf("%v\n%s", err, out)
-	}
-	cfg := file(t, "nodefence.yaml", observing)
-	out, _, err := run(t, "replay", "--config", cfg, "--kubeconfig", kubeconfig)
-	if status(err) != exitFindings || strings.Count(out, "\nnode-1-") != 1 || !strings.Contains(out, "→ Taint") || strings.Contains(out, "differ: 0 of") {
-		t.Errorf("%v\n%s", err, out)
-	}
-	others := file(t, "others.yaml", strings.ReplaceAll(observing, "name: workers", "name: others"))
-	if out, _, err := run(t, "replay", "--config", others, "--kubeconfig", kubeconfig); err != nil || !strings.Contains(out, "Cases skipped") || !strings.Contains(out, "differ: 0 of 0") {
-		t.Errorf("%v\n%s", err, out)
-	}
-	if _, _, err := run(t, "replay", "--save", "x", "--kubeconfig", kubeconfig); status(err) != exitFailure {
-		t.Errorf("all cases are saved in one file: %v", err)
-	}
-}
-
 // TestCompletion offers the names that there are.
 func TestCompletion(t *testing.T) {
 	kubeconfig, cases := nightServer(t, true)
@@ -217,7 +172,7 @@ func TestCompletion(t *testing.T) {
 // TestPluginName: run by kubectl, the program calls itself as people have called it.
 func TestPluginName(t *testing.T) {
 	root := newRootCommand()
-	nameAfter(root, "/usr/local/bin/kubectl-nodefence")
+	usePluginName(root, "/usr/local/bin/kubectl-nodefence")
 	for _, args := range [][]string{nil, {"status"}} {
 		c, _, err := root.Find(args)
 		if err != nil {

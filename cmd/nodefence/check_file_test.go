@@ -1,0 +1,35 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+)
+
+// TestAddressesInTheFileAlone: what cannot work is told with its line, and a file that was valid stays so.
+func TestAddressesInTheFileAlone(t *testing.T) {
+	for _, c := range []struct {
+		driver, machine, want string
+		invalid               bool
+	}{
+		{driver: "redfish", machine: `template: "htps://{{ .Name }}"`, want: `did you mean "https"`},
+		{driver: "redfish", machine: `nodes: {a: “127.0.0.1”}`, want: "typographic quotes"},
+		{driver: "redfish", machine: `nodes: {a: "ipmi://127.0.0.1"}`, want: "https"},
+		{driver: "redfish", machine: `nodes: {a: 127.0.0.1, b: "https://127.0.0.1:443/"}`, want: "as a, written differently"},
+		{driver: "ipmi", machine: `nodes: {a: "https://127.0.0.1"}`, want: "port"},
+		{driver: "libvirt", machine: `nodes: {a: "qemu+tcp://127.0.0.1/system"}`, want: "plain TCP"},
+		{driver: "nutanix", machine: `{template: "https://127.0.0.1/console", system: "{{ .Name }}"}`, want: "without a path"},
+		{driver: "vsphere", machine: `{template: 127.0.0.311, system: "{{ .Name }}"}`, want: "0 to 255"},
+		{driver: "redfish", machine: `nodes: node-1:127.0.0.1`, want: "add a space after", invalid: true},
+		{driver: "redfish", machine: `template: [::1]:443`, want: "put quotes around an address", invalid: true},
+	} {
+		text := "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n- {name: p, driver: " + c.driver + ", credentials: {secret: {namespace: a, name: b}}}\n" +
+			"groups:\n- name: g\n  selector: {}\n  provider: p\n  machine:\n    " + c.machine + "\n"
+		_, errs, err := run(t, "check", "--file-only", "--config", clitest.File(t, "nodefence.yaml", text))
+		_, said, _ := strings.Cut(strings.Join(strings.Fields(errs), " "), "line 10: ")
+		if (err != nil) != c.invalid || !strings.Contains(said, c.want) {
+			t.Errorf("%s, %s: %v\n%s", c.driver, c.machine, err, errs)
+		}
+	}
+}

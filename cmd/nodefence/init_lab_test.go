@@ -1,0 +1,185 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/providers/all"
+	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/ipmibmc"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+	"github.com/nodefence/nodefence/test/lab/vcenter"
+)
+
+// room is a machine room, with the API server of the cluster that runs there.
+type room struct {
+	t     *testing.T
+	nodes []corev1.Node
+	// objects are further ones of the API server, by their path.
+	objects    map[string]any
+	kubeconfig string
+}
+
+func newRoom(t *testing.T) *room {
+	t.Helper()
+	r := &room{t: t, objects: map[string]any{}}
+	server := httptest.NewServer(http.HandlerFunc(r.serve))
+	t.Cleanup(server.Close)
+	r.kubeconfig = clitest.Kubeconfig(t, server.URL)
+	return r
+}
+
+func (r *room) serve(w http.ResponseWriter, req *http.Request) {
+	w.Header().Set("Content-Type", "application/json")
+	if clitest.ServeVersion(w, req) {
+		return
+	}
+	if req.Method != http.MethodGet {
+		r.t.Errorf("init sent %s %s", req.Method, req.URL)
+	}
+	var answer any = corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}, Items: r.nodes}
+	if req.URL.Path != "/api/v1/nodes" {
+		answer = r.objects[req.URL.Path]
+	}
+	if answer == nil {
+		answer = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound}
+	}
+	if refusal, ok := answer.(metav1.Status); ok {
+		w.WriteHeader(int(refusal.Code))
+	}
+	if err := json.NewEncoder(w).Encode(answer); err != nil {
+		r.t.Error(err)
+	}
+}
+
+// node adds a Node with a machine that runs.
+func (r *room) node(name string, labels ...string) *lab.Machine {
+	r.t.Helper()
+	m := lab.New(lab.Config{Name: name, Serial: "SN-" + name, Running: true})
+	r.t.Cleanup(m.Close)
+	n := r.cloudNode(name, "", labels...)
+	n.Status.NodeInfo.SystemUUID = m.UUID().String()
+	return m
+}
+
+// cloudNode adds a Node with a provider ID.
+func (r *room) cloudNode(name, providerID string, labels ...string) *corev1.Node {
+	n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{"kubernetes.io/hostname": name}}}
+	n.Spec.ProviderID = providerID
+	for i := 0; i < len(labels); i += 2 {
+		n.Labels[labels[i]] = labels[i+1]
+	}
+	r.nodes = append(r.nodes, n)
+	return &r.nodes[len(r.nodes)-1]
+}
+
+func (r *room) redfish(machines ...*lab.Machine) *redfishbmc.BMC {
+	r.t.Helper()
+	var systems []redfishbmc.System
+	for _, m := range machines {
+		systems = append(systems, redfishbmc.System{Machine: m})
+	}
+	b, err := redfishbmc.Start(redfishbmc.Config{Systems: systems})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = b.Close() })
+	return b
+}
+
+func (r *room) ipmi(m *lab.Machine) *ipmibmc.BMC {
+	r.t.Helper()
+	b, err := ipmibmc.Start(m, ipmibmc.Config{})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(func() { _ = b.Close() })
+	return b
+}
+
+func (r *room) vcenter(machines ...*lab.Machine) *vcenter.Server {
+	r.t.Helper()
+	s, err := vcenter.Start(vcenter.Config{Machines: machines, Accounts: []vcenter.Account{{Name: "admin", Password: "adminpass"}}})
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	r.t.Cleanup(s.Close)
+	return s
+}
+
+// account writes the file of an account that all of the room's machines know.
+func (r *room) account(name string) string {
+	return name + "=" + clitest.File(r.t, name+".yaml", "username: admin\npassword: adminpass\n")
+}
+
+// init runs the command, after all certificates were accepted as they are shown, and gives what it wrote.
+func (r *room) init(args ...string) (out, errs string, err error) {
+	r.t.Helper()
+	args = append([]string{"init", "--kubeconfig", r.kubeconfig, "--pause", "0s"}, args...)
+	out, errs, err = run(r.t, args...)
+	if clitest.ExitStatus(err) == cli.ExitFindings && strings.Contains(errs, "No password was sent yet") {
+		return run(r.t, append(args, "--accept", clitest.File(r.t, "accepted.txt", out))...)
+	}
+	return out, errs, err
+}
+
+// parsed holds what was written against the rest of nodefence: it is valid, changes nothing, and each node has a group.
+func (r *room) parsed(text string) *config.Configuration {
+	r.t.Helper()
+	c, err := config.Parse([]byte(text), all.Registry())
+	if err != nil {
+		r.t.Fatalf("%v\n%s", err, text)
+	}
+	if _, errs, err := run(r.t, "check", "--file-only", "--config", clitest.File(r.t, "nodefence.yaml", text)); err != nil || strings.Contains(errs, "warning") {
+		r.t.Errorf("check: %v\n%s", err, errs)
+	}
+	for i := range c.Groups {
+		if g := &c.Groups[i]; g.Proof.Hold.Duration != g.Policy().Hold || g.Policy().Hold < 30*time.Second && g.Name != "libvirt" {
+			r.t.Errorf("group %s says a hold of %s, and %s count", g.Name, g.Proof.Hold.Duration, g.Policy().Hold)
+		}
+		if mode := c.Groups[i].Mode.String(); mode != "Observe" {
+			r.t.Errorf("group %s has mode %s", c.Groups[i].Name, mode)
+		}
+	}
+	for _, line := range strings.Split(text, "\n") {
+		if len(line) > 150 {
+			r.t.Errorf("a line of %d characters: %s", len(line), line)
+		}
+	}
+	if strings.Contains(text, "adminpass") {
+		r.t.Error("a password shows")
+	}
+	return c
+}
+
+// where tells each node's group and address.
+func (r *room) where(c *config.Configuration) string {
+	r.t.Helper()
+	var b strings.Builder
+	for _, n := range r.nodes {
+		view := config.NodeView{Name: n.Name, Labels: n.Labels, Annotations: n.Annotations, ProviderID: n.Spec.ProviderID, SystemUUID: n.Status.NodeInfo.SystemUUID}
+		g, err := c.Group(view)
+		if err != nil || g == nil {
+			fmt.Fprintf(&b, "%s: no group %v\n", n.Name, err)
+			continue
+		}
+		m, err := g.Ways()[0].Machine(view)
+		if err != nil {
+			fmt.Fprintf(&b, "%s: %s: %v\n", n.Name, g.Name, err)
+			continue
+		}
+		fmt.Fprintf(&b, "%s: %s at %s\n", n.Name, g.Name, m.Address)
+	}
+	return b.String()
+}

@@ -1,0 +1,123 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime"
+	"strings"
+	"testing"
+	"time"
+
+	"golang.org/x/text/encoding/unicode"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+)
+
+// saved are the kinds of files that commands read, each with an example and how it is read.
+var saved = map[string]struct {
+	example string
+	read    func(path string) []string
+	// limit is the bytes that such a file may have.
+	limit int
+}{
+	"configuration": {"../../config/samples/mixed.yaml", func(p string) []string { return []string{"check", "--file-only", "--config", p} }, 1 << 20},
+	"scenario":      {"../../fencing/testdata/scenarios/power-loss.txt", func(p string) []string { return []string{"simulate", "--verify", p} }, cli.MaxScenarioBytes},
+	"case":          {"../../test/promises/testdata/journals/back.yaml", func(p string) []string { return []string{"replay", p} }, cli.MaxCaseBytes},
+	"capture":       {"../../providers/redfish/testdata/captures/ordinary.json", func(p string) []string { return []string{"check", "--capture", p} }, 16 << 20},
+}
+
+// TestSavedBySomebody: a file gives the same result whatever program has saved it.
+func TestSavedBySomebody(t *testing.T) {
+	windows := func(s string) string { return strings.ReplaceAll(s, "\n", "\r\n") }
+	wide := func(order unicode.Endianness) func(string) string {
+		return func(s string) string {
+			out, err := unicode.UTF16(order, unicode.UseBOM).NewEncoder().String(windows(s))
+			if err != nil {
+				t.Fatal(err)
+			}
+			return out
+		}
+	}
+	for kind, k := range saved {
+		text, err := os.ReadFile(k.example)
+		if err != nil {
+			t.Fatal(err)
+		}
+		result := func(text string) string {
+			path := filepath.Join(t.TempDir(), filepath.Base(k.example))
+			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+				t.Fatal(err)
+			}
+			out, errs, err := run(t, k.read(path)...)
+			return strings.ReplaceAll(fmt.Sprint(out, errs, err), filepath.Dir(path), "DIR")
+		}
+		want := result(string(text))
+		for by, save := range map[string]func(string) string{
+			"an editor that sets a mark": func(s string) string { return "\ufeff" + s }, "Windows": windows,
+			"PowerShell": wide(unicode.LittleEndian), "UTF-16 BE": wide(unicode.BigEndian),
+			"blanks at the ends of lines": func(s string) string { return strings.ReplaceAll(s, "\n", "  \n") },
+			"empty lines at the end":      func(s string) string { return s + "\n\n\n" },
+			"no line end at the end":      func(s string) string { return strings.TrimRight(s, "\n") },
+		} {
+			if got := result(save(string(text))); got != want {
+				t.Errorf("%s, saved by %s: %s\nwant %s", kind, by, got, want)
+			}
+		}
+		if got := result(strings.TrimPrefix(wide(unicode.LittleEndian)(string(text)), "\xff\xfe")); !strings.Contains(got, "save it as UTF-8") {
+			t.Errorf("%s in UTF-16 without a mark: %s", kind, got)
+		}
+	}
+}
+
+// TestInterrupted: who waits at a terminal for input that does not come can stop it.
+func TestInterrupted(t *testing.T) {
+	for _, command := range []string{"simulate", "replay"} {
+		in, typed := io.Pipe()
+		root := newRootCommand()
+		root.SetArgs([]string{command, "-"})
+		root.SetIn(in)
+		root.SetOut(io.Discard)
+		root.SetErr(io.Discard)
+		ctx, cancel := context.WithCancel(t.Context())
+		time.AfterFunc(50*time.Millisecond, cancel)
+		if err := root.ExecuteContext(ctx); err == nil || !strings.HasSuffix(err.Error(), "interrupted") {
+			t.Errorf("%s: %v", command, err)
+		}
+		if err := typed.Close(); err != nil {
+			t.Error(err)
+		}
+	}
+}
+
+// TestTooLarge: a file above its limit is refused at once, for little memory, with the limit, which docs/limits.md has.
+func TestTooLarge(t *testing.T) {
+	page, err := os.ReadFile("../../docs/limits.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for kind, k := range saved {
+		path := filepath.Join(t.TempDir(), "large"+filepath.Ext(k.example))
+		if err := os.WriteFile(path, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		if err := os.Truncate(path, 64<<30); err != nil { // it takes no room
+			t.Fatal(err)
+		}
+		var before, after runtime.MemStats
+		runtime.ReadMemStats(&before)
+		begin := time.Now()
+		out, errs, err := run(t, k.read(path)...)
+		took := time.Since(begin)
+		runtime.ReadMemStats(&after)
+		said, limit := fmt.Sprint(out, errs, err), fmt.Sprint(k.limit)
+		if !strings.Contains(said, "more than "+limit+" bytes") || !strings.Contains(string(page), limit) {
+			t.Errorf("%s: %s; the limit is %s", kind, said, limit)
+		}
+		if grown := after.TotalAlloc - before.TotalAlloc; took > 5*time.Second || grown > 8*uint64(k.limit)+(64<<20) {
+			t.Errorf("%s: refused after %s, for %d bytes of memory", kind, took, grown)
+		}
+	}
+}

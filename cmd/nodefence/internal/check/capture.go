@@ -1,0 +1,230 @@
+package check
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/all"
+	"github.com/nodefence/nodefence/providers/capture"
+)
+
+type captureFlags struct {
+	cli.Access
+	config, provider, file, namespace string
+	accounts                          []string
+}
+
+func NewCaptureCommand() *cobra.Command {
+	f := captureFlags{}
+	cmd := &cobra.Command{
+		Use:   "capture NODE",
+		Short: "Record a BMC's responses for a bug report",
+		Long: `Query a node's machine once, as the controller would, and save the requests and responses to a
+file. This supports the redfish, ipmi and bmc drivers, and changes neither node nor machine.
+
+Passwords, addresses, serial numbers, UUIDs and host names are replaced with consistent
+placeholders, and text that no driver needs is omitted. Review the file before you share it.
+
+To evaluate the file as if it were the machine, run nodefence check --capture FILE.
+
+Exit status: 0 if the file was written, regardless of the machine's responses; 1 otherwise.`,
+		Example: `  nodefence capture node-3 --config nodefence.yaml
+  nodefence check --capture capture.json
+
+  # Before the Secret exists, read the account from a file
+  nodefence capture node-3 --config nodefence.yaml --account bmc=bmc.yaml`,
+		Args: cli.OneArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return runCapture(cmd.Context(), f, args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	f.Access.AddClusterFlags(fl)
+	fl.StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
+	fl.StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "with --account: namespace of the Secrets")
+	fl.StringVar(&f.provider, "provider", "", "provider to query, if the machine has several (default: the first)")
+	fl.StringVarP(&f.file, "file", "f", "capture.json", "output file; must not exist yet")
+	return cmd
+}
+
+func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.Writer) error {
+	if err := cli.ValidateNamespace(f.namespace); err != nil {
+		return err
+	}
+	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return err
+	}
+	cfg, err := cli.LoadConfig(f.config, errs)
+	if err != nil {
+		return err
+	}
+	defer cfg.Close()
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return err
+	}
+	n, err := cl.API.CoreV1().Nodes().Get(ctx, node, metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("read the node: %w", err)
+	}
+	a := fleet.Configured{Store: config.NewStore(cfg), Secrets: given.WithFallback(kube.SecretReader{Client: cl.API})}.Assign(n)
+	w, err := managementPath(a, node, f.provider)
+	if err != nil {
+		return err
+	}
+	options, err := captureOptions(cfg, w.Provider)
+	if err != nil {
+		return err
+	}
+	ctx, cancel := context.WithTimeout(ctx, a.Policy.ReadTimeout)
+	defer cancel()
+	m, err := w.Resolve(ctx)
+	if err != nil {
+		return err
+	}
+	c, r := capture.Take(ctx, w.Driver, m, options)
+	if len(c.Answers) == 0 {
+		return fmt.Errorf("no request was sent to the machine: %s", r.Failure.Message)
+	}
+	if err := writeCapture(f.file, c); err != nil {
+		return err
+	}
+	match, _ := m.Expected.Match(r.Identity)
+	fmt.Fprintf(out, "wrote %s with %d responses. Result: power %s, identity %s\n", f.file, len(c.Answers), r.Power, match)
+	if r.Failed() {
+		fmt.Fprintln(out, r.Failure.Message)
+	}
+	fmt.Fprintln(errs, "review the file before you share it")
+	return nil
+}
+
+// managementPath finds how a node's machine is to be asked.
+func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error) {
+	switch {
+	case a.Problem != "":
+		return fleet.Way{}, errors.New(a.Problem)
+	case !a.Managed || len(a.Ways) == 0:
+		return fleet.Way{}, fmt.Errorf("no group in the configuration selects node %s", node)
+	}
+	for _, w := range a.Ways {
+		switch {
+		case provider != "" && w.Provider != provider:
+		case w.Unaddressed != "":
+			return w, errors.New(w.Unaddressed)
+		default:
+			return w, nil
+		}
+	}
+	return fleet.Way{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
+}
+
+// captureOptions gives a provider's options, if what its driver asks can be written down.
+func captureOptions(cfg *config.Configuration, provider string) (json.RawMessage, error) {
+	for i := range cfg.Providers {
+		switch p := &cfg.Providers[i]; {
+		case p.Name != provider:
+		case !slices.Contains(capture.Drivers(), p.DriverName):
+			return nil, fmt.Errorf("driver %s does not support capture; supported drivers: %s", p.DriverName, strings.Join(capture.Drivers(), ", "))
+		default:
+			return json.RawMessage(p.Options), nil
+		}
+	}
+	return nil, fmt.Errorf("the configuration has no provider %s", provider)
+}
+
+func writeCapture(name string, c *capture.Capture) error {
+	var text bytes.Buffer
+	enc := json.NewEncoder(&text)
+	enc.SetEscapeHTML(false)
+	enc.SetIndent("", " ")
+	if err := enc.Encode(c); err != nil {
+		return err
+	}
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
+	if err != nil {
+		return fmt.Errorf("--file: %w", err)
+	}
+	_, err = file.Write(text.Bytes())
+	return errors.Join(err, file.Close())
+}
+
+// CaptureResult is what nodefence concludes from a capture.
+type CaptureResult struct {
+	Power    string `json:"power"`
+	Identity string `json:"identity"`
+	// Why says how the identity compares.
+	Why      string `json:"why,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	Message  string `json:"message,omitempty"`
+	Conflict string `json:"conflict,omitempty"`
+	Raw      string `json:"raw,omitempty"`
+	// Wrong is what differs from what the capture says is right.
+	Wrong []string `json:"wrong"`
+}
+
+// checkCapture reads a capture as if it were the machine.
+func checkCapture(ctx context.Context, f checkFlags, out io.Writer) error {
+	c, err := capture.Load(f.capture)
+	if err != nil {
+		return err
+	}
+	p, err := capture.Play(ctx, c, all.Registry())
+	if err != nil {
+		return err
+	}
+	r := p.Reading
+	got := CaptureResult{
+		Power: r.Power.String(), Identity: p.Match.String(), Why: p.MatchWhy, Failure: r.Failure.Kind.String(), Message: r.Failure.Message,
+		Conflict: r.Hints.Conflict, Raw: r.Raw, Wrong: []string{},
+	}
+	if c.Right != nil {
+		got.Wrong = append(got.Wrong, c.Right.Wrong(p)...)
+	}
+	if cli.IsStructured(f.output) {
+		err = cli.WriteData(out, f.output, got)
+	} else {
+		got.print(out, c.Right != nil)
+	}
+	if err == nil && len(got.Wrong) > 0 {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return err
+}
+
+// print is for people; judged is set where the capture says what is right.
+func (c *CaptureResult) print(out io.Writer, judged bool) {
+	fmt.Fprintf(out, "power     %s\nidentity  %s: %s\n", c.Power, c.Identity, c.Why)
+	for _, line := range []struct{ name, text string }{{"failure", strings.TrimSpace(c.Failure + " " + c.Message)}, {"conflict", c.Conflict}, {"raw", c.Raw}} {
+		if line.text != "" {
+			fmt.Fprintf(out, "%-9s %s\n", line.name, line.text)
+		}
+	}
+	for _, w := range c.Wrong {
+		fmt.Fprintln(out, "WRONG:", providers.CleanRaw(w))
+	}
+	switch {
+	case !judged:
+		fmt.Fprintf(out, "\nIf this result is wrong, add the expected result to the file, for example:\n  \"right\": {\"power\": %q, \"identity\": %q}\n", fencing.Off, fencing.IdentityProved)
+	case len(c.Wrong) == 0:
+		fmt.Fprintln(out, "the result is as expected")
+	}
+}

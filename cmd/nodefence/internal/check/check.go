@@ -1,0 +1,235 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/machines"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+type checkFlags struct {
+	cli.Access
+	config, output     string
+	account, namespace string
+	accounts           []string
+	capture            string
+	fileOnly, cluster  bool
+	parallel           int
+}
+
+func NewCommand() *cobra.Command {
+	f := checkFlags{}
+	cmd := &cobra.Command{
+		Use:   "check [FILE]",
+		Short: "Validate the configuration and query every machine once",
+		Long: `Validate the configuration file, given as FILE or with --config. Then query each node's machine
+once, in parallel and exactly as the controller would, to check that:
+
+  - the machine is reachable, is the right machine, and is on
+  - the account can power it off, if the group's mode needs that
+  - its certificate is not about to expire
+
+The command also warns about weaknesses that could give others access to the machines. Nothing
+is changed on any node or machine. The secrets of the notification channels are read, but no
+message is sent. To send one, run nodefence notify test.
+
+With --file-only, it only validates the file.
+
+With --cluster, it queries no machines. It checks that the cluster has what nodefence needs:
+resources, the controller's permissions, admission policies, Secrets and Leases. For anything
+that is missing, it prints the command that fixes it.
+
+With --capture, it evaluates a file from nodefence capture as if it were the machine, and
+contacts nothing. If the file has an expected result and the result differs, the status is 2.
+
+Exit status: 0 if every managed node could be fenced now and every channel has its secrets (with
+--cluster: if nothing is missing); 2 if a node could not be fenced, something is missing or
+could not be determined, or the configuration is not valid; 1 if the check itself failed.
+Warnings, and findings that --cluster marks as weak, do not affect the status.`,
+		Example: `  # Validate the file and query every machine
+  nodefence check nodefence.yaml
+
+  # Validate only the file
+  nodefence check nodefence.yaml --file-only
+
+  # Check the installation in another cluster
+  nodefence check nodefence.yaml --cluster --context staging -o yaml`,
+		Args: cli.OptionalArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := cli.ValidateOutput(f.output, cli.TableFormats); err != nil {
+				return err
+			}
+			if len(args) == 1 {
+				for _, other := range []string{"config", "capture"} {
+					if cmd.Flags().Changed(other) {
+						return cli.UsageError(cmd, "specify either FILE or --%s, not both", other)
+					}
+				}
+				f.config = args[0]
+			}
+			if f.capture != "" {
+				return checkCapture(cmd.Context(), f, cmd.OutOrStdout())
+			}
+			return runCheck(cmd.Context(), f, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	f.Access.AddClusterFlags(fl) // --as has a different meaning here
+	fl.BoolVar(&f.fileOnly, "file-only", false, "only validate the file; do not contact the cluster or any machine")
+	fl.BoolVar(&f.cluster, "cluster", false, "only check that the cluster has what nodefence needs; do not contact any machine")
+	fl.StringVar(&f.capture, "capture", "", "only evaluate this file, written by nodefence capture")
+	fl.StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "with --cluster or --account: namespace in which nodefence runs")
+	fl.StringVar(&f.account, "as", "", "with --cluster: user name of the controller, whose permissions are checked (default: the service account in nodefence's manifests)")
+	fl.StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
+	cli.AddOutputFlag(cmd, &f.output, cli.TableFormats)
+	fl.IntVar(&f.parallel, "parallel", 16, "number of machines to query concurrently")
+	cmd.MarkFlagsMutuallyExclusive("file-only", "cluster", "capture")
+	return cmd
+}
+
+func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
+	if err := cli.ValidateNamespace(f.namespace); err != nil {
+		return err
+	}
+	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return err
+	}
+	cfg, err := cli.LoadConfig(f.config, errs)
+	if err != nil {
+		return err
+	}
+	defer cfg.Close()
+	fmt.Fprintf(errs, "configuration %s is valid\n", f.config)
+	for _, doubt := range cfg.AddressDoubts() {
+		cli.PrintWrapped(errs, "warning: %s", doubt)
+	}
+	cli.WarnAboutCredentialFiles(ctx, cfg, errs)
+	if f.fileOnly && cli.IsStructured(f.output) {
+		return printResults(out, f.output, nil)
+	}
+	if f.fileOnly {
+		return nil
+	}
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return err
+	}
+	if f.cluster {
+		return checkCluster(ctx, f, cfg, cl, out)
+	}
+	if err := kube.ServerSuffices(cl.Server, cli.MaxMode(cfg), cfg.Kubernetes.OutOfServiceTaint); err != nil {
+		fmt.Fprintln(errs, err)
+		return cli.Reported{Err: err}
+	}
+	if doubt := taintGateWarning(ctx, cl, cfg); doubt != "" {
+		cli.PrintWrapped(errs, "warning: %s", doubt)
+	}
+	reachable := checkChannels(ctx, cfg, cl, errs)
+	results, err := checkMachines(ctx, f, cfg, cl, given, errs)
+	if err != nil {
+		return err
+	}
+	if err := printResults(out, f.output, results); err != nil {
+		return err
+	}
+	if f.output == "table" {
+		printWeaknesses(errs, results)
+	}
+	if !reachable || slices.ContainsFunc(results, func(r Result) bool { return !r.Fenceable }) {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+// checkMachines asks the machines of all nodes, and says what else is strange about these.
+func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration, cl *cli.Cluster, given cli.Accounts, errs io.Writer) ([]Result, error) {
+	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+	views := make([]config.NodeView, 0, len(nodes.Items))
+	for i := range nodes.Items {
+		views = append(views, fleet.View(&nodes.Items[i]))
+	}
+	for _, group := range cfg.SelectsNothing(views) {
+		cli.PrintWrapped(errs, "warning: group %s selects no node", group)
+	}
+	fleet := fleet.Configured{Store: config.NewStore(cfg), Secrets: given.WithFallback(kube.SecretReader{Client: cl.API})}
+	learned, err := machines.ReadLearned(ctx, cl.Dynamic)
+	if err != nil {
+		cli.PrintWrapped(errs, "warning: cannot compare the machines with the identities that the controller has recorded: %v", err)
+	}
+	results, unmanaged := checkNodes(ctx, f, fleet, learned, nodes.Items, errs)
+	if n := len(unmanaged); n > 0 {
+		cli.PrintWrapped(errs, "%d of %d nodes belong to no group, so nodefence ignores them: %s", n, len(nodes.Items), cli.JoinNames(unmanaged))
+	}
+	return results, nil
+}
+
+// checkNodes asks every managed node's machine once.
+func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned machines.Learned, nodes []corev1.Node, progress io.Writer) (results []Result, unmanaged []string) {
+	shared := map[string]int{}
+	claimed := map[string]int{}
+	for i := range nodes {
+		shared[fencing.UUIDKey(nodes[i].Status.NodeInfo.SystemUUID)]++
+		if id := nodes[i].Spec.ProviderID; id != "" {
+			claimed[id]++
+		}
+	}
+	var mu sync.Mutex
+	var wg sync.WaitGroup
+	slots := make(chan struct{}, max(1, f.parallel))
+	begin := time.Now()
+	for i := range nodes {
+		n := &nodes[i]
+		a := fleet.Assign(n)
+		if !a.Managed {
+			unmanaged = append(unmanaged, n.Name)
+			continue
+		}
+		if a.Problem != "" {
+			mu.Lock()
+			results = append(results, Result{Node: n.Name, Group: a.Policy.Group, Mode: a.Policy.Mode.String(), Message: a.Problem})
+			mu.Unlock()
+		}
+		for _, w := range a.Ways {
+			w = learned.With(n, w)
+			w.Expected.SharedUUID = shared[fencing.UUIDKey(w.Expected.UUID)] > 1
+			w.Expected.SharedInstanceID = claimed[n.Spec.ProviderID] > 1
+			wg.Go(func() {
+				slots <- struct{}{}
+				defer func() { <-slots }()
+				r := checkNode(ctx, n, a.Policy, w)
+				mu.Lock()
+				defer mu.Unlock()
+				results = append(results, r)
+				if time.Since(begin) > time.Second {
+					fmt.Fprintf(progress, "queried %d machines\n", len(results))
+				}
+			})
+		}
+	}
+	wg.Wait()
+	sort.SliceStable(results, func(i, j int) bool {
+		a := results[i]
+		b := results[j]
+		return a.Node < b.Node || a.Node == b.Node && a.Provider < b.Provider
+	})
+	return results, unmanaged
+}

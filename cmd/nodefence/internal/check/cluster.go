@@ -1,0 +1,217 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/manifests"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/election"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+var crdResource = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
+
+// checkCluster looks whether the cluster has what nodefence needs, and asks no machine.
+func checkCluster(ctx context.Context, f checkFlags, cfg *config.Configuration, cl *cli.Cluster, out io.Writer) error {
+	findings := []installation.Finding{serverFinding(ctx, cl, cfg)}
+	self, err := cl.WhoAmI(ctx)
+	if err != nil {
+		self = "" // before Kubernetes 1.28: then others are asked about the account
+	}
+	c := installation.Cluster{Client: cl.Dynamic, Namespace: f.namespace, Self: self, Account: f.account}
+	wanted := manifests.Requirements(cfg)
+	_, err = cl.Dynamic.Resource(crdResource).Get(ctx, v1alpha1.FencingRemediations.GroupResource().String(), metav1.GetOptions{})
+	wanted.Features["detectors"] = err == nil // who has begun to install them needs all of it
+	_, err = cl.Dynamic.Resource(crdResource).Get(ctx, "prometheusrules."+installation.Monitoring, metav1.GetOptions{})
+	wanted.Features[installation.Monitoring] = err == nil
+	found, err := installation.Look(ctx, c, config.Manifests, wanted)
+	if err != nil {
+		return err
+	}
+	findings = append(findings, found...)
+	findings = append(findings, secretFindings(ctx, cfg, cl)...)
+	findings = append(findings, nodesFinding(ctx, cl), leaderFinding(ctx, cl, f, time.Now()))
+	if err := printFindings(out, f.output, findings); err != nil {
+		return err
+	}
+	bad := func(f installation.Finding) bool {
+		return f.Status == installation.Missing || f.Status == installation.Unknown
+	}
+	if slices.ContainsFunc(findings, bad) {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+func serverFinding(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) installation.Finding {
+	f := installation.Finding{Status: installation.OK, What: "Kubernetes " + cl.Server.GitVersion}
+	if err := kube.ServerSuffices(cl.Server, cli.MaxMode(cfg), cfg.Kubernetes.OutOfServiceTaint); err != nil {
+		f.Status, f.Message, f.Remedy = installation.Missing, err.Error(), "upgrade Kubernetes, or use Observe mode"
+		return f
+	}
+	f.Message = taintGateWarning(ctx, cl, cfg)
+	if f.Message != "" {
+		f.Status, f.Remedy = installation.Weak, "check --feature-gates on kube-controller-manager; if the gate is enabled there, set kubernetes.outOfServiceTaint to true"
+	}
+	return f
+}
+
+// taintGateWarning says why workloads may not leave a tainted node, as far as the API server tells; it
+// is asked only where the feature gate can be off, and the configuration does not say that it is on.
+func taintGateWarning(ctx context.Context, c *cli.Cluster, cfg *config.Configuration) string {
+	if cli.MaxMode(cfg) == fencing.Observe || cfg.Kubernetes.OutOfServiceTaint || !kube.GateMayBeOff(c.Server) {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, 15*time.Second)
+	defer cancel()
+	metrics, err := c.API.CoreV1().RESTClient().Get().AbsPath("/metrics").Stream(ctx)
+	if err != nil {
+		return "" // few may read them, and the gate is on by default
+	}
+	defer metrics.Close()
+	off, err := kube.GateSaidOff(metrics)
+	if err != nil || !off {
+		return ""
+	}
+	return "the API server runs with the feature gate " + kube.TaintGate + " disabled; if it is also disabled on kube-controller-manager, workloads do not fail over from a tainted node"
+}
+
+// secretFindings looks whether the Secrets hold what they must, with the reader's own
+// permissions.
+func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster) (findings []installation.Finding) {
+	secrets := kube.SecretReader{Client: cl.API}
+	look := func(s *config.SecretReference, user, keys string, read func() error) {
+		if s == nil {
+			return
+		}
+		f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("Secret %s in %s", s.Name, s.Namespace), Message: "for " + user}
+		switch err := read(); {
+		case apierrors.IsForbidden(err):
+			f = unknownFinding(f.What, err)
+		case err != nil:
+			// It may be there without a key, so it is applied and not created.
+			f.Status, f.Message = installation.Missing, err.Error()
+			f.Remedy = fmt.Sprintf("kubectl create secret generic %s --namespace %s %s --dry-run=client -o yaml | kubectl apply -f -", s.Name, s.Namespace, keys)
+		}
+		findings = append(findings, f)
+	}
+	const account = "--from-file=username --from-file=password"
+	for i := range cfg.Providers {
+		p := &cfg.Providers[i]
+		look(p.From.Secret, "provider "+p.Name, account, func() error { _, err := p.Credentials(ctx, secrets); return err })
+	}
+	for i := range cfg.Notifications {
+		ch := &cfg.Notifications[i]
+		keys := account
+		if ch.Kind == config.Shoutrrr {
+			keys = "--from-file=url"
+		}
+		look(ch.From.Secret, "channel "+ch.Name, keys, func() error { return notify.Check(ctx, ch, secrets) })
+		if ch.From != (config.CredentialSource{}) {
+			continue
+		}
+		if err := notify.Check(ctx, ch, secrets); err != nil {
+			findings = append(findings, installation.Finding{Status: installation.Missing, What: "channel " + ch.Name, Message: err.Error(), Remedy: "correct its url in the configuration"})
+		}
+	}
+	return findings
+}
+
+func unknownFinding(what string, err error) installation.Finding {
+	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "run the check again as a user who is allowed to read it"}
+}
+
+// leaderFinding looks whether a controller leads.
+func leaderFinding(ctx context.Context, cl *cli.Cluster, flags checkFlags, now time.Time) installation.Finding {
+	name := election.DefaultSettings().Name
+	namespace := flags.namespace
+	f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", name, namespace)}
+	lease, err := cl.API.CoordinationV1().Leases(namespace).Get(ctx, name, metav1.GetOptions{})
+	if err != nil && !apierrors.IsNotFound(err) {
+		return unknownFinding(f.What, err)
+	}
+	var spec coordinationv1.LeaseSpec
+	if err == nil {
+		spec = lease.Spec
+	}
+	leader := cli.LeaderOf(spec, now)
+	f.Message = leader.Message
+	if leader.State == cli.ControllerRunning {
+		return f
+	}
+	f.Status = installation.Weak
+	f.Remedy = "nodefence controller --config " + flags.config
+	return f
+}
+
+// nodesFinding looks whether every node has a Lease: nodefence taints none without (S4).
+func nodesFinding(ctx context.Context, cl *cli.Cluster) installation.Finding {
+	f := installation.Finding{Status: installation.OK, What: "Leases of the nodes in " + corev1.NamespaceNodeLease}
+	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return unknownFinding(f.What, err)
+	}
+	leases, err := cl.API.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return unknownFinding(f.What, err)
+	}
+	renewed := map[string]bool{}
+	for i := range leases.Items {
+		renewed[leases.Items[i].Name] = leases.Items[i].Spec.RenewTime != nil
+	}
+	var without []string
+	for i := range nodes.Items {
+		if n := nodes.Items[i].Name; !renewed[n] {
+			without = append(without, n)
+		}
+	}
+	if len(without) > 0 {
+		f.Status, f.Message = installation.Missing, "nodefence never taints a node without a Lease, and these nodes have none: "+cli.JoinNames(without)
+		f.Remedy = "systemctl restart kubelet # on each of these nodes"
+	}
+	return f
+}
+
+func printFindings(out io.Writer, format string, findings []installation.Finding) error {
+	if cli.IsStructured(format) {
+		return cli.WriteData(out, format, findings)
+	}
+	table := inspect.Part{Head: []string{"status", "what", "message"}}
+	var remedies []string
+	for _, f := range findings {
+		row := inspect.Row{Cells: []string{string(f.Status), f.What, cli.OrDash(f.Message)}}
+		if f.Status != installation.OK {
+			row.Tone = inspect.Alarming
+		}
+		table.Rows = append(table.Rows, row)
+		if f.Remedy != "" && !slices.Contains(remedies, f.Remedy) {
+			remedies = append(remedies, f.Remedy)
+		}
+	}
+	text := inspect.Page{table}.Text(cli.StyleOf(out))
+	if len(remedies) > 0 {
+		text += "\nHow to fix:\n" // each on one line, however long: it is to be copied
+	}
+	for _, r := range remedies {
+		text += "  " + cli.Printable(r) + "\n"
+	}
+	_, err := io.WriteString(out, text)
+	return err
+}

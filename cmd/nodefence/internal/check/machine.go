@@ -1,0 +1,131 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// Result is the row of one way to a node's machine.
+type Result struct {
+	Node     string `json:"node"`
+	Group    string `json:"group,omitempty"`
+	Mode     string `json:"mode,omitempty"`
+	Provider string `json:"provider,omitempty"`
+	Driver   string `json:"driver,omitempty"`
+	Address  string `json:"address,omitempty"`
+	// Fenceable: reachable, the right machine, a power state that is known, and an
+	// account that may do what the group's mode needs.
+	Fenceable bool `json:"fenceable"`
+	// Reason is why not, or why not for long.
+	Reason    string `json:"reason,omitempty"`
+	Reachable bool   `json:"reachable"`
+	Identity  string `json:"identity,omitempty"`
+	Power     string `json:"power,omitempty"`
+	// RestorePolicy is what the machine does when mains power returns.
+	RestorePolicy string `json:"restorePolicy,omitempty"`
+	// PowerOff is whether the account may power the machine off, where that is needed
+	// and known.
+	PowerOff string `json:"powerOff,omitempty"`
+	// TrustedUntil is when the provider's certificate expires, if its date counts.
+	TrustedUntil *time.Time `json:"trustedUntil,omitempty"`
+	// Milliseconds is how long the reading took; at least 1 where there was one.
+	Milliseconds int64  `json:"milliseconds,omitempty"`
+	Failure      string `json:"failure,omitempty"`
+	Message      string `json:"message,omitempty"`
+	// Weaknesses are ways in which others could get at the machine. None of them keeps
+	// it from being fenced.
+	Weaknesses []providers.Weakness `json:"weaknesses,omitempty"`
+	// Unaudited is why not all of them could be looked for.
+	Unaudited string `json:"unaudited,omitempty"`
+}
+
+// checkNode asks a node's machine once, by one provider.
+func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) Result {
+	r := Result{Node: n.Name, Group: p.Group, Mode: p.Mode.String(), Provider: w.Provider}
+	if w.Unaddressed != "" {
+		r.Reason = string(fencing.ReasonUnaddressed)
+		r.Message = w.Unaddressed
+		return r
+	}
+	readCtx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
+	defer cancel()
+	m, err := w.Resolve(readCtx)
+	r.Address = m.Address
+	if err != nil {
+		r.Reason, r.Message = string(fencing.ReasonMisconfigured), providers.CleanRaw(err.Error())
+		return r
+	}
+	r.read(readCtx, n, p, w, m)
+	r.findWeaknesses(ctx, p, w, m)
+	return r
+}
+
+// read fills in what one reading of the machine tells.
+func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, m providers.Machine) {
+	begin := time.Now()
+	reading, access := providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
+	r.Milliseconds = max(1, time.Since(begin).Milliseconds())
+	r.Driver, r.Power, r.RestorePolicy, r.PowerOff = reading.Driver, reading.Said(), reading.Hints.RestorePolicy.String(), access.PowerOff.String()
+	if !access.TrustedUntil.IsZero() {
+		r.TrustedUntil = &access.TrustedUntil
+	}
+	judged := fencing.JudgeReadiness(p, w.Source, reading, access)
+	if judged.Reason == fencing.ReasonOffWhileReady && !kube.IsReady(n) {
+		judged = fencing.Readiness{} // as it should be
+	}
+	r.Fenceable, r.Reason = judged.Ready(), string(judged.Reason)
+	if reading.Failed() {
+		r.Failure = reading.Failure.Kind.String()
+		r.Message = reading.Failure.Message
+		r.Reachable = reading.Failure.Kind != fencing.Unreachable && reading.Failure.Kind != fencing.TimedOut
+		return
+	}
+	match, why := w.Expected.Match(reading.Identity)
+	r.Reachable, r.Identity, r.Message = true, match.String(), why
+	if judged.Reason != "" {
+		r.Message = judged.Message
+	}
+}
+
+func printResults(out io.Writer, format string, results []Result) error {
+	if cli.IsStructured(format) {
+		return cli.WriteData(out, format, append([]Result{}, results...))
+	}
+	_, err := io.WriteString(out, resultsPage(results).Text(cli.StyleOf(out)))
+	return err
+}
+
+// resultsPage has a line for each machine, and below it what is to be said of some.
+func resultsPage(results []Result) inspect.Page {
+	all := inspect.Part{Head: []string{"node", "group", "mode", "provider", "address", "identity", "power", "time", "fenceable"}}
+	doubts := inspect.Part{Title: "Problems and warnings", Head: []string{"node", "provider", "reason", "message"}}
+	for i := range results {
+		r := &results[i]
+		row := inspect.Row{Cells: []string{r.Node, r.Group, r.Mode, cli.OrDash(r.Provider), cli.OrDash(r.Address), cli.OrDash(r.Identity), cli.OrDash(r.Power), fmt.Sprintf("%d ms", r.Milliseconds), cli.YesNo(r.Fenceable)}}
+		if !r.Fenceable {
+			row.Tone = inspect.Alarming
+		}
+		all.Rows = append(all.Rows, row)
+		if !r.Fenceable || r.Reason != "" {
+			doubts.Rows = append(doubts.Rows, inspect.Row{Cells: []string{r.Node, cli.OrDash(r.Provider), cli.OrDash(r.Reason), r.Message}})
+		}
+	}
+	if len(results) == 0 {
+		return inspect.Page{{Text: []string{"No machine was queried, because no group selects a node."}}}
+	}
+	if len(doubts.Rows) == 0 {
+		return inspect.Page{all}
+	}
+	return inspect.Page{all, doubts}
+}

@@ -1,0 +1,154 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/rehearsal"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+type rehearseFlags struct {
+	cli.ViewFlags
+	config, namespace string
+	accounts          []string
+	grace             time.Duration
+}
+
+func NewRehearseCommand() *cobra.Command {
+	f := rehearseFlags{}
+	cmd := &cobra.Command{
+		Use: "rehearse NODE", Short: "Simulate the failure of a healthy node and show what nodefence would do", Args: cli.OneArg,
+		Long: `Simulate two failures of a healthy node, a power loss and a hang, and show what nodefence would do
+and when. Only the failure is simulated. The node's data is real, and the machine is queried
+several times, as the controller would query it. The output states what was observed and what was
+assumed. For a group in Observe mode, it shows what Confirm mode would do (taint automatically,
+never power off).
+
+Nothing is changed: no power command is sent, and nothing is written to the API server. With the
+default settings, a rehearsal takes about 10 seconds, because it does not wait for the 30-second
+proof window. You need the controller's read permissions and the role nodefence-impact.
+
+With -o scenario, it writes a scenario file, so that you can try other settings with nodefence
+simulate.
+
+Exit status: 0 if the workloads would fail over after a power loss and, in Fence mode, after a
+hang; 2 if the case would be held (blocked); 1 if the node could not be rehearsed.`,
+		Example: `  nodefence rehearse node-3 --config nodefence.yaml
+
+  # Before the Secret exists, read the account from a file
+  nodefence rehearse node-3 --config nodefence.yaml --account bmc=bmc.yaml
+
+  # Save the rehearsal as a scenario, and run it
+  nodefence rehearse node-3 --config nodefence.yaml -o scenario > node-3.txt
+  nodefence simulate node-3.txt`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.run(cmd.Context(), args[0], cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
+	}
+	f.AddFlags(cmd, slices.Concat(cli.TableFormats, []string{"scenario"})...)
+	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	cmd.Flags().StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "namespace in which nodefence runs")
+	cmd.Flags().StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
+	cmd.Flags().DurationVar(&f.grace, "grace-period", 0, "kube-controller-manager's --node-monitor-grace-period (default: detected from the cluster, if possible)")
+	return cmd
+}
+
+func (f *rehearseFlags) run(ctx context.Context, node string, out, errs io.Writer) error {
+	if err := f.Validate(); err != nil {
+		return err
+	}
+	if err := cli.ValidateNamespace(f.namespace); err != nil {
+		return err
+	}
+	if f.grace < 0 {
+		return fmt.Errorf("--grace-period: must not be negative, but is %s; use a duration such as 50s", f.grace)
+	}
+	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return err
+	}
+	cfg, err := cli.LoadConfig(f.config, errs)
+	if err != nil {
+		return err
+	}
+	defer cfg.Close()
+	r, err := f.rehearse(ctx, node, cfg, given, errs)
+	if err != nil {
+		return err
+	}
+	if f.Output == "scenario" {
+		var text string
+		text, err = r.Scenario()
+		if err == nil {
+			_, err = io.WriteString(out, text)
+		}
+	} else {
+		err = f.Show(out, r.Page(), r)
+	}
+	if err == nil && !r.Good {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return err
+}
+
+func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.Configuration, given cli.Accounts, errs io.Writer) (*rehearsal.Rehearsal, error) {
+	defer cli.ShowWaiting(errs, "querying the machine of "+node)()
+	connecting, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	cl, err := cli.Connect(connecting, &f.Access)
+	if err != nil {
+		return nil, err
+	}
+	if err := kube.ServerSuffices(cl.Server, fencing.Confirm, cfg.Kubernetes.OutOfServiceTaint); err != nil {
+		fmt.Fprintln(errs, err)
+		return nil, cli.Reported{Err: err}
+	}
+	stage := rehearsal.Stage{
+		Client: cl.API, Dynamic: cl.Dynamic, Server: cl.Server.GitVersion, GracePeriod: f.grace, Namespace: f.namespace,
+		Fleet: fleet.Configured{Store: config.NewStore(cfg), Secrets: given.WithFallback(kube.SecretReader{Client: cl.API})},
+	}
+	seen, err := stage.Look(ctx, node)
+	if err != nil {
+		return nil, err
+	}
+	r, err := rehearsal.Of(seen)
+	if err != nil {
+		return nil, err
+	}
+	reading, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	r.Warnings = append(r.Warnings, f.warnings(reading, cl, cfg)...)
+	s, err := kube.ReadSnapshot(reading, cl.API)
+	if apierrors.IsForbidden(err) {
+		fmt.Fprintf(errs, "warning: cannot determine where the workloads could run (this needs the role nodefence-impact): %v\n", err)
+		return r, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	return r, r.Cost(s)
+}
+
+// warnings say why nodefence, or Kubernetes, would not do what was played.
+func (f *rehearseFlags) warnings(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) (all []string) {
+	if leader := leaderFinding(ctx, cl, checkFlags{config: f.config, namespace: f.namespace}, time.Now()); leader.Status == installation.Weak {
+		all = append(all, fmt.Sprintf("None of this would happen now: in namespace %s, %s. Run nodefence check --cluster to see what is missing.", f.namespace, leader.Message))
+	}
+	if doubt := taintGateWarning(ctx, cl, cfg); doubt != "" {
+		all = append(all, doubt)
+	}
+	return all
+}

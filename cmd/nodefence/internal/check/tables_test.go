@@ -1,0 +1,48 @@
+package check
+
+import (
+	"bytes"
+	"strings"
+	"testing"
+	"unicode/utf8"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config/installation"
+)
+
+// TestTablesFit: tables have at most 100 columns where there is no terminal. What is to be copied stands on one line.
+func TestTablesFit(t *testing.T) {
+	long := strings.Repeat("as long as a BMC likes to explain it, ", 8)
+	var machines, cluster bytes.Buffer
+	results := []Result{
+		{Node: "node-1.eu-central.example.com", Group: "databases-and-more", Mode: "Confirm", Provider: "bmcs", Address: "https://node-1.bmc.example.com/redfish/v1/Systems/1", Identity: "Proved", Power: "On", Milliseconds: 1234, Fenceable: true},
+		{Node: "node-2", Group: "workers", Mode: "Fence", Provider: "bmcs", Address: "10.0.0.32", Reason: "Unreachable", Message: long},
+	}
+	remedy := "kubectl apply -f config/crd && " + strings.Repeat("echo ", 30)
+	findings := []installation.Finding{{Status: installation.Missing, What: "permission", Message: long, Remedy: remedy}, {Status: installation.OK, What: "API server"}}
+	if err := printResults(&machines, "table", results); err != nil {
+		t.Fatal(err)
+	}
+	if err := printFindings(&cluster, "table", findings); err != nil {
+		t.Fatal(err)
+	}
+	drivers, _, err := clitest.Run(t, NewProvidersCommand(), "-o", "table")
+	if err != nil {
+		t.Fatal(err)
+	}
+	table, commands, _ := strings.Cut(cluster.String(), "\nHow to fix:\n")
+	if commands != "  "+remedy+"\n" {
+		t.Errorf("the remedy cannot be copied: %q", commands)
+	}
+	for name, text := range map[string]string{"check": machines.String(), "check --cluster": table, "providers": drivers} {
+		if strings.Count(text, "\n") < 3 {
+			t.Errorf("%s: %s", name, text)
+		}
+		for line := range strings.Lines(text) {
+			if n := utf8.RuneCountInString(strings.TrimSuffix(line, "\n")); n > cli.DefaultColumns {
+				t.Errorf("%s: %d columns: %s", name, n, line)
+			}
+		}
+	}
+}

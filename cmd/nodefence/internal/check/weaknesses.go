@@ -1,0 +1,64 @@
+package check
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// findWeaknesses looks how others could get at the machine. It runs after the reading
+// and changes nothing of what that found.
+func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.Way, m providers.Machine) {
+	if r.Failure == fencing.Unreachable.String() {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
+	defer cancel()
+	found, err := providers.Audit(ctx, w.Driver, m)
+	r.Weaknesses = found
+	if err != nil {
+		r.Unaudited = providers.CleanRaw(err.Error())
+	}
+	if r.Failure != "" || w.NeedsPowerOff(p) {
+		return
+	}
+	// Here the controller never asks what the account may do beyond reading.
+	if _, access := providers.Survey(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
+		r.Weaknesses = append(r.Weaknesses, providers.Weakness{
+			Name:    "MoreThanNeeded",
+			Message: fmt.Sprintf("the account can power off the machine, which nodefence does not need here (mode %s); anyone who obtains the credentials could do so", p.Mode),
+			Remedy:  "give nodefence a read-only account; only Fence mode needs more permissions",
+		})
+	}
+}
+
+// printWeaknesses tells each weakness once, with all nodes that have it.
+func printWeaknesses(out io.Writer, results []Result) {
+	nodes := map[providers.Weakness][]string{}
+	order := []providers.Weakness{}
+	for _, r := range results {
+		for _, w := range r.Weaknesses {
+			if nodes[w] == nil {
+				order = append(order, w)
+			}
+			nodes[w] = append(nodes[w], r.Node)
+		}
+		if r.Unaudited != "" && r.Reachable {
+			cli.PrintWrapped(out, "warning: %s: the security audit is incomplete: %s", r.Node, r.Unaudited)
+		}
+	}
+	for _, w := range order {
+		kind := "warning"
+		if w.Inherent {
+			kind = "note"
+		}
+		cli.PrintWrapped(out, "%s: %s: %s", kind, w.Name, w.Message)
+		cli.PrintWrapped(out, "  nodes:  %s", cli.JoinNames(nodes[w]))
+		cli.PrintWrapped(out, "  remedy: %s", w.Remedy)
+	}
+}

@@ -1,0 +1,110 @@
+package cli
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/apimachinery/pkg/util/validation"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// account is one --account.
+type account struct{ Name, File string }
+
+func ParseAccount(text string) (account, error) {
+	name, file, named := strings.Cut(text, "=")
+	if problems := validation.IsDNS1123Label(name); len(problems) > 0 || named && file == "" {
+		// Not repeated: other tools take USER:PASSWORD there.
+		return account{}, errors.New("--account: expected NAME=FILE, such as bmc=bmc.yaml; NAME consists of lowercase letters, digits and hyphens, and FILE contains username and password")
+	}
+	return account{name, file}, nil
+}
+
+// Read gives the account in the file, or else in the cluster's Secret of that name; only that needs the cluster.
+func (a account) Read(ctx context.Context, cl *Cluster, namespace string) (providers.Credentials, error) {
+	p := config.Provider{Name: a.Name, From: config.CredentialSource{File: a.File}}
+	var secrets config.SecretGetter
+	if a.File == "" {
+		p.From = config.CredentialSource{Secret: &config.SecretReference{Namespace: namespace, Name: a.Name}}
+		secrets = kube.SecretReader{Client: cl.API}
+	}
+	c, err := p.Credentials(ctx, secrets)
+	if err != nil {
+		return c, fmt.Errorf("--account: %w", err)
+	}
+	return c, nil
+}
+
+// WarnAboutCredentials says why an account may not be what was meant.
+func WarnAboutCredentials(errs io.Writer, c providers.Credentials) {
+	if c.Doubt != "" {
+		PrintWrapped(errs, "warning: %s", c.Doubt)
+	}
+}
+
+// WarnAboutCredentialFiles looks at the accounts that a configuration has in files. These may be in the controller's pod alone.
+func WarnAboutCredentialFiles(ctx context.Context, cfg *config.Configuration, errs io.Writer) {
+	for at := range cfg.Providers {
+		p := &cfg.Providers[at]
+		if p.From.Secret != nil {
+			continue
+		}
+		c, err := p.Credentials(ctx, nil)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			PrintWrapped(errs, "warning: %v", err)
+		}
+		WarnAboutCredentials(errs, c)
+	}
+}
+
+// Accounts take the place of Secrets that are yet to be made.
+type Accounts struct {
+	ByName   map[types.NamespacedName]providers.Credentials
+	fallback config.SecretGetter
+}
+
+// AccountUsage describes --account for the commands that use an account instead of a Secret.
+const AccountUsage = "NAME=FILE: use the username and password in this YAML file instead of the Secret NAME in --namespace, which need not exist; can be repeated"
+
+// ReadAccounts reads the files of --account.
+func ReadAccounts(ctx context.Context, flags []string, namespace string, errs io.Writer) (Accounts, error) {
+	given := Accounts{ByName: map[types.NamespacedName]providers.Credentials{}}
+	for _, text := range flags {
+		a, err := ParseAccount(text)
+		if err != nil {
+			return given, err
+		}
+		if a.File == "" {
+			return given, fmt.Errorf("--account: %s has no file; write %s=FILE", a.Name, a.Name)
+		}
+		c, err := a.Read(ctx, nil, namespace)
+		if err != nil {
+			return given, err
+		}
+		WarnAboutCredentials(errs, c)
+		given.ByName[types.NamespacedName{Namespace: namespace, Name: a.Name}] = c
+	}
+	return given, nil
+}
+
+// WithFallback asks next for the Secrets that were not given.
+func (a Accounts) WithFallback(next config.SecretGetter) config.SecretGetter {
+	a.fallback = next
+	return a
+}
+
+// Secret gives an account as the Secret that it will be.
+func (a Accounts) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
+	if c, given := a.ByName[types.NamespacedName{Namespace: namespace, Name: name}]; given {
+		return map[string][]byte{"username": []byte(c.Username), "password": []byte(c.Password)}, nil
+	}
+	return a.fallback.Secret(ctx, namespace, name)
+}

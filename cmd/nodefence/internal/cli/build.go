@@ -1,0 +1,6 @@
+package cli
+
+import "github.com/nodefence/nodefence/controller/metrics"
+
+// Build identifies this program. Package main sets it at startup, because the linker flags name its variables.
+var Build metrics.Build

@@ -1,0 +1,30 @@
+package cli
+
+import (
+	"context"
+	"fmt"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
+
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/controller/people"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// ChannelOutages gives the channels that do not reach people, as the leader has written it down. Without a namespace it is found
+// wherever nodefence runs: by its name, which is all that a viewer may list.
+func ChannelOutages(ctx context.Context, leases typedcoordinationv1.LeasesGetter, namespace string) ([]message.Outage, error) {
+	named := fields.OneTermEqualSelector(metav1.ObjectNameField, kube.StormLease).String()
+	found, err := leases.Leases(namespace).List(ctx, metav1.ListOptions{FieldSelector: named})
+	if err != nil {
+		return nil, fmt.Errorf("read the status of the notification channels: %w", err)
+	}
+	var all []message.Outage
+	for i := range found.Items {
+		all = append(all, notify.Outages([]byte(found.Items[i].Annotations[people.ToldAnnotation]))...)
+	}
+	return all, nil
+}

@@ -1,0 +1,151 @@
+package cli
+
+import (
+	"context"
+	"encoding/json"
+	"fmt"
+	"time"
+
+	authenticationv1 "k8s.io/api/authentication/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/runtime"
+	apiversion "k8s.io/apimachinery/pkg/version"
+	"k8s.io/client-go/dynamic"
+	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	typedpolicyv1 "k8s.io/client-go/kubernetes/typed/policy/v1"
+	typedstoragev1 "k8s.io/client-go/kubernetes/typed/storage/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// Cluster is what the commands speak to.
+type Cluster struct {
+	API     APIGroups
+	Dynamic dynamic.Interface
+	Server  *apiversion.Info
+	Config  *rest.Config
+}
+
+// APIGroups are the parts of the API that are used; together they are a
+// controller.API.
+type APIGroups struct {
+	core         *typedcorev1.CoreV1Client
+	coordination *typedcoordinationv1.CoordinationV1Client
+	storage      *typedstoragev1.StorageV1Client
+	policy       *typedpolicyv1.PolicyV1Client
+}
+
+// CoreV1 gives nodes, pods, Secrets, Events and persistent volumes.
+func (g APIGroups) CoreV1() typedcorev1.CoreV1Interface { return g.core }
+
+// CoordinationV1 gives Leases.
+func (g APIGroups) CoordinationV1() typedcoordinationv1.CoordinationV1Interface {
+	return g.coordination
+}
+
+// StorageV1 gives volume attachments.
+func (g APIGroups) StorageV1() typedstoragev1.StorageV1Interface { return g.storage }
+
+// PolicyV1 gives pod disruption budgets.
+func (g APIGroups) PolicyV1() typedpolicyv1.PolicyV1Interface { return g.policy }
+
+// Connect finds the cluster and queries its version.
+func Connect(ctx context.Context, a *Access) (*Cluster, error) {
+	cfg, err := RESTConfig(a)
+	if err != nil {
+		return nil, err
+	}
+	client, err := rest.HTTPClientFor(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
+	}
+	// Smaller than JSON and cheaper to read. Custom resources have no such form,
+	// and the dynamic client does not ask for it.
+	typed := rest.CopyConfig(cfg)
+	typed.ContentType = runtime.ContentTypeProtobuf
+	typed.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
+	c := &Cluster{Config: cfg}
+	for _, build := range []func() error{
+		func() (err error) { c.API.core, err = typedcorev1.NewForConfigAndClient(typed, client); return err },
+		func() (err error) {
+			c.API.coordination, err = typedcoordinationv1.NewForConfigAndClient(typed, client)
+			return err
+		},
+		func() (err error) {
+			c.API.storage, err = typedstoragev1.NewForConfigAndClient(typed, client)
+			return err
+		},
+		func() (err error) {
+			c.API.policy, err = typedpolicyv1.NewForConfigAndClient(typed, client)
+			return err
+		},
+		func() (err error) { c.Dynamic, err = dynamic.NewForConfigAndClient(cfg, client); return err },
+	} {
+		if err := build(); err != nil {
+			return nil, fmt.Errorf("cluster: %w", err)
+		}
+	}
+	c.Server, err = serverVersion(ctx, c.API.core)
+	if err != nil {
+		return nil, fmt.Errorf("query the version of the API server at %s: %w", cfg.Host, err)
+	}
+	return c, nil
+}
+
+func serverVersion(ctx context.Context, core *typedcorev1.CoreV1Client) (*apiversion.Info, error) {
+	body, err := core.RESTClient().Get().AbsPath("/version").SetHeader("Accept", runtime.ContentTypeJSON).Do(ctx).Raw()
+	if err != nil {
+		return nil, err
+	}
+	info := &apiversion.Info{}
+	if err := json.Unmarshal(body, info); err != nil {
+		return nil, fmt.Errorf("the response is not a version: %w", err)
+	}
+	return info, nil
+}
+
+func RESTConfig(a *Access) (*rest.Config, error) {
+	cfg, err := a.ClientConfig()
+	if err != nil {
+		return nil, fmt.Errorf("find the cluster (use --kubeconfig, or run in a pod): %w", err)
+	}
+	cfg.UserAgent = "nodefence/" + Build.Version
+	cfg.RateLimiter = kube.NewRateLimiter(a.rateLimit())
+	cfg.DisableCompression = a.DisableCompression
+	return cfg, nil
+}
+
+// ExplainNotInstalled says what a cluster lacks that does not know nodefence's resources.
+func ExplainNotInstalled(err error) error {
+	if apierrors.IsNotFound(err) {
+		return fmt.Errorf("nodefence is not installed in this cluster (nodefence manifests --all prints the installation): %w", err)
+	}
+	return err
+}
+
+// ReadTimeout bounds what a command that looks waits for: the API server may be what is ill.
+const ReadTimeout = time.Minute
+
+// RequestTimeout bounds one request to the API server.
+const RequestTimeout = 15 * time.Second
+
+// WhoAmI is the name by which the API server knows us (SelfSubjectReview, since
+// Kubernetes 1.28).
+func (c *Cluster) WhoAmI(ctx context.Context) (string, error) {
+	body, err := c.API.CoreV1().RESTClient().Post().AbsPath("/apis/authentication.k8s.io/v1/selfsubjectreviews").
+		SetHeader("Content-Type", runtime.ContentTypeJSON).SetHeader("Accept", runtime.ContentTypeJSON).
+		Body([]byte(`{"apiVersion":"authentication.k8s.io/v1","kind":"SelfSubjectReview"}`)).Do(ctx).Raw()
+	if err != nil {
+		return "", err
+	}
+	var review authenticationv1.SelfSubjectReview
+	if err := json.Unmarshal(body, &review); err != nil {
+		return "", fmt.Errorf("the response is not a SelfSubjectReview: %w", err)
+	}
+	if review.Status.UserInfo.Username == "" {
+		return "", fmt.Errorf("the response has no user name")
+	}
+	return review.Status.UserInfo.Username, nil
+}

@@ -1,0 +1,48 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers/all"
+)
+
+// MaxMode is the mode of the group that may do most.
+func MaxMode(c *config.Configuration) fencing.Mode {
+	most := fencing.Observe
+	for i := range c.Groups {
+		most = max(most, c.Groups[i].Policy().Mode)
+	}
+	return most
+}
+
+// LoadConfig reads a configuration, and says what is wrong with it.
+func LoadConfig(file string, errs io.Writer) (*config.Configuration, error) {
+	cfg, err := config.Load(file, all.Registry())
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, fmt.Errorf("configuration %s does not exist (set the path with --config): %w", file, err)
+	}
+	var invalid *config.Error
+	if errors.As(err, &invalid) {
+		fmt.Fprintf(errs, "configuration %s is not valid:\n%v\n", file, err)
+		return nil, Reported{Err: err}
+	}
+	if err == nil {
+		WarnAboutTemplates(cfg, func(text string) { PrintWrapped(errs, "warning: %s", text) })
+	}
+	return cfg, err
+}
+
+// WarnAboutTemplates tells of templates that fail for some notices.
+func WarnAboutTemplates(cfg *config.Configuration, tell func(string)) {
+	for i := range cfg.Notifications {
+		ch := &cfg.Notifications[i]
+		if err := ch.Doubt(); err != nil {
+			tell(fmt.Sprintf("the template of channel %s %v; the default message is sent in that case", ch.Name, err))
+		}
+	}
+}

@@ -1,0 +1,101 @@
+package cli
+
+import (
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"golang.org/x/term"
+
+	"github.com/nodefence/nodefence/controller/inspect"
+)
+
+// TerminalInput gives what somebody at a terminal types, or nil: what a program writes there may be
+// meant for another question.
+func TerminalInput(in io.Reader) io.Reader {
+	if f, ok := in.(*os.File); ok {
+		if _, is := Terminal(f); is {
+			return in
+		}
+	}
+	return nil
+}
+
+// Columns that are used where there is no terminal, and on one that is very wide or narrow.
+const (
+	minColumns     = 60
+	DefaultColumns = 100
+	maxColumns     = 160
+)
+
+// Terminal gives the descriptor of a terminal.
+func Terminal(w io.Writer) (int, bool) {
+	f, ok := w.(*os.File)
+	if !ok || !term.IsTerminal(int(f.Fd())) {
+		return 0, false
+	}
+	return int(f.Fd()), true
+}
+
+// StyleOf has colours only on a terminal, and not where NO_COLOR is set (no-color.org).
+func StyleOf(out io.Writer) inspect.Style {
+	fd, is := Terminal(out)
+	if !is {
+		return inspect.Style{Width: DefaultColumns}
+	}
+	s := inspect.Style{Width: DefaultColumns, Colour: os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"}
+	if width, _, err := term.GetSize(fd); err == nil && width > 0 {
+		s.Width = min(max(width, minColumns), maxColumns)
+	}
+	return s
+}
+
+// PrintWrapped writes a message that is no wider than the tables; its further lines are indented. Words stay whole, so that
+// paths and fingerprints can be copied.
+func PrintWrapped(out io.Writer, format string, args ...any) {
+	text := Printable(fmt.Sprintf(format, args...))
+	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
+	width := StyleOf(out).Width
+	line := ""
+	for word := range strings.SplitAfterSeq(text, " ") {
+		if utf8.RuneCountInString(line+strings.TrimSpace(word)) > width && strings.TrimSpace(line) != "" {
+			fmt.Fprintln(out, strings.TrimRight(line, " "))
+			line = indent
+		}
+		line += word
+	}
+	fmt.Fprintln(out, line)
+}
+
+// ShowWaiting tells a person at a terminal what is waited for, once that takes a second. What
+// it gives ends it.
+func ShowWaiting(errs io.Writer, what string) (end func()) {
+	if _, is := Terminal(errs); !is {
+		return func() {}
+	}
+	stop := make(chan struct{})
+	ended := make(chan struct{})
+	go func() {
+		defer close(ended)
+		begin := time.Now()
+		tick := time.NewTicker(time.Second)
+		shown := false
+		defer tick.Stop()
+		for {
+			select {
+			case <-stop:
+				if shown {
+					_, _ = fmt.Fprint(errs, "\r\x1b[K")
+				}
+				return
+			case <-tick.C:
+				shown = true
+				_, _ = fmt.Fprintf(errs, "\r\x1b[K%s ... %s", what, time.Since(begin).Round(time.Second))
+			}
+		}
+	}()
+	return func() { close(stop); <-ended }
+}

@@ -1,0 +1,26 @@
+package cli
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+)
+
+func TestSomeOf(t *testing.T) {
+	names := make([]string, 0, 25)
+	for i := range 25 {
+		names = append(names, fmt.Sprintf("n%02d", 24-i))
+	}
+	if got := JoinNames(names[:2]); got != "n23, n24" {
+		t.Errorf("got %q", got)
+	}
+	if got := JoinNames(names); !strings.HasPrefix(got, "n00, ") || !strings.HasSuffix(got, ", n19 and 5 more") {
+		t.Errorf("got %q", got)
+	}
+}
+
+func TestPrintableLines(t *testing.T) {
+	if got := PrintableLines("line 1: a\tb\nline 2: \x1b[2J"); got != "line 1: a\\tb\nline 2: \\x1b[2J" {
+		t.Errorf("%q", got)
+	}
+}

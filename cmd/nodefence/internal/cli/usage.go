@@ -1,0 +1,73 @@
+package cli
+
+import (
+	"errors"
+	"fmt"
+	"regexp"
+	"strconv"
+	"strings"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// UsageError returns an error that states the problem, followed by the usage line of the command.
+func UsageError(cmd *cobra.Command, format string, args ...any) error {
+	return fmt.Errorf("%s\nUsage: %s\nRun '%s --help' for examples", fmt.Sprintf(format, args...), cmd.UseLine(), cmd.CommandPath())
+}
+
+// NoArgs rejects any argument.
+func NoArgs(cmd *cobra.Command, args []string) error {
+	if len(args) > 0 {
+		return UsageError(cmd, "unexpected argument %q", args[0])
+	}
+	return nil
+}
+
+// OptionalArg accepts at most one argument.
+func OptionalArg(cmd *cobra.Command, args []string) error {
+	return NoArgs(cmd, args[min(1, len(args)):])
+}
+
+// OneArg requires exactly one argument. If it is missing, the error names it as the usage line does.
+func OneArg(cmd *cobra.Command, args []string) error {
+	if len(args) == 0 {
+		return UsageError(cmd, "missing argument %s", strings.Fields(cmd.Use)[1])
+	}
+	return NoArgs(cmd, args[1:])
+}
+
+// AcceptDays makes every duration flag of a command accept days, such as 7d or 1d12h.
+func AcceptDays(cmd *cobra.Command) {
+	cmd.Flags().VisitAll(func(f *pflag.Flag) {
+		if f.Value.Type() != "duration" {
+			return
+		}
+		f.Value = durationWithDays{f.Value}
+		if f.DefValue == "0s" {
+			f.DefValue = "0" // pflag omits only this spelling of a zero default for types other than its own
+		}
+	})
+}
+
+// durationWithDays is a duration flag that also accepts a leading number of days. A day is 24 hours.
+type durationWithDays struct{ pflag.Value }
+
+var leadingDays = regexp.MustCompile(`^([+-]?\d+(?:\.\d+)?)d((?:\d.*)?)$`)
+
+var errNoDuration = errors.New("expected a duration such as 30s, 15m, 2h or 7d")
+
+// Set parses the duration.
+func (d durationWithDays) Set(text string) error {
+	if m := leadingDays.FindStringSubmatch(text); m != nil {
+		days, err := strconv.ParseFloat(m[1], 64)
+		if err != nil {
+			return errNoDuration
+		}
+		text = strconv.FormatFloat(24*days, 'f', -1, 64) + "h" + m[2]
+	}
+	if d.Value.Set(text) != nil {
+		return errNoDuration
+	}
+	return nil
+}

@@ -1,0 +1,52 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"go.uber.org/zap"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/losses"
+	"github.com/nodefence/nodefence/controller/metrics"
+)
+
+// impactWatcher has the leader work out which workloads would not survive the loss of one node, where the configuration asks for
+// it. Each time it asks with a client of its own, whose limit leaves the others alone.
+func impactWatcher(f controllerFlags, store *config.Store, cl *cli.Cluster, m *metrics.Metrics, log *zap.Logger) func(context.Context) {
+	return losses.Watch{
+		Every: func() time.Duration { return store.Load().Impact.Every.Duration },
+		Read: func(ctx context.Context) (*impact.Snapshot, error) {
+			cl, err := cli.Connect(ctx, f.accessWithLimit(20, 20))
+			if err != nil {
+				return nil, err
+			}
+			return kube.ReadSnapshot(ctx, cl.API)
+		},
+		Leases: cl.API.CoordinationV1().Leases(f.namespace), Metric: m.Fragile, Log: log,
+	}.Run
+}
+
+// fragileReader gives the pages what the leader has found.
+func fragileReader(store *config.Store, leases typedcoordinationv1.LeasesGetter, namespace string) func(context.Context) (impact.Fragile, error) {
+	return func(ctx context.Context) (impact.Fragile, error) {
+		if store.Load().Impact.Every.Duration == 0 {
+			return impact.Fragile{}, nil
+		}
+		l, err := leases.Leases(namespace).Get(ctx, kube.StormLease, metav1.GetOptions{})
+		if apierrors.IsNotFound(err) {
+			return impact.Fragile{}, nil
+		}
+		if err != nil {
+			return impact.Fragile{}, fmt.Errorf("read which workloads would not survive the loss of one node: %w", err)
+		}
+		return losses.Noted(l.Annotations), nil
+	}
+}

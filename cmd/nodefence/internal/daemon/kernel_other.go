@@ -1,0 +1,12 @@
+//go:build !linux
+
+package daemon
+
+import (
+	"errors"
+	"net"
+)
+
+func wakeAt(net.Conn, int) error { return errors.ErrUnsupported }
+
+func dropProgramPages() error { return errors.ErrUnsupported }

@@ -1,0 +1,64 @@
+package daemon
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"os"
+	"strings"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/rest"
+	"k8s.io/client-go/tools/record"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/notify"
+)
+
+// newNotifier tells people by the channels of the configuration in force. A channel that fails
+// is said in an Event of our namespace.
+func newNotifier(store *config.Store, cl *cli.Cluster, reg prometheus.Registerer, log *zap.Logger, events record.EventRecorder, namespace string) (*notify.Notifier, error) {
+	m, err := notify.NewMetrics(reg)
+	if err != nil {
+		return nil, fmt.Errorf("metrics: %w", err)
+	}
+	notify.BoundDefaultClient()
+	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: namespace, Namespace: metav1.NamespaceDefault}
+	return notify.New(notify.Settings{
+		Channels: func() []config.Channel { return store.Load().Notifications },
+		Secrets:  kube.SecretReader{Client: cl.API}, Metrics: m, Log: controller.Repeated(log), Installation: installationID(cl.Config),
+		Trouble: func(works bool, text string) {
+			if works {
+				events.Event(ref, corev1.EventTypeNormal, "NotificationsWork", eventText(text))
+				return
+			}
+			events.Event(ref, corev1.EventTypeWarning, "NotificationsFail", eventText(text))
+		},
+	}), nil
+}
+
+// installationID gives what tells this installation from those of other clusters: the UID of the account that we are
+// at the API server, as our token names it. It is no secret. Outside a cluster there is none.
+func installationID(c *rest.Config) string {
+	token, err := os.ReadFile(c.BearerTokenFile)
+	parts := strings.Split(string(token), ".")
+	if err != nil || len(parts) != 3 {
+		return ""
+	}
+	var claims struct {
+		Kubernetes struct {
+			ServiceAccount struct{ UID string }
+		} `json:"kubernetes.io"`
+	}
+	payload, err := base64.RawURLEncoding.DecodeString(parts[1])
+	if err != nil || json.Unmarshal(payload, &claims) != nil {
+		return ""
+	}
+	return claims.Kubernetes.ServiceAccount.UID
+}

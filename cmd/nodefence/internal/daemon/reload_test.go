@@ -1,0 +1,85 @@
+package daemon
+
+import (
+	"context"
+	"os"
+	"strings"
+	"testing"
+	"time"
+	"unicode/utf8"
+
+	"github.com/prometheus/client_golang/prometheus"
+	"go.uber.org/zap"
+	"k8s.io/client-go/tools/record"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/metrics"
+	"github.com/nodefence/nodefence/providers/all"
+)
+
+// TestReload: a good change is put in force and the nodes are looked at anew; a bad
+// one is told, and changes nothing.
+func TestReload(t *testing.T) {
+	first := strings.Replace(clitest.Config, "SECRET", "first", 1)
+	path := clitest.File(t, "nodefence.yaml", first)
+	cfg, err := config.Load(path, all.Registry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	m, err := metrics.NewMetrics(prometheus.NewRegistry())
+	if err != nil {
+		t.Fatal(err)
+	}
+	events := record.NewFakeRecorder(10)
+	r := reloader{path: path, store: config.NewStore(cfg), m: m, log: zap.NewNop(), events: events, namespace: "nodefence",
+		watcher: config.Watcher{Path: path, Registry: all.Registry(), Current: cfg, Quiet: time.Millisecond, Every: time.Millisecond}}
+	requeued := make(chan struct{}, 10)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan struct{})
+	go func() { defer close(done); r.run(ctx, func() { requeued <- struct{}{} }) }()
+
+	next := func(want string) string {
+		t.Helper()
+		select {
+		case e := <-events.Events:
+			if !strings.HasPrefix(e, want) || !utf8.ValidString(e) || len(e) > 1100 || strings.Contains(e, clitest.Canary) {
+				t.Errorf("event %q, want %q", e, want)
+			}
+			return e
+		case <-time.After(10 * time.Second):
+			t.Fatalf("no event %s", want)
+			return ""
+		}
+	}
+	replace(t, path, first+"  mode: sometimes\n  password: "+clitest.Canary+"\n")
+	if e := next("Warning ConfigurationRefused"); !strings.Contains(e, `groups[2].mode: "sometimes" is not a valid mode`) {
+		t.Errorf("the event does not say what is wrong: %s", e)
+	}
+	if r.store.Load() != cfg {
+		t.Error("a bad configuration was taken")
+	}
+	replace(t, path, strings.Replace(clitest.Config, "SECRET", "second", 1))
+	next("Normal ConfigurationChanged")
+	select {
+	case <-requeued:
+	case <-time.After(10 * time.Second):
+		t.Error("the nodes are not looked at anew")
+	}
+	if got := r.store.Load().Provider("bmcs").From.Secret.Name; got != "second" {
+		t.Errorf("in force is %q", got)
+	}
+	cancel()
+	<-done
+	if len(requeued) != 0 {
+		t.Error("looked at anew for a change that was refused")
+	}
+}
+
+// replace puts a file in place as a whole.
+func replace(t *testing.T, path, text string) {
+	t.Helper()
+	if err := os.Rename(clitest.File(t, "next", text), path); err != nil {
+		t.Fatal(err)
+	}
+}

@@ -1,0 +1,106 @@
+package daemon
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+
+	"github.com/spf13/cobra"
+	"go.uber.org/zap"
+	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
+	"k8s.io/client-go/rest"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller"
+	"github.com/nodefence/nodefence/controller/page"
+	"github.com/nodefence/nodefence/controller/web"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// pageNodes gives the Nodes as the pages show them.
+func pageNodes(c *controller.Runner) func() []page.Node {
+	return func() []page.Node {
+		var nodes []page.Node
+		for _, n := range c.Nodes() {
+			nodes = append(nodes, page.Node(n))
+		}
+		return nodes
+	}
+}
+
+// serveFlags say where the controller's pages are, and for whom.
+type serveFlags struct {
+	listen, certFile, keyFile, profiles string
+	anonymousMetrics, page              bool
+}
+
+func (f *serveFlags) add(cmd *cobra.Command) {
+	fl := cmd.Flags()
+	fl.StringVar(&f.listen, "listen", "127.0.0.1:9469", "address for /metrics, /healthz and /readyz, or empty to disable them; a non-loopback address uses HTTPS, and requires a token that is authorized to get /metrics")
+	fl.StringVar(&f.certFile, "tls-cert", "", "certificate file for --listen, reloaded when it changes (default: a self-signed certificate, if HTTPS is used)")
+	fl.StringVar(&f.keyFile, "tls-key", "", "private key file for --tls-cert")
+	fl.BoolVar(&f.anonymousMetrics, "anonymous-metrics", false, "serve /metrics without a token on any address")
+	fl.BoolVar(&f.page, "page", false, "serve read-only web pages at /fleet, with the nodes, open cases and latest decisions; a non-loopback address requires a token that is authorized to get /fleet, or to list pods in NAME for /namespaces/NAME")
+	fl.StringVar(&f.profiles, "pprof", "", "loopback address for Go pprof profiles, such as 127.0.0.1:9470 (default: disabled)")
+}
+
+// withFleetPages adds the pages for people to the others, where they are asked for.
+func (f *serveFlags) withFleetPages(pages http.Handler, nodes func() []page.Node, cluster *rest.Config, namespace string, store *config.Store, log *zap.Logger) (http.Handler, error) {
+	if !f.page {
+		return pages, nil
+	}
+	leases, err := pageLeaseClient(cluster)
+	if err != nil {
+		return nil, err
+	}
+	outages := func(ctx context.Context) ([]message.Outage, error) { return cli.ChannelOutages(ctx, leases, namespace) }
+	fleet, err := page.New(page.Options{Nodes: nodes, Outages: outages, Fragile: fragileReader(store, leases, namespace), Cluster: cluster, Log: log})
+	if err != nil {
+		return nil, err
+	}
+	mux := http.NewServeMux()
+	mux.Handle("/", pages)
+	mux.Handle(page.Root, fleet)
+	mux.Handle(page.Root+"/", fleet)
+	mux.Handle(page.Namespaces, fleet)
+	return mux, nil
+}
+
+// openSites listens on all addresses that are asked for; each site still has to be served.
+func (f *serveFlags) openSites(ctx context.Context, pages http.Handler, cluster *rest.Config, log *zap.Logger) ([]*web.Site, error) {
+	var sites []*web.Site
+	if f.listen != "" {
+		s, err := web.Listen(ctx, web.Options{
+			Address: f.listen, CertFile: f.certFile, KeyFile: f.keyFile, AnonymousMetrics: f.anonymousMetrics,
+			Pages: pages, Local: []string{page.Root, page.Root + "/", page.Namespaces}, Namespace: page.NamespaceOf, Cluster: cluster, Log: log,
+		})
+		if err != nil {
+			return nil, fmt.Errorf("--listen %s: %w", f.listen, err)
+		}
+		log.Info("serving", zap.Stringer("address", s.Addr()), zap.Bool("https", s.Encrypted()))
+		sites = append(sites, s)
+	}
+	if f.profiles != "" {
+		s, err := web.ListenProfiles(ctx, f.profiles, log)
+		if err != nil {
+			return nil, fmt.Errorf("--pprof: %w", err)
+		}
+		log.Info("serving profiles", zap.Stringer("address", s.Addr()))
+		sites = append(sites, s)
+	}
+	return sites, nil
+}
+
+// pageLeaseClient gives a client with a limit of its own: who looks at pages uses up none of the calls by which nodes are fenced.
+func pageLeaseClient(cluster *rest.Config) (typedcoordinationv1.LeasesGetter, error) {
+	cfg := rest.CopyConfig(cluster)
+	cfg.QPS = 5
+	cfg.Burst = 10
+	cfg.RateLimiter = nil
+	client, err := typedcoordinationv1.NewForConfig(cfg)
+	if err != nil {
+		return nil, fmt.Errorf("create the client for the web pages: %w", err)
+	}
+	return client, nil
+}

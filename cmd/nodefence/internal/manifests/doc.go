@@ -1,0 +1,2 @@
+// Package manifests implements the manifests command, which prints the installation.
+package manifests

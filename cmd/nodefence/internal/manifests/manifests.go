@@ -1,0 +1,177 @@
+package manifests
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"io/fs"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/yaml"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/providers/all"
+)
+
+// manifestFlags say what `manifests` prints.
+type manifestFlags struct {
+	namespace, config, image string
+	accounts                 []string
+	all                      bool
+}
+
+func NewCommand() *cobra.Command {
+	f := manifestFlags{namespace: installation.DefaultNamespace, image: Image(cli.Build.Version)}
+	cmd := &cobra.Command{
+		Use:   "manifests [FILE...]",
+		Short: "Print the manifests that install this version of nodefence",
+		Long: `Print this version's manifests for kubectl apply. Without arguments, the command lists the
+available files from config/crd, config/rbac and config/alerts. With FILE, it prints those files.
+
+With --all or --config, it prints the complete installation: the CRDs, the permissions that your
+configuration needs, the Deployment, and a ConfigMap. The ConfigMap contains your configuration,
+or the minimal sample if you omit --config.
+
+With --account, the output also contains Secrets with your passwords. Pipe it directly to
+kubectl, and do not save it.`,
+		Example: `  # Install nodefence with your configuration and BMC account
+  nodefence manifests --all --config nodefence.yaml --account bmc=bmc.yaml | kubectl apply -f -
+
+  # Update the installation, and keep the existing Secrets
+  nodefence manifests --config nodefence.yaml | kubectl apply -f -
+
+  # List the manifests, then apply one
+  nodefence manifests
+  nodefence manifests rbac/rbac.yaml | kubectl apply -f -`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, names []string) error {
+			out := cmd.OutOrStdout()
+			switch {
+			case f.all && len(names) > 0:
+				return fmt.Errorf("--all prints the complete installation; omit %s", names[0])
+			case f.all, f.config != "" && len(names) == 0:
+				return f.printAll(cmd.Context(), out, cmd.ErrOrStderr(), cmd.InOrStdin())
+			case len(f.accounts) > 0:
+				return errors.New("--account needs --all or --config, and no FILE argument")
+			case len(names) == 0:
+				return fs.WalkDir(config.Manifests, ".", func(path string, d fs.DirEntry, err error) error {
+					if err == nil && !d.IsDir() {
+						_, err = fmt.Fprintln(out, path)
+					}
+					return err
+				})
+			case f.config != "":
+				cli.PrintWrapped(cmd.ErrOrStderr(), "warning: --config has no effect on a named manifest; omit %s to print an installation for your configuration", names[0])
+			}
+			return f.print(out, config.Manifests, names)
+		},
+	}
+	flags := cmd.Flags()
+	flags.StringVarP(&f.namespace, "namespace", "n", f.namespace, "namespace in which nodefence runs")
+	flags.BoolVar(&f.all, "all", false, "print the complete installation")
+	flags.StringVarP(&f.config, "config", "c", "", "configuration to install, or - for standard input; implies --all (default: the minimal sample)")
+	flags.StringArrayVar(&f.accounts, "account", nil, "with --all: NAME=FILE, a YAML file with username and password that becomes the Secret NAME; can be repeated")
+	flags.StringVar(&f.image, "image", f.image, "with --all: container image of the controller")
+	return cmd
+}
+
+// Image is the image of a release; other builds have none of their own.
+func Image(version string) string {
+	const repository = "ghcr.io/nodefence/nodefence"
+	if !strings.HasPrefix(version, "v") {
+		version = "dev"
+	}
+	return repository + ":" + version
+}
+
+func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
+	for _, name := range names {
+		body, err := fs.ReadFile(from, name)
+		if err != nil {
+			return fmt.Errorf("unknown manifest %s; run nodefence manifests to list them: %w", name, err)
+		}
+		body = bytes.ReplaceAll(body, []byte(Image("")), []byte(f.image))
+		if _, err := fmt.Fprintf(out, "---\n%s", installation.In(body, f.namespace)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printAll prints what config/deploy has, the namespace first: the others lie in it.
+func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.Reader) error {
+	const namespace = "rbac/namespace.yaml"
+	text, cfg, err := f.configuration(in)
+	if err != nil {
+		return err
+	}
+	wanted := Requirements(cfg)
+	secrets, err := f.secrets(ctx, out, errs, wanted.Secrets)
+	if err != nil {
+		return err
+	}
+	names := []string{namespace}
+	for _, pattern := range []string{"crd/*.yaml", "rbac/*.yaml"} {
+		found, err := fs.Glob(config.Manifests, pattern)
+		if err != nil {
+			return err
+		}
+		for _, name := range found {
+			if name != namespace {
+				names = append(names, name)
+			}
+		}
+	}
+	optional, err := neededFor(wanted.Features, names)
+	if err != nil {
+		return err
+	}
+	if err := f.print(readable{out, f.readable(wanted.Secrets)}, config.Manifests, append(names, optional...)); err != nil {
+		return err
+	}
+	objects := slices.Concat(secrets, []any{corev1.ConfigMap{
+		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
+		ObjectMeta: metav1.ObjectMeta{Name: "nodefence", Namespace: f.namespace},
+		Data:       map[string]string{"config.yaml": string(text)},
+	}})
+	for _, o := range objects {
+		body, err := yaml.Marshal(o)
+		if err != nil {
+			return err
+		}
+		if _, err := fmt.Fprintf(out, "---\n%s", body); err != nil {
+			return err
+		}
+	}
+	workload, err := fs.Glob(config.Workload, "deploy/*.yaml")
+	if err != nil {
+		return err
+	}
+	return f.print(out, config.Workload, workload)
+}
+
+// configuration gives the text as it was written, comments included, and what it says.
+func (f manifestFlags) configuration(in io.Reader) ([]byte, *config.Configuration, error) {
+	const sample = "samples/observe.yaml"
+	text, err := config.Workload.ReadFile(sample)
+	if err == nil && f.config != "" {
+		text, err = cli.ReadText(f.config, in, config.MaxSize)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	cfg, err := config.Parse(text, all.Registry())
+	if err != nil {
+		return nil, nil, fmt.Errorf("%s is not valid:\n%w", path.Base(f.config), err)
+	}
+	return text, cfg, nil
+}

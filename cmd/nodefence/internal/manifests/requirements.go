@@ -1,0 +1,52 @@
+package manifests
+
+import (
+	"io/fs"
+	"slices"
+	"strings"
+
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/installation"
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// Requirements is what the configuration asks of the cluster. The features are the fields
+// that some manifests are needed for.
+func Requirements(cfg *config.Configuration) installation.Configured {
+	deletes := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Untaint.DeleteNodeAfter.Duration > 0 })
+	fast := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Taint.Fast })
+	c := installation.Configured{Features: map[string]bool{"untaint.deleteNodeAfter": deletes, "taint.fast": fast, "impact.every": cfg.Impact.Every.Duration > 0}}
+	c.Features["illness.drain"] = slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Illness.Drain })
+	c.Features["namespace "+kube.ClaimNamespace] = false // it only tells sooner what is found in any case
+	for i := range cfg.Providers {
+		if s := cfg.Providers[i].From.Secret; s != nil {
+			c.Secrets = append(c.Secrets, types.NamespacedName{Namespace: s.Namespace, Name: s.Name})
+		}
+	}
+	for i := range cfg.Notifications {
+		if s := cfg.Notifications[i].From.Secret; s != nil {
+			c.Secrets = append(c.Secrets, types.NamespacedName{Namespace: s.Namespace, Name: s.Name})
+		}
+	}
+	return c
+}
+
+// neededFor gives the manifests that are needed for a feature of the configuration, beside those that always are.
+func neededFor(features map[string]bool, always []string) (names []string, err error) {
+	err = fs.WalkDir(config.Manifests, "rbac", func(name string, d fs.DirEntry, err error) error {
+		if err != nil || d.IsDir() || slices.Contains(always, name) {
+			return err
+		}
+		body, err := config.Manifests.ReadFile(name)
+		for feature, on := range features {
+			if on && strings.Contains(string(body), "{nodefence.io/needed-for: "+feature+"}") {
+				names = append(names, name)
+				return err
+			}
+		}
+		return err
+	})
+	return names, err
+}

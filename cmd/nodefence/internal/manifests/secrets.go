@@ -1,0 +1,73 @@
+package manifests
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+)
+
+// readable replaces the list of the Secrets that nodefence may read.
+type readable struct {
+	io.Writer
+	names string
+}
+
+const sampleSecrets = "resourceNames: [bmc]"
+
+// Write writes one whole manifest.
+func (r readable) Write(manifest []byte) (int, error) {
+	_, err := io.WriteString(r.Writer, strings.ReplaceAll(string(manifest), sampleSecrets, r.names))
+	return len(manifest), err
+}
+
+// readable names the Secrets of the configuration that lie beside nodefence. Without any the sample's stays: an empty
+// list would permit all.
+func (f manifestFlags) readable(secrets []types.NamespacedName) string {
+	var names []string
+	for _, s := range secrets {
+		if s.Namespace == f.namespace && !slices.Contains(names, s.Name) {
+			names = append(names, s.Name)
+		}
+	}
+	if len(names) == 0 {
+		return sampleSecrets
+	}
+	return "resourceNames: [" + strings.Join(names, ", ") + "]"
+}
+
+// secrets makes Secrets of the accounts in files. They are for a program that reads them, and for no screen.
+func (f manifestFlags) secrets(ctx context.Context, out, errs io.Writer, wanted []types.NamespacedName) ([]any, error) {
+	if _, is := cli.Terminal(out); is && len(f.accounts) > 0 {
+		return nil, errors.New("--account: refusing to print passwords to a terminal; append | kubectl apply -f -")
+	}
+	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return nil, err
+	}
+	var secrets []any
+	for _, name := range slices.SortedFunc(maps.Keys(given.ByName), func(a, b types.NamespacedName) int { return strings.Compare(a.Name, b.Name) }) {
+		if !slices.Contains(wanted, name) {
+			return nil, fmt.Errorf("--account: the configuration does not refer to Secret %s", name)
+		}
+		data, err := given.Secret(ctx, name.Namespace, name.Name)
+		if err != nil {
+			return nil, err
+		}
+		secrets = append(secrets, corev1.Secret{
+			TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"},
+			ObjectMeta: metav1.ObjectMeta{Name: name.Name, Namespace: name.Namespace},
+			Data:       data,
+		})
+	}
+	return secrets, nil
+}

@@ -1,0 +1,70 @@
+package onboard
+
+import (
+	"bytes"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/providers/all"
+	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/redfishbmc"
+)
+
+// TestInitAsks: one question for all certificates, and only a yes counts.
+func TestInitAsks(t *testing.T) {
+	m := lab.New(lab.Config{Name: "node-1", Running: true})
+	t.Cleanup(m.Close)
+	b, err := redfishbmc.StartOne(m)
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = b.Close() })
+	e := &setup.Endpoint{Address: b.Addr()}
+	shown := certificatesOf(t.Context(), all.Registry(), []*setup.Endpoint{e}, time.Minute)
+	for typed, yes := range map[string]bool{"yes\n": true, "YES\r\n": true, "y\n": false, "\n": false, "": false, "no\n": false} {
+		var screen bytes.Buffer
+		got, err := askToAccept(t.Context(), shown, 2, strings.NewReader(typed), &screen)
+		if (err == nil) != yes || got.has(b.URL(), b.Fingerprint()) != yes {
+			t.Errorf("%q: %v, %v", typed, got, err)
+		}
+		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "Send the password to this machine, and to 2 machines over IPMI, which has no certificates? [yes/no]"} {
+			if !strings.Contains(screen.String(), want) {
+				t.Errorf("%q is missing in\n%s", want, &screen)
+			}
+		}
+	}
+	if len(b.Requests()) != 0 {
+		t.Error("the machine was asked for more than its certificate")
+	}
+}
+
+// TestAcceptedForOneAddress: an address limits a fingerprint, whatever letters it has, and a caption does not.
+func TestAcceptedForOneAddress(t *testing.T) {
+	key := strings.Repeat("ab", 32)
+	for before, want := range map[string]string{
+		"bmc-1.shanghai.example.com ": config.SameAddress("bmc-1.shanghai.example.com"), "sha-bmc-1 ": config.SameAddress("sha-bmc-1"),
+		"sha256 Fingerprint=": "", "SHA-256: ": "", "SHA256:": "", "Certificate fingerprint: ": "", "Thumbprint (SHA256): ": "",
+	} {
+		got, err := readAccepted("-", strings.NewReader(before+key))
+		if err != nil || !slices.Equal(got[key], []string{want}) {
+			t.Errorf("%q: %q, %v", before, got, err)
+		}
+	}
+}
+
+func TestAcceptReadsYAML(t *testing.T) {
+	fingerprint := strings.Repeat("12", 32)
+	var out strings.Builder
+	if err := cli.WriteData(&out, "yaml", map[string]any{"toAccept": []certificateToAccept{{Address: "bmc-1", certificate: certificate{Fingerprint: fingerprint}}}}); err != nil {
+		t.Fatal(err)
+	}
+	got, err := readAccepted("-", strings.NewReader(out.String()))
+	if err != nil || !got.has("bmc-1", fingerprint) || got.has("bmc-2", fingerprint) {
+		t.Errorf("%v, %v\n%s", got, err, &out)
+	}
+}

@@ -1,0 +1,156 @@
+package onboard
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/inventory"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/controller/setup"
+)
+
+// The objects by which operators know machines. Where they are in another cluster, there is nothing to read.
+var (
+	bareMetalHosts = schema.GroupVersionResource{Group: "metal3.io", Version: "v1alpha1", Resource: "baremetalhosts"}
+	tinkHardware   = schema.GroupVersionResource{Group: "tinkerbell.org", Version: "v1alpha1", Resource: "hardware"}
+	tinkMachines   = schema.GroupVersionResource{Group: "bmc.tinkerbell.org", Version: "v1alpha1", Resource: "machines"}
+	capiMachines   = schema.GroupVersionResource{Group: "cluster.x-k8s.io", Version: "v1beta1", Resource: "machines"}
+	shiftMachines  = schema.GroupVersionResource{Group: "machine.openshift.io", Version: "v1beta1", Resource: "machines"}
+)
+
+// surroundings are what a cluster says of its machines.
+type surroundings struct {
+	nodes []setup.Node
+	rows  []inventory.Machine
+	notes []string
+
+	cl *cli.Cluster
+	// byConsumer has the Nodes by the objects that stand for their machines, as KIND/NAMESPACE/NAME.
+	byConsumer map[string]string
+}
+
+// lookAround reads the Nodes, and what operators know of their machines. What may not be read is noted.
+func lookAround(ctx context.Context, c *cli.Cluster) (*surroundings, error) {
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	nodes, err := c.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+	s := &surroundings{cl: c, byConsumer: map[string]string{}}
+	for i := range nodes.Items {
+		n := setup.Node{NodeView: fleet.View(&nodes.Items[i]), Namespace: nodes.Items[i].Annotations["cluster.x-k8s.io/cluster-namespace"]}
+		s.nodes = append(s.nodes, n)
+		if m, ok := inventory.OfNode(n.Name, n.Annotations, n.Labels); ok {
+			s.rows = append(s.rows, m)
+		}
+	}
+	for _, machines := range []schema.GroupVersionResource{capiMachines, shiftMachines} {
+		for _, m := range s.list(ctx, machines) {
+			s.consumer(m)
+		}
+	}
+	for _, host := range s.list(ctx, bareMetalHosts) {
+		s.bareMetalHost(host)
+	}
+	if hardware := s.list(ctx, tinkHardware); len(hardware) > 0 {
+		s.tinkerbell(hardware, s.list(ctx, tinkMachines))
+	}
+	return s, nil
+}
+
+func (s *surroundings) list(ctx context.Context, what schema.GroupVersionResource) []unstructured.Unstructured {
+	all, err := s.cl.Dynamic.Resource(what).List(ctx, metav1.ListOptions{})
+	switch {
+	case err == nil:
+		return all.Items
+	case !apierrors.IsNotFound(err): // where there is no such operator, there is nothing to say
+		s.notes = append(s.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
+	}
+	return nil
+}
+
+func text(u unstructured.Unstructured, path ...string) string {
+	value, _, _ := unstructured.NestedString(u.Object, path...)
+	return value
+}
+
+// consumer notes which Node a Machine of Cluster API or OpenShift is, by its own name and by that of its infrastructure.
+func (s *surroundings) consumer(m unstructured.Unstructured) {
+	node := text(m, "status", "nodeRef", "name")
+	if node == "" {
+		return
+	}
+	s.byConsumer["Machine/"+m.GetNamespace()+"/"+m.GetName()] = node
+	if kind := text(m, "spec", "infrastructureRef", "kind"); kind != "" {
+		s.byConsumer[kind+"/"+m.GetNamespace()+"/"+text(m, "spec", "infrastructureRef", "name")] = node
+	}
+}
+
+// ownerOf gives the Node whose provider ID names an object, such as metal3://NAMESPACE/HOST/MACHINE.
+func (s *surroundings) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
+	for i, n := range s.nodes {
+		for _, scheme := range schemes {
+			if rest, ok := strings.CutPrefix(n.ProviderID, scheme); ok && strings.HasPrefix(strings.TrimPrefix(rest, "/")+"/", u.GetNamespace()+"/"+u.GetName()+"/") {
+				return &s.nodes[i]
+			}
+		}
+	}
+	return nil
+}
+
+func (s *surroundings) bareMetalHost(host unstructured.Unstructured) {
+	address := text(host, "spec", "bmc", "address")
+	if address == "" {
+		return
+	}
+	place := "BareMetalHost " + host.GetNamespace() + "/" + host.GetName()
+	serial := text(host, "status", "hardware", "systemVendor", "serialNumber")
+	name := host.GetName()
+	consumer := text(host, "spec", "consumerRef", "kind") + "/" + text(host, "spec", "consumerRef", "namespace") + "/" + text(host, "spec", "consumerRef", "name")
+	if n := s.byConsumer[consumer]; n != "" {
+		name = n
+	}
+	if n := s.ownerOf([]string{"metal3://", "baremetalhost://"}, host); n != nil {
+		name = n.Name
+		n.Serial = serial
+	}
+	s.add(place, name, address, serial)
+}
+
+// tinkerbell finds the BMC of each piece of hardware.
+func (s *surroundings) tinkerbell(hardware, machines []unstructured.Unstructured) {
+	hosts := map[string]string{}
+	for _, m := range machines {
+		hosts[m.GetNamespace()+"/"+m.GetName()] = text(m, "spec", "connection", "host")
+	}
+	for _, h := range hardware {
+		host := hosts[h.GetNamespace()+"/"+text(h, "spec", "bmcRef", "name")]
+		if host == "" {
+			continue
+		}
+		name := h.GetName()
+		if n := s.ownerOf([]string{"tinkerbell://"}, h); n != nil {
+			name = n.Name
+		}
+		s.add("Hardware "+h.GetNamespace()+"/"+h.GetName(), name, host, "")
+	}
+}
+
+func (s *surroundings) add(place, node, address, serial string) {
+	m, err := inventory.At(place, node, address)
+	if err != nil {
+		s.notes = append(s.notes, fmt.Sprintf("%s: %v", place, err))
+		return
+	}
+	m.Serial = serial
+	s.rows = append(s.rows, m)
+}

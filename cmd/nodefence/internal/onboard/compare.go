@@ -1,0 +1,245 @@
+package onboard
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"golang.org/x/sync/errgroup"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/config/inventory"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/textfile"
+)
+
+// compared tells whether a provider's machines are read again. What a provider ID names cannot move, and the files by which
+// libvirt may be trusted lie in the controller's pod.
+func compared(p *config.Provider) bool {
+	return slices.Contains(setup.Drivers, p.DriverName) && (p.DriverName != "libvirt" || len(hostKeysOf(p)) > 0)
+}
+
+// compare says what has changed since a configuration was written. Its accounts and its pinned certificates count as
+// given.
+func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) error {
+	cfg, err := config.Load(i.config, i.registry)
+	if err != nil {
+		return fmt.Errorf("configuration %s: %w", i.config, err)
+	}
+	defer cfg.Close()
+	i.configuredAccounts(ctx, cfg)
+	known, pinned := i.configured(cfg)
+	i.verified(ctx, cfg, known, pinned)
+	places := i.pinnedHosts(cfg, pinned)
+	for _, k := range known {
+		if k.Missing == "" && compared(cfg.Provider(k.Provider)) {
+			places = append(places, inventory.Machine{
+				Place: i.config, Node: k.Node, Address: k.Entry.Address, System: k.Entry.System, Driver: k.Driver,
+				IPMI: k.Driver == "ipmi", Account: k.Account, Serial: k.Entry.Serial,
+			})
+		}
+	}
+	i.endpoints, _ = setup.Gather(slices.Concat(places, rows, i.around.rows), i.around.nodes)
+	if err := i.trust(ctx, pinned); err != nil {
+		return err
+	}
+	for at := range known {
+		known[at].Endpoint = i.endpointOf(cfg, known[at])
+		if known[at].Endpoint != nil {
+			known[at].Shown = i.shown[known[at].Endpoint]
+		}
+	}
+	machines := i.visit(ctx)
+	if ctx.Err() != nil {
+		return errors.New("interrupted; nothing was compared")
+	}
+	changes := setup.Compare(known, goneFrom(cfg, i.around.nodes), i.around.nodes, i.endpoints, machines)
+	return i.tellChanges(append(i.changedHosts(pinned), changes...))
+}
+
+// accountOf is the name by which --account gives what a provider logs in with.
+func accountOf(p *config.Provider) string {
+	if p.From.Secret != nil {
+		return p.From.Secret.Name
+	}
+	return p.Name
+}
+
+// configuredAccounts reads those of the configuration, unless --account has them.
+func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Configuration) {
+	for at := range cfg.Providers {
+		p := &cfg.Providers[at]
+		name := accountOf(p)
+		if !compared(p) {
+			i.say("skipped the machines of provider %s; use nodefence check to query them", p.Name)
+			continue
+		}
+		if _, given := i.credentials[name]; given {
+			continue
+		}
+		c, err := p.Credentials(ctx, kube.SecretReader{Client: i.cl.API})
+		if err != nil {
+			i.say("%v; pass the account with --account %s=FILE", err, name)
+			continue
+		}
+		cli.WarnAboutCredentials(i.errs, c)
+		i.credentials[name] = c
+		i.accountList = append(i.accountList, setup.Account{Name: name, Username: c.Username})
+	}
+}
+
+// configured says where each node's machine is by the configuration, and which certificates are pinned there.
+func (i *initialisation) configured(cfg *config.Configuration) ([]setup.Configured, accepted) {
+	var known []setup.Configured
+	pinned := accepted{}
+	for _, n := range i.around.nodes {
+		k := setup.Configured{Node: n.Name}
+		group, err := cfg.Group(n.NodeView)
+		switch {
+		case err != nil:
+			k.Missing = err.Error()
+		case group == nil:
+			k.Missing = "no group selects it"
+		default:
+			way := group.Ways()[0]
+			k.Group, k.Provider, k.Account, k.Driver = group.Name, way.Provider().Name, accountOf(way.Provider()), way.Provider().DriverName
+			m, err := way.Machine(n.NodeView)
+			if err != nil {
+				k.Missing = fmt.Sprintf("the group %s has no machine for it", group.Name)
+			}
+			k.Entry = config.NodeMachine{Address: m.Address, System: m.System, Serial: m.Expected.Serial, Fingerprint: cmp.Or(m.Fingerprint, way.Provider().TLS.Fingerprint)}
+			if slices.Contains(setup.Hypervisors, k.Driver) {
+				k.Entry.System = "" // it names the machine, and not the place
+			}
+			k.Hosts = slices.Collect(maps.Keys(hostKeysOf(way.Provider())))
+			if sha := normalised(k.Entry.Fingerprint); sha != "" {
+				pinned[sha] = append(pinned[sha], config.SameAddress(m.Address))
+			}
+		}
+		known = append(known, k)
+	}
+	return known, pinned
+}
+
+// verified adds the certificates that the configuration trusts by a CA, and not by a fingerprint.
+func (i *initialisation) verified(ctx context.Context, cfg *config.Configuration, known []setup.Configured, pinned accepted) {
+	var mu sync.Mutex
+	var asking errgroup.Group
+	asking.SetLimit(certificatesAtOnce)
+	for _, k := range known {
+		if k.Missing != "" || k.Entry.Fingerprint != "" || k.Driver == "ipmi" || !compared(cfg.Provider(k.Provider)) {
+			continue
+		}
+		asking.Go(func() error {
+			sha, err := trustedCertificate(ctx, cfg.Provider(k.Provider), k.Entry.Address, i.timeout)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil {
+				pinned[sha] = append(pinned[sha], config.SameAddress(k.Entry.Address))
+			}
+			return nil // the certificate is looked at again, and then it is said what is wrong
+		})
+	}
+	_ = asking.Wait() // none of them fails
+}
+
+// trustedCertificate connects as the provider would, and gives the fingerprint of the certificate that it trusts.
+func trustedCertificate(ctx context.Context, p *config.Provider, address string, timeout time.Duration) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	driver, ok := p.Driver().(providers.Certified)
+	if !ok {
+		return "", errors.New("the driver has no certificates")
+	}
+	endpoint, err := driver.TLSEndpoint(address)
+	if err != nil {
+		return "", err
+	}
+	trust := providers.TLS{Insecure: p.TLS.InsecureSkipVerify, AllowRSAKeyExchange: p.TLS.AllowRSAKeyExchange}
+	if p.TLS.CAFile != "" {
+		trust.CA, err = textfile.Read(p.TLS.CAFile, textfile.MaxPEM)
+		if err != nil {
+			return "", err
+		}
+	}
+	client, err := trust.Config(providers.Machine{})
+	if err != nil {
+		return "", err
+	}
+	conn, err := (&tls.Dialer{Config: client}).DialContext(ctx, "tcp", endpoint)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	shown := conn.(*tls.Conn).ConnectionState().PeerCertificates // that is what a tls.Dialer gives
+	return providers.FingerprintOf(shown[0]), nil
+}
+
+func (i *initialisation) endpointOf(cfg *config.Configuration, k setup.Configured) *setup.Endpoint {
+	if k.Missing != "" || !compared(cfg.Provider(k.Provider)) {
+		return nil
+	}
+	for _, e := range i.endpoints {
+		if config.SameAddress(e.Address) == config.SameAddress(k.Entry.Address) && e.System == k.Entry.System {
+			return e
+		}
+	}
+	return nil
+}
+
+// goneFrom finds the machines of nodes that are no more, by their groups.
+func goneFrom(cfg *config.Configuration, nodes []setup.Node) map[string][]string {
+	gone := map[string][]string{}
+	for _, g := range cfg.Groups {
+		for name := range g.Addressing.Nodes {
+			if !slices.ContainsFunc(nodes, func(n setup.Node) bool { return n.Name == name }) {
+				gone[g.Name] = append(gone[g.Name], name)
+			}
+		}
+		slices.Sort(gone[g.Name])
+	}
+	return gone
+}
+
+// tellChanges shows them. The configuration stays as it is.
+func (i *initialisation) tellChanges(changes []setup.Change) error {
+	switch {
+	case cli.IsStructured(i.output):
+		if err := cli.WriteData(i.out, i.output, map[string]any{"changes": append([]setup.Change{}, changes...)}); err != nil {
+			return err
+		}
+	case len(changes) == 0:
+		fmt.Fprintf(i.out, "nothing has changed since %s was written\n", cli.Printable(i.config))
+	default:
+		i.printChanges(changes)
+	}
+	if len(changes) > 0 {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+func (i *initialisation) printChanges(changes []setup.Change) {
+	p := inspect.Part{Title: fmt.Sprintf("Changes since %s was written (the file was not modified)", i.config), Head: []string{"kind", "node", "group", "what"}}
+	entries := ""
+	for _, c := range changes {
+		p.Rows = append(p.Rows, inspect.Row{Cells: []string{c.Kind, cli.OrDash(c.Node), cli.OrDash(c.Group), c.What}})
+		if c.Entry != "" {
+			entries += "      " + c.Entry + "\n"
+		}
+	}
+	fmt.Fprint(i.out, inspect.Page{p}.Text(cli.StyleOf(i.out)))
+	if entries != "" {
+		fmt.Fprintf(i.out, "\nUpdated entries for machine.nodes:\n\n%s", entries)
+	}
+}

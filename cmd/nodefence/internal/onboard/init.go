@@ -1,0 +1,329 @@
+package onboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/inventory"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/setup"
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/all"
+)
+
+type initFlags struct {
+	cli.Access
+	inventories, addresses, accounts []string
+	accept, file, config             string
+	namespace, output                string
+	ipmi                             bool
+	timeout, pause                   time.Duration
+}
+
+func NewInitCommand() *cobra.Command {
+	f := initFlags{}
+	cmd := &cobra.Command{
+		Use:   "init",
+		Short: "Generate a configuration from the cluster and a list of machines",
+		Long: `Match the cluster's nodes to your machines, and write a complete configuration in Observe mode,
+with a comment that explains each setting. Neither the cluster nor any machine is changed.
+
+An inventory can be a CSV or Excel file, a NetBox or Ansible export, or a plain list of
+addresses. init contacts only the addresses that you specify, and the BMCs that are named in the
+cluster (BareMetalHosts, Tinkerbell Hardware and node annotations). Cloud nodes need no
+inventory, because their provider IDs identify them.
+
+init first fetches each machine's certificate, and you accept the ones that are yours: at the
+prompt in a terminal, or otherwise with --accept. Passwords are sent only to accepted machines.
+IPMI has no certificates, so init uses it only if the inventory or --ipmi requests it.
+
+Each account logs in once per machine, one machine at a time. To avoid a lockout, init stops
+using an account after its first rejected login. Progress and the estimated remaining time are
+shown on standard error.
+
+A machine matches the node with the same system UUID or, if there is no UUID, the same serial
+number. Names are used only to help you find what is missing.
+
+With --config, init writes nothing. It compares an existing configuration with the current state,
+and reports new and removed nodes, moved machines and changed certificates.
+
+Exit status: 0 if every node has a machine (with --config: if nothing has changed); 2 if you must
+accept certificates first, a node has no machine, or something has changed; 1 if init failed.`,
+		Example: `  # Generate a configuration from a spreadsheet
+  nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml
+
+  # Without a terminal: save the fingerprints, verify them, then accept them
+  nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml < /dev/null > accepted.txt
+  nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml --accept accepted.txt
+
+  # Show what has changed since the configuration was written
+  nodefence init --config nodefence.yaml`,
+		Args: func(cmd *cobra.Command, args []string) error {
+			if len(args) > 0 {
+				return cli.UsageError(cmd, "unexpected argument %q; to pass a list of machines, use --inventory", args[0])
+			}
+			return nil
+		},
+		RunE: func(cmd *cobra.Command, _ []string) error {
+			i := initialisation{initFlags: f, registry: all.Registry(), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), errs: cmd.ErrOrStderr()}
+			return i.run(cmd.Context())
+		},
+	}
+	fl := cmd.Flags()
+	f.Access.AddFlags(fl)
+	fl.StringArrayVar(&f.inventories, "inventory", nil, "file that lists machines, or - for standard input; can be repeated")
+	fl.StringArrayVar(&f.addresses, "addresses", nil, fmt.Sprintf("network or range to scan for BMCs, such as 10.0.0.0/24 (at most %d addresses); can be repeated", inventory.MaxRange))
+	fl.StringArrayVar(&f.accounts, "account", nil, "NAME=FILE for a YAML file with username and password, or NAME for an existing Secret; can be repeated")
+	fl.StringVar(&f.accept, "accept", "", "file with the fingerprints of the certificates that you accept")
+	fl.BoolVar(&f.ipmi, "ipmi", false, "use IPMI for listed machines that do not support Redfish")
+	fl.StringVar(&f.file, "out", "", "output file; must not exist yet (default: standard output)")
+	fl.StringVar(&f.config, "config", "", "compare this configuration with the current nodes and machines, and write nothing")
+	fl.StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "namespace of nodefence and its Secrets")
+	cli.AddOutputFlag(cmd, &f.output, cli.TextFormats)
+	fl.DurationVar(&f.timeout, "timeout", 20*time.Second, "how long to wait for each machine to respond")
+	fl.DurationVar(&f.pause, "pause", time.Second, "delay between two logins with the same account")
+	cmd.MarkFlagsMutuallyExclusive("config", "out")
+	return cmd
+}
+
+// initialisation is one run of init.
+type initialisation struct {
+	initFlags
+	registry  providers.Registry
+	in        io.Reader
+	out, errs io.Writer
+
+	cl          *cli.Cluster
+	around      *surroundings
+	names       setup.Names
+	accountList []setup.Account
+	credentials map[string]providers.Credentials
+	endpoints   []*setup.Endpoint
+	// shown are the fingerprints of the certificates that the endpoints have now.
+	shown map[*setup.Endpoint]string
+}
+
+func (i *initialisation) validate() error {
+	if err := cli.ValidateOutput(i.output, cli.TextFormats); err != nil {
+		return err
+	}
+	switch {
+	case i.timeout <= 0:
+		return fmt.Errorf("--timeout: must be positive, but is %s", i.timeout)
+	case i.pause < 0:
+		return fmt.Errorf("--pause: must not be negative, but is %s", i.pause)
+	}
+	if i.file != "" {
+		if _, err := os.Lstat(i.file); err == nil {
+			return fmt.Errorf("--out: %s already exists and will not be overwritten; to see what has changed since it was written, use --config %s", i.file, i.file)
+		}
+		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // now, and not when all machines were read
+			return fmt.Errorf("--out: create its directory first: %w", err)
+		}
+	}
+	return cli.ValidateNamespace(i.namespace)
+}
+
+func (i *initialisation) run(ctx context.Context) error {
+	if i.file == "-" {
+		i.file = ""
+	}
+	if err := i.validate(); err != nil {
+		return err
+	}
+	rows, err := i.readLists() // what is wrong with a file is said before anybody is asked
+	if err != nil {
+		return err
+	}
+	if i.cl, err = cli.Connect(ctx, &i.Access); err != nil {
+		return err
+	}
+	if err := i.readAccounts(ctx); err != nil {
+		return err
+	}
+	if i.around, err = lookAround(ctx, i.cl); err != nil {
+		return err
+	}
+	if err := kube.ServerSuffices(i.cl.Server, fencing.Confirm, false); err != nil {
+		i.say("note: before you use a mode other than Observe: %v", err)
+	}
+	for _, note := range i.around.notes {
+		i.say("%s", note)
+	}
+	if i.config != "" {
+		return i.compare(ctx, rows)
+	}
+	left := 0
+	i.endpoints, left = setup.Gather(append(rows, i.around.rows...), i.around.nodes)
+	if left > 0 {
+		i.say("skipped %d listed machines whose names match no node, because every node already has a listed machine with its name", left)
+	}
+	if err := i.trust(ctx, nil); err != nil {
+		return err
+	}
+	machines := i.visit(ctx)
+	if ctx.Err() != nil {
+		return errors.New("interrupted; nothing was written")
+	}
+	pairs := setup.Match(i.around.nodes, machines)
+	missing := setup.Missing(i.around.nodes, i.endpoints, machines, pairs)
+	plan := setup.NewPlan(i.around.nodes, pairs, missing)
+	return i.finish(plan, i.strays(machines, pairs))
+}
+
+func (i *initialisation) say(format string, args ...any) {
+	cli.PrintWrapped(i.errs, format, args...)
+}
+
+// readLists reads the inventories and the ranges.
+func (i *initialisation) readLists() ([]inventory.Machine, error) {
+	var rows []inventory.Machine
+	for _, name := range i.inventories {
+		body, err := cli.ReadBytes(name, i.in, inventory.MaxSize)
+		if err != nil {
+			return nil, fmt.Errorf("--inventory: %w", err)
+		}
+		place := filepath.Base(name)
+		if name == "-" {
+			place = "the standard input"
+		}
+		l, err := inventory.Read(place, body)
+		if err != nil {
+			return nil, fmt.Errorf("--inventory: %w", err)
+		}
+		for _, note := range l.Notes {
+			i.say("%s", note)
+		}
+		rows = append(rows, l.Machines...)
+	}
+	ranged := 0
+	for _, text := range i.addresses {
+		found, err := inventory.Range(text)
+		if err != nil {
+			return nil, fmt.Errorf("--addresses: %w", err)
+		}
+		ranged += len(found)
+		if ranged > inventory.MaxRange {
+			return nil, fmt.Errorf("--addresses: the ranges contain more than %d addresses in total; specify only the networks that contain BMCs", inventory.MaxRange)
+		}
+		rows = append(rows, found...)
+	}
+	if i.ipmi {
+		for at := range rows {
+			rows[at].IPMI = rows[at].IPMI || !rows[at].Guessed // who is asked by IPMI must be known to be there
+		}
+	}
+	return rows, nil
+}
+
+// readAccounts reads the files and Secrets with the accounts.
+func (i *initialisation) readAccounts(ctx context.Context) error {
+	i.credentials = map[string]providers.Credentials{}
+	i.names = setup.Names{Namespace: i.namespace, File: "nodefence.yaml", Accounts: map[string]string{}}
+	if i.file != "" {
+		i.names.File = i.file
+	}
+	for _, text := range i.accounts {
+		a, err := cli.ParseAccount(text)
+		if err != nil {
+			return err
+		}
+		c, err := a.Read(ctx, i.cl, i.namespace)
+		if err != nil {
+			return err
+		}
+		if _, twice := i.credentials[a.Name]; twice {
+			return fmt.Errorf("--account: %s is given twice", a.Name)
+		}
+		cli.WarnAboutCredentials(i.errs, c)
+		i.credentials[a.Name] = c
+		i.names.Accounts[a.Name] = a.File
+		i.accountList = append(i.accountList, setup.Account{Name: a.Name, Username: c.Username})
+	}
+	return nil
+}
+
+// trust shows the certificates, and has a person say which are theirs. Those that are known already are not asked for.
+func (i *initialisation) trust(ctx context.Context, known accepted) error {
+	setup.Assign(i.endpoints, i.accountList)
+	if len(i.endpoints) == 0 {
+		return nil
+	}
+	patience := 10 * time.Second
+	if len(i.addresses) > 0 { // at most of a range there is nobody
+		patience /= 2
+	}
+	patience = min(i.timeout, patience)
+	rounds := (len(i.endpoints) + certificatesAtOnce - 1) / certificatesAtOnce
+	doing := fmt.Sprintf("fetching certificates from %s (at most %s)", count(len(i.endpoints), "1 address", "%d addresses"), time.Duration(rounds)*patience)
+	if _, live := cli.Terminal(i.errs); !live {
+		i.say("%s", doing)
+	}
+	stop := cli.ShowWaiting(i.errs, doing)
+	shown := certificatesOf(ctx, i.registry, i.endpoints, patience)
+	stop()
+	if ctx.Err() != nil {
+		return errors.New("interrupted; no password was sent")
+	}
+	i.shown = map[*setup.Endpoint]string{}
+	for _, s := range shown {
+		if s.Problem == "" {
+			i.shown[s.endpoint] = s.Certificates[0].Fingerprint
+		}
+	}
+	yes := accepted{}
+	yes.add(known)
+	if i.accept != "" {
+		given, err := readAccepted(i.accept, i.in)
+		if err != nil {
+			return fmt.Errorf("--accept: %w", err)
+		}
+		yes.add(given)
+	}
+	open := slices.DeleteFunc(slices.Clone(shown), func(s shownCertificate) bool {
+		// Another certificate than the configured one is a change, and no question.
+		configured := i.config != "" && slices.ContainsFunc(s.endpoint.Rows, func(r inventory.Machine) bool { return r.Place == i.config })
+		return s.Problem != "" || configured || yes.has(s.endpoint.Address, s.Certificates[0].Fingerprint)
+	})
+	if len(open) > 0 && i.accept == "" {
+		given, err := i.ask(ctx, open)
+		if err != nil {
+			return err
+		}
+		yes.add(given)
+	}
+	yes.accept(shown)
+	return nil
+}
+
+// ask has somebody at a terminal accept certificates, or prints what --accept takes.
+func (i *initialisation) ask(ctx context.Context, open []shownCertificate) (accepted, error) {
+	if in := cli.TerminalInput(i.in); in != nil {
+		bare := 0
+		for _, e := range i.endpoints {
+			if e.Unasked == "" && e.IPMI && i.shown[e] == "" {
+				bare++
+			}
+		}
+		return askToAccept(ctx, open, bare, in, i.errs)
+	}
+	if cli.IsStructured(i.output) {
+		if err := cli.WriteData(i.out, i.output, map[string]any{"toAccept": certificatesToAccept(open)}); err != nil {
+			return nil, err
+		}
+	} else {
+		showCertificates(i.out, open)
+	}
+	fmt.Fprintf(i.errs, "%s\nNo password was sent yet. Save the lines for the machines that you have verified to a file,\nthen run the same command with --accept FILE.\n", compareBeforePassword)
+	return nil, cli.ExitStatus(cli.ExitFindings)
+}

@@ -1,0 +1,177 @@
+package onboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/spf13/cobra"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/fleet"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/all"
+)
+
+type pinFlags struct {
+	cli.Access
+	config, output string
+	timeout        time.Duration
+}
+
+// compareFirst is said whenever certificates are shown.
+const compareFirst = `nodefence cannot verify that these addresses belong to your BMCs. Compare each fingerprint with
+the one on the BMC's own console before you add it to the configuration.
+`
+
+func NewPinCommand() *cobra.Command {
+	f := pinFlags{}
+	cmd := &cobra.Command{
+		Use:   "pin ADDRESS... | pin --config FILE",
+		Short: "Show BMC certificates and the configuration that pins them",
+		Long: `Connect to each address with TLS, show the certificate that the BMC presents, and print the
+configuration lines that pin it. With --config, do this for the machines of all nodes that the
+configuration selects. No BMC credentials are read or sent.
+
+The command cannot verify that the certificate belongs to your BMC. Compare the fingerprint with
+the one on the BMC's own console before you use it.
+
+Exit status: 0 if every endpoint presented a certificate; 2 if one did not; 1 if the command
+itself failed.`,
+		Example: `  nodefence pin 10.0.0.11 bmc-2.example.com:8443
+  nodefence pin --config nodefence.yaml -o json`,
+		Args: cobra.ArbitraryArgs,
+		RunE: func(cmd *cobra.Command, addresses []string) error {
+			return runPin(cmd.Context(), f, addresses, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+	}
+	fl := cmd.Flags()
+	fl.StringVar(&f.config, "config", "", "query all machines in this configuration file instead of ADDRESS")
+	f.Access.AddClusterFlags(fl)
+	cli.AddOutputFlag(cmd, &f.output, cli.TextFormats)
+	fl.DurationVar(&f.timeout, "timeout", 10*time.Second, "how long to wait for each endpoint")
+	return cmd
+}
+
+func runPin(ctx context.Context, f pinFlags, addresses []string, out, errs io.Writer) error {
+	if err := cli.ValidateOutput(f.output, cli.TextFormats); err != nil {
+		return err
+	}
+	switch {
+	case f.config == "" && len(addresses) == 0:
+		return errors.New("missing argument ADDRESS: specify BMC addresses, or --config for all machines in a configuration")
+	case f.config != "" && len(addresses) > 0:
+		return errors.New("specify either addresses or --config, not both")
+	case f.timeout <= 0:
+		return fmt.Errorf("--timeout: must be positive, but is %s", f.timeout)
+	}
+	var pins []Pin
+	var err error
+	if f.config != "" {
+		pins, err = configuredPins(ctx, f, errs)
+	} else {
+		pins, err = addressPins(addresses)
+	}
+	if err != nil {
+		return err
+	}
+	lookAt(ctx, f.timeout, pins)
+	if slices.ContainsFunc(pins, func(p Pin) bool { return p.Problem == "" }) {
+		fmt.Fprint(errs, compareFirst)
+	}
+	if err := printPins(out, f.output, pins); err != nil {
+		return err
+	}
+	if slices.ContainsFunc(pins, func(p Pin) bool { return p.Problem != "" }) {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+// addressPins takes addresses in every form that the driver redfish takes.
+func addressPins(addresses []string) ([]Pin, error) {
+	driver, err := all.Registry()["redfish"](providers.Settings{Name: "pin", Now: time.Now})
+	if err != nil {
+		return nil, err
+	}
+	pins := make([]Pin, 0, len(addresses))
+	for i, a := range addresses {
+		name := "NODE"
+		if len(addresses) > 1 {
+			name = fmt.Sprintf("NODE-%d", i+1)
+		}
+		pins = append(pins, newPin(driver, name, config.NodeMachine{Address: a}))
+	}
+	return pins, nil
+}
+
+// configuredPins finds the machines of the configuration that have certificates.
+func configuredPins(ctx context.Context, f pinFlags, errs io.Writer) ([]Pin, error) {
+	cfg, err := config.Load(f.config, all.Registry())
+	if err != nil {
+		return nil, fmt.Errorf("configuration %s: %w", f.config, err)
+	}
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return nil, err
+	}
+	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, fmt.Errorf("list nodes: %w", err)
+	}
+	var pins []Pin
+	for i := range nodes.Items {
+		view := fleet.View(&nodes.Items[i])
+		group, err := cfg.Group(view)
+		if err != nil {
+			pins = append(pins, Pin{Node: view.Name, Problem: err.Error()})
+		}
+		if group == nil {
+			continue
+		}
+		for _, w := range group.Ways() {
+			driver := w.Provider().Driver()
+			if _, ok := driver.(providers.Certified); !ok {
+				fmt.Fprintf(errs, "node %s: the driver %s of provider %s has no certificates\n", view.Name, w.Provider().DriverName, w.Provider().Name)
+				continue
+			}
+			p := Pin{Node: view.Name}
+			if entry, err := w.Entry(view); err != nil {
+				p.Problem = err.Error()
+			} else {
+				p = newPin(driver, view.Name, entry)
+			}
+			p.Group, p.Provider = group.Name, w.Provider().Name
+			pins = append(pins, p)
+		}
+	}
+	return pins, nil
+}
+
+// certificatesAtOnce is how many endpoints show theirs at the same time: a range has hundreds at which nobody answers.
+const certificatesAtOnce = 32
+
+// lookAt asks all endpoints, some at once.
+func lookAt(ctx context.Context, timeout time.Duration, pins []Pin) {
+	slots := make(chan struct{}, certificatesAtOnce)
+	var wg sync.WaitGroup
+	for i := range pins {
+		if pins[i].Problem != "" {
+			continue
+		}
+		wg.Go(func() {
+			slots <- struct{}{}
+			defer func() { <-slots }()
+			ctx, cancel := context.WithTimeout(ctx, timeout)
+			defer cancel()
+			pins[i].look(ctx)
+		})
+	}
+	wg.Wait()
+}

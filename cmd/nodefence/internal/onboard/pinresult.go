@@ -1,0 +1,203 @@
+package onboard
+
+import (
+	"context"
+	"crypto/ecdsa"
+	"crypto/ed25519"
+	"crypto/rsa"
+	"crypto/x509"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"sigs.k8s.io/yaml"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// Pin is what one endpoint shows.
+type Pin struct {
+	Node     string `json:"node"`
+	Group    string `json:"group,omitempty"`
+	Provider string `json:"provider,omitempty"`
+	Endpoint string `json:"endpoint,omitempty"`
+	// Problem is why there is no certificate.
+	Problem string `json:"problem,omitempty"`
+	// Certificates are the endpoint's own, and those that it shows with it.
+	Certificates []certificate `json:"certificates,omitempty"`
+	// Known tells, where the configuration has a fingerprint for the machine, whether it
+	// is this one: "same" or "other".
+	Known string `json:"known,omitempty"`
+	// Entry is what belongs under machine.nodes.
+	Entry *config.NodeMachine `json:"entry,omitempty"`
+
+	// ssh is set where the endpoint shows a host key.
+	ssh providers.HostKeyed
+}
+
+// certificate is what a person compares.
+type certificate struct {
+	Subject     string    `json:"subject"`
+	Issuer      string    `json:"issuer"`
+	Names       []string  `json:"names,omitempty"`
+	NotBefore   time.Time `json:"notBefore,omitzero"`
+	NotAfter    time.Time `json:"notAfter,omitzero"`
+	Key         string    `json:"key"`
+	Fingerprint string    `json:"fingerprint"`
+}
+
+func newPin(driver providers.Driver, node string, entry config.NodeMachine) Pin {
+	p := Pin{Node: node, Entry: &entry}
+	c, ok := driver.(providers.Certified)
+	if !ok {
+		p.Problem = "the driver has no certificates"
+		return p
+	}
+	var err error
+	p.Endpoint, err = c.TLSEndpoint(entry.Address)
+	if err != nil {
+		// The address may hold a password that somebody put there.
+		p.Problem = err.Error()
+		p.Entry = nil
+	}
+	return p
+}
+
+// look asks the endpoint.
+func (p *Pin) look(ctx context.Context) {
+	if p.ssh != nil {
+		p.lookAtHostKey(ctx)
+		return
+	}
+	shown, err := providers.ShownCertificates(ctx, p.Endpoint)
+	if err != nil {
+		p.Problem = providers.CleanRaw(err.Error())
+		p.Entry = nil
+		return
+	}
+	for _, c := range shown {
+		p.Certificates = append(p.Certificates, describe(c))
+	}
+	got := p.Certificates[0].Fingerprint
+	if p.Entry.Fingerprint != "" {
+		p.Known = "other"
+		if strings.EqualFold(strings.ReplaceAll(p.Entry.Fingerprint, ":", ""), got) {
+			p.Known = "same"
+		}
+	}
+	p.Entry.Fingerprint = got
+}
+
+// describe takes what the endpoint wrote into its certificate as text of a stranger.
+func describe(c *x509.Certificate) certificate {
+	out := certificate{
+		Subject: providers.CleanRaw(c.Subject.String()), Issuer: providers.CleanRaw(c.Issuer.String()),
+		NotBefore: c.NotBefore.UTC(), NotAfter: c.NotAfter.UTC(), Key: keyOf(c), Fingerprint: providers.FingerprintOf(c),
+	}
+	for _, n := range c.DNSNames {
+		out.Names = append(out.Names, providers.CleanRaw(n))
+	}
+	for _, ip := range c.IPAddresses {
+		out.Names = append(out.Names, ip.String())
+	}
+	return out
+}
+
+func keyOf(c *x509.Certificate) string {
+	switch k := c.PublicKey.(type) {
+	case *rsa.PublicKey:
+		return fmt.Sprintf("RSA, %d bits", k.N.BitLen())
+	case *ecdsa.PublicKey:
+		return "ECDSA, " + k.Params().Name
+	case ed25519.PublicKey:
+		return "Ed25519"
+	}
+	return c.PublicKeyAlgorithm.String()
+}
+
+func printPins(out io.Writer, format string, pins []Pin) error {
+	if cli.IsStructured(format) {
+		return cli.WriteData(out, format, append([]Pin{}, pins...))
+	}
+	now := time.Now()
+	for _, p := range pins {
+		p.print(out, now)
+	}
+	return printEntries(out, pins)
+}
+
+func (p *Pin) print(out io.Writer, now time.Time) {
+	fmt.Fprintf(out, "# %s at %s\n", p.Node, cli.OrDash(p.Endpoint))
+	if p.Problem != "" {
+		fmt.Fprintf(out, "#   no certificate: %s\n#\n", p.Problem)
+		return
+	}
+	for i, c := range p.Certificates {
+		if i > 0 {
+			fmt.Fprintln(out, "#   also in the chain:")
+		}
+		fmt.Fprintf(out, "#   subject  %s\n#   issuer   %s\n#   names    %s\n#   valid    %s to %s%s\n#   key      %s\n#   SHA-256  %s\n",
+			cli.OrDash(c.Subject), cli.OrDash(c.Issuer), cli.OrDash(strings.Join(c.Names, ", ")),
+			c.NotBefore.Format(time.RFC3339), c.NotAfter.Format(time.RFC3339), c.validity(now), c.Key, WithColons(c.Fingerprint))
+	}
+	if p.Known != "" {
+		fmt.Fprintf(out, "#   The configuration has %s.\n", map[string]string{"same": "this fingerprint", "other": "a DIFFERENT fingerprint. Find out why before you change it"}[p.Known])
+	}
+	fmt.Fprintln(out, "#")
+}
+
+func (c certificate) validity(now time.Time) string {
+	switch {
+	case now.After(c.NotAfter):
+		return ": EXPIRED (still accepted if pinned)"
+	case now.Before(c.NotBefore):
+		return ": NOT YET VALID (still accepted if pinned)"
+	}
+	return ""
+}
+
+// WithColons writes a fingerprint as consoles and openssl do.
+func WithColons(s string) string {
+	var b strings.Builder
+	for i := 0; i+1 < len(s); i += 2 {
+		if i > 0 {
+			b.WriteByte(':')
+		}
+		b.WriteString(strings.ToUpper(s[i : i+2]))
+	}
+	return b.String()
+}
+
+// printEntries writes the configuration that pins what was shown: one `machine` for each
+// group and provider. The rest of the output are YAML comments, so that all of it may be
+// put into a file.
+func printEntries(out io.Writer, pins []Pin) error {
+	type owner struct{ group, provider string }
+	entries := map[owner]map[string]*config.NodeMachine{}
+	order := []owner{}
+	for _, p := range pins {
+		if p.Problem != "" {
+			continue
+		}
+		o := owner{p.Group, p.Provider}
+		if entries[o] == nil {
+			entries[o], order = map[string]*config.NodeMachine{}, append(order, o)
+		}
+		entries[o][p.Node] = p.Entry
+	}
+	for _, o := range order {
+		body, err := yaml.Marshal(map[string]any{"machine": map[string]any{"nodes": entries[o]}})
+		if err != nil {
+			return err
+		}
+		whose := "Add this to the group of these nodes, with the real Node names"
+		if o.group != "" {
+			whose = fmt.Sprintf("Add this to group %s for provider %s", o.group, o.provider)
+		}
+		fmt.Fprintf(out, "# %s, after you verify the fingerprints:\n%s", whose, body)
+	}
+	return nil
+}

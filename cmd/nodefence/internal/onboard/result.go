@@ -1,0 +1,183 @@
+package onboard
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/setup"
+)
+
+// visit reads the machines whose certificates were accepted.
+func (i *initialisation) visit(ctx context.Context) []setup.Machine {
+	progress := startProgress(i.errs, i.endpoints, i.pause, time.Now())
+	if progress.total == 0 {
+		return nil
+	}
+	defer progress.stop()
+	v := setup.Visitor{Registry: i.registry, Timeout: i.timeout, Pause: i.pause, Accounts: i.credentials, Tell: func(e *setup.Endpoint) { progress.done(e, time.Now()) }}
+	return v.Visit(ctx, i.endpoints, i.around.nodes)
+}
+
+// strays are the addresses that lead to no node's machine. Those of a range at which nobody has a certificate are only
+// counted: nobody said that somebody is there.
+func (i *initialisation) strays(machines []setup.Machine, pairs []setup.Pair) []setup.Left {
+	var said []*setup.Endpoint
+	nobody := 0
+	for _, e := range i.endpoints {
+		if e.Guessed() && e.Fingerprint == "" && e.Unasked != NotAccepted {
+			nobody++
+			continue
+		}
+		said = append(said, e)
+	}
+	if nobody > 0 {
+		i.say("no certificate was found at %s in the scanned ranges", count(nobody, "one address", "%d addresses"))
+	}
+	return setup.Strays(i.around.nodes, said, machines, pairs)
+}
+
+// InitResult is what -o json gives.
+type InitResult struct {
+	// Nodes are those that have a machine now.
+	Nodes []initNode `json:"nodes"`
+	// WithoutMachine are nodes, and WithoutNode addresses.
+	WithoutMachine []setup.Left `json:"withoutMachine"`
+	WithoutNode    []setup.Left `json:"withoutNode"`
+	// Configuration is the file, empty where there is nothing to write yet.
+	Configuration string `json:"configuration"`
+	// Next are the commands that follow.
+	Next []string `json:"next"`
+}
+
+type initNode struct {
+	Node    string `json:"node"`
+	Group   string `json:"group"`
+	Driver  string `json:"driver"`
+	Address string `json:"address,omitempty"`
+	Proof   string `json:"proof,omitempty"`
+}
+
+func resultOf(plan setup.Plan, strays []setup.Left) InitResult {
+	r := InitResult{Nodes: []initNode{}, WithoutMachine: append([]setup.Left{}, plan.Missing...), WithoutNode: append([]setup.Left{}, strays...), Next: []string{}}
+	for _, g := range plan.Groups {
+		for at, n := range g.Nodes {
+			row := initNode{Node: n.Name, Group: g.Name, Driver: g.Driver, Proof: "by its provider ID"}
+			if len(g.Pairs) > 0 {
+				row.Address = g.Pairs[at].Machine.Address
+				row.Proof = g.Pairs[at].Proof
+			}
+			r.Nodes = append(r.Nodes, row)
+		}
+	}
+	slices.SortFunc(r.Nodes, func(a, b initNode) int { return strings.Compare(a.Node, b.Node) })
+	return r
+}
+
+// page is what a person sees beside the file.
+func (r InitResult) page() inspect.Page {
+	var page inspect.Page
+	if len(r.Nodes) > 0 {
+		p := inspect.Part{Title: fmt.Sprintf("Nodes matched to machines (%d)", len(r.Nodes)), Head: []string{"node", "group", "address", "matched"}}
+		for _, n := range r.Nodes {
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{n.Node, n.Group, cli.OrDash(n.Address), n.Proof}})
+		}
+		page = append(page, p)
+	}
+	for _, left := range []struct {
+		title, head string
+		all         []setup.Left
+	}{{"Nodes without a machine", "node", r.WithoutMachine}, {"Addresses that match no node", "address", r.WithoutNode}} {
+		if len(left.all) == 0 {
+			continue
+		}
+		p := inspect.Part{Title: fmt.Sprintf("%s (%d)", left.title, len(left.all)), Head: []string{left.head, "why", "nearest"}}
+		for _, l := range left.all {
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{l.Name, l.Why, cli.OrDash(l.Nearest)}})
+		}
+		page = append(page, p)
+	}
+	return page
+}
+
+// finish writes the file, and says what is left to do.
+func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
+	r := resultOf(plan, strays)
+	if len(plan.Groups) > 0 {
+		r.Configuration = plan.Draft(i.names)
+		if _, err := config.Parse([]byte(r.Configuration), i.registry); err != nil {
+			return fmt.Errorf("the generated configuration is not valid; please report this bug in nodefence: %w\n%s", err, r.Configuration)
+		}
+		r.Next = []string{i.names.Check(plan), i.names.Install(plan)}
+	}
+	if cli.IsStructured(i.output) {
+		if err := cli.WriteData(i.out, i.output, r); err != nil {
+			return err
+		}
+	} else {
+		fmt.Fprintln(i.errs, r.page().Text(cli.StyleOf(i.errs)))
+	}
+	if err := i.write(r.Configuration); err != nil {
+		return err
+	}
+	if len(r.Next) > 0 && !cli.IsStructured(i.output) {
+		i.say("Review the configuration, then run:")
+		if strings.Contains(r.Configuration, setup.ChangeThis) {
+			i.say("(first edit the settings marked %q)", setup.ChangeThis)
+		}
+		for _, command := range r.Next {
+			fmt.Fprintln(i.errs, "\n"+setup.Wrapped(command))
+		}
+	}
+	switch {
+	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
+		i.say("No configuration was written. Fix the problems listed above, then run init again.")
+		return cli.ExitStatus(cli.ExitFindings)
+	case len(plan.Groups) == 0:
+		i.say("No configuration was written. Pass a list of machines with --inventory or a BMC network with --addresses, and an account with --account.")
+		return cli.ExitStatus(cli.ExitFindings)
+	case len(r.WithoutMachine) > 0:
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+// write puts the configuration where it was asked for. A file that is there already stays as it is.
+func (i *initialisation) write(text string) error {
+	if text == "" || i.file == "" && cli.IsStructured(i.output) {
+		return nil
+	}
+	if i.file == "" {
+		_, err := io.WriteString(i.out, text)
+		return err
+	}
+	f, err := os.OpenFile(i.file, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o644)
+	if err != nil {
+		return fmt.Errorf("--out: %w", err)
+	}
+	_, err = f.WriteString(text)
+	return errors.Join(err, f.Close())
+}
+
+// certificateToAccept is one that a person has to look at.
+type certificateToAccept struct {
+	Address string   `json:"address"`
+	Names   []string `json:"names,omitempty"`
+	certificate
+}
+
+func certificatesToAccept(open []shownCertificate) []certificateToAccept {
+	all := make([]certificateToAccept, 0, len(open))
+	for _, s := range open {
+		all = append(all, certificateToAccept{Address: s.endpoint.Address, Names: s.endpoint.Names(), certificate: s.Certificates[0]})
+	}
+	return all
+}

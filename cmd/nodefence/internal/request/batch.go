@@ -1,0 +1,176 @@
+package request
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+const (
+	// maxConcurrentRequests bounds how many requests are being made.
+	maxConcurrentRequests = 16
+	// pollInterval is how often the answers to all requests are read, with one list.
+	pollInterval = time.Second
+)
+
+// confirmation is what a person says of one node's machine.
+type confirmation struct {
+	node string
+	// request is its FencingRequest's name; empty when none was made.
+	request string
+	// err says why not; nil when it was not tried.
+	err      error
+	answered bool
+}
+
+// tally counts what became of them.
+type tally struct{ granted, refused, pending, notSubmitted int }
+
+// String gives the sum in words.
+func (n tally) String() string {
+	parts := []string{fmt.Sprintf("%d granted", n.granted)}
+	for _, p := range []struct {
+		n    int
+		what string
+	}{{n.refused, "refused"}, {n.pending, "pending"}, {n.notSubmitted, "not submitted"}} {
+		if p.n > 0 {
+			parts = append(parts, fmt.Sprintf("%d %s", p.n, p.what))
+		}
+	}
+	return strings.Join(parts, ", ")
+}
+
+// submitConfirmations makes a request for each node, as the person saw it: who reads the Lease anew would vouch
+// for a kubelet that has spoken since.
+func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, nodes []candidate, errs io.Writer) ([]confirmation, error) {
+	asking, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	self, err := c.WhoAmI(asking)
+	if err != nil {
+		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
+	}
+	fmt.Fprintf(errs, "submitting requests as %s; waiting for nodefence ...\n", self)
+	defer cli.ShowWaiting(errs, "submitting the requests")()
+	words := make([]confirmation, len(nodes))
+	slots := make(chan struct{}, maxConcurrentRequests)
+	var wg sync.WaitGroup
+	for i, n := range nodes {
+		words[i].node = n.name
+		slots <- struct{}{}
+		if ctx.Err() != nil {
+			<-slots
+			continue
+		}
+		wg.Go(func() {
+			defer func() { <-slots }()
+			// A request that is under way when the person stops is seen through: it would not be
+			// known whether it was made.
+			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
+			defer cancel()
+			spec := f.spec(n.name)
+			spec.NodeUID = n.uid
+			spec.LeaseRenewedAt = n.renewed
+			spec.RequestedBy = self
+			if r, err := createRequest(ctx, c, spec); err != nil {
+				words[i].err = explainUnknownOutcome(err)
+			} else {
+				words[i].request = r.Name
+			}
+		})
+	}
+	wg.Wait()
+	return words, nil
+}
+
+// explainUnknownOutcome adds to an error what to do when the API server did not say that it has made nothing.
+func explainUnknownOutcome(err error) error {
+	switch apierrors.ReasonForError(err) {
+	case metav1.StatusReasonUnknown, metav1.StatusReasonTimeout:
+		return fmt.Errorf("%w; the request may still have been created, so check with kubectl get fencingrequests", err)
+	}
+	return err
+}
+
+// awaitResponses prints each answer as it comes, and then what has none.
+func awaitResponses(ctx context.Context, c *cli.Cluster, words []confirmation, timeout time.Duration, out io.Writer) (n tally) {
+	for _, w := range words {
+		if w.request != "" {
+			n.pending++
+			continue
+		}
+		n.notSubmitted++
+		if w.err != nil { // without one the person has stopped it, and knows
+			fmt.Fprintf(out, "%s: not submitted: %v\n", w.node, w.err)
+		}
+	}
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	tick := time.NewTicker(pollInterval)
+	defer tick.Stop()
+	var last error
+	for n.pending > 0 && ctx.Err() == nil {
+		requests, err := listConfirmations(ctx, c)
+		if ctx.Err() == nil {
+			last = err
+		}
+		n.record(requests, words, out)
+		if n.pending == 0 {
+			break
+		}
+		select {
+		case <-ctx.Done():
+		case <-tick.C:
+		}
+	}
+	for _, w := range words {
+		if w.request != "" && !w.answered {
+			fmt.Fprintf(out, "%s: no response: request %s is still pending, and can be granted for 15 minutes\n", w.node, w.request)
+		}
+	}
+	if last != nil {
+		fmt.Fprintf(out, "cannot read the responses: %v\n", last)
+	}
+	return n
+}
+
+// record prints the answers that are new.
+func (n *tally) record(requests []*v1alpha1.FencingRequest, words []confirmation, out io.Writer) {
+	answers := map[string]v1alpha1.FencingRequestStatus{}
+	for _, r := range requests {
+		answers[r.Name] = r.Status
+	}
+	for i := range words {
+		w := &words[i]
+		a := answers[w.request]
+		if w.answered || a.Answer == "" {
+			continue
+		}
+		w.answered = true
+		n.pending--
+		fmt.Fprintf(out, "%s: %s: %s\n", w.node, strings.ToLower(a.Answer), cli.Printable(a.Message))
+		if a.Answer == v1alpha1.RequestGranted {
+			n.granted++
+		} else {
+			n.refused++
+		}
+	}
+}
+
+// listConfirmations reads all requests of this kind: one list however many nodes there are.
+func listConfirmations(ctx context.Context, c *cli.Cluster) ([]*v1alpha1.FencingRequest, error) {
+	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	defer cancel()
+	found, err := kube.NewRequestClient(c.Dynamic).Select(ctx, "spec.action="+confirmOff)
+	_, err = kube.Tolerate(err)
+	return found, err
+}

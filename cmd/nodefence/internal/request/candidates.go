@@ -1,0 +1,197 @@
+package request
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// nodeSelection are those of a selector, or those that are named.
+type nodeSelection struct {
+	selector labels.Selector
+	names    []string
+}
+
+// candidate is a node that a person can vouch for, as they see it.
+type candidate struct {
+	name, uid string
+	// renewed is the newest renewal of its Lease.
+	renewed *metav1.MicroTime
+	// since is when it fell silent, and says what its machine last said.
+	since, lastReading string
+}
+
+// candidates is what a person is shown before they vouch.
+type candidates struct {
+	eligible []candidate
+	// skipped are the names of all others, by the reason.
+	skipped map[string][]string
+	// leasesForbidden is set when the person may not list Leases.
+	leasesForbidden bool
+}
+
+// countSkipped counts the others.
+func (l candidates) countSkipped() (n int) {
+	for _, names := range l.skipped {
+		n += len(names)
+	}
+	return n
+}
+
+// findCandidates finds the silent nodes among those that are meant. Each kind is read with one
+// list: there may be thousands of nodes.
+func findCandidates(ctx context.Context, c *cli.Cluster, which nodeSelection) (candidates, error) {
+	found := candidates{skipped: map[string][]string{}}
+	opts := metav1.ListOptions{}
+	if which.selector != nil {
+		opts.LabelSelector = which.selector.String()
+	}
+	nodes, err := c.API.CoreV1().Nodes().List(ctx, opts)
+	if err != nil {
+		return found, fmt.Errorf("list nodes: %w", err)
+	}
+	all, err := kube.NewCaseClient(c.Dynamic).List(ctx)
+	_, err = kube.Tolerate(err)
+	if err != nil {
+		return found, cli.ExplainNotInstalled(err)
+	}
+	cases := map[string]*v1alpha1.FencingCase{}
+	for _, fc := range all {
+		if fc.Status.State != "" && fc.Status.State != fencing.Closed.String() {
+			cases[fc.Spec.NodeName] = fc
+		}
+	}
+	// The Leases come last: a renewal that the cases do not know of yet is seen.
+	leases, err := leasesByNode(ctx, c)
+	found.leasesForbidden = apierrors.IsForbidden(err)
+	if err != nil && !found.leasesForbidden {
+		return found, fmt.Errorf("list the Leases in %s: %w", corev1.NamespaceNodeLease, err)
+	}
+	unseen := map[string]bool{}
+	for _, name := range which.names {
+		unseen[name] = true
+	}
+	for i := range nodes.Items {
+		n := &nodes.Items[i]
+		if which.selector == nil && !unseen[n.Name] {
+			continue
+		}
+		delete(unseen, n.Name)
+		fc := cases[n.Name]
+		if why := skipReason(n, fc, leases, !found.leasesForbidden); why != "" {
+			found.skipped[why] = append(found.skipped[why], n.Name)
+			continue
+		}
+		found.eligible = append(found.eligible, newCandidate(n, fc))
+	}
+	if len(unseen) > 0 {
+		found.skipped["No Node has this name."] = slices.Collect(maps.Keys(unseen))
+	}
+	slices.SortFunc(found.eligible, func(a, b candidate) int { return cmp.Compare(a.name, b.name) })
+	return found, nil
+}
+
+func leasesByNode(ctx context.Context, c *cli.Cluster) (map[string]*coordinationv1.Lease, error) {
+	all, err := c.API.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+	if err != nil {
+		return nil, err
+	}
+	leases := make(map[string]*coordinationv1.Lease, len(all.Items))
+	for i := range all.Items {
+		leases[all.Items[i].Name] = &all.Items[i]
+	}
+	return leases, nil
+}
+
+// skipReason says why a node is left out; nothing when a person can vouch for it. The clocks of this
+// computer, the kubelets and the API server differ, so the age of a renewal says nothing here. But a
+// Lease that is as it was when the case was opened has not been renewed since.
+func skipReason(n *corev1.Node, fc *v1alpha1.FencingCase, leases map[string]*coordinationv1.Lease, leasesRead bool) string {
+	if kube.IsReady(n) {
+		return "The node is Ready."
+	}
+	if fc == nil || fc.Spec.NodeUID != string(n.UID) {
+		return "The node has no open case. nodefence has only just noticed it, or does not manage it."
+	}
+	tainted := slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == kube.OutOfServiceTaint })
+	l := leases[n.Name]
+	switch s := fc.Status.State; {
+	case tainted, s != fencing.Suspected.String() && s != fencing.PoweringOffMachine.String() && s != fencing.Distrusted.String():
+		return "The node is already tainted, or is about to be."
+	case leasesRead && (l == nil || l.Spec.RenewTime == nil):
+		return reasonSentence(fencing.ReasonLeaseMissing)
+	case fc.Status.Early, leasesRead && !l.Spec.RenewTime.Equal(fc.Status.LeaseRenewedAt):
+		return "The kubelet is sending heartbeats, or has sent one since the case was opened."
+	}
+	if v := fc.Status.Verdict; v != nil && reportsNotOff(v) {
+		return reasonSentence(fencing.Reason(v.Reason))
+	}
+	return ""
+}
+
+// reportsNotOff tells whether a provider speaks against the person. That all that is known is a
+// supply says nothing of the machine.
+func reportsNotOff(v *v1alpha1.Verdict) bool {
+	switch v.Kind {
+	case fencing.Running.String(), fencing.Rebooting.String(), fencing.VerdictSuspended.String():
+		return v.Reason != string(fencing.ReasonSupplied)
+	}
+	return v.Kind == fencing.Contradicted.String()
+}
+
+// newCandidate keeps what the person sees. The renewal is the case's: it is the Lease's, too, and
+// known to those who may not read Leases.
+func newCandidate(n *corev1.Node, fc *v1alpha1.FencingCase) candidate {
+	s := candidate{name: n.Name, uid: string(n.UID), renewed: fc.Status.LeaseRenewedAt, since: "-", lastReading: "-"}
+	if at := fc.Status.OpenedAt; at != nil {
+		s.since = at.UTC().Format("2006-01-02 15:04:05")
+	}
+	if v := fc.Status.Verdict; v != nil {
+		s.lastReading = reasonSentence(fencing.Reason(v.Reason))
+	}
+	return s
+}
+
+// reasonSentence gives a reason's words, or the reason itself where another version of nodefence has
+// written one that this one does not know.
+func reasonSentence(r fencing.Reason) string {
+	words, _ := r.Text()
+	return cmp.Or(words.Sentence, string(r), "-")
+}
+
+// page shows what was found.
+func (l candidates) page() inspect.Page {
+	var page inspect.Page
+	if len(l.eligible) > 0 {
+		p := inspect.Part{Title: "Unresponsive", Head: []string{"node", "since (UTC)", "last reading"}}
+		for _, s := range l.eligible {
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{s.name, s.since, s.lastReading}})
+		}
+		page = append(page, p)
+	}
+	if len(l.skipped) > 0 {
+		p := inspect.Part{Title: fmt.Sprintf("Skipped (%d)", l.countSkipped()), Head: []string{"why", "nodes"}}
+		for _, why := range slices.Sorted(maps.Keys(l.skipped)) {
+			p.Rows = append(p.Rows, inspect.Row{Cells: []string{why, cli.JoinNames(l.skipped[why])}})
+		}
+		page = append(page, p)
+	}
+	if l.leasesForbidden {
+		page = append(page, inspect.Part{Text: []string{"You are not allowed to list Leases, so this list may include nodes that are sending heartbeats again. nodefence refuses the requests for those nodes."}})
+	}
+	return page
+}

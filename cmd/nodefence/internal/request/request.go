@@ -1,0 +1,201 @@
+package request
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// requestFlags are those of all commands by which a person asks for something.
+type requestFlags struct {
+	cli.Access
+	reason  string
+	force   bool
+	timeout time.Duration
+}
+
+func (f *requestFlags) add(cmd *cobra.Command) {
+	fl := cmd.Flags()
+	f.Access.AddFlags(fl)
+	fl.StringVar(&f.reason, "reason", "", "reason for the request, recorded for later review (required)")
+	_ = cmd.MarkFlagRequired("reason") // it exists: the line above
+	fl.DurationVar(&f.timeout, "timeout", 30*time.Second, "how long to wait for nodefence to respond")
+}
+
+// forceOverrides lists what --force overrides for both confirm-off and fence. See Case.forced in package fencing.
+const forceOverrides = `
+  - Observe mode
+  - the power-off budget, and the wait when many nodes become unresponsive together
+  - storms, and the hold when nodefence cannot tell which nodes are unresponsive
+  - the quorum check for control plane nodes
+  - claims by other fencers
+  - a cordon, if the group sets leaveAlone.cordoned
+
+--force never overrides a kubelet that is renewing its Lease, a pause, or a distrusted case.`
+
+// forceSummary is the short form of forceOverrides, for flag descriptions.
+const forceSummary = "act even in Observe mode, and ignore the power-off budget, storms, control plane quorum, other fencers' claims, a cordon, and "
+
+const requestExitHelp = `
+
+Exit status: 0 if the request was granted; 2 if it was refused; 1 if it could not be submitted,
+or nodefence did not respond in time.`
+
+// newNodeCommand is a command that asks for something about one node.
+func newNodeCommand(action, use, short, long, example, forceUsage string) *cobra.Command {
+	f := requestFlags{}
+	cmd := &cobra.Command{
+		Use: use, Short: short, Long: long + requestExitHelp, Example: example, Args: cli.OneArg,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			spec := v1alpha1.FencingRequestSpec{Action: action, NodeName: args[0], Reason: f.reason, Force: f.force}
+			if provider, node, named := strings.Cut(args[0], "/"); named && action == "Trust" {
+				spec.Provider = provider
+				spec.NodeName = node
+			}
+			return submitForNode(cmd.Context(), f, spec, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+	}
+	f.add(cmd)
+	cmd.ValidArgsFunction = cli.Complete(&f.Access, cli.NodeNames)
+	if forceUsage != "" {
+		cmd.Flags().BoolVar(&f.force, "force", false, forceUsage)
+	}
+	return cmd
+}
+
+// Commands returns the commands of this package.
+func Commands() []*cobra.Command {
+	return []*cobra.Command{
+		newConfirmOffCommand(),
+		newNodeCommand("PowerOff", "fence NODE", "Power off the machine of an unresponsive node now",
+			`Power off the machine of an unresponsive node immediately, without the usual grace period. This
+also works in Confirm mode, which otherwise taints automatically but never powers off. As after
+any power-off, nodefence proves that the machine is off, and then taints the node.
+
+A crash dump that the machine is writing is lost. The request is refused unless a provider
+reports the machine as on.
+
+--force overrides all of the following:
+
+  - the refusal to power off a machine that is restarting`+forceOverrides,
+			`  nodefence fence node-3 --reason "kernel hang, no response on the console"`,
+			forceSummary+"a restart in progress"),
+		newNodeCommand("Release", "release NODE", "Remove nodefence's out-of-service taint from a node now",
+			`Remove nodefence's out-of-service taint from a Ready node, even though some of the pods or
+volumes that had to leave are still on it.
+
+--force overrides only the requirement that the node is Ready. The node's workloads can then get
+stuck again, and nodefence does not reapply the taint.`,
+			`  nodefence release node-3 --reason "the pod with the finalizer is harmless"`,
+			"remove the taint even if the node is not Ready; its workloads can get stuck again, and nodefence does not reapply the taint"),
+		newNodeCommand("Trust", "trust [PROVIDER/]NODE", "Trust a provider again after a false reading",
+			`Trust a provider again after it gave a false reading for a node's machine. Such a reading makes
+the node's case distrusted, and nodefence takes no further action on that node. Find and fix the
+cause first, then run this command.`,
+			`  nodefence trust ipmi/node-3 --reason "BMC firmware updated to 2.14"`, ""),
+		newNodeCommand("Retire", "retire NODE", "Delete the Node of a machine that will not return",
+			`Delete the Node object after its machine is proved off and its workloads have failed over.
+nodefence waits for both, because Kubernetes treats the pods of a deleted Node as gone even if
+the machine is still running. The controller needs the permissions in config/rbac/retire.`,
+			`  nodefence retire node-3 --reason "the board is dead, replacement ordered"`, ""),
+		newPauseCommand(),
+		newResumeCommand(),
+	}
+}
+
+// submitForNode says which node is meant, as the person sees it now.
+func submitForNode(ctx context.Context, f requestFlags, spec v1alpha1.FencingRequestSpec, out, errs io.Writer) error {
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return err
+	}
+	node, err := cl.API.CoreV1().Nodes().Get(ctx, spec.NodeName, metav1.GetOptions{})
+	if err != nil {
+		return fmt.Errorf("read node %s: %w", spec.NodeName, err)
+	}
+	spec.NodeUID = string(node.UID)
+	// What the person sees is what is so now: a later renewal voids their word. Who may not
+	// read Leases asks without it.
+	if l, err := cl.API.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, spec.NodeName, metav1.GetOptions{}); err == nil {
+		spec.LeaseRenewedAt = l.Spec.RenewTime
+	}
+	return submitAndWait(ctx, cl, spec, f.timeout, out, errs)
+}
+
+// submitAndWait makes the request, and waits for its answer.
+func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec, timeout time.Duration, out, errs io.Writer) error {
+	r, err := createRequestAsSelf(ctx, c, spec)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(errs, "submitted fencingrequest %s as %s; waiting for nodefence ...\n", r.Name, r.Spec.RequestedBy)
+	status, err := awaitResponse(ctx, c, r.Name, timeout)
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(out, "%s: %s\n", strings.ToLower(status.Answer), cli.Printable(status.Message))
+	if status.Answer != v1alpha1.RequestGranted {
+		return cli.ExitStatus(cli.ExitFindings)
+	}
+	return nil
+}
+
+// createRequestAsSelf makes the object, with the name by which the API server knows us.
+func createRequestAsSelf(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec) (*v1alpha1.FencingRequest, error) {
+	var err error
+	spec.RequestedBy, err = c.WhoAmI(ctx)
+	if err != nil {
+		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
+	}
+	return createRequest(ctx, c, spec)
+}
+
+// createRequest makes the object for one whose name is known.
+func createRequest(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec) (*v1alpha1.FencingRequest, error) {
+	r := &v1alpha1.FencingRequest{ObjectMeta: metav1.ObjectMeta{GenerateName: strings.ToLower(spec.Action) + "-"}, Spec: spec}
+	made, err := kube.NewRequestClient(c.Dynamic).Create(ctx, r)
+	switch {
+	case apierrors.IsNotFound(err):
+		return nil, fmt.Errorf("the FencingRequest CRD is not installed; apply config/crd: %w", err)
+	case err != nil:
+		return nil, fmt.Errorf("create the request: %w", err)
+	}
+	return made, nil
+}
+
+// errNoResponse is the cause when no controller has answered.
+var errNoResponse = errors.New("nodefence did not respond")
+
+func awaitResponse(ctx context.Context, c *cli.Cluster, name string, timeout time.Duration) (v1alpha1.FencingRequestStatus, error) {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	tick := time.NewTicker(250 * time.Millisecond)
+	defer tick.Stop()
+	var last error
+	for {
+		r, err := kube.NewRequestClient(c.Dynamic).Get(ctx, name)
+		if err == nil && r.Status.Answer != "" {
+			return r.Status, nil
+		}
+		if err != nil && ctx.Err() == nil {
+			last = err
+		}
+		select {
+		case <-ctx.Done():
+			return v1alpha1.FencingRequestStatus{}, errors.Join(fmt.Errorf("%w within %s. Request %s is still pending, and a controller can still grant it. To check whether a controller is running, run: nodefence status", errNoResponse, timeout, name), last)
+		case <-tick.C:
+		}
+	}
+}

@@ -1,0 +1,142 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/labels"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+)
+
+// impactFlags say which loss is meant, and for whom.
+type impactFlags struct {
+	cli.ViewFlags
+	selector, namespace string
+	each                bool
+}
+
+func NewImpactCommand() *cobra.Command {
+	f := impactFlags{}
+	cmd := &cobra.Command{
+		Use: "impact [NODE...]", Short: "Show which workloads would go down if nodes lost power now", Args: cobra.ArbitraryArgs,
+		Long: `Show which workloads would go down if the given nodes lost power together, and for how long.
+For workloads that could not run anywhere else, it shows why, and what their owners can change.
+DaemonSet pods do not count as lost.
+
+Placement follows the rules of the Kubernetes scheduler. It does not consider devices (resource
+claims), per-node volume limits or other schedulers.
+
+The command changes nothing, and works even if nodefence is not installed. It needs the role
+nodefence-impact. With --each, the JSON and YAML output is a list.` + cli.ViewExitHelp,
+		Example: `  nodefence impact node-3
+  nodefence impact -l topology.kubernetes.io/zone=eu-1a --namespace shop
+  nodefence impact --each`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return f.run(cmd.Context(), args, cmd.OutOrStdout(), cmd.ErrOrStderr())
+		},
+		ValidArgsFunction: cli.CompleteEach(&f.Access, cli.NodeNames),
+	}
+	f.AddFlags(cmd, cli.TableFormats...)
+	fl := cmd.Flags()
+	fl.StringVarP(&f.selector, "selector", "l", "", "select nodes by label, such as rack=r12")
+	fl.StringVarP(&f.namespace, "namespace", "n", "", "show only workloads in this namespace")
+	fl.BoolVar(&f.each, "each", false, "evaluate the loss of each node separately, worst first")
+	return cmd
+}
+
+func (f *impactFlags) run(ctx context.Context, names []string, out, errs io.Writer) error {
+	selector, err := f.nodeSelector(names)
+	if err != nil {
+		return err
+	}
+	s, err := f.snapshot(ctx, errs)
+	if err != nil {
+		return err
+	}
+	if len(names) == 0 {
+		names = s.Nodes(func(l map[string]string) bool { return selector.Matches(labels.Set(l)) })
+	}
+	if len(names) == 0 {
+		return fmt.Errorf("the cluster has no node with the labels %q", f.selector)
+	}
+	if !f.each {
+		loss, err := s.Lose(names...)
+		if err != nil {
+			return err
+		}
+		loss = f.inNamespace(loss)
+		return f.Show(out, inspect.ImpactPage(loss), loss)
+	}
+	losses := make([]impact.Loss, 0, len(names))
+	for _, name := range names {
+		loss, err := s.Lose(name)
+		if err != nil {
+			return err
+		}
+		losses = append(losses, f.inNamespace(loss))
+	}
+	slices.SortFunc(losses, impact.Loss.Compare)
+	return f.Show(out, inspect.EachPage(losses), losses)
+}
+
+// nodeSelector checks the flags, and gives the selector of the nodes.
+func (f *impactFlags) nodeSelector(names []string) (labels.Selector, error) {
+	if err := f.Validate(); err != nil {
+		return nil, err
+	}
+	if len(names) > 0 && f.selector != "" {
+		return nil, errors.New("specify either node names or --selector, not both")
+	}
+	if len(names) == 0 && f.selector == "" && !f.each {
+		return nil, errors.New("missing argument NODE: specify node names, --selector or --each")
+	}
+	selector, err := labels.Parse(f.selector)
+	if err != nil {
+		return nil, fmt.Errorf("--selector: %w", err)
+	}
+	return selector, nil
+}
+
+func (f *impactFlags) inNamespace(l impact.Loss) impact.Loss {
+	if f.namespace == "" {
+		return l
+	}
+	return l.In(f.namespace)
+}
+
+// snapshot reads the cluster, and how long nodefence takes there.
+func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Snapshot, error) {
+	defer cli.ShowWaiting(errs, "reading the cluster")()
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return nil, err
+	}
+	s, err := kube.ReadSnapshot(ctx, cl.API)
+	if err != nil {
+		return nil, err
+	}
+	known, err := readAll(ctx, cl)
+	switch {
+	case apierrors.IsNotFound(err): // nodefence is not installed, and lets nothing go
+	case apierrors.IsForbidden(err):
+		fmt.Fprintf(errs, "warning: cannot determine what nodefence would do, so the times assume Kubernetes alone: %v\n", err)
+	case err != nil:
+		return nil, err
+	}
+	for node, after := range known.view(time.Now()).Recoveries() {
+		s.Release(node, after)
+	}
+	return s, nil
+}

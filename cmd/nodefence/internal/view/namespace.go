@@ -1,0 +1,108 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+
+	"github.com/spf13/cobra"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/cases"
+	"github.com/nodefence/nodefence/controller/inspect"
+)
+
+// namespaceFlags are those of the commands that also answer the owners of workloads: for one namespace.
+type namespaceFlags struct {
+	cli.ViewFlags
+	namespace string
+	page      pageServer
+}
+
+const namespaceHelp = `
+
+With --namespace, the output covers only the workloads in that namespace. If you can list pods
+in the namespace but have no cluster-wide access, use --server to query nodefence instead of the
+API server.`
+
+func (f *namespaceFlags) add(cmd *cobra.Command, forms ...string) {
+	f.ViewFlags.AddFlags(cmd, forms...)
+	fl := cmd.Flags()
+	fl.StringVarP(&f.namespace, "namespace", "n", "", "show only workloads in this namespace (default with --server: the namespace of the kubeconfig context)")
+	fl.StringVar(&f.page.address, "server", "", "URL of nodefence's web page, to query instead of the API server, such as https://nodefence.example.com")
+	fl.StringVar(&f.page.caFile, "server-ca", "", "CA file for the certificate of --server (default: the system's CAs)")
+}
+
+// namespaced tells whether the answer is to be for one namespace.
+func (f *namespaceFlags) namespaced() bool { return f.namespace != "" || f.page.address != "" }
+
+// outages gives what losses of nodes did in the namespace.
+func (f *namespaceFlags) outages(ctx context.Context, errs io.Writer) (inspect.Outages, error) {
+	if err := f.Validate(); err != nil {
+		return inspect.Outages{}, err
+	}
+	if f.namespace == "" {
+		var err error
+		f.namespace, _, err = f.Loader().Namespace()
+		if err != nil {
+			return inspect.Outages{}, fmt.Errorf("find the namespace (use --namespace): %w", err)
+		}
+	}
+	if err := cli.ValidateNamespace(f.namespace); err != nil {
+		return inspect.Outages{}, err
+	}
+	defer cli.ShowWaiting(errs, "reading outages in "+f.namespace)()
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	if f.page.address != "" {
+		return f.page.outages(ctx, &f.Access, f.namespace)
+	}
+	o, err := f.readOutages(ctx)
+	return o, suggestServer(err)
+}
+
+// readOutages asks the API server itself.
+func (f *namespaceFlags) readOutages(ctx context.Context) (inspect.Outages, error) {
+	cfg, err := cli.RESTConfig(&f.Access)
+	if err != nil {
+		return inspect.Outages{}, err
+	}
+	reader, err := cases.NewReader(cfg)
+	if err != nil {
+		return inspect.Outages{}, err
+	}
+	now := time.Now()
+	rows, err := reader.Rows(ctx)
+	if err != nil {
+		return inspect.Outages{}, cli.ExplainNotInstalled(err)
+	}
+	chosen, unread := cases.Hitting(rows, f.namespace)
+	read, err := reader.Each(ctx, chosen)
+	if err != nil {
+		return inspect.Outages{}, err
+	}
+	var all []inspect.Outage
+	for _, fc := range read {
+		if fc != nil {
+			all = append(all, inspect.OutagesOf(fc)...)
+		}
+	}
+	o := inspect.OutagesIn(f.namespace, now, all)
+	o.Unread = unread
+	return o, nil
+}
+
+// errNoClusterAccess is the cause when somebody without rights in the cluster looks at it.
+var errNoClusterAccess = errors.New("without cluster-wide access, you can query nodefence's web page about a namespace in which you can list pods: " +
+	"nodefence status --namespace NAMESPACE --server https://ADDRESS. Ask your cluster administrator for the address")
+
+// suggestServer names the way that is left to who may not ask the API server.
+func suggestServer(err error) error {
+	if apierrors.IsForbidden(err) {
+		return fmt.Errorf("%w\n%w", err, errNoClusterAccess)
+	}
+	return err
+}

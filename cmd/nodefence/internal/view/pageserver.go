@@ -1,0 +1,145 @@
+package view
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/hashicorp/go-retryablehttp"
+	"k8s.io/client-go/rest"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/page"
+)
+
+const (
+	// maxResponseBytes bounds what is read of an answer, in bytes: one has some kB.
+	maxResponseBytes = 16 << 20
+	// pageTimeout is for one try; the page itself waits 10 s for the API server, and 5 s for who may ask.
+	pageTimeout = 20 * time.Second
+)
+
+// pageServer is the address of nodefence's page, as a person has named it.
+type pageServer struct{ address, caFile string }
+
+// errAddress is the cause when an address cannot be asked.
+var errAddress = errors.New("--server must be a URL such as https://nodefence.example.com")
+
+// parse gives the address, and tells whether it is a loopback address, to which kubectl port-forward leads.
+func (s pageServer) parse() (at *url.URL, local bool, err error) {
+	at, err = url.Parse(s.address)
+	if err != nil || at.Host == "" || at.User != nil || at.RawQuery != "" || at.Fragment != "" {
+		return nil, false, fmt.Errorf("%w, not %q", errAddress, s.address)
+	}
+	host := at.Hostname()
+	local = host == "localhost" || net.ParseIP(host).IsLoopback()
+	if at.Scheme != "https" && (at.Scheme != "http" || !local) {
+		return nil, false, fmt.Errorf("%w: %s would send your token unencrypted", errAddress, s.address)
+	}
+	return at, local, nil
+}
+
+// client gives one that shows the token of the kubeconfig to the named address, and nothing else of it.
+func (s pageServer) client(a *cli.Access, at *url.URL, local bool) (*http.Client, error) {
+	// Nobody can verify the certificate that a pod makes itself. The way to it is kubectl's own.
+	insecure := local && s.caFile == ""
+	transport, err := rest.TransportFor(&rest.Config{Host: at.Host, TLSClientConfig: rest.TLSClientConfig{CAFile: s.caFile, Insecure: insecure}})
+	if err == nil && at.Scheme == "https" {
+		transport, err = withToken(a, transport)
+	}
+	if err != nil {
+		return nil, fmt.Errorf("--server %s: %w", s.address, err)
+	}
+	// Nobody else gets the token: not even who is named by the one who was to get it.
+	elsewhere := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &http.Client{Transport: transport, Timeout: pageTimeout, CheckRedirect: elsewhere}, nil
+}
+
+// withToken adds the token of the kubeconfig, wherever that has it from.
+func withToken(a *cli.Access, transport http.RoundTripper) (http.RoundTripper, error) {
+	own, err := a.ClientConfig()
+	if err != nil {
+		return nil, fmt.Errorf("find your token (use --kubeconfig): %w", err)
+	}
+	if own.BearerToken == "" && own.BearerTokenFile == "" && own.ExecProvider == nil && own.AuthProvider == nil {
+		return nil, errors.New("your kubeconfig has no token, and nodefence's web page accepts only tokens; select other credentials with --kubeconfig or --context")
+	}
+	own.Username = ""
+	own.Password = ""
+	return rest.HTTPWrappersForConfig(own, transport)
+}
+
+// outages asks the page what happened in a namespace.
+func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string) (o inspect.Outages, err error) {
+	if a.Impersonates() {
+		return o, errors.New("--as and --as-group cannot be used with --server, which always responds for the owner of the token")
+	}
+	at, local, err := s.parse()
+	if err != nil {
+		return o, err
+	}
+	client, err := s.client(a, at, local)
+	if err != nil {
+		return o, err
+	}
+	tries := retryablehttp.NewClient()
+	tries.HTTPClient = client
+	tries.Logger = nil
+	tries.RetryMax = 4
+	tries.CheckRetry = retryIfUnavailable
+	tries.ErrorHandler = retryablehttp.PassthroughErrorHandler
+	request, err := retryablehttp.NewRequestWithContext(ctx, http.MethodGet, at.JoinPath(page.Namespaces, namespace, "outages").String(), nil)
+	if err != nil {
+		return o, err
+	}
+	answer, err := tries.Do(request)
+	if err != nil {
+		return o, fmt.Errorf("query nodefence's web page: %w", err)
+	}
+	defer answer.Body.Close()
+	if answer.StatusCode != http.StatusOK {
+		return o, fmt.Errorf("query nodefence's web page at %s about namespace %s: %s", s.address, namespace, explainStatus(answer))
+	}
+	if !strings.HasPrefix(answer.Header.Get("Content-Type"), "application/json") {
+		return o, fmt.Errorf("query nodefence's web page at %s: the response is not JSON, so another service may be at that address", s.address)
+	}
+	err = json.NewDecoder(io.LimitReader(answer.Body, maxResponseBytes)).Decode(&o)
+	if err == nil && o.Namespace != namespace {
+		err = errors.New("the response is for a different namespace")
+	}
+	if err != nil {
+		return o, fmt.Errorf("read the response of nodefence's web page at %s about namespace %s: %w", s.address, namespace, err)
+	}
+	return o, nil
+}
+
+// retryIfUnavailable has who comes among many others ask again in a moment.
+func retryIfUnavailable(ctx context.Context, answer *http.Response, err error) (bool, error) {
+	return err == nil && answer.StatusCode == http.StatusServiceUnavailable, ctx.Err()
+}
+
+// explainStatus says what a status means, and what to do.
+func explainStatus(answer *http.Response) string {
+	switch answer.StatusCode {
+	case http.StatusUnauthorized:
+		return "your token was rejected; check that the kubeconfig is for this cluster"
+	case http.StatusForbidden:
+		return "you are not allowed to list pods in that namespace"
+	case http.StatusNotFound:
+		return "page not found; the controller runs without --page, or is an older version"
+	case http.StatusBadGateway, http.StatusServiceUnavailable:
+		return "nodefence cannot reach the API server right now; try again"
+	}
+	if answer.StatusCode/100 == 3 {
+		return "the server sent a redirect, which is not followed to protect your token; pass the final URL to --server"
+	}
+	return "unexpected status " + answer.Status
+}

@@ -1,0 +1,154 @@
+package view
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"io"
+	"slices"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/cases"
+	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/controller/requests"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+// snapshot is what the API server has, as the views need it.
+type snapshot struct {
+	nodes    []*corev1.Node
+	cases    []*v1alpha1.FencingCase
+	machines []*v1alpha1.FencingMachine
+	requests []*v1alpha1.FencingRequest
+	// outages are the channels that do not reach people, and blind says why they are not known, if so.
+	outages      []message.Outage
+	outagesError string
+	// unreadable says of those of the last three that cannot be read why not.
+	unreadable []error
+}
+
+// openCases selects the cases that have not come to their end: few, among those of years.
+const openCases = "status.state!=Closed"
+
+// readAll takes a snapshot.
+func readAll(ctx context.Context, c *cli.Cluster) (snapshot, error) { return readSnapshot(ctx, c, "") }
+
+// readOpen takes one that may lack the closed cases.
+func readOpen(ctx context.Context, c *cli.Cluster) (snapshot, error) {
+	return readSnapshot(ctx, c, openCases)
+}
+
+// readSnapshot takes one with the cases that a field selector chooses. All is asked for at once: of a large cluster each part
+// takes its time. Of several errors it gives that of the first part, whichever came first.
+func readSnapshot(ctx context.Context, c *cli.Cluster, caseFields string) (s snapshot, err error) {
+	reader, err := cases.NewReader(c.Config)
+	if err != nil {
+		return s, err
+	}
+	var failed [4]error
+	var broken [3][]error
+	var reading sync.WaitGroup
+	reading.Go(func() { s.nodes, failed[0] = listNodes(ctx, c) })
+	reading.Go(func() {
+		s.cases, failed[1] = kube.Narrowed(caseFields, func(fields string) (found []*v1alpha1.FencingCase, err error) {
+			found, broken[0], err = cases.Select[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource, fields)
+			return found, err
+		})
+	})
+	reading.Go(func() {
+		s.machines, broken[1], failed[2] = cases.List[v1alpha1.FencingMachine](ctx, reader, v1alpha1.FencingMachines.Resource)
+	})
+	reading.Go(func() {
+		s.requests, broken[2], failed[3] = cases.List[v1alpha1.FencingRequest](ctx, reader, v1alpha1.FencingRequests.Resource)
+	})
+	reading.Go(func() { s.outages, s.outagesError = readChannelOutages(ctx, c) })
+	reading.Wait()
+	s.unreadable = slices.Concat(broken[:]...)
+	return s, cli.ExplainNotInstalled(cmp.Or(failed[:]...))
+}
+
+// readHistory takes one with no more than a history needs.
+func readHistory(ctx context.Context, c *cli.Cluster) (s snapshot, err error) {
+	reader, err := cases.NewReader(c.Config)
+	if err != nil {
+		return s, err
+	}
+	s.cases, s.unreadable, err = reader.Outlines(ctx)
+	return s, cli.ExplainNotInstalled(err)
+}
+
+func listNodes(ctx context.Context, c *cli.Cluster) (all []*corev1.Node, err error) {
+	opts := metav1.ListOptions{Limit: 500}
+	for {
+		page, err := c.API.CoreV1().Nodes().List(ctx, opts)
+		if err != nil {
+			return nil, fmt.Errorf("list nodes: %w", err)
+		}
+		for i := range page.Items {
+			all = append(all, &page.Items[i])
+		}
+		opts.Continue = page.Continue
+		if opts.Continue == "" {
+			return all, nil
+		}
+	}
+}
+
+// readChannelOutages reads which channels do not reach people, or says why that is not known: the rest is worth to be seen without
+// it.
+func readChannelOutages(ctx context.Context, c *cli.Cluster) (all []message.Outage, blind string) {
+	all, err := cli.ChannelOutages(ctx, c.API.CoordinationV1(), "")
+	switch {
+	case apierrors.IsForbidden(err):
+		return nil, "you are not allowed to list the Lease " + kube.StormLease + "; config/rbac/viewer.yaml grants this permission"
+	case err != nil:
+		return nil, err.Error()
+	}
+	return all, ""
+}
+
+// view gives what the pages are made from.
+func (s snapshot) view(now time.Time) inspect.Cluster {
+	c := inspect.Cluster{Now: now, Cases: s.cases, Machines: s.machines, Outages: s.outages, NoOutages: s.outagesError}
+	groups := map[string]string{}
+	for _, m := range s.machines {
+		groups[m.Name] = m.Status.Group
+	}
+	for _, n := range s.nodes {
+		v := inspect.Node{Name: n.Name, Paused: requests.PausedBy(n, s.requests, groups[n.Name], now)}
+		for _, c := range n.Status.Conditions {
+			if c.Type == corev1.NodeReady {
+				v.Ready = string(c.Status)
+			}
+		}
+		c.Nodes = append(c.Nodes, v)
+	}
+	return c
+}
+
+// loadCluster takes a snapshot of the cluster, or of a part of it.
+func loadCluster(ctx context.Context, f *cli.ViewFlags, errs io.Writer, read func(context.Context, *cli.Cluster) (snapshot, error)) (inspect.Cluster, error) {
+	if err := f.Validate(); err != nil {
+		return inspect.Cluster{}, err
+	}
+	defer cli.ShowWaiting(errs, "reading the cluster")()
+	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
+	defer cancel()
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return inspect.Cluster{}, err
+	}
+	s, err := read(ctx, cl)
+	for _, why := range s.unreadable {
+		fmt.Fprintf(errs, "warning: skipped an unreadable object: %v\n", why)
+	}
+	return s.view(time.Now()), suggestServer(err)
+}

@@ -1,0 +1,157 @@
+package view
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"slices"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/tools/cache"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+const (
+	// debounceDelay is how long is waited for what belongs to one change.
+	debounceDelay = 300 * time.Millisecond
+	// redrawInterval is how often the ages are written anew on a terminal.
+	redrawInterval = 10 * time.Second
+	// clearScreen moves to the top of a terminal and empties it.
+	clearScreen = "\x1b[H\x1b[2J"
+)
+
+// watchStatus shows the status whenever the API server tells of a change, until ctx ends.
+func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
+	if err := f.Validate(); err != nil {
+		return err
+	}
+	cl, err := cli.Connect(ctx, &f.Access)
+	if err != nil {
+		return err
+	}
+	last, err := readOpen(ctx, cl)
+	if err != nil { // a watch that may not be would be tried for ever
+		return err
+	}
+	changed := make(chan struct{}, 1)
+	watched, err := watchSnapshot(ctx, cl, changed)
+	if err != nil {
+		return err
+	}
+	controller := readController(ctx, cl.API.CoordinationV1())
+	_, drawn := cli.Terminal(out)
+	tick := time.NewTicker(redrawInterval)
+	defer tick.Stop()
+	for {
+		select {
+		case <-ctx.Done():
+			return nil
+		case <-changed:
+			sleep(ctx, debounceDelay)
+		case <-tick.C:
+			before, was := last.outages, controller
+			controller = readController(ctx, cl.API.CoordinationV1())
+			last.outages, last.outagesError = readChannelOutages(ctx, cl)
+			if !drawn && controller == was && slices.EqualFunc(before, last.outages, sameOutage) {
+				continue
+			}
+		}
+		seen := watched()
+		seen.outages = last.outages
+		seen.outagesError = last.outagesError
+		c := seen.view(time.Now())
+		switch {
+		case drawn && f.Output == "table":
+			_, _ = io.WriteString(out, clearScreen)
+		case f.Output == "table":
+			_, _ = fmt.Fprintf(out, "--- %s\n", c.Now.UTC().Format(time.RFC3339))
+		case f.Output == "yaml":
+			_, _ = io.WriteString(out, "---\n")
+		}
+		if err := showStatus(f, out, c, controller); err != nil {
+			return err
+		}
+	}
+}
+
+// sameOutage tells whether nothing is new but that it lasts.
+func sameOutage(a, b message.Outage) bool {
+	return a.Channel == b.Channel && a.Since.Equal(b.Since) && a.Answer == b.Answer
+}
+
+func sleep(ctx context.Context, d time.Duration) {
+	select {
+	case <-ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// watchSnapshot watches what a snapshot has, and tells of each change.
+func watchSnapshot(ctx context.Context, c *cli.Cluster, changed chan<- struct{}) (func() snapshot, error) {
+	nodes := startInformer(ctx, c, corev1.SchemeGroupVersion.WithResource("nodes"), "", changed)
+	cases := startInformer(ctx, c, v1alpha1.FencingCases, openCases, changed)
+	machines := startInformer(ctx, c, v1alpha1.FencingMachines, "", changed)
+	requests := startInformer(ctx, c, v1alpha1.FencingRequests, "", changed)
+	if !cache.WaitForCacheSync(ctx.Done(), nodes.HasSynced, cases.HasSynced, machines.HasSynced, requests.HasSynced) {
+		return nil, errors.New("interrupted before the cluster was read")
+	}
+	return func() snapshot {
+		return snapshot{nodes: cachedObjects[corev1.Node](nodes), cases: cachedObjects[v1alpha1.FencingCase](cases), machines: cachedObjects[v1alpha1.FencingMachine](machines), requests: cachedObjects[v1alpha1.FencingRequest](requests)}
+	}, nil
+}
+
+// startInformer keeps the objects of a resource as the API server has them: at least those that a field selector chooses.
+func startInformer(ctx context.Context, c *cli.Cluster, of schema.GroupVersionResource, fields string, changed chan<- struct{}) cache.SharedIndexInformer {
+	r := c.Dynamic.Resource(of)
+	informer := cache.NewSharedIndexInformer(&cache.ListWatch{
+		ListWithContextFunc:  withFieldSelector(fields, func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) { return r.List(ctx, opts) }),
+		WatchFuncWithContext: withFieldSelector(fields, r.Watch),
+	}, &unstructured.Unstructured{}, 0, cache.Indexers{})
+	tell := func() {
+		select {
+		case changed <- struct{}{}:
+		default:
+		}
+	}
+	// It fails only once the informer runs.
+	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
+		AddFunc: func(any) { tell() }, UpdateFunc: func(_, _ any) { tell() }, DeleteFunc: func(any) { tell() },
+	})
+	go informer.RunWithContext(ctx)
+	return informer
+}
+
+func withFieldSelector[T any](fields string, ask func(context.Context, metav1.ListOptions) (T, error)) func(context.Context, metav1.ListOptions) (T, error) {
+	return func(ctx context.Context, opts metav1.ListOptions) (T, error) {
+		return kube.Narrowed(fields, func(fields string) (T, error) {
+			opts.FieldSelector = fields
+			return ask(ctx, opts)
+		})
+	}
+}
+
+// cachedObjects gives the objects, sorted as a list has them. One that cannot be read is left out.
+func cachedObjects[T any](informer cache.SharedIndexInformer) []*T {
+	keys := informer.GetStore().ListKeys()
+	slices.Sort(keys)
+	all := make([]*T, 0, len(keys))
+	for _, key := range keys {
+		o, _, _ := informer.GetStore().GetByKey(key)
+		u, ok := o.(*unstructured.Unstructured)
+		var t T
+		if ok && runtime.DefaultUnstructuredConverter.FromUnstructured(u.Object, &t) == nil {
+			all = append(all, &t)
+		}
+	}
+	return all
+}

@@ -1,0 +1,35 @@
+package main
+
+import (
+	"strings"
+	"testing"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+)
+
+// TestPersonsArguments: what is not clear is refused before anything is asked of a cluster.
+func TestPersonsArguments(t *testing.T) {
+	for args, want := range map[string]string{
+		"confirm-off node-1":                                   "reason",
+		"confirm-off --reason x":                               "missing argument NODE",
+		"confirm-off node-1 -l rack=r12 --reason x":            "either node names or -l",
+		"confirm-off -l rack=(r12 --reason x":                  `--selector: "rack=(r12" is not a label selector`,
+		"confirm-off --selector= --reason x":                   "--selector: is empty, which would select every node",
+		"fence --reason x":                                     "missing argument NODE",
+		"trust node-1 --reason x --force":                      "unknown flag: --force",
+		"pause --for 1h --reason x":                            "missing argument NODE",
+		"pause node-1 --group g --for 1h --reason x":           "only one of NODE, --group and --all",
+		"pause --all --group g --for 1h --reason x":            "only one of NODE, --group and --all",
+		"pause node-1 --reason x":                              "missing flag --for",
+		"pause node-1 --for 0s --reason x":                     "--for: is 0s, but must be between 1m and 30d",
+		"pause node-1 --for 10000h --reason x":                 "must be between 1m and 30d",
+		"resume":                                               "missing argument NODE",
+		"fence node-1 --reason x --kubeconfig /does/not/exist": "/does/not/exist",
+	} {
+		_, _, err := run(t, strings.Fields(args)...)
+		if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v, want %q", args, err, want)
+		}
+	}
+}

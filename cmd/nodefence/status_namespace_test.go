@@ -1,0 +1,243 @@
+package main
+
+import (
+	"encoding/json"
+	"encoding/pem"
+	"fmt"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/inspect"
+)
+
+const secretToken = "token-of-an-owner"
+
+// lostShop is a case that hit two namespaces.
+func lostShop() *v1alpha1.FencingCase {
+	at := func(after time.Duration) *metav1.MicroTime {
+		t := metav1.NewMicroTime(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC).Add(after))
+		return &t
+	}
+	one := v1alpha1.Names{Total: 1, Names: []string{"db-0"}}
+	fc := &v1alpha1.FencingCase{
+		TypeMeta: metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}, ObjectMeta: metav1.ObjectMeta{Name: "node-1-c9808f3396", ResourceVersion: "1"},
+		Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1", NodeUID: "uid"},
+		Status: v1alpha1.FencingCaseStatus{
+			State: "Tainted", OpenedAt: at(15 * time.Second), Taint: &v1alpha1.Taint{Provider: "bmc", IntendedAt: at(50 * time.Second), AppliedAt: at(51 * time.Second), EvacuatedAt: at(60 * time.Second)},
+			Workloads: []v1alpha1.WorkloadOutage{
+				{Kind: "StatefulSet", Namespace: "shop", Name: "db", Pods: one, DownSince: at(0), ReleasedAt: at(52 * time.Second), RunsSince: at(80 * time.Second), RunsOn: &v1alpha1.Names{Total: 1, Names: []string{"node-2"}}},
+				{Kind: "Deployment", Namespace: "shop", Name: "web", Pods: one, DownSince: at(0), ReleasedAt: at(52 * time.Second), WaitsFor: "0/2 nodes are available: 2 Insufficient memory"},
+				{Kind: "StatefulSet", Namespace: "bank", Name: "ledger", Pods: one, DownSince: at(0)},
+			},
+		},
+	}
+	fc.Status.Namespaces = v1alpha1.NamespacesOf(fc.Status.Workloads)
+	return fc
+}
+
+// pageOf is nodefence's page as it answers an owner, and what it was shown by those who ask.
+type pageOf struct {
+	*httptest.Server
+	mu   sync.Mutex
+	seen []string
+}
+
+func (p *pageOf) tokens() []string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.seen
+}
+
+func newPage(t *testing.T, encrypted bool, answer http.HandlerFunc) *pageOf {
+	t.Helper()
+	p := &pageOf{}
+	h := http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		p.mu.Lock()
+		p.seen = append(p.seen, r.Header.Get("Authorization"))
+		p.mu.Unlock()
+		answer(w, r)
+	})
+	if p.Server = httptest.NewUnstartedServer(h); encrypted {
+		p.StartTLS()
+	} else {
+		p.Start()
+	}
+	t.Cleanup(p.Close)
+	return p
+}
+
+func aboutShop(w http.ResponseWriter, r *http.Request) {
+	if r.URL.Path != "/namespaces/shop/outages" {
+		http.Error(w, "no such page", http.StatusNotFound)
+		return
+	}
+	w.Header().Set("Content-Type", "application/json")
+	_ = json.NewEncoder(w).Encode(inspect.OutagesIn("shop", time.Now(), inspect.OutagesOf(lostShop())))
+}
+
+// ownersKubeconfig is that of somebody who may do nothing at the API server but has a token.
+func ownersKubeconfig(t *testing.T, server string) string {
+	t.Helper()
+	return clitest.File(t, "kubeconfig", fmt.Sprintf(`{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: %q}}], users: [{name: u, user: {token: %s}}], contexts: [{name: c, context: {cluster: c, user: u, namespace: shop}}]}`, server, secretToken))
+}
+
+// TestOwnersAskThePage: who has no rights in the cluster learns what happened to their workloads, by each of the commands.
+func TestOwnersAskThePage(t *testing.T) {
+	p := newPage(t, true, aboutShop)
+	ca := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.Certificate().Raw})))
+	kubeconfig := ownersKubeconfig(t, "https://127.0.0.1:1")
+	for args, want := range map[string][]string{
+		"status":                            {"deployment/web", "Insufficient memory", "Recent outages in shop", "statefulset/db"},
+		"history -n shop --workload sts/db": {"statefulset/db", "detected 15s, proved 35s,", "pods deleted 2s, detached 8s,", "started 20s", "80s", "node-1-c9808f3396"},
+		"report node-1-c9808f3396 --namespace shop": {"## statefulset/db", "node-1 was proved off", "running again on node-2", "## deployment/web"},
+	} {
+		out, errs, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig, "--server", p.URL, "--server-ca", ca)...)
+		if err != nil || errs != "" {
+			t.Errorf("nodefence %s: %v %s", args, err, errs)
+		}
+		for _, w := range want {
+			if !strings.Contains(out, w) {
+				t.Errorf("nodefence %s does not say %q:\n%s", args, w, out)
+			}
+		}
+		if strings.Contains(out, "ledger") {
+			t.Errorf("nodefence %s tells of another namespace:\n%s", args, out)
+		}
+	}
+	for _, token := range p.tokens() {
+		if token != "Bearer "+secretToken {
+			t.Errorf("it was shown %q", token)
+		}
+	}
+}
+
+// TestTokenIsForTheNamedAddress, and goes there only where nobody else can read it.
+func TestTokenIsForTheNamedAddress(t *testing.T) {
+	other := newPage(t, true, aboutShop)
+	leads := newPage(t, true, func(w http.ResponseWriter, r *http.Request) {
+		http.Redirect(w, r, other.URL+r.URL.Path, http.StatusFound)
+	})
+	plain := newPage(t, false, aboutShop)
+	strangers := clitest.File(t, "ca.pem", string(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: []byte("nobody's")})))
+	kubeconfig := ownersKubeconfig(t, "https://127.0.0.1:1")
+	ask := func(args ...string) error {
+		_, _, err := run(t, append([]string{"status", "--kubeconfig", kubeconfig, "--server"}, args...)...)
+		return err
+	}
+	if err := ask(leads.URL); err == nil || !strings.Contains(err.Error(), "sent a redirect") || len(other.tokens()) > 0 {
+		t.Errorf("%v; the other one was shown %v", err, other.tokens())
+	}
+	if err := ask(plain.URL); err != nil || len(plain.tokens()) != 1 || plain.tokens()[0] != "" {
+		t.Errorf("%v; without encryption it was shown %q", err, plain.tokens())
+	}
+	if err := ask(other.URL, "--server-ca", strangers); err == nil || len(other.tokens()) > 0 {
+		t.Errorf("%v; whose certificate is not trusted was shown %v", err, other.tokens())
+	}
+	for address, want := range map[string]string{
+		"http://nodefence.example": "would send your token unencrypted", "nodefence.example": ", not ", "https://user:word@nodefence.example": ", not ", "https://nodefence.example/?a=b": ", not ", "ftp://127.0.0.1": "would send your token",
+	} {
+		if err := ask(address); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: %v", address, err)
+		}
+	}
+	if err := ask(other.URL, "--as", "admin"); err == nil || !strings.Contains(err.Error(), "owner of the token") {
+		t.Errorf("--as is ignored: %v", err)
+	}
+}
+
+// TestTokenOfAPlugin: many clusters have theirs from a program; and who has none learns that it takes one.
+func TestTokenOfAPlugin(t *testing.T) {
+	p := newPage(t, true, aboutShop)
+	const credential = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"token-of-a-plugin"}}`
+	for user, want := range map[string]string{
+		fmt.Sprintf(`{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [%q]}}`, credential): "",
+		`{username: u, password: p}`: "has no token",
+	} {
+		kubeconfig := clitest.File(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}], contexts: [{name: c, context: {cluster: c, user: u}}], users: [{name: u, user: `+user+`}]}`)
+		_, _, err := run(t, "status", "-n", "shop", "--kubeconfig", kubeconfig, "--server", p.URL)
+		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%s: %v", user, err)
+		}
+	}
+	if seen := p.tokens(); len(seen) != 1 || seen[0] != "Bearer token-of-a-plugin" {
+		t.Errorf("it was shown %q", seen)
+	}
+}
+
+// TestPageRefuses: whoever is refused learns why, and what to do.
+func TestPageRefuses(t *testing.T) {
+	tries := 0
+	for want, answer := range map[string]http.HandlerFunc{
+		"your token was rejected":                func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusUnauthorized) },
+		"you are not allowed to list pods":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) },
+		"without --page":                         http.NotFound,
+		"another service may be at that address": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") },
+		"for a different namespace": func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set("Content-Type", "application/json")
+			fmt.Fprint(w, `{"namespace":"bank"}`)
+		},
+		"": func(w http.ResponseWriter, r *http.Request) { // many ask at once
+			if tries++; tries == 1 {
+				w.WriteHeader(http.StatusServiceUnavailable)
+				return
+			}
+			aboutShop(w, r)
+		},
+	} {
+		p := newPage(t, true, answer)
+		_, _, err := run(t, "status", "--kubeconfig", ownersKubeconfig(t, "https://127.0.0.1:1"), "--server", p.URL)
+		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
+			t.Errorf("%v, want %q", err, want)
+		}
+		if err != nil && strings.Contains(err.Error(), secretToken) {
+			t.Errorf("the error holds the token: %v", err)
+		}
+	}
+}
+
+// TestForbidden: a command that ends so names the way that is left; and who may list cases needs no page.
+func TestForbidden(t *testing.T) {
+	fc := lostShop()
+	permitted := false
+	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Content-Type", "application/json")
+		if clitest.ServeVersion(w, r) {
+			return
+		}
+		var answer any = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: "it is forbidden"}
+		switch {
+		case !permitted:
+			w.WriteHeader(http.StatusForbidden)
+		case strings.HasSuffix(r.URL.Path, "/fencingcases"):
+			answer = metav1.Table{
+				TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}, ColumnDefinitions: []metav1.TableColumnDefinition{{Name: "State"}, {Name: "Namespaces"}},
+				Rows: []metav1.TableRow{{Cells: []any{fc.Status.State, fc.Status.Namespaces}, Object: runtime.RawExtension{Object: &metav1.PartialObjectMetadata{ObjectMeta: fc.ObjectMeta}}}},
+			}
+		case strings.HasSuffix(r.URL.Path, fc.Name):
+			answer = fc
+		}
+		_ = json.NewEncoder(w).Encode(answer)
+	}))
+	defer api.Close()
+	kubeconfig := ownersKubeconfig(t, api.URL)
+	for _, args := range []string{"status", "history", "explain node-1", "report x", "status -n shop", "history --workload db"} {
+		_, _, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig)...)
+		if err == nil || !strings.Contains(err.Error(), "it is forbidden") || !strings.Contains(err.Error(), "nodefence status --namespace NAMESPACE --server https://") {
+			t.Errorf("nodefence %s: %v", args, err)
+		}
+	}
+	permitted = true
+	out, _, err := run(t, "history", "-n", "bank", "--kubeconfig", kubeconfig)
+	if err != nil || !strings.Contains(out, "statefulset/ledger") || strings.Contains(out, "shop") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
