@@ -16,108 +16,52 @@ import (
 
 const module = "github.com/nodefence/nodefence"
 
-// allowed says which packages of ours a package may import. A trailing /... stands
-// for everything below. What is not named here may import nothing of ours.
-var allowed = map[string][]string{
-	"fencing":                       {},
-	"fencing/message":               {"fencing"},
-	"fencing/scenario":              {"fencing", "fencing/journal"},
-	"fencing/journal":               {"fencing"},
-	"providers":                     {"fencing"},
-	"providers/all":                 {"providers", "providers/..."},
-	"providers/providertest":        {"providers", "providers/capture", "fencing"},
-	"providers/providertest/labend": {"providers/providertest", "fencing", "test/lab", "test/lab/..."},
-	"providers/aws":                 {"providers", "fencing"},
-	"providers/azure":               {"providers", "fencing"},
-	"providers/bmc":                 {"providers", "providers/redfishapi", "fencing"},
-	"providers/capture":             {"providers", "fencing", "providers/textfile"},
-	"providers/fenceagent":          {"providers", "fencing"},
-	"providers/gcp":                 {"providers", "fencing"},
-	"providers/ipmi":                {"providers", "fencing"},
-	"providers/libvirt":             {"providers", "fencing", "providers/textfile"},
-	"providers/nutanix":             {"providers", "fencing"},
-	"providers/proxmox":             {"providers", "fencing"},
-	"providers/hetzner":             {"providers", "fencing"},
-	"providers/openstack":           {"providers", "fencing"},
-	"providers/redfish":             {"providers", "providers/redfishapi", "fencing"},
-	"providers/redfishapi":          {"fencing"},
-	"providers/vsphere":             {"providers", "fencing"},
-	"providers/watchdog":            {"providers", "providers/kubeapi", "providers/watchdog/protocol", "fencing"},
-	"providers/watchdog/protocol":   {},
-	"providers/watchdog/host":       {"providers/watchdog/protocol"},
-	"providers/watchdog/agent":      {"providers/watchdog/host", "providers/watchdog/protocol"},
-	"cmd/nodefence-agent":           {"providers/watchdog/agent", "providers/watchdog/host"},
-	"controller/illness":            {"controller/clock", "controller/election", "controller/kube", "controller/people", "controller/requests", "fencing"},
-	"controller/trial":              {"controller/clock", "controller/kube", "fencing", "providers", "providers/watchdog/protocol"},
-	"providers/webhook":             {"providers", "fencing"},
-	"providers/kubeapi":             {"providers", "fencing"},
-	"providers/kubevirt":            {"providers", "providers/kubeapi", "fencing"},
-	"providers/metal3":              {"providers", "providers/kubeapi", "fencing"},
-	"providers/tinkerbell":          {"providers", "providers/kubeapi", "fencing"},
-	"config":                        {"providers", "fencing", "fencing/message", "providers/textfile"},
-	"config/installation":           {},
-	"config/inventory":              {"config", "providers/textfile"},
-	"config/v1alpha1":               {"fencing"},
-	"controller":                    {"config", "config/v1alpha1", "controller/clock", "controller/detectors", "controller/election", "controller/fleet", "controller/illness", "controller/kube", "controller/machines", "controller/memory", "controller/metrics", "controller/people", "controller/queue", "controller/requests", "controller/survey", "controller/tracing", "controller/workloads", "fencing", "fencing/journal", "fencing/message", "providers", "controller/internal/term"},
-	"controller/notify":             {"config", "fencing", "fencing/message", "providers", "controller/internal/term"},
-	"controller/internal/term":      {},
-	"controller/clock":              {},
-	"controller/impact":             {"fencing"},
-	"controller/picture":            {},
-	"controller/losses":             {"controller/impact", "controller/kube", "controller/internal/term"},
-	"controller/kube":               {"config", "config/v1alpha1", "controller/clock", "controller/impact", "fencing", "controller/internal/term"},
-	"controller/metrics":            {"fencing"},
-	"controller/memory":             {"config/v1alpha1", "fencing"},
-	"controller/election":           {"controller/kube"},
-	"controller/fleet":              {"config", "fencing", "providers"},
-	"controller/people":             {"config/v1alpha1", "controller/clock", "controller/kube", "controller/memory", "controller/metrics", "fencing", "fencing/message", "controller/internal/term"},
-	"controller/survey":             {"config/v1alpha1", "controller/fleet", "controller/kube", "controller/machines", "controller/memory", "controller/people", "fencing", "fencing/message", "providers"},
-	"controller/machines":           {"config", "config/v1alpha1", "controller/clock", "controller/fleet", "controller/kube", "controller/memory", "controller/metrics", "controller/tracing", "fencing", "providers", "controller/internal/term"},
-	"controller/queue":              {"fencing"},
-	"controller/requests":           {"config/v1alpha1", "controller/clock", "controller/fleet", "controller/kube", "controller/machines", "controller/people", "fencing"},
-	"controller/setup":              {"config", "config/inventory", "fencing", "providers"},
-	"controller/detectors":          {"config/v1alpha1", "controller/clock", "controller/kube", "fencing", "controller/internal/term"},
-	"controller/workloads":          {"config/v1alpha1", "controller/clock", "controller/kube", "controller/memory", "fencing", "fencing/message"},
-	"controller/tracing":            {"fencing"},
-	"controller/rehearsal":          {"config/v1alpha1", "controller/clock", "controller/election", "controller/fleet", "controller/impact", "controller/inspect", "controller/kube", "controller/machines", "controller/memory", "controller/picture", "controller/requests", "fencing", "fencing/journal", "fencing/scenario", "providers"},
-	"controller/web":                {"providers/textfile"},
-	"controller/cases":              {"config/v1alpha1", "fencing"},
-	"controller/page":               {"config/v1alpha1", "controller/cases", "controller/impact", "controller/inspect", "controller/picture", "fencing", "fencing/message"},
-	"cmd/nodefence":                 {"config", "config/installation", "config/inventory", "config/v1alpha1", "controller", "controller/cases", "controller/detectors", "controller/election", "controller/fleet", "controller/impact", "controller/inspect", "controller/kube", "controller/losses", "controller/machines", "controller/metrics", "controller/notify", "controller/page", "controller/people", "controller/rehearsal", "controller/requests", "controller/setup", "controller/tracing", "controller/trial", "controller/web", "fencing", "fencing/journal", "fencing/message", "fencing/scenario", "providers", "providers/all", "providers/capture", "providers/textfile", "providers/watchdog/protocol"},
-	"providers/textfile":            {},
-	"test/alerts":                   {},
-	"controller/inspect":            {"config/v1alpha1", "controller/impact", "controller/picture", "fencing", "fencing/journal", "fencing/message"},
-	"controller/inspect/night":      {"config/v1alpha1", "fencing", "fencing/journal", "fencing/message", "fencing/scenario", "controller/inspect"},
-	"test/controlplane":             {},
-	"test/peers":                    {},
-	"test/impact":                   {},
-	"test/lab":                      {},
-	"test/lab/azureapi":             {},
-	"test/lab/ec2api":               {},
-	"test/lab/hetznerapi":           {},
-	"test/lab/gceapi":               {},
-	"test/lab/ipmibmc":              {"test/lab"},
-	"test/lab/ipmisim":              {"test/lab", "test/lab/ipmibmc"},
-	"test/lab/libvirthost":          {},
-	"test/lab/prismapi":             {},
-	"test/lab/pveapi":               {},
-	"test/lab/openstackapi":         {},
-	"test/lab/redfishbmc":           {"test/lab"},
-	"test/lab/vcenter":              {"test/lab"},
-	"test/lab/webhookapi":           {},
-	"test/spreadsheet":              {},
-	"test/search":                   {"fencing", "fencing/scenario"},
-	"test/promises":                 {"config", "config/v1alpha1", "fencing", "fencing/journal", "fencing/scenario", "providers/all"},
-	"test/simulation":               {"config", "config/v1alpha1", "controller", "controller/election", "controller/fleet", "controller/kube", "controller/machines", "controller/metrics", "controller/notify", "controller/people", "controller/requests", "controller/tracing", "fencing", "providers"},
-	"test/story":                    {"config", "config/v1alpha1", "test/controlplane", "test/lab", "test/lab/..."},
-	"test/bench":                    {"fencing", "providers", "providers/ipmi", "providers/redfish", "test/lab", "test/lab/...", "test/peers", "test/story"},
-	"test/watchdog":                 {},
-	"test/watchdog/guest":           {},
-	"test/demo":                     {"test/story"},
-	"test/operators":                {},
-	"test/e2e":                      {"config/v1alpha1", "test/story", "test/controlplane"},
-	"test/runtests":                 {"test/controlplane"},
-	"test/mutations":                {"test/controlplane"},
+// The packages of controller, by role. controller/doc.go describes them.
+var (
+	loop = []string{
+		"controller", "controller/internal/...",
+		"controller/kube", "controller/machines", "controller/memory", "controller/fleet", "controller/election", "controller/queue", "controller/clock",
+		"controller/requests", "controller/detectors", "controller/survey", "controller/workloads", "controller/illness",
+		"controller/people", "controller/metrics", "controller/tracing",
+	}
+	outputs = []string{"controller/notify/...", "controller/web"}
+	views   = []string{"controller/inspect/...", "controller/cases", "controller/page", "controller/picture", "controller/impact", "controller/losses"}
+	cliOnly = []string{"controller/setup/...", "controller/rehearsal", "controller/trial"}
+)
+
+var (
+	core      = []string{"fencing", "fencing/message", "fencing/journal"}
+	driverAPI = []string{"providers", "providers/textfile", "providers/internal/..."}
+	agent     = []string{"providers/watchdog/protocol", "providers/watchdog/host", "providers/watchdog/agent", "cmd/nodefence-agent"}
+	base      = slices.Concat(core, driverAPI, []string{"config", "config/v1alpha1"})
+)
+
+type layer struct{ packages, mayImport []string }
+
+// layers says which of the project's packages a package may import. The first row that matches
+// the package applies. A trailing /... includes everything below.
+var layers = []layer{
+	{[]string{"fencing"}, nil},
+	{[]string{"fencing/..."}, core},
+	{agent, agent},
+	{driverAPI, append([]string{"fencing"}, driverAPI...)},
+	{[]string{"providers/all"}, []string{"providers/..."}},
+	{[]string{"providers/providertest/..."}, []string{"fencing", "providers", "providers/capture", "providers/providertest", "test/lab/..."}},
+	// A driver does not import another driver.
+	{[]string{"providers/..."}, append([]string{"fencing", "providers/kubeapi", "providers/redfishapi", "providers/watchdog/protocol"}, driverAPI...)},
+	{[]string{"config/..."}, slices.Concat(core, driverAPI, []string{"config/..."})},
+	// The only exception to the next row: released functions of kube return types of impact.
+	{[]string{"controller/kube"}, slices.Concat(base, loop, []string{"controller/impact"})},
+	// The loop imports no view, no command-line package and no driver.
+	{loop, slices.Concat(base, loop)},
+	{outputs, slices.Concat(base, outputs, []string{"controller/internal/..."})},
+	{[]string{"controller/impact", "controller/picture"}, []string{"fencing"}},
+	{views, slices.Concat(base, views, []string{"fencing/scenario", "controller/kube", "controller/internal/..."})},
+	{cliOnly, slices.Concat(base, loop, views, cliOnly, []string{"fencing/scenario", "config/inventory", "providers/watchdog/protocol"})},
+	{[]string{"cmd/..."}, []string{"cmd/...", "config/...", "controller/...", "fencing/...", "providers/..."}},
+	// Fakes must not share the product's assumptions.
+	{[]string{"test/lab/..."}, []string{"test/lab/..."}},
+	{[]string{"test/..."}, []string{"test/...", "config/...", "controller/...", "fencing/...", "providers/..."}},
 }
 
 // outside says which packages of others a package may import, where that is
@@ -141,19 +85,18 @@ func TestWhoImportsWhom(t *testing.T) {
 	if err != nil {
 		t.Fatalf("go list: %v", err)
 	}
-	seen := map[string]bool{}
 	for _, line := range strings.Split(strings.TrimSpace(string(out)), "\n") {
 		fields := strings.Fields(line)
 		pkg := strings.TrimPrefix(strings.TrimPrefix(fields[0], module), "/")
 		if pkg == "" {
 			continue
 		}
-		seen[pkg] = true
-		ours, ok := allowed[pkg]
-		if !ok {
-			t.Errorf("package %s has no rule: say in this test what it may import", pkg)
+		row := slices.IndexFunc(layers, func(l layer) bool { return covered(l.packages, pkg) })
+		if row < 0 {
+			t.Errorf("package %s is in no layer: add it to one in this test", pkg)
 			continue
 		}
+		ours := layers[row].mayImport
 		for _, imported := range fields[1:] {
 			if name, ok := strings.CutPrefix(imported, module+"/"); ok {
 				if !covered(ours, name) {
@@ -168,17 +111,12 @@ func TestWhoImportsWhom(t *testing.T) {
 			}
 		}
 	}
-	for pkg := range allowed {
-		if !seen[pkg] {
-			t.Errorf("the rule for package %s is about no package", pkg)
-		}
-	}
 }
 
 func covered(rules []string, name string) bool {
 	return slices.ContainsFunc(rules, func(r string) bool {
 		below, all := strings.CutSuffix(r, "/...")
-		return r == name || all && strings.HasPrefix(name, below+"/")
+		return r == name || all && strings.HasPrefix(name+"/", below+"/")
 	})
 }
 
