@@ -24,12 +24,12 @@ func TestExportedNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	overlay, packages := map[string]string{}, []string{}
-	for _, file := range files(t, "api/*.go.txt") {
-		name := strings.TrimSuffix(filepath.Base(file), ".go.txt")
-		if _, err := os.Stat(filepath.Join(root, strings.ReplaceAll(name, "_", "/"))); err != nil {
-			t.Errorf("package %s is gone", strings.ReplaceAll(name, "_", "/"))
+	for i, file := range files(t, "api/*.go.txt") {
+		if _, err := os.Stat(filepath.Join(root, packageOf(file))); err != nil {
+			t.Errorf("package %s is gone", packageOf(file))
 			continue
 		}
+		name := "api" + strconv.Itoa(i)
 		// The files only seem to be in the module, which they have to be to import it.
 		overlay[filepath.Join(root, "test/promises/uses", name, "api.go")] = absolute(t, file)
 		packages = append(packages, "./test/promises/uses/"+name)
@@ -45,9 +45,9 @@ func TestExportedNames(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", append([]string{"build", "-gcflags=-e", "-overlay", list}, packages...)...)
 	cmd.Dir = root
 	out, err := cmd.CombinedOutput()
-	for _, m := range regexp.MustCompile(`(\w+\.go\.txt):(\d+):\d+: (.*)`).FindAllStringSubmatch(string(out), -1) {
+	for _, m := range regexp.MustCompile(`(testdata/\S+\.go\.txt):(\d+):\d+: (.*)`).FindAllStringSubmatch(string(out), -1) {
 		at, _ := strconv.Atoi(m[2])
-		_, about, _ := strings.Cut(lines(t, "api/"+m[1])[at-1], " // ")
+		_, about, _ := strings.Cut(lines(t, m[1])[at-1], " // ")
 		t.Errorf("%s: %s", about, m[3])
 	}
 	if err != nil && !t.Failed() {
@@ -78,12 +78,12 @@ func TestMeaning(t *testing.T) {
 			}
 		}
 	}
-	held(t, "means.txt", facts)
+	stillPresent(t, "means.txt", facts)
 	var reasons []string
 	for _, r := range fencing.Reasons() {
 		reasons = append(reasons, string(r))
 	}
-	held(t, "reasons.txt", reasons)
+	stillPresent(t, "reasons.txt", reasons)
 }
 
 // told gives the fields of a value that say something, one a line.

@@ -10,7 +10,11 @@ import (
 // count, too.
 func TestCommands(t *testing.T) {
 	flags := map[string][][]string{}
-	for _, line := range lines(t, "commands.txt") {
+	var recorded []string
+	for _, file := range files(t, "commands.txt") {
+		recorded = append(recorded, lines(t, file)...)
+	}
+	for _, line := range slices.Compact(slices.Sorted(slices.Values(recorded))) {
 		command, flag, has := strings.Cut(line, " --")
 		if flags[command] = slices.Clip(flags[command]); has {
 			flags[command] = append(flags[command], given(flag))

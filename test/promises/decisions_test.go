@@ -51,7 +51,7 @@ func changes(t *testing.T) map[string]string {
 	}
 	digests := map[string]string{}
 	named := false
-	for _, line := range lines(t, "changed.txt") {
+	for _, line := range lines(t, "testdata/changed.txt") {
 		rule := changedRule.FindStringSubmatch(line)
 		story := changedStory.FindStringSubmatch(line)
 		switch {
@@ -71,7 +71,7 @@ func changes(t *testing.T) map[string]string {
 // stories gives the steps of each scenario file of that time, by its name.
 func stories(t *testing.T) map[string][]scenario.Step {
 	t.Helper()
-	steps, err := scenario.Parse(strings.NewReader(strings.Join(lines(t, "scenarios/all.txt"), "\n")))
+	steps, err := scenario.Parse(strings.NewReader(strings.Join(lines(t, "testdata/scenarios/all.txt"), "\n")))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,9 @@
-// Package promises holds the present source against what commit 55991fe did for those who use it: its commands,
-// configurations, saved files, stored objects and exported names work with each later version. testdata has them as
-// that commit wrote them, and is not to be brought up to date.
+// Package promises tests the current source against two released baselines: their commands,
+// configurations, saved files, stored objects and exported Go names must keep working.
 //
-// A test that fails here shows a break. Only where the old result was wrong is a line taken out of testdata, or a
-// story named in testdata/changed.txt.
+// testdata holds the baseline of commit 55991fe, and testdata/c2ee4c6 the files that differ at
+// that commit. Do not update them: a failing test here is a compatibility break. Only the
+// correction of a wrong result removes a line, or adds a scenario to testdata/changed.txt.
+//
+// testdata/added.txt lists the Go names that have been exported on purpose since then.
 package promises

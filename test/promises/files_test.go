@@ -62,7 +62,7 @@ var object = regexp.MustCompile(`(?m)^kind: (\w+)\nmetadata:\n(?:  .*\n)*?  name
 func TestManifests(t *testing.T) {
 	_, out, _ := nodefence(t, "manifests")
 	names := strings.Fields(out)
-	held(t, "manifests.txt", names)
+	stillPresent(t, "manifests.txt", names)
 	var objects []string
 	for _, name := range names {
 		_, text, _ := nodefence(t, "manifests", name)
@@ -70,5 +70,5 @@ func TestManifests(t *testing.T) {
 			objects = append(objects, m[1]+" "+m[2])
 		}
 	}
-	held(t, "objects.txt", objects)
+	stillPresent(t, "objects.txt", objects)
 }

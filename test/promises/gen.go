@@ -1,10 +1,10 @@
 //go:build ignore
 
-// gen writes a program that uses all that the packages named export: one line for each function,
-// method, field, constant and interface, so that a compiler's error names what is gone. It is for a new version,
-// whose names are promised from then on:
+// gen writes, for each public package named, a program that uses every exported name. Each
+// function, method, field, constant and interface has its own line, so that a compiler error
+// identifies what is missing. To record the baseline of a release:
 //
-//	go run ./test/promises/gen.go test/promises/testdata/api ./fencing/... ./config/... ./providers/... ./controller/...
+//	go run ./test/promises/gen.go test/promises/testdata/COMMIT/api ./fencing/... ./config/... ./providers/... ./controller/...
 package main
 
 import (
@@ -28,12 +28,12 @@ import (
 const module = "github.com/nodefence/nodefence/"
 
 type listed struct {
-	ImportPath, Export string
-	DepOnly            bool
+	ImportPath, Name, Export string
+	DepOnly                  bool
 }
 
 func main() {
-	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-json=ImportPath,Export,DepOnly"}, os.Args[2:]...)...)
+	cmd := exec.Command("go", append([]string{"list", "-export", "-deps", "-json=ImportPath,Name,Export,DepOnly"}, os.Args[2:]...)...)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.Output()
 	check(err)
@@ -46,7 +46,8 @@ func main() {
 			check(err)
 		}
 		exports[l.ImportPath] = l.Export
-		if !l.DepOnly && !strings.HasSuffix(l.ImportPath, "/labend") { // a helper of tests
+		private := l.Name == "main" || strings.Contains(l.ImportPath+"/", "/internal/") || strings.HasSuffix(l.ImportPath, "/labend") // labend only serves tests
+		if !l.DepOnly && !private {
 			wanted = append(wanted, l.ImportPath)
 		}
 	}

@@ -55,33 +55,44 @@ func nodefence(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	return 0, out.String(), errs.String()
 }
 
-// lines gives the lines of a file in testdata.
-func lines(t *testing.T, name string) []string {
+// lines returns the lines of a file.
+func lines(t *testing.T, file string) []string {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", name))
+	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return strings.Split(strings.TrimSpace(string(text)), "\n")
 }
 
-// files gives those in a folder of testdata.
-func files(t *testing.T, pattern string) []string {
+// baselines are the directories that describe the released commits, oldest first.
+var baselines = []string{"testdata", "testdata/c2ee4c6"}
+
+// files returns the files of all baselines that match pattern.
+func files(t *testing.T, pattern string) (all []string) {
 	t.Helper()
-	all, err := filepath.Glob(filepath.Join("testdata", pattern))
-	if err != nil || len(all) == 0 {
-		t.Fatalf("no files %s: %v", pattern, err)
+	for _, dir := range baselines {
+		found, err := filepath.Glob(filepath.Join(dir, pattern))
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, found...)
+	}
+	if len(all) == 0 {
+		t.Fatalf("no files %s", pattern)
 	}
 	return all
 }
 
-// held checks that all that a file in testdata lists is there still; more may have come.
-func held(t *testing.T, name string, now []string) {
+// stillPresent checks that now contains every line of each baseline's file of that name.
+func stillPresent(t *testing.T, name string, now []string) {
 	t.Helper()
 	slices.Sort(now)
-	for _, line := range lines(t, name) {
-		if _, there := slices.BinarySearch(now, line); !there {
-			t.Errorf("%s: %s is gone", name, line)
+	for _, file := range files(t, name) {
+		for _, line := range lines(t, file) {
+			if _, found := slices.BinarySearch(now, line); !found {
+				t.Errorf("%s: %s is gone", file, line)
+			}
 		}
 	}
 }

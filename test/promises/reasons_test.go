@@ -14,7 +14,7 @@ import (
 // TestStoredReasons: the earlier version refuses a case with a reason that it does not know. So none of those that all
 // scenarios come to has one, and this version reads the exact one all the same.
 func TestStoredReasons(t *testing.T) {
-	known := lines(t, "reasons.txt")
+	known := lines(t, "testdata/reasons.txt")
 	stored := func(path, reason string) {
 		if reason != "" && !slices.Contains(known, reason) {
 			t.Errorf("%s is %s, which the earlier version refuses: say in config/v1alpha1/reason.go what it calls the same", path, reason)

@@ -1,14 +1,13 @@
 package promises
 
 import (
-	"encoding/json"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
 	"reflect"
+	"regexp"
 	"slices"
-	"strings"
 	"testing"
 
 	"sigs.k8s.io/yaml"
@@ -95,6 +94,10 @@ func narrowed(was, now map[string]any, path string) (wrong []string) {
 	return wrong
 }
 
+// outsideCase matches the status fields that the controller keeps beside the fencing.Case. The strict
+// decoding in stored covers them.
+var outsideCase = regexp.MustCompile(`^\.(zippedJournal|conditions|namespaces|workloads)`)
+
 // TestStoredCases: each case that was stored is read, and means what it meant.
 func TestStoredCases(t *testing.T) {
 	for _, o := range stored[v1alpha1.FencingCase](t, "fencingcases.json") {
@@ -109,7 +112,7 @@ func TestStoredCases(t *testing.T) {
 			h.Remedy = again.Hold.Remedy // Each write derives it from the reason, in the current wording.
 		}
 		for _, fact := range told(t, "", o.Status) {
-			if !slices.Contains(written, fact) && !strings.HasPrefix(fact, ".zippedJournal") {
+			if !slices.Contains(written, fact) && !outsideCase.MatchString(fact) {
 				t.Errorf("case %s: %s is lost when it is written back", o.Name, fact)
 			}
 		}
@@ -121,12 +124,16 @@ func TestStoredCases(t *testing.T) {
 
 func stored[T any](t *testing.T, name string) (all []T) {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", "stored", name))
-	if err == nil {
-		err = json.Unmarshal(text, &all)
-	}
-	if err != nil {
-		t.Fatal(err)
+	for _, file := range files(t, filepath.Join("stored", name)) {
+		text, err := os.ReadFile(file)
+		if err != nil {
+			t.Fatal(err)
+		}
+		var objects []T
+		if err := yaml.UnmarshalStrict(text, &objects); err != nil {
+			t.Fatalf("%s: %v", file, err)
+		}
+		all = append(all, objects...)
 	}
 	return all
 }
