@@ -32,7 +32,7 @@ func checkAddress(address string, allowed []hostRule) error {
 	case strings.Contains(address, "@"):
 		return errors.New("the address must not contain a user name or a password")
 	}
-	if err := mistyped(address); err != nil || len(allowed) == 0 {
+	if err := checkAddressSyntax(address); err != nil || len(allowed) == 0 {
 		return err
 	}
 	host, err := hostOf(address)
@@ -115,7 +115,7 @@ func parseHostRule(s string) (hostRule, error) {
 		return hostRule{network: netip.PrefixFrom(ip.Unmap(), ip.Unmap().BitLen())}, nil
 	}
 	if isRange(s) {
-		return hostRule{}, asNetworks(s)
+		return hostRule{}, rangeError(s)
 	}
 	name, wild := strings.CutPrefix(strings.ToLower(s), "*.")
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {

@@ -90,8 +90,8 @@ func defaultChannel() Channel {
 
 // Bounds of a channel's times.
 const (
-	leastRepeat, mostRepeat = time.Minute, 7 * 24 * time.Hour
-	mostGroupWait           = 5 * time.Minute
+	minRepeat, maxRepeat = time.Minute, 7 * 24 * time.Hour
+	maxGroupWait         = 5 * time.Minute
 )
 
 func validateChannel(c *Configuration, ch *Channel, p *problems) {
@@ -126,10 +126,10 @@ func validateChannel(c *Configuration, ch *Channel, p *problems) {
 		}
 	}
 	validateNamespaces(ch, p)
-	if d := ch.RepeatEvery.Duration; d < leastRepeat || d > mostRepeat {
+	if d := ch.RepeatEvery.Duration; d < minRepeat || d > maxRepeat {
 		p.add(at("repeatEvery"), "is %s, but must be between 1m and 168h", d)
 	}
-	if d := ch.GroupWait.Duration; d < 0 || d > mostGroupWait {
+	if d := ch.GroupWait.Duration; d < 0 || d > maxGroupWait {
 		p.add(at("groupWait"), "is %s, but must be between 0s and 5m", d)
 	}
 	if ch.GroupAbove < 1 {

@@ -23,7 +23,7 @@ const (
 	usernameKey = "username"
 	passwordKey = "password"
 	// doubtKey has what may have been misread in a file. No Secret can have a key with a blank.
-	doubtKey = "in doubt"
+	warningKey = "in doubt"
 	// maxCredentials bounds a credentials file.
 	maxCredentials = 64 << 10
 )
@@ -51,7 +51,7 @@ func (s CredentialSource) credentials(ctx context.Context, secrets SecretGetter,
 	}
 	values, where, err := s.read(ctx, secrets, document)
 	if err == nil {
-		values, err = decoded(values)
+		values, err = decodeValues(values)
 	}
 	if err != nil {
 		return providers.Credentials{}, fmt.Errorf("%s: %w", where, err)
@@ -63,14 +63,14 @@ func (s CredentialSource) credentials(ctx context.Context, secrets SecretGetter,
 		return providers.Credentials{Username: document, Password: string(values[document])}, nil
 	}
 	var c providers.Credentials
-	if doubt, ok := values[doubtKey]; ok {
-		c.Doubt = where + ", " + string(doubt)
+	if warning, ok := values[warningKey]; ok {
+		c.Doubt = where + ", " + string(warning)
 	}
 	for _, v := range []struct {
 		key string
 		to  *string
 	}{{usernameKey, &c.Username}, {passwordKey, &c.Password}} {
-		*v.to, err = clean(values, v.key)
+		*v.to, err = credentialValue(values, v.key)
 		if err != nil {
 			return providers.Credentials{}, fmt.Errorf("%s: %w", where, err)
 		}
@@ -131,7 +131,7 @@ func (s CredentialSource) read(ctx context.Context, secrets SecretGetter, docume
 }
 
 // decoded gives the values as they were meant: a Secret may have been made from files in any encoding.
-func decoded(values map[string][]byte) (map[string][]byte, error) {
+func decodeValues(values map[string][]byte) (map[string][]byte, error) {
 	out := make(map[string][]byte, len(values))
 	for k, v := range values {
 		text, err := textfile.Decode(v)
@@ -145,7 +145,7 @@ func decoded(values map[string][]byte) (map[string][]byte, error) {
 
 // clean gives one value without its trailing line break, which editors and
 // `echo` leave behind.
-func clean(values map[string][]byte, k string) (string, error) {
+func credentialValue(values map[string][]byte, k string) (string, error) {
 	v, ok := values[k]
 	if !ok {
 		return "", fmt.Errorf("the key %s is missing", k)

@@ -16,11 +16,11 @@ import (
 func parseCredentials(data []byte) (map[string][]byte, error) {
 	root, line, err := parseYAML(data)
 	if err != nil {
-		line, why := misread(data, line)
+		line, why := diagnoseCredentials(data, line)
 		return nil, fmt.Errorf("line %d: invalid YAML; expected the keys %s and %s%s", line, usernameKey, passwordKey, why)
 	}
 	if root.Kind != yaml.MappingNode {
-		return nil, fmt.Errorf("line %d: must be a mapping with the keys %s and %s%s", root.Line, usernameKey, passwordKey, missingBlank(root, []string{usernameKey, passwordKey}))
+		return nil, fmt.Errorf("line %d: must be a mapping with the keys %s and %s%s", root.Line, usernameKey, passwordKey, missingSpaceHint(root, []string{usernameKey, passwordKey}))
 	}
 	values := map[string][]byte{}
 	for i := 0; i+1 < len(root.Content); i += 2 {
@@ -41,7 +41,7 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 		// stays 0123.
 		values[k.Value] = []byte(v.Value)
 		if k.Value == passwordKey && commentAfter(k, v) != "" {
-			values[doubtKey] = fmt.Appendf(nil, "line %d: the password may be cut off at a #, because a space followed by # starts a YAML comment; "+
+			values[warningKey] = fmt.Appendf(nil, "line %d: the password may be cut off at a #, because a space followed by # starts a YAML comment; "+
 				"put the whole password in single quotes", k.Line)
 		}
 	}
@@ -68,7 +68,7 @@ var credentialLine = regexp.MustCompile(`^(?:` + usernameKey + `|` + passwordKey
 
 // misread says which value was probably meant as text that YAML takes for something else, and why, without repeating
 // any of it. Otherwise the line is that of the parser.
-func misread(data []byte, parsers int) (line int, why string) {
+func diagnoseCredentials(data []byte, parserLine int) (line int, why string) {
 	for text := range bytes.Lines(data) {
 		line++
 		m := credentialLine.FindSubmatch(bytes.TrimRight(text, "\r\n \t"))
@@ -91,5 +91,5 @@ func misread(data []byte, parsers int) (line int, why string) {
 			return line, "; a value that contains a colon and a space, or ends with a colon, must be in single quotes"
 		}
 	}
-	return parsers, ""
+	return parserLine, ""
 }

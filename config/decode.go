@@ -60,7 +60,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 	}
 	if n.Kind != yaml.MappingNode {
 		names := fieldNames(out.Type())
-		d.add(path, "must be a mapping with the fields %s, but is %s%s", quoteAll(names), describe(n), missingBlank(n, names))
+		d.add(path, "must be a mapping with the fields %s, but is %s%s", quoteAll(names), describe(n), missingSpaceHint(n, names))
 		return
 	}
 	for k, v := range fields(n, path, d.problems) {
@@ -68,7 +68,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 		if !ok && !plausibleName(k.Value) {
 			// `{root:secret}`, without a space, is a key.
 			names := fieldNames(out.Type())
-			d.addLine(key(path, "…"), k.Line, "unknown field (name hidden because it may be a secret)%s%s; valid fields are %s", missingBlank(k, names), misplaced(out.Type(), v), quoteAll(names))
+			d.addLine(key(path, "…"), k.Line, "unknown field (name hidden because it may be a secret)%s%s; valid fields are %s", missingSpaceHint(k, names), indentationHint(out.Type(), v), quoteAll(names))
 			continue
 		}
 		if !ok && strings.EqualFold(k.Value, passwordKey) {
@@ -76,7 +76,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 			continue
 		}
 		if !ok {
-			d.addLine(join(path, k.Value), k.Line, "unknown field%s%s", misplaced(out.Type(), v), suggestField(out.Type(), k.Value))
+			d.addLine(join(path, k.Value), k.Line, "unknown field%s%s", indentationHint(out.Type(), v), suggestField(out.Type(), k.Value))
 			continue
 		}
 		d.lines[join(path, k.Value)] = k.Line
@@ -86,7 +86,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 
 func (d decoder) mapping(n *yaml.Node, path string, out reflect.Value) {
 	if n.Kind != yaml.MappingNode {
-		d.add(path, "must be a mapping (each line is `name: value`, without `- ` before it), but is %s%s", describe(n), gluedColon(n))
+		d.add(path, "must be a mapping (each line is `name: value`, without `- ` before it), but is %s%s", describe(n), mappingSpaceHint(n))
 		return
 	}
 	out.Set(reflect.MakeMap(out.Type()))
@@ -135,7 +135,7 @@ func (d decoder) scalar(n *yaml.Node, path string, out reflect.Value) {
 	case n.Kind == yaml.ScalarNode && kind == reflect.String:
 		d.add(path, "must be a string, but is %s; put it in quotes", describe(n))
 	case kind == reflect.String:
-		d.add(path, "must be a string, but is %s%s", describe(n), unquoted(n))
+		d.add(path, "must be a string, but is %s%s", describe(n), unquotedTemplateHint(n))
 	case kind == reflect.Bool:
 		d.add(path, "must be true or false, but is %s", describe(n))
 	case tag == "!!float":
@@ -226,13 +226,13 @@ func fieldByName(t reflect.Type, name string) (int, bool) {
 // an option. Anything else may be a password that lost its place, and is not
 // repeated in messages (S13).
 func plausibleName(s string) bool {
-	const longest = 24
+	const maxLength = 24
 	for _, r := range s {
 		if (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && r != '_' && r != '-' {
 			return false
 		}
 	}
-	return s != "" && len(s) <= longest
+	return s != "" && len(s) <= maxLength
 }
 
 // fieldName is a field's name in the file, or empty when it has none.

@@ -15,10 +15,10 @@ type Impact struct {
 }
 
 // leastImpactEvery keeps small what it costs the API server: all pods are read.
-const leastImpactEvery = 15 * time.Minute
+const minImpactEvery = 15 * time.Minute
 
 func validateImpact(i Impact, p *problems) {
-	if d := i.Every.Duration; d != 0 && d < leastImpactEvery {
-		p.add("impact.every", "is %s, but must be 0s (disabled) or at least %s", d, leastImpactEvery)
+	if d := i.Every.Duration; d != 0 && d < minImpactEvery {
+		p.add("impact.every", "is %s, but must be 0s (disabled) or at least %s", d, minImpactEvery)
 	}
 }

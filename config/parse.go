@@ -19,22 +19,22 @@ import (
 // wrong. The registry says which drivers there are.
 func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 	p := newProblems()
-	root := document(data, p)
+	root := parseDocument(data, p)
 	if root == nil {
 		return nil, p.err()
 	}
 	p.lines[""] = root.Line
-	if !header(root, p) {
+	if !checkHeader(root, p) {
 		return nil, p.err()
 	}
 	c := &Configuration{Budget: defaultBudget(), Records: defaultRecords()}
 	decoder{p}.value(root, "", reflect.ValueOf(c).Elem())
-	p.decoded()
+	p.finishDecoding()
 	validate(c, registry, p)
 	if err := p.err(); err != nil {
 		return nil, err
 	}
-	doubtAddresses(c, p)
+	findAddressWarnings(c, p)
 	c.digest = digest(data, c.caFiles)
 	return c, nil
 }
@@ -73,7 +73,7 @@ func (c *Configuration) Digest() string { return c.digest }
 
 // header checks apiVersion and kind before everything else: in a file of another
 // kind or version no other message would help.
-func header(root *yaml.Node, p *problems) bool {
+func checkHeader(root *yaml.Node, p *problems) bool {
 	if root.Kind != yaml.MappingNode {
 		p.add("", "must be a mapping that begins with `apiVersion: %s` and `kind: %s`, but is %s", APIVersion, Kind, describe(root))
 		return false

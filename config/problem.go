@@ -72,7 +72,7 @@ func newProblems() *problems {
 
 // decoded marks the end of decoding: what could not be decoded has no value, so
 // nothing more is said about it.
-func (p *problems) decoded() {
+func (p *problems) finishDecoding() {
 	p.broken = map[string]bool{}
 	for _, problem := range p.found {
 		p.broken[problem.Path] = true
@@ -92,7 +92,7 @@ func (p *problems) brokenWithin(path string) bool {
 // at says where a path is; a path that is not in the file (a default, or a field
 // that is missing) is where the nearest thing around it is.
 func (p *problems) at(path string) int {
-	for around := range upwards(path) {
+	for around := range ancestors(path) {
 		if line, ok := p.lines[around]; ok {
 			return line
 		}
@@ -101,7 +101,7 @@ func (p *problems) at(path string) int {
 }
 
 // upwards gives a path and what is around it, without the file itself.
-func upwards(path string) iter.Seq[string] {
+func ancestors(path string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for path != "" && yield(path) {
 			path = path[:max(0, strings.LastIndexAny(path, ".["))]
@@ -114,7 +114,7 @@ func (p *problems) add(path, format string, args ...any) {
 }
 
 func (p *problems) addLine(path string, line int, format string, args ...any) {
-	for around := range upwards(path) {
+	for around := range ancestors(path) {
 		if p.broken[around] {
 			return
 		}

@@ -34,20 +34,20 @@ func suggestField(t reflect.Type, name string) string {
 // suggest gives "; did you mean …?" for the known name nearest to got, if one is
 // near. Names that nobody types, and those beyond the first some hundred, are not compared: that would take minutes.
 func suggest(got string, known []string) string {
-	const most = 200
+	const maxNames = 200
 	best := ""
-	least := 0
+	bestDistance := 0
 	// Blanks and quotes as on web pages come with the name that was copied.
 	copied := strings.TrimFunc(got, func(r rune) bool { return r > unicode.MaxASCII && !unicode.IsLetter(r) })
-	for _, k := range known[:min(len(known), most)] {
+	for _, k := range known[:min(len(known), maxNames)] {
 		if len(got) > maxKey || len(k) > maxKey {
 			continue
 		}
 		limit := max(1, len(k)/3)
 		d := distance(strings.ToLower(copied), strings.ToLower(k), limit)
-		if d <= limit && (best == "" || d < least) {
+		if d <= limit && (best == "" || d < bestDistance) {
 			best = k
-			least = d
+			bestDistance = d
 		}
 	}
 	if best == "" || best == got {
@@ -87,11 +87,11 @@ func distance(a, b string, limit int) int {
 
 // quoteAll lists names for people, as many as one can read.
 func quoteAll(names []string) string {
-	const most = 24
-	quoted := make([]string, 0, most)
+	const maxNames = 24
+	quoted := make([]string, 0, maxNames)
 	for i, n := range names {
-		if i == most {
-			return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-most)
+		if i == maxNames {
+			return fmt.Sprintf("%s and %d more", strings.Join(quoted, ", "), len(names)-maxNames)
 		}
 		quoted = append(quoted, strconv.Quote(clip(n)))
 	}
@@ -100,11 +100,11 @@ func quoteAll(names []string) string {
 
 // clip shortens a value for a message.
 func clip(s string) string {
-	const most = 80
-	if len(s) <= most {
+	const maxNames = 80
+	if len(s) <= maxNames {
 		return s
 	}
-	cut := most
+	cut := maxNames
 	for cut > 0 && !utf8.RuneStart(s[cut]) {
 		cut--
 	}

@@ -139,10 +139,10 @@ type Group struct {
 	// Illness is the handling of degraded nodes.
 	Illness Illness `json:"illness"`
 
-	path     string
-	selector labels.Selector
-	ways     []*Way
-	policy   fencing.Policy
+	path            string
+	selector        labels.Selector
+	managementPaths []*Way
+	policy          fencing.Policy
 }
 
 // Also is an additional management path to the machines of a group.

@@ -38,11 +38,11 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 		}
 	}
 	validateBudget(c.Budget, p)
-	if n := c.Records.Keep; n < 0 || n > mostRecords {
-		p.add("records.keep", "is %d, but must be from 0 to %d", n, mostRecords)
+	if n := c.Records.Keep; n < 0 || n > maxRecords {
+		p.add("records.keep", "is %d, but must be from 0 to %d", n, maxRecords)
 	}
-	if n := c.Records.Summaries; n < 0 || n > mostRecords {
-		p.add("records.summaries", "is %d, but must be from 0 to %d", n, mostRecords)
+	if n := c.Records.Summaries; n < 0 || n > maxRecords {
+		p.add("records.summaries", "is %d, but must be from 0 to %d", n, maxRecords)
 	}
 	if d := c.Records.KeepFor.Duration; d < time.Hour {
 		p.add("records.keepFor", "is %s, but must be at least 1h", d)
@@ -67,7 +67,7 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 
 // mostRecords keeps what etcd and a controller hold of cases small: a case has up to some
 // 100 KiB.
-const mostRecords = 10000
+const maxRecords = 10000
 
 // validateName checks that a name is a DNS label and that nothing else has it.
 func validateName(name, path string, taken map[string]string, p *problems) {
@@ -120,7 +120,7 @@ func makeDriver(c *Configuration, v *Provider, registry providers.Registry, p *p
 func optionLine(p *problems, path string, options Options, message string) int {
 	line := p.at(path)
 	depth := 0
-	look := func(at string) {
+	visit := func(at string) {
 		name := strings.TrimPrefix(at, path+".")
 		last := name[strings.LastIndexByte(name, '.')+1:]
 		if l := p.lines[at]; strings.Contains(message, fmt.Sprintf("%q", last)) || strings.Contains(message, name+":") || strings.Contains(message, name+" ") {
@@ -132,16 +132,16 @@ func optionLine(p *problems, path string, options Options, message string) int {
 	}
 	var values any
 	if json.Unmarshal([]byte(options), &values) == nil {
-		eachPath(values, path, look)
+		eachPath(values, path, visit)
 	}
 	return line
 }
 
 // eachPath calls look with the path of each value below one.
-func eachPath(value any, path string, look func(string)) {
+func eachPath(value any, path string, visit func(string)) {
 	below := func(at string, v any) {
-		look(at)
-		eachPath(v, at, look)
+		visit(at)
+		eachPath(v, at, visit)
 	}
 	switch v := value.(type) {
 	case []any:

@@ -18,13 +18,13 @@ import (
 func validateGroup(c *Configuration, g *Group, p *problems) {
 	validateSelector(g, p)
 	validateIllness(g.Illness, join(g.path, "illness"), p)
-	g.ways = makeWays(g)
-	if n := len(g.ways); n > maxWays {
-		p.add(join(g.path, "also"), "has %d entries, but at most %d are allowed", n-1, maxWays-1)
+	g.managementPaths = managementPathsOf(g)
+	if n := len(g.managementPaths); n > maxManagementPaths {
+		p.add(join(g.path, "also"), "has %d entries, but at most %d are allowed", n-1, maxManagementPaths-1)
 	}
 	taken := map[string]*Way{}
-	for _, w := range g.ways {
-		validateWay(c, w, p)
+	for _, w := range g.managementPaths {
+		validateManagementPath(c, w, p)
 		if other := taken[w.name]; other != nil && w.provider != nil {
 			p.add(join(w.path, "provider"), "is %q, the same as %s (line %d); each management path needs its own provider", w.name, join(other.path, "provider"), p.at(join(other.path, "provider")))
 		}
@@ -32,13 +32,13 @@ func validateGroup(c *Configuration, g *Group, p *problems) {
 	}
 	g.policy = makePolicy(g, c.Budget)
 	validatePolicy(g.policy, g.path, p)
-	for _, w := range g.ways {
-		g.policy.Hold = max(g.policy.Hold, w.leastHold())
+	for _, w := range g.managementPaths {
+		g.policy.Hold = max(g.policy.Hold, w.minHold())
 	}
 }
 
 // validateWay finds the provider and makes the templates of a way.
-func validateWay(c *Configuration, w *Way, p *problems) {
+func validateManagementPath(c *Configuration, w *Way, p *problems) {
 	at := join(w.path, "provider")
 	switch w.provider = c.Provider(w.name); {
 	case w.name == "":
@@ -94,16 +94,16 @@ func validateAddressing(w *Way, p *problems) {
 	a := w.addressing
 	path := join(w.path, "machine")
 	w.address = &addressTemplates{}
-	misread := false
+	invalidRule := false
 	for i, s := range a.AllowedHosts {
 		rule, err := parseHostRule(s)
 		if err != nil {
 			p.add(index(join(path, "allowedHosts"), i), "%v", err)
-			misread = true
+			invalidRule = true
 		}
 		w.address.allowed = append(w.address.allowed, rule)
 	}
-	if misread {
+	if invalidRule {
 		w.address.allowed = nil // the file is refused for that, and not for each address, too
 	}
 	n := 0
@@ -156,7 +156,7 @@ func validateTemplates(w *Way, path string, p *problems) {
 
 func validateNode(name string, m NodeMachine, w *Way, path string, p *problems) {
 	if len(validation.IsDNS1123Subdomain(name)) > 0 {
-		p.add(path, "%s", notNode(name))
+		p.add(path, "%s", nodeNameProblem(name))
 	}
 	err := checkAddress(m.Address, w.address.allowed)
 	switch {
@@ -201,7 +201,7 @@ func validateDistinct(c *Configuration, p *problems) {
 		taken[kind+"\x00"+id] = owner{node, path}
 	}
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].ways {
+		for _, w := range c.Groups[i].managementPaths {
 			nodes := w.addressing.Nodes
 			for _, name := range slices.Sorted(maps.Keys(nodes)) {
 				m := nodes[name]

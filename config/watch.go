@@ -53,7 +53,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 		<-ctx.Done() // what was read there once does not change
 		return
 	}
-	f := follower{Watcher: w, current: w.Current, onChange: onChange, onError: onError}
+	f := watchRun{Watcher: w, current: w.Current, onChange: onChange, onError: onError}
 	var events <-chan fsnotify.Event
 	var failures <-chan error
 	notify, err := fsnotify.NewWatcher()
@@ -72,7 +72,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 	quiet := time.NewTimer(w.quiet())
 	defer quiet.Stop()
 	// The watch begins before the first look, so that nothing falls between.
-	f.look()
+	f.reload()
 	quiet.Stop()
 	var since time.Time
 	for {
@@ -94,7 +94,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 		case <-tick.C:
 		}
 		since = time.Time{}
-		f.look()
+		f.reload()
 	}
 }
 
@@ -113,25 +113,25 @@ func (w *Watcher) every() time.Duration {
 }
 
 // follower is one Run of a Watcher.
-type follower struct {
+type watchRun struct {
 	*Watcher
-	notify   *fsnotify.Watcher
-	current  *Configuration
-	refused  string // what was last refused, and why
-	onChange func(*Configuration)
-	onError  func(error)
+	notify       *fsnotify.Watcher
+	current      *Configuration
+	lastReported string // what was last refused, and why
+	onChange     func(*Configuration)
+	onError      func(error)
 }
 
 // look reads the file and says what is new.
-func (f *follower) look() {
-	f.follow()
+func (f *watchRun) reload() {
+	f.watchDirectories()
 	data, err := readFile(f.Path, MaxSize)
 	if err != nil {
-		f.refuse("", fmt.Errorf("cannot read the configuration, so the previous one stays in effect: %w", err))
+		f.reportOnce("", fmt.Errorf("cannot read the configuration, so the previous one stays in effect: %w", err))
 		return
 	}
 	if f.current != nil && digest(data, f.current.caFiles) == f.current.digest {
-		f.refused = ""
+		f.lastReported = ""
 		return
 	}
 	c, err := Parse(data, f.Registry)
@@ -139,18 +139,18 @@ func (f *follower) look() {
 		err = f.Accept(c)
 	}
 	if err != nil {
-		f.refuse(digest(data, nil), fmt.Errorf("%s is invalid, so the previous configuration stays in effect:\n%w", f.Path, err))
+		f.reportOnce(digest(data, nil), fmt.Errorf("%s is invalid, so the previous configuration stays in effect:\n%w", f.Path, err))
 		return
 	}
 	f.current = c
-	f.refused = ""
+	f.lastReported = ""
 	f.onChange(c)
 }
 
 // refuse reports an error once for each content and cause.
-func (f *follower) refuse(content string, err error) {
-	if id := content + "\x00" + err.Error(); id != f.refused {
-		f.refused = id
+func (f *watchRun) reportOnce(content string, err error) {
+	if id := content + "\x00" + err.Error(); id != f.lastReported {
+		f.lastReported = id
 		f.onError(err)
 	}
 }
@@ -159,7 +159,7 @@ func (f *follower) refuse(content string, err error) {
 // it leads to. It is done again before each look, for directories that were
 // replaced; what is watched already costs nothing, and what cannot be watched is
 // read every now and then.
-func (f *follower) follow() {
+func (f *watchRun) watchDirectories() {
 	if f.notify == nil {
 		return
 	}

@@ -151,14 +151,14 @@ func TestWatchTakesChangesAndRefusesBadOnes(t *testing.T) {
 func TestWatchTellsOfAMistakeOnce(t *testing.T) {
 	name := filepath.Join(t.TempDir(), "nodefence.yaml")
 	write(t, name, numbered(0))
-	f := follower{Watcher: &Watcher{Path: name, Registry: stubRegistry()}}
+	f := watchRun{Watcher: &Watcher{Path: name, Registry: stubRegistry()}}
 	changes, errors := 0, 0
 	f.onChange = func(*Configuration) { changes++ }
 	f.onError = func(error) { errors++ }
 	expect := func(wantChanges, wantErrors int) {
 		t.Helper()
-		f.look()
-		f.look()
+		f.reload()
+		f.reload()
 		if changes != wantChanges || errors != wantErrors {
 			t.Fatalf("%d changes and %d errors, want %d and %d", changes, errors, wantChanges, wantErrors)
 		}

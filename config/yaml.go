@@ -22,14 +22,14 @@ const MaxSize = 1 << 20
 // document gives the root of the one YAML document in data, free of anchors,
 // aliases, merge keys and tags: none of them is needed here, and without them no
 // file is larger than it looks and every value has one place.
-func document(data []byte, p *problems) *yaml.Node {
+func parseDocument(data []byte, p *problems) *yaml.Node {
 	text, err := textfile.Decode(data)
 	if err != nil {
 		p.add("", "%v", err)
 		return nil
 	}
 	data = text
-	if !readable(data, p) {
+	if !checkText(data, p) {
 		return nil
 	}
 	root, line, err := parseYAML(data)
@@ -41,8 +41,8 @@ func document(data []byte, p *problems) *yaml.Node {
 		p.addLine("", line, "%v", err)
 		return nil
 	case err != nil:
-		line = refine(data, line, err)
-		cause, at := strange(data, line)
+		line = locateSyntaxError(data, line, err)
+		cause, at := diagnoseSyntax(data, line)
 		if cause != "" {
 			line = at
 		} else {
@@ -52,7 +52,7 @@ func document(data []byte, p *problems) *yaml.Node {
 		return nil
 	}
 	before := len(p.found)
-	plain(root, deepest, p)
+	checkPlainYAML(root, maxDepth, p)
 	if len(p.found) > before {
 		return nil
 	}
@@ -61,7 +61,7 @@ func document(data []byte, p *problems) *yaml.Node {
 
 // readable refuses what no editor shows: too much, other encodings, control
 // characters, and line separators that would make line numbers wrong.
-func readable(data []byte, p *problems) bool {
+func checkText(data []byte, p *problems) bool {
 	if len(data) > MaxSize {
 		p.add("", "the file has more than %d bytes", MaxSize)
 		return false
@@ -141,7 +141,7 @@ func splitLine(err error) (int, error) {
 // the block around it, which in a long file is far away; the error shows as soon
 // as the line that causes it has been read, so the shortest beginning of the
 // file that fails alike ends there.
-func refine(data []byte, line int, want error) int {
+func locateSyntaxError(data []byte, line int, want error) int {
 	lines := bytes.SplitAfter(data, []byte("\n"))
 	low := max(1, min(line, len(lines)))
 	high := len(lines)
@@ -159,14 +159,14 @@ func refine(data []byte, line int, want error) int {
 
 // deepest is how many levels a file may have. The options of a provider are all that has more than ten; and what
 // is said of a value begins with its path, so that the paths of very deep ones would take gigabytes.
-const deepest = 50
+const maxDepth = 50
 
 // plain reports anchors, aliases, merge keys and tags, and what lies deeper than so many levels. It does not
 // follow aliases, so it is done in one pass over the text.
-func plain(n *yaml.Node, levels int, p *problems) {
+func checkPlainYAML(n *yaml.Node, levels int, p *problems) {
 	switch {
 	case levels == 0:
-		p.addLine("", n.Line, "is nested deeper than %d levels", deepest)
+		p.addLine("", n.Line, "is nested deeper than %d levels", maxDepth)
 		return
 	case n.Kind == yaml.AliasNode:
 		p.addLine("", n.Line, "aliases (*name) are not supported; repeat the value, or put it in quotes if it begins with *")
@@ -178,7 +178,7 @@ func plain(n *yaml.Node, levels int, p *problems) {
 		p.addLine("", n.Line, "merge keys (<<) are not supported; repeat the fields")
 	}
 	for _, child := range n.Content {
-		plain(child, levels-1, p)
+		checkPlainYAML(child, levels-1, p)
 	}
 }
 

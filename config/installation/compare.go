@@ -11,7 +11,7 @@ import (
 // has not, empty when there is none. The object may have more: defaults, and the fields
 // of a newer version. Descriptions do not count, nor does by which fields resources can be
 // selected: Kubernetes 1.30 drops that, and all works without.
-func lacks(have, want any, path string) string {
+func firstMissing(have, want any, path string) string {
 	switch want := want.(type) {
 	case map[string]any:
 		have, _ := have.(map[string]any)
@@ -19,7 +19,7 @@ func lacks(have, want any, path string) string {
 			if _, text := want[k].(string); k == "description" && text || k == "selectableFields" {
 				continue
 			}
-			if p := lacks(have[k], want[k], path+"."+k); p != "" {
+			if p := firstMissing(have[k], want[k], path+"."+k); p != "" {
 				return p
 			}
 		}
@@ -27,7 +27,7 @@ func lacks(have, want any, path string) string {
 	case []any:
 		have, _ := have.([]any)
 		for i, w := range want {
-			if p := lacksElement(have, w, fmt.Sprintf("%s[%d]", path, i)); p != "" {
+			if p := missingElement(have, w, fmt.Sprintf("%s[%d]", path, i)); p != "" {
 				return p
 			}
 		}
@@ -42,13 +42,13 @@ func lacks(have, want any, path string) string {
 
 // lacksElement looks for an element by its name, or else for any that has all of it: the
 // order of lists is of no account in what is compared here.
-func lacksElement(have []any, want any, path string) string {
+func missingElement(have []any, want any, path string) string {
 	name := nameOf(want)
 	for _, h := range have {
 		if name != "" && nameOf(h) == name {
-			return lacks(h, want, path+"("+name+")")
+			return firstMissing(h, want, path+"("+name+")")
 		}
-		if name == "" && lacks(h, want, path) == "" {
+		if name == "" && firstMissing(h, want, path) == "" {
 			return ""
 		}
 	}

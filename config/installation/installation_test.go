@@ -38,7 +38,7 @@ func TestLacks(t *testing.T) {
 		"nothing":          {m{}, ".spec.replicas"},
 		"of another shape": {m{"spec": "x"}, ".spec.replicas"},
 	} {
-		if got := lacks(c.have, want, ""); got != c.at {
+		if got := firstMissing(c.have, want, ""); got != c.at {
 			t.Errorf("%s: %q is missing, want %q", name, got, c.at)
 		}
 	}

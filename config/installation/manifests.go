@@ -90,7 +90,7 @@ const Monitoring = "monitoring.coreos.com"
 
 // dispensable tells whether nodefence does its own work without the object: people are worse
 // off, and may have something of their own in its place.
-func (m manifest) dispensable() bool {
+func (m manifest) optional() bool {
 	group := m.GroupVersionKind().Group
 	return group == rbacGroup || group == Monitoring
 }

@@ -54,7 +54,7 @@ func (n need) String() string {
 
 // forPeople tells whether the object is a role that no manifest binds: operators bind it to
 // people of theirs.
-func forPeople(m manifest, manifests []manifest) bool {
+func isUserRole(m manifest, manifests []manifest) bool {
 	return strings.HasSuffix(m.GetKind(), "Role") && !slices.ContainsFunc(manifests, func(b manifest) bool {
 		kind, _, _ := unstructured.NestedString(b.Object, "roleRef", "kind")
 		name, _, _ := unstructured.NestedString(b.Object, "roleRef", "name")

@@ -69,7 +69,7 @@ func fromEvidence(e fencing.Evidence) Reading {
 		AskedAt: metav1.NewMicroTime(e.AskedAt), AnsweredAt: micro(e.AnsweredAt), Power: e.Power.String(),
 		UUID: e.Identity.UUID, Serial: e.Identity.Serial, InstanceID: e.Identity.InstanceID,
 		Identity: e.Match.String(), IdentityReason: e.MatchReason,
-		LastReset: micro(e.Hints.LastReset), BootProgress: e.Hints.BootProgress, Awake: span(e.Hints.Awake), RestorePolicy: e.Hints.RestorePolicy.String(),
+		LastReset: micro(e.Hints.LastReset), BootProgress: e.Hints.BootProgress, Awake: optionalDuration(e.Hints.Awake), RestorePolicy: e.Hints.RestorePolicy.String(),
 		Conflict: e.Hints.Conflict, ChassisOn: e.Hints.ChassisOn, Failure: fromFailure(e.Failure), Raw: e.Raw, Watchdog: fromWatchdog(e.Watchdog),
 	}
 }
@@ -98,25 +98,25 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	r := &reader{}
 	c := fencing.Case{
 		Name: o.Name, Node: o.Spec.NodeName, NodeUID: o.Spec.NodeUID, BootID: o.Spec.BootID, Group: s.Group,
-		OpenedAt: when(s.OpenedAt), ClosedAt: when(s.ClosedAt), LeaseRenewedAt: when(s.LeaseRenewedAt),
-		NotReadySince: when(s.NotReadySince), ReadySince: when(s.ReadySince),
+		OpenedAt: timeOf(s.OpenedAt), ClosedAt: timeOf(s.ClosedAt), LeaseRenewedAt: timeOf(s.LeaseRenewedAt),
+		NotReadySince: timeOf(s.NotReadySince), ReadySince: timeOf(s.ReadySince),
 	}
-	c.SpeaksSince = when(s.SpeaksSince)
+	c.SpeaksSince = timeOf(s.SpeaksSince)
 	r.record(&c, s)
 	r.text("status.state", &c.State, s.State)
 	if v := s.Verdict; v != nil {
-		c.Verdict = fencing.Verdict{Message: v.Message, Provider: v.Provider, Since: when(v.Since)}
+		c.Verdict = fencing.Verdict{Message: v.Message, Provider: v.Provider, Since: timeOf(v.Since)}
 		r.text("status.verdict.kind", &c.Verdict.Kind, v.Kind)
-		c.Verdict.Reason = exactly(r.reason("status.verdict.reason", v.Reason), v.ExactReason)
+		c.Verdict.Reason = exactReason(r.reason("status.verdict.reason", v.Reason), v.ExactReason)
 	}
-	c.Hold.Since = when(s.WaitingSince)
+	c.Hold.Since = timeOf(s.WaitingSince)
 	if h := s.Hold; h != nil {
-		c.Hold = fencing.Hold{Reason: exactly(r.needed("status.hold.reason", h.Reason), h.ExactReason), Message: h.Message, Since: when(h.Since), AlertedAt: when(h.AlertedAt), Shared: h.Shared, AloneSince: when(h.AloneSince)}
+		c.Hold = fencing.Hold{Reason: exactReason(r.requiredReason("status.hold.reason", h.Reason), h.ExactReason), Message: h.Message, Since: timeOf(h.Since), AlertedAt: timeOf(h.AlertedAt), Shared: h.Shared, AloneSince: timeOf(h.AloneSince)}
 	}
 	c.PowerOff, c.PowerOn = r.power("status.powerOff", s.PowerOff), fencing.PowerOnRecord(r.power("status.powerOn", s.PowerOn))
 	if t := s.Taint; t != nil {
-		c.Taint = fencing.TaintRecord{Provider: t.Provider, RecoveringSince: when(t.RecoveringSince), BootID: t.BootID, OffSince: when(t.OffSince), LastReset: when(t.LastReset), IntendedAt: when(t.IntendedAt), AppliedAt: when(t.AppliedAt),
-			WithdrawnAt: when(t.WithdrawnAt), EvacuatedAt: when(t.EvacuatedAt), StuckAt: when(t.StuckAt), UntaintIntendedAt: when(t.UntaintIntendedAt), RemovedAt: when(t.RemovedAt)}
+		c.Taint = fencing.TaintRecord{Provider: t.Provider, RecoveringSince: timeOf(t.RecoveringSince), BootID: t.BootID, OffSince: timeOf(t.OffSince), LastReset: timeOf(t.LastReset), IntendedAt: timeOf(t.IntendedAt), AppliedAt: timeOf(t.AppliedAt),
+			WithdrawnAt: timeOf(t.WithdrawnAt), EvacuatedAt: timeOf(t.EvacuatedAt), StuckAt: timeOf(t.StuckAt), UntaintIntendedAt: timeOf(t.UntaintIntendedAt), RemovedAt: timeOf(t.RemovedAt)}
 		r.text("status.taint.proof", &c.Taint.Proof, t.Proof)
 		if t.Effect != "" { // absent in cases of earlier versions
 			r.text("status.taint.effect", &c.Taint.Effect, t.Effect)
@@ -127,7 +127,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	}
 	for i, e := range s.Timeline {
 		path := fmt.Sprintf("status.timeline[%d]", i)
-		entry := fencing.Entry{At: e.At.UTC(), Message: e.Message, Reason: exactly(r.reason(path+".reason", e.Reason), e.ExactReason)}
+		entry := fencing.Entry{At: e.At.UTC(), Message: e.Message, Reason: exactReason(r.reason(path+".reason", e.Reason), e.ExactReason)}
 		r.text(path+".severity", &entry.Severity, e.Severity)
 		c.Timeline = append(c.Timeline, entry)
 	}
@@ -159,7 +159,7 @@ func (r *reader) reason(path, s string) fencing.Reason {
 }
 
 // needed is a reason that may not be empty: a hold without one would be none.
-func (r *reader) needed(path, s string) fencing.Reason {
+func (r *reader) requiredReason(path, s string) fencing.Reason {
 	if s == "" {
 		r.fail(path, errors.New("is empty"))
 	}
@@ -183,11 +183,11 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 }
 
 func (r *reader) witness(path string, in *Witness) fencing.Witness {
-	w := fencing.Witness{Provider: in.Provider, Path: in.Path, OffSince: when(in.OffSince), OffBootID: in.OffBootID, Refusals: int(in.Refusals), FirstOffAt: when(in.FirstOffAt), WrongSince: when(in.WrongSince), AwayAt: when(in.AwayAt), LateRenewal: when(in.LateRenewal),
-		AwakeSince: when(in.AwakeSince), ChassisOnSince: when(in.ChassisOnSince), ChassisOn: in.ChassisOn}
+	w := fencing.Witness{Provider: in.Provider, Path: in.Path, OffSince: timeOf(in.OffSince), OffBootID: in.OffBootID, Refusals: int(in.Refusals), FirstOffAt: timeOf(in.FirstOffAt), WrongSince: timeOf(in.WrongSince), AwayAt: timeOf(in.AwayAt), LateRenewal: timeOf(in.LateRenewal),
+		AwakeSince: timeOf(in.AwakeSince), ChassisOnSince: timeOf(in.ChassisOnSince), ChassisOn: in.ChassisOn}
 	if k := in.Streak; k != nil {
 		w.Streak = fencing.Streak{Provider: k.Provider, Count: int(k.Count), First: k.First.UTC(), Last: k.Last.UTC(),
-			LastAnswered: k.LastAnswered.UTC(), CountedFrom: when(k.CountedFrom), LeaseRenewedAt: when(k.LeaseRenewedAt), LastReset: when(k.LastReset)}
+			LastAnswered: k.LastAnswered.UTC(), CountedFrom: timeOf(k.CountedFrom), LeaseRenewedAt: timeOf(k.LeaseRenewedAt), LastReset: timeOf(k.LastReset)}
 	}
 	for i := range in.Readings {
 		w.Readings = append(w.Readings, r.evidence(fmt.Sprintf("%s.readings[%d]", path, i), &in.Readings[i]))
@@ -198,9 +198,9 @@ func (r *reader) witness(path string, in *Witness) fencing.Witness {
 func (r *reader) evidence(path string, in *Reading) *fencing.Evidence {
 	e := &fencing.Evidence{
 		Reading: fencing.Reading{
-			Provider: in.Provider, Driver: in.Driver, Address: in.Address, AskedAt: in.AskedAt.UTC(), AnsweredAt: when(in.AnsweredAt),
+			Provider: in.Provider, Driver: in.Driver, Address: in.Address, AskedAt: in.AskedAt.UTC(), AnsweredAt: timeOf(in.AnsweredAt),
 			Identity: fencing.Identity{UUID: in.UUID, Serial: in.Serial, InstanceID: in.InstanceID},
-			Hints:    fencing.Hints{LastReset: when(in.LastReset), BootProgress: in.BootProgress, Awake: lasting(in.Awake), Conflict: in.Conflict, ChassisOn: in.ChassisOn},
+			Hints:    fencing.Hints{LastReset: timeOf(in.LastReset), BootProgress: in.BootProgress, Awake: durationOf(in.Awake), Conflict: in.Conflict, ChassisOn: in.ChassisOn},
 			Failure:  r.failure(path+".failure", in.Failure), Raw: in.Raw, Watchdog: in.Watchdog.read(),
 		},
 		MatchReason: in.IdentityReason,
@@ -219,21 +219,21 @@ func micro(t time.Time) *metav1.MicroTime {
 	return &m
 }
 
-func span(d time.Duration) *metav1.Duration {
+func optionalDuration(d time.Duration) *metav1.Duration {
 	if d == 0 {
 		return nil
 	}
 	return &metav1.Duration{Duration: d}
 }
 
-func lasting(d *metav1.Duration) time.Duration {
+func durationOf(d *metav1.Duration) time.Duration {
 	if d == nil {
 		return 0
 	}
 	return d.Duration
 }
 
-func when(m *metav1.MicroTime) time.Time {
+func timeOf(m *metav1.MicroTime) time.Time {
 	if m == nil || m.IsZero() {
 		return time.Time{}
 	}

@@ -16,5 +16,5 @@ func (r *reader) power(path string, p *PowerOff) fencing.PowerOffRecord {
 	if p == nil {
 		return fencing.PowerOffRecord{}
 	}
-	return fencing.PowerOffRecord{Provider: p.Provider, Attempts: int(p.Attempts), IntendedAt: when(p.IntendedAt), EndedAt: when(p.EndedAt), Failure: r.failure(path+".failure", p.Failure)}
+	return fencing.PowerOffRecord{Provider: p.Provider, Attempts: int(p.Attempts), IntendedAt: timeOf(p.IntendedAt), EndedAt: timeOf(p.EndedAt), Failure: r.failure(path+".failure", p.Failure)}
 }

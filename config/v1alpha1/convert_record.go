@@ -28,8 +28,8 @@ func recordFromCase(s *FencingCaseStatus, c fencing.Case) {
 // record reads the same.
 func (r *reader) record(c *fencing.Case, s *FencingCaseStatus) {
 	c.Early = s.Early
-	c.ShutdownAt, c.RestartedAt = when(s.ShutdownAnnouncedAt), when(s.RestartedAt)
-	c.DeletionIntendedAt = when(s.DeletionIntendedAt)
+	c.ShutdownAt, c.RestartedAt = timeOf(s.ShutdownAnnouncedAt), timeOf(s.RestartedAt)
+	c.DeletionIntendedAt = timeOf(s.DeletionIntendedAt)
 	for i := range s.Requests {
 		c.Requests = append(c.Requests, r.granted(fmt.Sprintf("status.requests[%d]", i), &s.Requests[i]))
 	}
@@ -37,6 +37,6 @@ func (r *reader) record(c *fencing.Case, s *FencingCaseStatus) {
 		c.Disruption = s.Disruption.toDisruption()
 	}
 	if t := s.Detach; t != nil {
-		c.Detach = fencing.Detach{At: when(t.At), Volume: t.Volume, Message: t.Message, UnusedSince: when(t.UnusedSince), AlertedAt: when(t.AlertedAt)}
+		c.Detach = fencing.Detach{At: timeOf(t.At), Volume: t.Volume, Message: t.Message, UnusedSince: timeOf(t.UnusedSince), AlertedAt: timeOf(t.AlertedAt)}
 	}
 }

@@ -12,7 +12,7 @@ func (o *FencingRequest) ToRequest() (fencing.Request, error) {
 	s := &o.Spec
 	q := fencing.Request{
 		ID: string(o.UID), Name: o.Name, By: s.RequestedBy, Why: s.Reason, At: o.CreationTimestamp.UTC(),
-		NodeUID: s.NodeUID, LeaseRenewedAt: when(s.LeaseRenewedAt), Provider: s.Provider, Force: s.Force,
+		NodeUID: s.NodeUID, LeaseRenewedAt: timeOf(s.LeaseRenewedAt), Provider: s.Provider, Force: s.Force,
 	}
 	if err := q.Kind.UnmarshalText([]byte(s.Action)); err != nil || q.Kind == fencing.RequestNothing {
 		return fencing.Request{}, fmt.Errorf("fencing request %s: spec.action: %q asks nothing about a node", o.Name, s.Action)
@@ -30,9 +30,9 @@ func fromGranted(g fencing.Granted) GrantedRequest {
 func (r *reader) granted(path string, in *GrantedRequest) fencing.Granted {
 	g := fencing.Granted{
 		Request: fencing.Request{
-			ID: in.UID, Name: in.Name, By: in.RequestedBy, Why: in.Reason, NodeUID: in.NodeUID, Provider: in.Provider, Force: in.Force, At: when(in.RequestedAt), LeaseRenewedAt: when(in.LeaseRenewedAt),
+			ID: in.UID, Name: in.Name, By: in.RequestedBy, Why: in.Reason, NodeUID: in.NodeUID, Provider: in.Provider, Force: in.Force, At: timeOf(in.RequestedAt), LeaseRenewedAt: timeOf(in.LeaseRenewedAt),
 		},
-		GrantedAt: when(in.GrantedAt), Void: in.Void,
+		GrantedAt: timeOf(in.GrantedAt), Void: in.Void,
 	}
 	r.text(path+".action", &g.Kind, in.Action)
 	return g

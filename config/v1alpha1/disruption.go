@@ -109,7 +109,7 @@ func fromDisruption(d fencing.Disruption) *Disruption {
 
 func (d *Disruption) toDisruption() fencing.Disruption {
 	out := fencing.Disruption{
-		RecordedAt: when(d.RecordedAt), Pods: d.Pods.toNames(), Staying: d.Staying.toNames(), Volumes: d.Volumes.toNames(),
+		RecordedAt: timeOf(d.RecordedAt), Pods: d.Pods.toNames(), Staying: d.Staying.toNames(), Volumes: d.Volumes.toNames(),
 		OwnersTotal: int(d.ControllersTotal), BudgetsTotal: int(d.BudgetsTotal), Problem: d.Problem,
 	}
 	for _, c := range d.Controllers {

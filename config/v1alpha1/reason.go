@@ -8,7 +8,7 @@ import (
 
 // earlier has the reasons that the first versions do not know, each with the nearest that those know. A version
 // refuses a case with a reason that it does not know, and nobody may lose a case by going back to it.
-var earlier = map[fencing.Reason]fencing.Reason{
+var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonEnded:      fencing.ReasonProvedOff,
 	fencing.ReasonNotEnded:   fencing.ReasonOffNotProved,
 	fencing.ReasonNotCovered: fencing.ReasonMisconfigured,
@@ -18,14 +18,14 @@ var earlier = map[fencing.Reason]fencing.Reason{
 
 // storedReason gives a reason as every version reads it, and beside it the reason itself where that is another.
 func storedReason(r fencing.Reason) (reason, exact string) {
-	if known, is := earlier[r]; is {
+	if known, is := fallbackReasons[r]; is {
 		return string(known), string(r)
 	}
 	return string(r), ""
 }
 
 // exactly gives the exact reason, unless there is none or only a later version knows it.
-func exactly(reason fencing.Reason, exact string) fencing.Reason {
+func exactReason(reason fencing.Reason, exact string) fencing.Reason {
 	if _, known := fencing.Reason(exact).Text(); known {
 		return fencing.Reason(exact)
 	}

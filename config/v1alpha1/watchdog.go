@@ -32,14 +32,14 @@ func fromWatchdog(w fencing.Watchdog) *Watchdog {
 	if w == (fencing.Watchdog{}) {
 		return nil
 	}
-	return &Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: micro(w.RenewedAt), Bound: span(w.Bound), Silent: span(w.Silent), EndedBy: micro(w.EndedBy)}
+	return &Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: micro(w.RenewedAt), Bound: optionalDuration(w.Bound), Silent: optionalDuration(w.Silent), EndedBy: micro(w.EndedBy)}
 }
 
 func (w *Watchdog) read() fencing.Watchdog {
 	if w == nil {
 		return fencing.Watchdog{}
 	}
-	return fencing.Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: when(w.RenewedAt), Bound: lasting(w.Bound), Silent: lasting(w.Silent), EndedBy: when(w.EndedBy)}
+	return fencing.Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: timeOf(w.RenewedAt), Bound: durationOf(w.Bound), Silent: durationOf(w.Silent), EndedBy: timeOf(w.EndedBy)}
 }
 
 // Said is fencing.Reading.Said.

@@ -69,7 +69,7 @@ func (s *FencingCaseStatus) ToOutages() []fencing.Outage {
 		w := &s.Workloads[i]
 		all = append(all, fencing.Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, UID: w.UID, Pods: w.Pods.toNames(), Claims: int(w.Claims), Stays: w.Stays, Elsewhere: int(w.RanElsewhere),
-			DownSince: when(w.DownSince), ReleasedAt: when(w.ReleasedAt), RunsSince: when(w.RunsSince), RunsOn: w.RunsOn.toNames(), WaitsFor: w.WaitsFor,
+			DownSince: timeOf(w.DownSince), ReleasedAt: timeOf(w.ReleasedAt), RunsSince: timeOf(w.RunsSince), RunsOn: w.RunsOn.toNames(), WaitsFor: w.WaitsFor,
 		})
 	}
 	return all

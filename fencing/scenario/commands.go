@@ -86,7 +86,7 @@ func (a *args) number(key string, into *int) {
 	}
 }
 
-func (a *args) truth(key string, into *bool) {
+func (a *args) boolean(key string, into *bool) {
 	if v, ok := a.take(key); ok {
 		b, err := strconv.ParseBool(v)
 		a.fail(err)
@@ -163,9 +163,9 @@ func (w *World) cmdPolicy(a *args) {
 	a.text("recover", &p.Recover)
 	a.number("readings", &p.Readings)
 	a.number("attempts", &p.PowerOffAttempts)
-	a.truth("allow-unproved", &p.AllowUnproved)
-	a.truth("fast", &p.Fast)
-	a.truth("hold-cordoned", &p.HoldCordoned)
+	a.boolean("allow-unproved", &p.AllowUnproved)
+	a.boolean("fast", &p.Fast)
+	a.boolean("hold-cordoned", &p.HoldCordoned)
 	if ignored := ""; a.string("ignore-claims", &ignored) {
 		p.IgnoreClaims = []string{ignored}
 	}
@@ -180,24 +180,24 @@ func (w *World) cmdPolicy(a *args) {
 	if errs := p.Validate(); len(errs) > 0 {
 		a.fail(errs[0])
 	}
-	w.turn()
+	w.reconcile()
 }
 
 func (w *World) cmdExpect(a *args) {
 	a.string("uuid", &w.expect.UUID)
 	a.string("serial", &w.expect.Serial)
-	a.truth("shared", &w.expect.SharedUUID)
+	a.boolean("shared", &w.expect.SharedUUID)
 	a.string("learned-uuid", &w.expect.Learned.UUID)
 	a.string("learned-serial", &w.expect.Learned.Serial)
-	w.turn()
+	w.reconcile()
 }
 
 // cmdConfig makes the machine's address known or not.
 func (w *World) cmdConfig(a *args) {
-	if !a.string("unaddressed", &w.ways[0].unaddressed) {
-		w.ways[0].unaddressed = ""
+	if !a.string("unaddressed", &w.providers[0].unaddressed) {
+		w.providers[0].unaddressed = ""
 	}
-	w.turn()
+	w.reconcile()
 }
 
 func (w *World) cmdMachine(a *args) {
@@ -211,7 +211,7 @@ func (w *World) cmdMachine(a *args) {
 	a.text("ready", &ready)
 	switch what := a.word(); what {
 	case "loses-power":
-		w.lose()
+		w.losePower()
 		if renewal > 0 {
 			w.renewLate(renewal)
 		}
@@ -220,8 +220,8 @@ func (w *World) cmdMachine(a *args) {
 	case "reset":
 		w.boot(boot, ready)
 	case "cycle":
-		w.lose()
-		w.at(w.now.Add(off), "power", inLife(w.machine.life), func(w *World) { w.boot(boot, ready) })
+		w.losePower()
+		w.at(w.now.Add(off), "power", whileGeneration(w.machine.generation), func(w *World) { w.boot(boot, ready) })
 	case "dumps": // its kernel has crashed; kdump writes the memory to disk, and restarts
 		takes := 3 * time.Minute
 		a.duration("for", &takes)

@@ -19,7 +19,7 @@ func (w *World) policyBudget(a *args) {
 func (w *World) cmdCluster(a *args) {
 	a.counts(&w.all[0].cluster.Counts)
 	a.duration("grace", &w.grace)
-	w.turn()
+	w.reconcile()
 }
 
 // cmdDomain puts the node into a failure domain, and says how the others in it are.
@@ -32,7 +32,7 @@ func (w *World) cmdDomain(a *args) {
 		a.fail(fmt.Errorf("domain needs a name"))
 	}
 	a.counts(&d.Counts)
-	w.turn()
+	w.reconcile()
 }
 
 // cmdControlPlane makes the node one of the control plane, and says how the rest of it
@@ -44,7 +44,7 @@ func (w *World) cmdControlPlane(a *args) {
 	a.number("sound", &q.Sound)
 	a.number("api-servers", &q.APIServers)
 	a.string("busy", &q.Busy)
-	w.turn()
+	w.reconcile()
 }
 
 func (a *args) counts(c *fencing.Counts) {
@@ -62,7 +62,7 @@ func (a *args) counts(c *fencing.Counts) {
 // cmdAPI sets whether the API server lets the Node be patched, and tells that the
 // controller's connection to it was lost and has just come back.
 func (w *World) cmdAPI(a *args) {
-	a.truth("refuses", &w.refuses)
+	a.boolean("refuses", &w.refuses)
 	switch what := a.word(); what {
 	case "":
 	case "regained":
@@ -70,5 +70,5 @@ func (w *World) cmdAPI(a *args) {
 	default:
 		a.fail(fmt.Errorf("unknown API server state %q", what))
 	}
-	w.turn()
+	w.reconcile()
 }

@@ -11,10 +11,10 @@ func (w *World) cmdWaiting(a *args) {
 	a.number("volumes", &v.Volumes)
 	a.number("full-budgets", &v.FullBudgets)
 	a.string("domain", &v.Domain)
-	a.truth("domain-full", &v.DomainFull)
+	a.boolean("domain-full", &v.DomainFull)
 	w.cluster.Waiting = nil
 	if v.Node != "" {
 		w.cluster.Waiting = []fencing.Waiting{v}
 	}
-	w.turn()
+	w.reconcile()
 }

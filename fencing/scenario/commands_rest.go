@@ -9,49 +9,49 @@ import (
 )
 
 // cmdBMC says how the machine's BMC behaves.
-func (w *World) cmdBMC(a *args) { w.behave(w.ways[0], a) }
+func (w *World) cmdBMC(a *args) { w.configureProvider(w.providers[0], a) }
 
 // cmdAlso names a further provider of the machine and says how it behaves.
 func (w *World) cmdAlso(a *args) {
 	name := a.word()
-	b := w.way(name)
+	b := w.providerNamed(name)
 	if b.provider != name {
 		b = &bmc{latency: 100 * time.Millisecond, address: "https://" + name + "-1", provider: name, powerOffTakes: 3 * time.Second}
-		w.ways = append(w.ways, b)
+		w.providers = append(w.providers, b)
 	}
-	a.truth("supply", &b.supply)
-	a.truth("read-only", &b.readOnly)
-	a.truth("allow-unproved", &b.allowUnproved)
-	a.truth("ignored", &b.ignores)
+	a.boolean("supply", &b.supply)
+	a.boolean("read-only", &b.readOnly)
+	a.boolean("allow-unproved", &b.allowUnproved)
+	a.boolean("ignored", &b.ignores)
 	if !a.string("unaddressed", &b.unaddressed) {
 		b.unaddressed = ""
 	}
-	w.behave(b, a)
-	w.turn()
+	w.configureProvider(b, a)
+	w.reconcile()
 }
 
-func (w *World) behave(b *bmc, a *args) {
+func (w *World) configureProvider(b *bmc, a *args) {
 	if a.text("fails", &b.failure.Kind) {
 		b.failure.Message = "simulated failure"
 	}
 	a.duration("latency", &b.latency)
 	a.duration("retry-after", &b.failure.RetryAfter)
 	if v, ok := a.take("says"); ok {
-		b.says = nil
-		b.turn = 0
-		b.saysSince = w.now
+		b.forcedStates = nil
+		b.readCount = 0
+		b.forcedSince = w.now
 		for name := range strings.SplitSeq(v, ",") {
 			var p fencing.PowerState
 			a.fail(p.UnmarshalText([]byte(name)))
-			b.says = append(b.says, p)
+			b.forcedStates = append(b.forcedStates, p)
 		}
 	}
-	a.truth("flap", &b.flap)
-	a.truth("last-reset", &b.lastReset)
+	a.boolean("flap", &b.flap)
+	a.boolean("last-reset", &b.lastReset)
 	a.duration("reset-takes", &b.resetTakes)
-	a.truth("awake", &b.tellsAwake)
+	a.boolean("awake", &b.reportsUptime)
 	wrong := false
-	a.truth("wrong", &wrong)
+	a.boolean("wrong", &wrong)
 	if wrong {
 		b.record.OffSince, b.record.Wrong = w.now, true
 	}
@@ -67,7 +67,7 @@ func (w *World) behave(b *bmc, a *args) {
 		a.fail(fmt.Errorf("unknown chassis behaviour %q", says))
 	}
 	b.chassis = chassis(says)
-	a.truth("chassis-known", &b.chassisOn)
+	a.boolean("chassis-known", &b.chassisOn)
 	a.string("address", &b.address)
 	a.string("host", &b.host)
 	a.text("restore", &b.restore)
@@ -88,23 +88,23 @@ func (w *World) behave(b *bmc, a *args) {
 		b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "simulated failure"}
 		b.awakeSince, b.wakesUntil = w.now, w.now.Add(away+wakes)
 		provider := b.provider
-		w.at(w.now.Add(away), "the BMC is back", nil, func(w *World) { w.way(provider).failure = fencing.Failure{} })
+		w.at(w.now.Add(away), "the BMC is back", nil, func(w *World) { w.providerNamed(provider).failure = fencing.Failure{} })
 	case "ok":
-		if len(b.says) > 0 {
-			b.saidUntil = w.now
+		if len(b.forcedStates) > 0 {
+			b.forcedUntil = w.now
 		}
 		b.wakesUntil = time.Time{}
 		b.failure = fencing.Failure{}
-		b.says = nil
+		b.forcedStates = nil
 		b.conflict = ""
 		b.identity = nil
 		b.flap = false
 		b.latency = 100 * time.Millisecond
 	case "truthful": // as far as it answers
-		if len(b.says) > 0 {
-			b.saidUntil = w.now
+		if len(b.forcedStates) > 0 {
+			b.forcedUntil = w.now
 		}
-		b.says = nil
+		b.forcedStates = nil
 		b.wakesUntil = time.Time{}
 	default:
 		a.fail(fmt.Errorf("unknown BMC action %q", what))
@@ -114,7 +114,7 @@ func (w *World) behave(b *bmc, a *args) {
 // cmdPowerOff sets how a provider takes power-off commands: the BMC, unless another one is named.
 func (w *World) cmdPowerOff(a *args) {
 	name := a.word()
-	b := w.way(name)
+	b := w.providerNamed(name)
 	if name != "" && b.provider != name {
 		a.fail(fmt.Errorf("there is no provider %q", name))
 	}
@@ -123,22 +123,22 @@ func (w *World) cmdPowerOff(a *args) {
 		b.powerOff.Message = "simulated failure"
 	}
 	a.string("why", &b.powerOff.Message)
-	a.truth("ignored", &b.ignores)
+	a.boolean("ignored", &b.ignores)
 }
 
 // cmdPowerOn sets how the BMC takes power-on commands.
 func (w *World) cmdPowerOn(a *args) {
-	b := w.ways[0]
+	b := w.providers[0]
 	if a.text("fails", &b.powerOn.Kind) {
 		b.powerOn.Message = "simulated failure"
 	}
-	a.truth("ignored", &b.ignoresOn)
+	a.boolean("ignored", &b.ignoresOn)
 }
 
 func (w *World) cmdNode(a *args) {
 	a.string("name", &w.node.Name)
-	a.truth("control-plane", &w.node.ControlPlane)
-	a.truth("cordoned", &w.node.Cordoned)
+	a.boolean("control-plane", &w.node.ControlPlane)
+	a.boolean("cordoned", &w.node.Cordoned)
 	if by := ""; a.string("claimed", &by) {
 		w.node.Claims = []fencing.Claim{{By: by, Sign: "simulated claim"}}
 		if holder := ""; a.string("holder", &holder) {
@@ -176,7 +176,7 @@ func (w *World) cmdNode(a *args) {
 	default:
 		a.fail(fmt.Errorf("unknown node state %q", what))
 	}
-	w.turn()
+	w.reconcile()
 }
 
 func (w *World) cmdLease(a *args) {
@@ -185,11 +185,11 @@ func (w *World) cmdLease(a *args) {
 		w.lease.Exists = false
 	case "renewed": // by a kubelet that lives although the machine is called off
 		w.lease.RenewedAt = w.now
-		w.watchSilence()
+		w.scheduleNotReady()
 	default:
 		a.fail(fmt.Errorf("unknown Lease state %q", what))
 	}
-	w.turn()
+	w.reconcile()
 }
 
 func (w *World) cmdTaint(a *args) {
@@ -199,11 +199,11 @@ func (w *World) cmdTaint(a *args) {
 	case "removed":
 		w.node.Taint = fencing.TaintFacts{}
 	case "fought-over": // somebody removes it as soon as it is there
-		w.fought = true
+		w.taintContested = true
 	default:
 		a.fail(fmt.Errorf("unknown taint state %q", what))
 	}
-	w.turn()
+	w.reconcile()
 }
 
 func (w *World) cmdWorkloads(a *args) {
@@ -217,11 +217,11 @@ func (w *World) cmdWorkloads(a *args) {
 	case "unknown":
 		w.work.Known = false
 	case "crashing":
-		w.keeper.crashing = true
+		w.volumePod.crashing = true
 	case "force-deleted": // by a person, who takes the Pod object away
 		w.work.Leaving = nil
-		w.keeper.gone = true
-		w.letGo()
+		w.volumePod.gone = true
+		w.scheduleForceDetach()
 	case "return":
 		w.work.Leaving = []string{"db-0"}
 		w.work.Idle = 0
@@ -237,7 +237,7 @@ func (w *World) cmdWorkloads(a *args) {
 	default:
 		a.fail(fmt.Errorf("unknown workload state %q", what))
 	}
-	w.turn()
+	w.reconcile()
 }
 
 // cmdCase is a person who deletes the case.
@@ -249,7 +249,7 @@ func (w *World) cmdCase(a *args) {
 	w.ctl.stored = fencing.Case{}
 	w.versions.kase++
 	w.trustAgain()
-	w.turn()
+	w.reconcile()
 }
 
 // cmdCrash crashes the controller now, or at a point of the loop of the next
@@ -258,7 +258,7 @@ func (w *World) cmdCrash(a *args) {
 	back := 15 * time.Second
 	a.duration("back", &back)
 	standby := false
-	a.truth("standby", &standby)
+	a.boolean("standby", &standby)
 	point := a.word()
 	if point == "" {
 		seen := w.ctl.lease
@@ -281,35 +281,35 @@ func (w *World) cmdCrash(a *args) {
 }
 
 // longestStory takes half a minute to play, of one node.
-const longestStory = 366 * 24 * time.Hour
+const maxDuration = 366 * 24 * time.Hour
 
 // cmdRun lets time pass: for a duration, or until the case is in a state, or there is something to tell.
 func (w *World) cmdRun(a *args) {
 	transcript := &w.all[0].out
-	most := time.Hour
+	limit := time.Hour
 	news := false
-	told := transcript.Len()
+	printed := transcript.Len()
 	var until fencing.CaseState
 	waits := a.text("until", &until)
-	a.truth("news", &news)
+	a.boolean("news", &news)
 	if d := a.word(); d != "" {
 		var err error
-		most, err = time.ParseDuration(d)
+		limit, err = time.ParseDuration(d)
 		a.fail(err)
 	} else if !waits {
 		a.fail(fmt.Errorf("run needs a duration or until=STATE"))
 	}
-	if w.now.Sub(w.all[0].began) > longestStory || most > longestStory || w.now.Add(most).Sub(w.all[0].began)*time.Duration(len(w.all)) > longestStory {
-		a.fail(fmt.Errorf("a scenario can last at most %d days, summed over all its nodes", longestStory/(24*time.Hour)))
+	if w.now.Sub(w.all[0].began) > maxDuration || limit > maxDuration || w.now.Add(limit).Sub(w.all[0].began)*time.Duration(len(w.all)) > maxDuration {
+		a.fail(fmt.Errorf("a scenario can last at most %d days, summed over all its nodes", maxDuration/(24*time.Hour)))
 	}
 	if a.err != nil {
 		return
 	}
-	w.run(w.now.Add(most), func() bool {
-		return news && transcript.Len() > told || waits && (w.ctl.stored.State == until || until == fencing.Closed && !w.ctl.stored.Open())
+	w.run(w.now.Add(limit), func() bool {
+		return news && transcript.Len() > printed || waits && (w.ctl.stored.State == until || until == fencing.Closed && !w.ctl.stored.Open())
 	})
 	if waits && w.ctl.stored.State != until && !(until == fencing.Closed && !w.ctl.stored.Open()) {
-		a.fail(fmt.Errorf("the case is %q after %s", w.ctl.stored.State, most))
+		a.fail(fmt.Errorf("the case is %q after %s", w.ctl.stored.State, limit))
 	}
 }
 
@@ -317,14 +317,14 @@ func (w *World) cmdShow(*args) { w.show() }
 
 // cmdAnew begins another story in a world as new.
 func (w *World) cmdAnew(*args) {
-	so := w.out.String()
+	transcript := w.out.String()
 	w.begin(start)
-	w.out.WriteString(so)
+	w.out.WriteString(transcript)
 }
 
 // cmdTranscript leaves out the changes of the verdict where they are too many.
 func (w *World) cmdTranscript(a *args) {
 	verdicts := !w.quiet
-	a.truth("verdicts", &verdicts)
+	a.boolean("verdicts", &verdicts)
 	w.quiet = !verdicts
 }

@@ -15,13 +15,13 @@ type controller struct {
 	// written: the case is not provisional any more.
 	written bool
 
-	life     int // ends with each crash
-	down     bool
-	powerOff *fencing.PowerOffResult
-	powerOn  *fencing.PowerOnResult
-	fencing  bool
-	lease    fencing.LeaseFacts // as it was last seen
-	wake     time.Time
+	generation int // ends with each crash
+	down       bool
+	powerOff   *fencing.PowerOffResult
+	powerOn    *fencing.PowerOnResult
+	fencing    bool
+	lease      fencing.LeaseFacts // as it was last seen
+	wake       time.Time
 	// waits is how the case waits for a place in the budget, and counts until waitsUntil.
 	waits      fencing.Waiting
 	waitsUntil time.Time
@@ -37,10 +37,10 @@ type controller struct {
 }
 
 // tell has a decision seen that says something, once there is a case to write it into.
-func (w *World) tell(o fencing.Observation, old fencing.Case, d fencing.Decision) {
+func (w *World) notifyObserver(o fencing.Observation, old fencing.Case, d fencing.Decision) {
 	w.ctl.written = d.Case.State != fencing.NoCase && (w.ctl.written || !d.Provisional(o.Now))
-	if w.see != nil && w.ctl.written && journal.Worth(old, d) {
-		w.see(journal.Input{Policy: w.policy, Case: old.Clone(), Observation: o}, d)
+	if w.observer != nil && w.ctl.written && journal.Worth(old, d) {
+		w.observer(journal.Input{Policy: w.policy, Case: old.Clone(), Observation: o}, d)
 	}
 }
 
@@ -50,7 +50,7 @@ func (c *controller) reset() {
 	if !c.written {
 		stored = fencing.Case{}
 	}
-	*c = controller{stored: stored, written: c.written, life: c.life + 1}
+	*c = controller{stored: stored, written: c.written, generation: c.generation + 1}
 }
 
 // crash stops the controller; another one takes over after back.
@@ -58,36 +58,36 @@ func (w *World) crash(back time.Duration) {
 	w.printf("crash   now; another controller takes over in %s", back)
 	for _, n := range w.all {
 		n.ctl.reset()
-		n.forgetAnswers()
+		n.dropPendingReadings()
 		n.ctl.down = true
-		n.at(n.now.Add(back), "takeover", ledBy(n.ctl.life), func(n *World) {
+		n.at(n.now.Add(back), "takeover", whileLeader(n.ctl.generation), func(n *World) {
 			n.ctl.down = false
-			n.endWatch()
-			n.turn()
+			n.resumeStormWatch()
+			n.reconcile()
 		})
 	}
 }
 
 // ledBy is for what ends with the controller that leads now.
-func ledBy(life int) func(*World) bool {
-	return func(w *World) bool { return w.ctl.life == life }
+func whileLeader(generation int) func(*World) bool {
+	return func(w *World) bool { return w.ctl.generation == generation }
 }
 
 // wake plans a turn.
 func (w *World) wake(t time.Time) {
 	w.ctl.wake = t
-	life := w.ctl.life
-	w.at(t, "wake", func(w *World) bool { return w.ctl.life == life && w.ctl.wake.Equal(t) }, (*World).turn)
+	generation := w.ctl.generation
+	w.at(t, "wake", func(w *World) bool { return w.ctl.generation == generation && w.ctl.wake.Equal(t) }, (*World).reconcile)
 }
 
 // observe gathers what the controller can see.
 func (w *World) observe() fencing.Observation {
 	o := fencing.Observation{
-		Now: w.now, Node: w.node, Workloads: w.work, Cluster: w.counted(), Quorum: w.others(),
+		Now: w.now, Node: w.node, Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
 		PowerOff: w.ctl.powerOff, PowerOn: w.ctl.powerOn, Requests: w.requests, Orders: w.orders,
 	}
 	o.Workloads.VolumesKnown, o.Workloads.Volumes = true, w.volumes()
-	for _, b := range w.ways {
+	for _, b := range w.providers {
 		s := b.source(w)
 		s.Reading, s.WrongSince, s.AwayAt, s.Neighbours = b.reading, b.record.WrongSince(w.node, w.seenLease()), b.record.AwayAt, w.neighbourhood()
 		if w.policy.WatchEvery > 0 {
@@ -115,15 +115,15 @@ func (w *World) seenLease() fencing.LeaseFacts {
 }
 
 // turn is one turn of the loop: observe, decide, store, act.
-func (w *World) turn() {
+func (w *World) reconcile() {
 	if w.ctl.down {
 		return
 	}
-	w.lookUp()
+	w.checkStorm()
 	old := w.ctl.stored
 	o := w.observe()
 	d := fencing.Decide(w.policy, old, o)
-	w.tell(o, old, d)
+	w.notifyObserver(o, old, d)
 	if w.crashes(beforeStore, d) || w.pauses(beforeStore, d.Actions, (*World).caseVersion, func(w *World) { w.storeLate(d.Case) }) {
 		return
 	}
@@ -134,14 +134,14 @@ func (w *World) turn() {
 	w.checkDistrust(old, d.Case)
 	w.ctl.stored = d.Case
 	w.report(old, d)
-	w.waitInLine(old, d)
+	w.updateWaitList(old, d)
 	if d.Case.State == fencing.Closed {
 		w.ctl.stored = fencing.Case{}
 		w.ctl.written = false
 	}
 	w.ctl.powerOff = nil
 	w.ctl.powerOn = nil
-	for _, b := range w.ways {
+	for _, b := range w.providers {
 		b.chassisOn = b.chassisOn || slices.Contains(d.ChassisOn, b.provider)
 		b.reading = nil
 	}
@@ -152,11 +152,11 @@ func (w *World) turn() {
 		return
 	}
 	w.answer(d.Answers)
-	life := w.ctl.life
+	generation := w.ctl.generation
 	for _, a := range d.Actions {
 		w.act(d.Case, a)
 	}
-	if w.ctl.life == life {
+	if w.ctl.generation == generation {
 		w.crashes("after-action", d)
 	}
 }
@@ -169,7 +169,7 @@ func (w *World) storeLate(c fencing.Case) {
 
 // trustAgain forgets that the node's paths were contradicted.
 func (w *World) trustAgain() {
-	for _, b := range w.ways {
+	for _, b := range w.providers {
 		b.record.OffSince, b.record.Wrong = time.Time{}, false
 	}
 }
@@ -188,34 +188,34 @@ func (w *World) crashes(point string, d fencing.Decision) bool {
 func (w *World) act(c fencing.Case, a fencing.Action) {
 	switch a.Kind {
 	case fencing.ActionRead:
-		w.read(w.way(a.Provider))
+		w.read(w.providerNamed(a.Provider))
 	case fencing.ActionAlert:
 		w.alert(a.Alert)
 	case fencing.ActionAskNeighbours:
-		w.askNeighbours()
+		w.queryNeighbours()
 	case fencing.ActionPowerOff:
-		w.sendPowerOff(c, w.way(a.Provider))
+		w.sendPowerOff(c, w.providerNamed(a.Provider))
 	case fencing.ActionPowerOn:
-		w.sendPowerOn(c, w.way(a.Provider))
+		w.sendPowerOn(c, w.providerNamed(a.Provider))
 	case fencing.ActionTaint:
 		w.patch(c, a, func(w *World) { w.taint(c) })
 	case fencing.ActionNotReady:
-		if w.allowed(c, a.Kind) && !w.refuses {
+		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
 			w.setReady(fencing.ReadyUnknown)
 			w.watchTolerations()
-			w.soon()
+			w.reconcileSoon()
 		}
 	case fencing.ActionForceDelete:
-		if w.allowed(c, a.Kind) && !w.refuses {
+		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
 			w.work.Lingering = 0
 			if !w.stuck { // by finalizers
 				w.work.Leaving = nil
 				w.printf("pods    are gone")
 			}
-			w.soon()
+			w.reconcileSoon()
 		}
 	case fencing.ActionDeleteNode:
-		if w.allowed(c, a.Kind) && !w.refuses {
+		if w.passesFinalCheck(c, a.Kind) && !w.refuses {
 			w.checkDeletion(c)
 			w.deleteNode()
 		}
@@ -224,14 +224,14 @@ func (w *World) act(c fencing.Case, a fencing.Action) {
 			w.checkUntaint(c)
 			w.node.Taint = fencing.TaintFacts{}
 			w.printf("node    untainted")
-			w.soon()
+			w.reconcileSoon()
 		})
 	}
 }
 
 // patch changes the Node if the final safety check allows it.
 func (w *World) patch(c fencing.Case, a fencing.Action, apply func(*World)) {
-	if w.allowed(c, a.Kind) && !w.refuses && !w.pauses(beforePatch, []fencing.Action{a}, (*World).nodeVersion, apply) {
+	if w.passesFinalCheck(c, a.Kind) && !w.refuses && !w.pauses(beforePatch, []fencing.Action{a}, (*World).nodeVersion, apply) {
 		apply(w)
 	}
 }
@@ -239,20 +239,22 @@ func (w *World) patch(c fencing.Case, a fencing.Action, apply func(*World)) {
 func (w *World) taint(c fencing.Case) {
 	w.node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: c.BootID, Since: c.Taint.IntendedAt.Truncate(time.Second), Effect: c.Taint.Effect}
 	w.printf("node    tainted")
-	w.holdAgainstTruth(c)
-	if w.fought {
+	w.checkTaint(c)
+	if w.taintContested {
 		w.node.Taint = fencing.TaintFacts{Removed: c.Name, RemovedSince: c.Taint.IntendedAt.Truncate(time.Second)}
 		w.printf("node    someone else removes the taint")
 	}
 	w.evacuate()
-	w.soon()
+	w.reconcileSoon()
 }
 
 // soon is the watch that tells the controller of a change.
-func (w *World) soon() { w.at(w.now.Add(100*time.Millisecond), "watch", nil, (*World).turn) }
+func (w *World) reconcileSoon() {
+	w.at(w.now.Add(100*time.Millisecond), "watch", nil, (*World).reconcile)
+}
 
 // allowed is the last look.
-func (w *World) allowed(c fencing.Case, a fencing.ActionKind) bool {
+func (w *World) passesFinalCheck(c fencing.Case, a fencing.ActionKind) bool {
 	o := w.observe()
 	o.Asked = c.Words() // nobody deletes or forges any here
 	violations := fencing.Check(w.policy, c, o, a)
@@ -269,46 +271,46 @@ func (w *World) allowed(c fencing.Case, a fencing.ActionKind) bool {
 }
 
 // way gives the provider of a name.
-func (w *World) way(provider string) *bmc {
-	for _, b := range w.ways {
+func (w *World) providerNamed(provider string) *bmc {
+	for _, b := range w.providers {
 		if b.provider == provider {
 			return b
 		}
 	}
-	return w.ways[0]
+	return w.providers[0]
 }
 
 // forgetAnswers is the end of a controller, as far as answers under way go.
-func (w *World) forgetAnswers() {
-	for _, b := range w.ways {
+func (w *World) dropPendingReadings() {
+	for _, b := range w.providers {
 		b.reading = nil
 		b.record.AskedAt, b.record.Refusals, b.record.RetryAfter = time.Time{}, 0, 0
 		if !b.record.Wrong { // Only a contradiction is stored for the next leader.
 			b.record.OffSince = time.Time{}
 		}
-		b.asking = false
+		b.readInFlight = false
 	}
 }
 
 func (w *World) read(b *bmc) {
-	if b.asking || w.ctl.fencing {
+	if b.readInFlight || w.ctl.fencing {
 		return
 	}
-	b.asking = true
+	b.readInFlight = true
 	r := w.reply(b)
 	takes := min(b.latency, w.policy.ReadTimeout)
 	if b.latency > w.policy.ReadTimeout {
 		r = fencing.Reading{Provider: r.Provider, Driver: r.Driver, Address: r.Address, AskedAt: r.AskedAt,
 			Failure: fencing.Failure{Kind: fencing.TimedOut, Message: "no response within " + takes.String()}}
 	}
-	w.at(w.now.Add(takes), "answer", ledBy(w.ctl.life), func(w *World) {
-		b := w.way(r.Provider)
+	w.at(w.now.Add(takes), "answer", whileLeader(w.ctl.generation), func(w *World) {
+		b := w.providerNamed(r.Provider)
 		answer := r
 		answer.AnsweredAt = w.now
-		b.asking = false
+		b.readInFlight = false
 		b.reading = &answer
-		w.hear(b, answer)
-		w.turn()
+		w.recordReading(b, answer)
+		w.reconcile()
 	})
 }
 
@@ -320,7 +322,7 @@ func (w *World) sendPowerOff(c fencing.Case, b *bmc) {
 	w.ctl.fencing = true
 	result := fencing.PowerOffResult{Provider: b.provider, Attempt: c.PowerOff.Attempts, StartedAt: w.now, Failure: b.powerOff}
 	switch {
-	case !w.allowed(c, fencing.ActionPowerOff):
+	case !w.passesFinalCheck(c, fencing.ActionPowerOff):
 		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "blocked by the final safety check"}
 	case b.failure.Kind != fencing.NoFailure:
 		result.Failure = b.failure
@@ -333,20 +335,20 @@ func (w *World) sendPowerOff(c fencing.Case, b *bmc) {
 		w.at(w.now.Add(b.powerOffTakes), "power-off", nil, func(w *World) {
 			if w.machine.boots == boots && w.machine.power != fencing.Off {
 				w.printf("machine is off")
-				w.lose()
-				w.cut = w.machine.life
+				w.losePower()
+				w.poweredOffIn = w.machine.generation
 			}
-			if b := w.way(result.Provider); b.supply {
+			if b := w.providerNamed(result.Provider); b.supply {
 				w.loseSupply(b)
 			}
 		})
 	}
-	w.at(w.now.Add(time.Second), "answer to the power-off", ledBy(w.ctl.life), func(w *World) {
+	w.at(w.now.Add(time.Second), "answer to the power-off", whileLeader(w.ctl.generation), func(w *World) {
 		ended := result
 		ended.EndedAt = w.now
 		w.ctl.fencing = false
 		w.ctl.powerOff = &ended
-		w.turn()
+		w.reconcile()
 	})
 }
 
@@ -358,7 +360,7 @@ func (w *World) sendPowerOn(c fencing.Case, b *bmc) {
 	w.ctl.fencing = true
 	result := fencing.PowerOnResult{Provider: b.provider, Attempt: c.PowerOn.Attempts, StartedAt: w.now, Failure: b.powerOn}
 	switch {
-	case !w.allowed(c, fencing.ActionPowerOn):
+	case !w.passesFinalCheck(c, fencing.ActionPowerOn):
 		result.Failure = fencing.Failure{Kind: fencing.Failed, Message: "blocked by the final safety check"}
 	case b.failure.Kind != fencing.NoFailure:
 		result.Failure = b.failure
@@ -367,19 +369,19 @@ func (w *World) sendPowerOn(c fencing.Case, b *bmc) {
 		w.printf("machine is on")
 		w.boot(time.Minute, fencing.ReadyTrue)
 	}
-	w.at(w.now.Add(time.Second), "answer to the power-on", ledBy(w.ctl.life), func(w *World) {
+	w.at(w.now.Add(time.Second), "answer to the power-on", whileLeader(w.ctl.generation), func(w *World) {
 		ended := result
 		ended.EndedAt = w.now
 		w.ctl.fencing = false
 		w.ctl.powerOn = &ended
-		w.turn()
+		w.reconcile()
 	})
 }
 
 // loseSupply is an outlet that goes off: a BMC behind it is dead, too.
 func (w *World) loseSupply(outlet *bmc) {
 	outlet.off = true
-	for _, b := range w.ways {
+	for _, b := range w.providers {
 		if !b.supply {
 			b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no power"}
 		}

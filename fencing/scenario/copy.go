@@ -21,11 +21,11 @@ func (w *World) Copy() *World {
 func (w *World) copyAlone() *World {
 	c := *w
 	c.out = strings.Builder{}
-	c.events, c.requests, c.wrong = slices.Clone(w.events), slices.Clone(w.requests), slices.Clone(w.wrong)
-	c.ways = make([]*bmc, len(w.ways))
-	for i, b := range w.ways {
+	c.events, c.requests, c.violations = slices.Clone(w.events), slices.Clone(w.requests), slices.Clone(w.violations)
+	c.providers = make([]*bmc, len(w.providers))
+	for i, b := range w.providers {
 		own := *b
-		c.ways[i] = &own
+		c.providers[i] = &own
 	}
 	return &c
 }
@@ -53,12 +53,12 @@ type Facts struct {
 func (w *World) Nodes() []*World { return w.all }
 
 // Pass lets time pass until the node is as wanted, at most for so long.
-func (w *World) Pass(most time.Duration, wanted func(Facts) bool) {
-	w.run(w.now.Add(most), func() bool { return wanted(w.Facts()) })
+func (w *World) Pass(limit time.Duration, wanted func(Facts) bool) {
+	w.run(w.now.Add(limit), func() bool { return wanted(w.Facts()) })
 }
 
 // Facts gives how the node is now.
 func (w *World) Facts() Facts {
 	return Facts{Now: w.now, Power: w.machine.power, Speaks: w.machine.alive, Node: w.node, Case: w.ctl.stored, Down: w.ctl.down,
-		TellsRestarts: slices.ContainsFunc(w.ways, func(b *bmc) bool { return b.lastReset }), Wrong: w.wrong}
+		TellsRestarts: slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.lastReset }), Wrong: w.violations}
 }

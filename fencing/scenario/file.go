@@ -23,7 +23,7 @@ type Step struct {
 
 // longestLine bounds a line of a scenario, in bytes. The longest ones are saved decisions: each case that
 // waits beside them takes some 200.
-const longestLine = 8 << 20
+const maxLine = 8 << 20
 
 // blanks do not count at the end of a line, where editors and mail programs leave them.
 const blanks = " \t"
@@ -45,7 +45,7 @@ func Parse(r io.Reader) ([]Step, error) {
 	}
 	lines := bufio.NewScanner(r)
 	at := 0
-	lines.Buffer(nil, longestLine)
+	lines.Buffer(nil, maxLine)
 	for ; lines.Scan(); at++ {
 		line := strings.TrimRight(lines.Text(), blanks)
 		into := &commands
@@ -69,7 +69,7 @@ func Parse(r io.Reader) ([]Step, error) {
 		into.WriteByte('\n')
 	}
 	if err := lines.Err(); errors.Is(err, bufio.ErrTooLong) {
-		return nil, fmt.Errorf("line %d is longer than %d bytes", at+1, longestLine)
+		return nil, fmt.Errorf("line %d is longer than %d bytes", at+1, maxLine)
 	} else if err != nil {
 		return nil, fmt.Errorf("after line %d: %w", at, err)
 	}

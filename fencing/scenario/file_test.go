@@ -12,7 +12,7 @@ func TestParseRefusesWithPlace(t *testing.T) {
 		"# why\n----\n":        "line 2: the transcript has no commands before it",
 		"run 1m\n\nrun 2m\n":   "line 3: the last commands are not followed by ----",
 		"run 1m\n----\n\nrun ": "line 4: the last commands are not followed by ----",
-		"run 1m\n----\n\n# " + strings.Repeat("x", longestLine): "line 4 is longer than 8388608 bytes",
+		"run 1m\n----\n\n# " + strings.Repeat("x", maxLine): "line 4 is longer than 8388608 bytes",
 	} {
 		if _, err := Parse(strings.NewReader(file)); err == nil || err.Error() != want {
 			t.Errorf("%.40q: %v, want %s", file, err, want)
@@ -40,7 +40,7 @@ func TestParseGrowsWithSize(t *testing.T) {
 // TestStoriesEnd: a few words can ask for a story that takes years to play, and are refused.
 func TestStoriesEnd(t *testing.T) {
 	crowd := ""
-	for i := range mostNodes {
+	for i := range maxNodes {
 		crowd += fmt.Sprintf("another m%d\n", i)
 	}
 	for commands, want := range map[string]string{

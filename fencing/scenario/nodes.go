@@ -11,7 +11,7 @@ import (
 )
 
 // mostNodes bounds a story: each node is held against all others.
-const mostNodes = 20
+const maxNodes = 20
 
 // cmdAnother adds a node to the story. It is well, and has the same policy and failure domain.
 func (w *World) cmdAnother(a *args) {
@@ -20,8 +20,8 @@ func (w *World) cmdAnother(a *args) {
 		a.fail(fmt.Errorf("another needs a unique node name"))
 		return
 	}
-	if len(w.all) == mostNodes {
-		a.fail(fmt.Errorf("a scenario can have at most %d nodes", mostNodes))
+	if len(w.all) == maxNodes {
+		a.fail(fmt.Errorf("a scenario can have at most %d nodes", maxNodes))
 		return
 	}
 	n := &World{}
@@ -32,7 +32,7 @@ func (w *World) cmdAnother(a *args) {
 	n.node.SystemUUID = defaultUUID[:len(defaultUUID)-1] + nth
 	n.expect.UUID = n.node.SystemUUID
 	n.machine.identity.UUID = n.node.SystemUUID
-	n.ways[0].address = "https://bmc-" + nth
+	n.providers[0].address = "https://bmc-" + nth
 	n.policy = w.policy
 	n.grace = w.grace
 	n.quiet = w.quiet
@@ -43,7 +43,7 @@ func (w *World) cmdAnother(a *args) {
 	for _, n := range all {
 		n.all = all
 	}
-	w.turn()
+	w.reconcile()
 }
 
 // cmdOn carries out a command for the node of that name.
@@ -108,7 +108,7 @@ func (w *World) countInto(c *fencing.Counts) {
 
 // counted gives the cluster as it is for a decision about this node: those that are only counted, and
 // those of the story.
-func (w *World) counted() fencing.ClusterFacts {
+func (w *World) clusterFacts() fencing.ClusterFacts {
 	cl := w.cluster
 	cl.Counts = w.all[0].cluster.Counts
 	for _, n := range w.all {
@@ -138,20 +138,20 @@ func (w *World) counted() fencing.ClusterFacts {
 
 // waitInLine keeps whether the case waits for a place in the budget, and has those that wait look again
 // when it has left one.
-func (w *World) waitInLine(old fencing.Case, d fencing.Decision) {
+func (w *World) updateWaitList(old fencing.Case, d fencing.Decision) {
 	w.ctl.waits, w.ctl.waitsUntil = d.Waiting, d.NextAt.Add(5*time.Second)
 	if !old.InAction() || d.Case.InAction() {
 		return
 	}
 	for _, n := range w.all {
 		if n != w && n.ctl.waits != (fencing.Waiting{}) {
-			n.soon()
+			n.reconcileSoon()
 		}
 	}
 }
 
 // others gives the rest of the control plane: those that are only counted are as they are said to be.
-func (w *World) others() fencing.QuorumFacts {
+func (w *World) quorumFacts() fencing.QuorumFacts {
 	q := w.quorum
 	for _, n := range w.all {
 		if n != w && n.node.ControlPlane && n.down() {

@@ -71,7 +71,7 @@ func (w *World) pauses(point string, actions []fencing.Action, version func(*Wor
 		}
 		w.printf("resume  the deposed leader's write is accepted")
 		finish(w)
-		w.soon()
+		w.reconcileSoon()
 	})
 	return true
 }

@@ -24,10 +24,10 @@ func Play(seed uint64) (file string, wrong []string, err error) {
 	}
 	c := w.ctl.stored
 	if w.node.Taint.Present {
-		w.wrong = append(w.wrong, "S10: the node recovered long ago, but is still tainted")
+		w.violations = append(w.violations, "S10: the node recovered long ago, but is still tainted")
 	}
 	if c.Open() {
-		w.wrong = append(w.wrong, fmt.Sprintf("S9: the node recovered long ago, but the case is still %s", c.State))
+		w.violations = append(w.violations, fmt.Sprintf("S9: the node recovered long ago, but the case is still %s", c.State))
 	}
-	return out.String(), w.wrong, nil
+	return out.String(), w.violations, nil
 }

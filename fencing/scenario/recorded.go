@@ -13,7 +13,7 @@ import (
 const lineLength = 150
 
 // Watch has each decision told to see, with what it was made from.
-func (w *World) Watch(see func(journal.Input, fencing.Decision)) { w.see = see }
+func (w *World) Watch(observer func(journal.Input, fencing.Decision)) { w.observer = observer }
 
 // cmdRecorded begins a decision that was recorded elsewhere; its words are for people.
 func (w *World) cmdRecorded(a *args) {

@@ -16,12 +16,12 @@ type stormWatch struct {
 
 // lookUp is the controller's look at the whole cluster: at each turn, and every
 // second while a storm lasts. The first node of the story keeps what is seen.
-func (w *World) lookUp() {
+func (w *World) checkStorm() {
 	w = w.all[0]
-	seen := fencing.ClusterView{Now: w.now, Nodes: w.counted().Counts, Domains: map[string]fencing.Counts{}, RegainedAt: w.storms.regained}
+	seen := fencing.ClusterView{Now: w.now, Nodes: w.clusterFacts().Counts, Domains: map[string]fencing.Counts{}, RegainedAt: w.storms.regained}
 	held := false
 	for _, n := range w.all {
-		if d := n.counted().Domain; d.Name != "" {
+		if d := n.clusterFacts().Domain; d.Name != "" {
 			seen.Domains[d.Name] = d.Counts
 		}
 		switch h := n.ctl.stored.Hold; {
@@ -36,23 +36,23 @@ func (w *World) lookUp() {
 		}
 		held = true
 	}
-	storm, told := w.storms.storm.Next(w.policy.Budget, seen)
+	storm, alerts := w.storms.storm.Next(w.policy.Budget, seen)
 	w.storms.storm = storm
-	for _, e := range told {
+	for _, e := range alerts {
 		w.alert(e)
 	}
 	if !storm.On() && !held || w.storms.watching {
 		return
 	}
 	w.storms.watching = true
-	w.at(w.now.Add(time.Second), "look up", ledBy(w.ctl.life), func(w *World) {
+	w.at(w.now.Add(time.Second), "look up", whileLeader(w.ctl.generation), func(w *World) {
 		w.storms.watching = false
-		w.lookUp()
+		w.checkStorm()
 	})
 }
 
 // endWatch is the end of the controller that watched; the next one resumes.
-func (w *World) endWatch() {
+func (w *World) resumeStormWatch() {
 	w.storms.watching = false
 	if w.storms.storm.On() {
 		w.storms.storm = fencing.ResumeStorm(w.storms.storm.Since, w.now)

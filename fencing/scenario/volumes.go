@@ -14,7 +14,7 @@ const (
 )
 
 // keeper is the pod that uses the node's volume.
-type keeper struct {
+type volumePod struct {
 	gone     bool // its Pod object is
 	crashing bool // none of its containers was running when the node fell silent
 	deleted  time.Time
@@ -23,13 +23,13 @@ type keeper struct {
 // volumes are what is attached, and who needs it.
 func (w *World) volumes() []fencing.Volume {
 	if w.attached != nil {
-		return w.reallyAttached()
+		return w.observedVolumes()
 	}
 	var all []fencing.Volume
 	for _, name := range w.work.Attachments {
 		v := fencing.Volume{Name: name}
-		if !w.keeper.gone {
-			v.Users = []fencing.VolumeUser{{Pod: "db-0", Running: !w.keeper.crashing, DeletedAt: w.keeper.deleted, Tolerates: toleration}}
+		if !w.volumePod.gone {
+			v.Users = []fencing.VolumeUser{{Pod: "db-0", Running: !w.volumePod.crashing, DeletedAt: w.volumePod.deleted, Tolerates: toleration}}
 		}
 		all = append(all, v)
 	}
@@ -39,21 +39,21 @@ func (w *World) volumes() []fencing.Volume {
 // watchTolerations is the taint eviction controller: it deletes the pods of a node
 // that has not been Ready for as long as they tolerate.
 func (w *World) watchTolerations() {
-	life := w.machine.kubelet
-	w.at(w.now.Add(toleration), "toleration", func(w *World) bool { return w.machine.kubelet == life }, func(w *World) {
-		if w.node.NotReady() && w.keeper.deleted.IsZero() && !w.keeper.gone {
-			w.keeper.deleted = w.now
+	generation := w.machine.kubelet
+	w.at(w.now.Add(toleration), "toleration", func(w *World) bool { return w.machine.kubelet == generation }, func(w *World) {
+		if w.node.NotReady() && w.volumePod.deleted.IsZero() && !w.volumePod.gone {
+			w.volumePod.deleted = w.now
 			w.evict()
-			w.letGo()
-			w.turn()
+			w.scheduleForceDetach()
+			w.reconcile()
 		}
 	})
 }
 
 // letGo is the attach-detach controller: it detaches what no pod has needed for its
 // time, whatever the machine does.
-func (w *World) letGo() {
-	if !w.keeper.gone && !w.keeper.crashing || len(w.work.Attachments) == 0 {
+func (w *World) scheduleForceDetach() {
+	if !w.volumePod.gone && !w.volumePod.crashing || len(w.work.Attachments) == 0 {
 		return
 	}
 	names := slices.Clone(w.work.Attachments)
@@ -62,7 +62,7 @@ func (w *World) letGo() {
 			w.printf("node    Kubernetes detaches %s without proof", names[0])
 			w.checkDetach()
 			w.work.Attachments = nil
-			w.turn()
+			w.reconcile()
 		}
 	})
 }

@@ -29,51 +29,51 @@ type World struct {
 	events []event
 	out    strings.Builder
 
-	policy  fencing.Policy
-	node    fencing.NodeFacts
-	lease   fencing.LeaseFacts
-	work    fencing.Workloads
-	keeper  keeper
-	cluster fencing.ClusterFacts
-	grace   time.Duration // of the node lifecycle controller
-	pace    pace
-	storms  stormWatch
-	quorum  fencing.QuorumFacts
-	expect  fencing.Expectation
+	policy    fencing.Policy
+	node      fencing.NodeFacts
+	lease     fencing.LeaseFacts
+	work      fencing.Workloads
+	volumePod volumePod
+	cluster   fencing.ClusterFacts
+	grace     time.Duration // of the node lifecycle controller
+	pace      pace
+	storms    stormWatch
+	quorum    fencing.QuorumFacts
+	expect    fencing.Expectation
 	// neighbours is how the machines of other nodes are said to be that are reached the same way.
 	neighbours neighbours
 
-	stuck   bool
-	fought  bool // somebody else removes our taint at once
-	refuses bool // the API server refuses to patch the Node
-	quiet   bool // changes of the verdict are not shown
+	stuck          bool
+	taintContested bool // somebody else removes our taint at once
+	refuses        bool // the API server refuses to patch the Node
+	quiet          bool // changes of the verdict are not shown
 
 	// requests are what persons have asked and have no answer to; asked counts all.
-	requests []fencing.Request
-	asked    int
+	requests     []fencing.Request
+	requestCount int
 	// orders are what detectors ask.
 	orders []fencing.Order
 
 	// cut is the machine's life after nodefence has powered it off; -1 before that.
-	cut int
+	poweredOffIn int
 	// wrong is what nodefence did against the truth; lied is set once a provider has called the machine
 	// what it was not.
-	wrong []string
-	lied  bool
+	violations   []string
+	falseReading bool
 
 	machine  machine
 	watchdog watchdog
 	// ways are the providers, in the order of the configuration; the first one is
 	// the machine's BMC.
-	ways []*bmc
-	ctl  controller
+	providers []*bmc
+	ctl       controller
 
 	versions versions
 
 	// see, when set, is told of each decision that says something.
-	see func(journal.Input, fencing.Decision)
+	observer func(journal.Input, fencing.Decision)
 	// given is a recorded decision in the making, and lived what the story has begun with, if that was given.
-	given, lived *journal.Input
+	given, observed *journal.Input
 	// attached are the real volumes and who uses them, and evicted what there is to leave once Kubernetes has deleted the
 	// pods; nil where a story has made them up.
 	attached []fencing.Volume
@@ -89,9 +89,9 @@ type machine struct {
 	boots              int
 	// life ends with each loss of power or reset; what was started in an earlier
 	// life does not happen any more.
-	life int
+	generation int
 	// spoke is the life in which the kubelet was last heard of.
-	spoke int
+	heartbeatGeneration int
 	// kubelet ends with each stop of the kubelet.
 	kubelet int
 	alive   bool
@@ -102,12 +102,12 @@ type machine struct {
 
 // bmc is how the machine's provider behaves.
 type bmc struct {
-	latency  time.Duration
-	failure  fencing.Failure
-	says     []fencing.PowerState
-	turn     int
-	identity *fencing.Identity
-	conflict string
+	latency      time.Duration
+	failure      fencing.Failure
+	forcedStates []fencing.PowerState
+	readCount    int
+	identity     *fencing.Identity
+	conflict     string
 	// chassis is what the machine's chassis says: nothing, the truth, or On for ever, which is known once chassisOn
 	// is set.
 	chassis   chassis
@@ -121,10 +121,10 @@ type bmc struct {
 	provider   string
 	// wakesUntil is until when it says Off because it has just restarted; saysSince and saidUntil since and
 	// until when it said what it was told to.
-	wakesUntil, saysSince, saidUntil time.Time
+	wakesUntil, forcedSince, forcedUntil time.Time
 	// awakeSince is when it last started, and tellsAwake is set where it says so.
-	awakeSince time.Time
-	tellsAwake bool
+	awakeSince    time.Time
+	reportsUptime bool
 	// flap makes every second reading fail.
 	flap bool
 	// supply is a provider that switches the machine's outlet; off once it has.
@@ -141,8 +141,8 @@ type bmc struct {
 	expected *fencing.Expectation
 	shared   bool
 	// asking is a question under way, reading its answer until it is taken in.
-	asking  bool
-	reading *fencing.Reading
+	readInFlight bool
+	reading      *fencing.Reading
 
 	powerOff      fencing.Failure
 	powerOffTakes time.Duration
@@ -172,29 +172,29 @@ func New() *World {
 }
 
 func (w *World) begin(now time.Time) {
-	w.found(now)
+	w.initialize(now)
 	w.start()
 }
 
 // found makes the world, in which nothing has happened yet.
-func (w *World) found(now time.Time) {
+func (w *World) initialize(now time.Time) {
 	*w = World{
-		began:   now,
-		now:     now,
-		policy:  fencing.DefaultPolicy(),
-		node:    fencing.NodeFacts{Name: "n1", Exists: true, UID: "uid-1", Ready: fencing.ReadyTrue, BootID: "boot-1", SystemUUID: defaultUUID},
-		work:    fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Staying: []string{"logger"}, Attachments: []string{"vol-1"}},
-		expect:  fencing.Expectation{Identity: fencing.Identity{UUID: defaultUUID}},
-		cluster: fencing.ClusterFacts{Counts: fencing.Counts{Nodes: 5}},
-		grace:   gracePeriod,
-		pace:    usualPace,
-		machine: machine{power: fencing.On, identity: fencing.Identity{UUID: defaultUUID}, boots: 1, reset: now.Add(-24 * time.Hour)},
-		ways:    []*bmc{{latency: 100 * time.Millisecond, address: "https://bmc-1", provider: "bmc", powerOffTakes: 3 * time.Second}},
+		began:     now,
+		now:       now,
+		policy:    fencing.DefaultPolicy(),
+		node:      fencing.NodeFacts{Name: "n1", Exists: true, UID: "uid-1", Ready: fencing.ReadyTrue, BootID: "boot-1", SystemUUID: defaultUUID},
+		work:      fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Staying: []string{"logger"}, Attachments: []string{"vol-1"}},
+		expect:    fencing.Expectation{Identity: fencing.Identity{UUID: defaultUUID}},
+		cluster:   fencing.ClusterFacts{Counts: fencing.Counts{Nodes: 5}},
+		grace:     gracePeriod,
+		pace:      defaultPace,
+		machine:   machine{power: fencing.On, identity: fencing.Identity{UUID: defaultUUID}, boots: 1, reset: now.Add(-24 * time.Hour)},
+		providers: []*bmc{{latency: 100 * time.Millisecond, address: "https://bmc-1", provider: "bmc", powerOffTakes: 3 * time.Second}},
 	}
 	w.all = []*World{w}
 	w.policy.Group = "workers"
 	w.neighbours.on = -1
-	w.cut = -1
+	w.poweredOffIn = -1
 	w.ctl.reset()
 }
 
@@ -218,7 +218,7 @@ func (w *World) renewAt(t time.Time) {
 	w.at(t, "renewal", func(w *World) bool { return w.machine.kubelet == k }, func(w *World) {
 		w.heartbeat()
 		w.renewAt(w.now.Add(w.pace.renewEvery))
-		w.turn()
+		w.reconcile()
 	})
 }
 
@@ -231,27 +231,27 @@ func (w *World) heartbeat() {
 		w.lease.Exists = true
 		w.lease.RenewedAt = w.now
 	}
-	w.machine.spoke = w.machine.life
+	w.machine.heartbeatGeneration = w.machine.generation
 	w.feed()
 	boot := bootOf(w.machine.boots)
 	if (w.node.Ready != w.machine.ready || w.node.BootID != boot) && !w.now.Before(w.machine.postsFrom) {
 		w.node.BootID = boot
 		w.setReady(w.machine.ready)
 	}
-	w.watchSilence()
+	w.scheduleNotReady()
 }
 
 func bootOf(boots int) string { return fmt.Sprintf("boot-%d", boots) }
 
 // watchSilence is the node lifecycle controller: a node whose Lease is not renewed
 // for the grace period is Unknown.
-func (w *World) watchSilence() {
+func (w *World) scheduleNotReady() {
 	renewed := w.now
 	w.at(w.now.Add(w.grace), "grace", func(w *World) bool { return !w.lease.RenewedAt.After(renewed) }, func(w *World) {
 		if w.node.Exists && w.node.Ready != fencing.ReadyUnknown {
 			w.setReady(fencing.ReadyUnknown)
 			w.watchTolerations()
-			w.turn()
+			w.reconcile()
 		}
 	})
 }
@@ -280,16 +280,16 @@ func (w *World) setPower(p fencing.PowerState) {
 // boot starts the machine anew; its kubelet reports after the given time.
 func (w *World) boot(takes time.Duration, ready fencing.ReadyStatus) {
 	w.stopKubelet()
-	w.machine.life++
+	w.machine.generation++
 	w.machine.boots++
 	w.machine.resetBefore = w.machine.reset
 	w.machine.reset = w.now
 	w.setPower(fencing.On)
-	life := w.machine.life
+	generation := w.machine.generation
 	if takes <= 0 {
 		return
 	}
-	w.at(w.now.Add(takes), "boot", inLife(life), func(w *World) {
+	w.at(w.now.Add(takes), "boot", whileGeneration(generation), func(w *World) {
 		if w.machine.power == fencing.On {
 			w.startKubelet(ready)
 		}
@@ -297,13 +297,13 @@ func (w *World) boot(takes time.Duration, ready fencing.ReadyStatus) {
 }
 
 // inLife is for what ends with the machine's present life.
-func inLife(life int) func(*World) bool {
-	return func(w *World) bool { return w.machine.life == life }
+func whileGeneration(generation int) func(*World) bool {
+	return func(w *World) bool { return w.machine.generation == generation }
 }
 
 // lose takes the machine's power away.
-func (w *World) lose() {
-	w.machine.life++
+func (w *World) losePower() {
+	w.machine.generation++
 	w.setPower(fencing.Off)
 }
 
@@ -313,8 +313,8 @@ func (w *World) renewLate(late time.Duration) {
 	w.at(w.now.Add(late), "late renewal", nil, func(w *World) {
 		if w.lease.Exists && sent.After(w.lease.RenewedAt) {
 			w.lease.RenewedAt = sent
-			w.watchSilence()
-			w.turn()
+			w.scheduleNotReady()
+			w.reconcile()
 		}
 	})
 }
@@ -329,13 +329,13 @@ func (w *World) evacuate() {
 		if w.node.Taint.Present && !w.stuck {
 			w.work.Leaving = nil
 			w.work.Lingering = 0
-			w.turn()
+			w.reconcile()
 		}
 	})
 	w.at(w.now.Add(w.pace.volumesLeave), "volumes leave", nil, func(w *World) {
 		if w.node.Taint.Present && !w.stuck {
 			w.work.Attachments = nil
-			w.turn()
+			w.reconcile()
 		}
 	})
 }
@@ -348,7 +348,7 @@ func (w *World) reply(b *bmc) fencing.Reading {
 		Power: w.machine.power, Identity: w.machine.identity, Failure: b.failure,
 		Hints: fencing.Hints{Conflict: b.conflict, RestorePolicy: b.restore},
 	}
-	b.repeat(&r, w.now)
+	b.replayReading(&r, w.now)
 	if b.supply {
 		// An outlet knows nothing of the machine behind it.
 		r.Identity = fencing.Identity{}
@@ -360,15 +360,15 @@ func (w *World) reply(b *bmc) fencing.Reading {
 	if w.now.Before(b.wakesUntil) {
 		r.Power = fencing.Off
 	}
-	b.turn++
-	if n := len(b.says); n > 0 {
-		r.Power = b.says[(b.turn-1)%n]
+	b.readCount++
+	if n := len(b.forcedStates); n > 0 {
+		r.Power = b.forcedStates[(b.readCount-1)%n]
 	}
 	if r.Power == fencing.Off && (b.chassis == alwaysOn || b.chassis == truthful && w.machine.power != fencing.Off) {
 		r.Hints.Conflict = "its chassis reports On"
 		r.Hints.ChassisOn = true
 	}
-	if b.flap && b.turn%2 == 0 {
+	if b.flap && b.readCount%2 == 0 {
 		r.Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "the request timed out"}
 	}
 	if b.identity != nil {
@@ -380,7 +380,7 @@ func (w *World) reply(b *bmc) fencing.Reading {
 			r.Hints.LastReset = w.machine.resetBefore
 		}
 	}
-	if b.tellsAwake {
+	if b.reportsUptime {
 		r.Hints.Awake = w.now.Sub(b.awakeSince)
 	}
 	if !b.fixed.IsZero() {
@@ -394,6 +394,6 @@ func (w *World) reply(b *bmc) fencing.Reading {
 	if b.watchdog {
 		return w.byWatchdog(r)
 	}
-	w.noteLie(b, r)
+	w.noteFalseReading(b, r)
 	return r
 }

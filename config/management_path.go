@@ -10,7 +10,7 @@ import (
 )
 
 // maxWays bounds how many ways a group may have.
-const maxWays = 8
+const maxManagementPaths = 8
 
 // Way is one way to the machines of a group: a provider, and where each machine is
 // for it.
@@ -21,7 +21,7 @@ type Way struct {
 	addressing *Addressing
 	address    *addressTemplates
 	provider   *Provider
-	doubts     []Problem
+	warnings   []Problem
 
 	allowUnproved, supply, readOnly bool
 }
@@ -45,7 +45,7 @@ func (w *Way) watchdog() bool {
 }
 
 // leastHold is the hold below which the driver's word proves nothing, or nothing.
-func (w *Way) leastHold() time.Duration {
+func (w *Way) minHold() time.Duration {
 	if w.provider == nil {
 		return 0
 	}
@@ -56,14 +56,14 @@ func (w *Way) leastHold() time.Duration {
 }
 
 // makeWays lists the group's ways, its own first.
-func makeWays(g *Group) []*Way {
-	ways := []*Way{{path: g.path, group: g.Name, name: g.ProviderName, addressing: &g.Addressing, allowUnproved: g.Identity.AllowUnproved}}
+func managementPathsOf(g *Group) []*Way {
+	managementPaths := []*Way{{path: g.path, group: g.Name, name: g.ProviderName, addressing: &g.Addressing, allowUnproved: g.Identity.AllowUnproved}}
 	for i := range g.Also {
 		a := &g.Also[i]
-		ways = append(ways, &Way{path: index(join(g.path, "also"), i), group: g.Name, name: a.ProviderName, addressing: &a.Addressing,
+		managementPaths = append(managementPaths, &Way{path: index(join(g.path, "also"), i), group: g.Name, name: a.ProviderName, addressing: &a.Addressing,
 			allowUnproved: g.Identity.AllowUnproved || a.AllowUnproved || a.Supply, supply: a.Supply, readOnly: a.ReadOnly})
 	}
-	return ways
+	return managementPaths
 }
 
 // Machine gives the machine of a node of the group: all of providers.Machine the

@@ -83,7 +83,7 @@ func (c *Configuration) Close() {
 }
 
 // Ways gives the ways to the group's machines: the group's own first.
-func (g *Group) Ways() []*Way { return g.ways }
+func (g *Group) Ways() []*Way { return g.managementPaths }
 
 // Policy gives what may be done for the group's nodes.
 func (g *Group) Policy() fencing.Policy { return g.policy }

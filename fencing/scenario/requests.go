@@ -14,16 +14,16 @@ func (w *World) cmdAsk(a *args) {
 	a.string("by", &r.By)
 	a.string("why", &r.Why)
 	a.string("provider", &r.Provider)
-	a.truth("force", &r.Force)
+	a.boolean("force", &r.Force)
 	outdated := false
-	a.truth("looked-before-renewal", &outdated)
+	a.boolean("looked-before-renewal", &outdated)
 	if outdated {
 		r.LeaseRenewedAt = r.LeaseRenewedAt.Add(-10 * time.Second) // kubelets renew every 10 s
 	}
-	w.asked++
-	r.ID = fmt.Sprintf("request-%d", w.asked)
+	w.requestCount++
+	r.ID = fmt.Sprintf("request-%d", w.requestCount)
 	w.requests = append(w.requests, r)
-	w.turn()
+	w.reconcile()
 }
 
 // answer tells the persons what became of what they asked, once it is stored.
@@ -48,5 +48,5 @@ func (w *World) deleteNode() {
 	w.node.Exists = false
 	w.node.Taint = fencing.TaintFacts{}
 	w.printf("node    deleted")
-	w.soon()
+	w.reconcileSoon()
 }

@@ -16,14 +16,14 @@ type pace struct {
 	podsLeave, volumesLeave time.Duration
 }
 
-var usualPace = pace{renewEvery: renewEvery, podsLeave: 4 * time.Second, volumesLeave: 7 * time.Second}
+var defaultPace = pace{renewEvery: renewEvery, podsLeave: 4 * time.Second, volumesLeave: 7 * time.Second}
 
 // cmdLiveOn begins a story with a node, its machine and its cluster as they were given. From then on the machine answers as
 // it did, but for what the story does to its power. Given once, they can begin several stories.
 func (w *World) cmdLiveOn(a *args) {
 	given := w.given
 	if given == nil {
-		given = w.lived
+		given = w.observed
 	}
 	if given == nil {
 		a.fail(errors.New("the commands recorded and given must come first"))
@@ -38,7 +38,7 @@ func (w *World) cmdLiveOn(a *args) {
 		return
 	}
 	grace := gracePeriod
-	at := usualPace
+	at := defaultPace
 	a.duration("grace", &grace)
 	a.duration("renewed-every", &at.renewEvery)
 	a.duration("pods-leave", &at.podsLeave)
@@ -49,18 +49,18 @@ func (w *World) cmdLiveOn(a *args) {
 	if a.err != nil {
 		return
 	}
-	so := w.out.String()
-	w.found(given.Observation.Now)
-	w.out.WriteString(so)
-	w.lived, w.grace, w.pace = given, grace, at
-	w.takeOver(given.Policy, given.Observation)
+	transcript := w.out.String()
+	w.initialize(given.Observation.Now)
+	w.out.WriteString(transcript)
+	w.observed, w.grace, w.pace = given, grace, at
+	w.loadObservation(given.Policy, given.Observation)
 	w.start()
 }
 
 // takeOver puts what was really seen in the place of what a story begins with otherwise.
 //
 //nolint:gocritic // by value, as Decide
-func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
+func (w *World) loadObservation(p fencing.Policy, o fencing.Observation) {
 	w.policy, w.node, w.work, w.cluster, w.quorum = p, o.Node, o.Workloads, o.Cluster, o.Quorum
 	w.node.BootID = bootOf(w.machine.boots)
 	w.lease.Duration = o.Lease.Duration
@@ -70,9 +70,9 @@ func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
 		w.evicted = &later
 		w.work = fencing.Workloads{Known: true, Staying: slices.Concat(later.Leaving, later.Staying)}
 	}
-	w.ways = nil
+	w.providers = nil
 	for _, s := range o.Sources {
-		w.ways = append(w.ways, newWay(s, o.Node.BootID))
+		w.providers = append(w.providers, observedProvider(s, o.Node.BootID))
 		if s.Watchdog && s.Reading != nil {
 			w.watchdog = watchdog{bound: s.Reading.Watchdog.Bound, uncovered: s.Reading.Watchdog.Uncovered}
 		}
@@ -82,7 +82,7 @@ func (w *World) takeOver(p fencing.Policy, o fencing.Observation) {
 }
 
 // newWay is a provider that answers as it really did. bootID is the boot that the node was in then.
-func newWay(s fencing.Source, bootID string) *bmc {
+func observedProvider(s fencing.Source, bootID string) *bmc {
 	b := &bmc{
 		provider: s.Provider, expected: &s.Expected, shared: s.Shared, supply: s.Supply, readOnly: s.ReadOnly, watchdog: s.Watchdog, allowUnproved: s.AllowUnproved, unaddressed: s.Unaddressed,
 		chassisOn: s.ChassisOn, host: s.Host, starts: s.Starts, powerOffTakes: 3 * time.Second,
@@ -105,20 +105,20 @@ func newWay(s fencing.Source, bootID string) *bmc {
 }
 
 // repeat has the provider say again what it has really said. Where that was On, the story's power takes its place.
-func (b *bmc) repeat(r *fencing.Reading, now time.Time) {
+func (b *bmc) replayReading(r *fencing.Reading, now time.Time) {
 	if len(b.answers) == 0 || b.failure.Kind != fencing.NoFailure {
 		return
 	}
-	said := *b.answers[b.turn%len(b.answers)]
-	if said.Power == fencing.On {
-		said.Power = r.Power
-		said.Raw = ""
+	observed := *b.answers[b.readCount%len(b.answers)]
+	if observed.Power == fencing.On {
+		observed.Power = r.Power
+		observed.Raw = ""
 	}
-	if said.Hints.Awake > 0 {
-		said.Hints.Awake += now.Sub(said.AnsweredAt)
+	if observed.Hints.Awake > 0 {
+		observed.Hints.Awake += now.Sub(observed.AnsweredAt)
 	}
-	said.AskedAt, said.AnsweredAt = r.AskedAt, r.AnsweredAt
-	*r = said
+	observed.AskedAt, observed.AnsweredAt = r.AskedAt, r.AnsweredAt
+	*r = observed
 }
 
 // expects is the identity that the machine must have by that way.
@@ -138,7 +138,7 @@ func (w *World) evict() {
 }
 
 // reallyAttached gives the volumes that were given, as far as they are attached still.
-func (w *World) reallyAttached() []fencing.Volume {
+func (w *World) observedVolumes() []fencing.Volume {
 	var all []fencing.Volume
 	for _, v := range w.attached {
 		if !slices.Contains(w.work.Attachments, v.Name) {
@@ -147,7 +147,7 @@ func (w *World) reallyAttached() []fencing.Volume {
 		v.Users = slices.Clone(v.Users)
 		for i := range v.Users {
 			if u := &v.Users[i]; u.Tolerates >= 0 && u.DeletedAt.IsZero() {
-				u.DeletedAt = w.keeper.deleted
+				u.DeletedAt = w.volumePod.deleted
 			}
 		}
 		all = append(all, v)

@@ -14,51 +14,51 @@ import (
 // earlier versions took such files, and the other machines in them are served.
 func (c *Configuration) AddressDoubts() (all []Problem) {
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].ways {
-			all = append(all, w.doubts...)
+		for _, w := range c.Groups[i].managementPaths {
+			all = append(all, w.warnings...)
 		}
 	}
 	return all
 }
 
 // doubtAddresses finds them in a configuration that is valid, while its lines are known.
-func doubtAddresses(c *Configuration, p *problems) {
+func findAddressWarnings(c *Configuration, p *problems) {
 	for i := range c.Groups {
-		for _, w := range c.Groups[i].ways {
-			w.doubtAddresses(func(path string, err error) {
+		for _, w := range c.Groups[i].managementPaths {
+			w.findAddressWarnings(func(path string, err error) {
 				if err != nil {
-					w.doubts = append(w.doubts, Problem{Path: path, Line: p.at(path), Message: err.Error()})
+					w.warnings = append(w.warnings, Problem{Path: path, Line: p.at(path), Message: err.Error()})
 				}
 			})
 		}
 	}
 }
 
-func (w *Way) doubtAddresses(doubt func(path string, err error)) {
+func (w *Way) findAddressWarnings(warn func(path string, err error)) {
 	a := w.addressing
 	fixed, _, varies := strings.Cut(a.Template, "{{")
 	scheme, _, isURL := strings.Cut(fixed, "://")
 	switch at := w.path + ".machine.template"; {
 	case varies && isURL:
-		doubt(at, mistyped(scheme+"://host"))
+		warn(at, checkAddressSyntax(scheme+"://host"))
 	case !varies && fixed != "":
-		doubt(at, w.unusable(strings.TrimSpace(fixed)))
+		warn(at, w.checkUsable(strings.TrimSpace(fixed)))
 	}
 	owners := map[[2]string]string{}
 	for _, name := range slices.Sorted(maps.Keys(a.Nodes)) {
 		m := a.Nodes[name]
 		at := key(w.path+".machine.nodes", name)
-		doubt(join(at, "address"), w.unusable(m.Address))
+		warn(join(at, "address"), w.checkUsable(m.Address))
 		machine := [2]string{SameAddress(m.Address), m.System}
 		if owners[machine] != "" && (m.System != "" || a.System == "") {
-			doubt(at, fmt.Errorf("has the same address as %s, written differently; two nodes cannot share a machine", owners[machine]))
+			warn(at, fmt.Errorf("has the same address as %s, written differently; two nodes cannot share a machine", owners[machine]))
 		}
 		owners[machine] = name
 	}
 }
 
 // unusable tells why the way's driver would not get to an address.
-func (w *Way) unusable(address string) error {
+func (w *Way) checkUsable(address string) error {
 	if err := checkAddress(address, w.address.allowed); err != nil {
 		return err
 	}

@@ -10,15 +10,15 @@ import (
 // then restarts the machine.
 func (w *World) dump(takes, boot time.Duration) {
 	w.stopKubelet()
-	w.sayDumping(w.now, w.now.Add(takes), boot)
+	w.reportDumping(w.now, w.now.Add(takes), boot)
 }
 
-func (w *World) sayDumping(next, end time.Time, boot time.Duration) {
-	w.at(next, "dump", inLife(w.machine.life), func(w *World) {
+func (w *World) reportDumping(next, end time.Time, boot time.Duration) {
+	w.at(next, "dump", whileGeneration(w.machine.generation), func(w *World) {
 		switch {
 		case w.now.Before(end):
 			w.node.DumpSeenAt = w.now
-			w.sayDumping(w.now.Add(10*time.Second), end, boot)
+			w.reportDumping(w.now.Add(10*time.Second), end, boot)
 		case boot > 0:
 			w.printf("machine restarts after its dump")
 			w.boot(boot, fencing.ReadyTrue)

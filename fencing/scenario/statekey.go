@@ -31,7 +31,7 @@ func (w *World) keyAlone() uint64 {
 	k.ofCluster(w)
 	k.ofCase(&w.ctl.stored, w)
 	for _, e := range w.events {
-		if e.may == nil || e.may(w) {
+		if e.valid == nil || e.valid(w) {
 			k.words(e.what)
 			k.times(e.at)
 		}
@@ -60,7 +60,7 @@ func (k *keyMaker) words(ws ...string) {
 	}
 }
 
-func (k *keyMaker) truths(ts ...bool) {
+func (k *keyMaker) booleans(ts ...bool) {
 	for _, t := range ts {
 		if t {
 			k.numbers(1)
@@ -97,17 +97,17 @@ func (k *keyMaker) times(ts ...time.Time) {
 
 func (k *keyMaker) ofMachine(w *World) {
 	m := &w.machine
-	k.numbers(int(m.power), int(m.ready), len(w.wrong))
-	k.truths(m.alive, m.life == m.spoke, w.node.BootID == bootOf(m.boots))
+	k.numbers(int(m.power), int(m.ready), len(w.violations))
+	k.booleans(m.alive, m.generation == m.heartbeatGeneration, w.node.BootID == bootOf(m.boots))
 	k.times(m.reset)
-	for _, b := range w.ways {
-		k.numbers(int(b.failure.Kind), len(b.says), int(b.powerOff.Kind), int(b.powerOn.Kind))
-		if len(b.says) > 0 {
-			k.numbers(int(b.says[0]))
+	for _, b := range w.providers {
+		k.numbers(int(b.failure.Kind), len(b.forcedStates), int(b.powerOff.Kind), int(b.powerOn.Kind))
+		if len(b.forcedStates) > 0 {
+			k.numbers(int(b.forcedStates[0]))
 		}
-		k.truths(b.asking, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.BootID == w.node.BootID)
+		k.booleans(b.readInFlight, b.reading != nil, b.identity != nil, b.conflict != "", b.chassis == truthful, b.chassis == alwaysOn, b.chassisOn, b.off, b.ignores, b.ignoresOn, b.starts.Tells, b.starts.Unsteady, b.starts.BootID == w.node.BootID)
 		k.numbers(int(b.record.Power))
-		k.truths(b.record.Wrong, b.record.OffSince.IsZero(), b.record.AwayAt.IsZero())
+		k.booleans(b.record.Wrong, b.record.OffSince.IsZero(), b.record.AwayAt.IsZero())
 		k.times(b.wakesUntil, b.awakeSince)
 	}
 }
@@ -115,14 +115,14 @@ func (k *keyMaker) ofMachine(w *World) {
 func (k *keyMaker) ofCluster(w *World) {
 	n := &w.node
 	c := &w.ctl
-	k.truths(n.Exists, n.UID == c.stored.NodeUID, n.BootID == c.stored.BootID, n.Paused != "", n.Cordoned, n.ShuttingDown, len(n.Claims) > 0, len(w.orders) > 0,
+	k.booleans(n.Exists, n.UID == c.stored.NodeUID, n.BootID == c.stored.BootID, n.Paused != "", n.Cordoned, n.ShuttingDown, len(n.Claims) > 0, len(w.orders) > 0,
 		n.Taint.Present, n.Taint.Case == "", n.Taint.Case == c.stored.Name, n.Taint.Removed == "", w.lease.Exists, w.lease.RenewedAt.Equal(c.stored.LeaseRenewedAt),
-		w.work.Known, w.stuck, w.refuses, w.fought, c.down, c.fencing, c.powerOff != nil, c.powerOn != nil, c.written)
+		w.work.Known, w.stuck, w.refuses, w.taintContested, c.down, c.fencing, c.powerOff != nil, c.powerOn != nil, c.written)
 	k.numbers(int(n.Ready), len(w.work.Leaving), len(w.work.Attachments), len(w.requests), int(c.crashOn), w.cluster.NotReady)
 	k.words(c.crashAt, c.pause.at, c.pause.on.String())
 	o := w.neighbourhood()
 	k.numbers(o.Off, o.Living, o.On, o.Lying, o.Pending, w.cluster.Domain.NotReady, w.cluster.Late)
-	k.times(o.AskedAt, w.neighbours.lyingSince)
+	k.times(o.AskedAt, w.neighbours.falselyOffSince)
 	k.times(n.DumpSeenAt, c.lease.SeenAt, w.all[0].storms.regained, w.all[0].storms.storm.Since)
 	for _, r := range w.requests {
 		k.numbers(int(r.Kind))
@@ -131,7 +131,7 @@ func (k *keyMaker) ofCluster(w *World) {
 
 func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	k.numbers(int(c.State), int(c.Verdict.Kind), c.PowerOff.Attempts, c.PowerOn.Attempts, int(c.PowerOff.Failure.Kind), int(c.PowerOn.Failure.Kind))
-	k.truths(c.Early, c.Taint.BootID != "")
+	k.booleans(c.Early, c.Taint.BootID != "")
 	k.words(string(c.Verdict.Reason), string(c.Hold.Reason), c.PowerOff.Provider)
 	k.times(c.OpenedAt, c.NotReadySince, c.ReadySince, c.SpeaksSince, c.ShutdownAt, c.RestartedAt, c.Verdict.Since, c.Hold.Since,
 		c.PowerOff.IntendedAt, c.PowerOff.EndedAt, c.PowerOn.IntendedAt, c.PowerOn.EndedAt, c.DeletionIntendedAt,
@@ -140,7 +140,7 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 		v := &c.Witnesses[i]
 		k.numbers(min(v.Streak.Count, w.policy.Readings), min(v.Refusals, 6))
 		k.times(v.Streak.First, v.Streak.CountedFrom, v.WrongSince, v.FirstOffAt, v.AwayAt)
-		k.truths(v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince))
+		k.booleans(v.OffSince.IsZero(), w.ctl.lease.Sent[0].After(v.OffSince))
 		if e, ok := v.Newest(); ok {
 			if e.Hints.ChassisOn {
 				k.times(v.AwakeSince, v.ChassisOnSince)
@@ -151,6 +151,6 @@ func (k *keyMaker) ofCase(c *fencing.Case, w *World) {
 	}
 	for _, r := range c.Requests {
 		k.numbers(int(r.Kind))
-		k.truths(r.Void, r.Force)
+		k.booleans(r.Void, r.Force)
 	}
 }

@@ -12,19 +12,19 @@ type event struct {
 	// what names it.
 	what string
 	// may tells whether it can happen still; once it cannot, it never can again. Nil: always.
-	may func(*World) bool
-	do  func(*World)
+	valid func(*World) bool
+	do    func(*World)
 }
 
 // at plans an event.
-func (w *World) at(t time.Time, what string, may func(*World) bool, do func(*World)) {
+func (w *World) at(t time.Time, what string, valid func(*World) bool, do func(*World)) {
 	after, _ := slices.BinarySearchFunc(w.events, t, func(e event, t time.Time) int {
 		if e.at.After(t) {
 			return 1
 		}
 		return -1 // what was planned first happens first
 	})
-	w.events = slices.Insert(w.events, after, event{t, what, may, do})
+	w.events = slices.Insert(w.events, after, event{t, what, valid, do})
 }
 
 // run lets time pass for all nodes until the given moment, or until done says so.
@@ -33,7 +33,7 @@ func (w *World) run(until time.Time, done func() bool) {
 		e := next.events[0]
 		next.events = next.events[1:]
 		w.setTime(e.at)
-		if e.may == nil || e.may(next) {
+		if e.valid == nil || e.valid(next) {
 			e.do(next)
 		}
 		if done() {

@@ -70,11 +70,11 @@ func Look(ctx context.Context, c Cluster, files fs.FS, configured Configured) ([
 	var findings []Finding
 	for _, m := range manifests {
 		// Of nodefence's own roles only what they allow counts: others may have given it.
-		if m.GroupVersionKind().Group == rbacGroup && !forPeople(m, manifests) {
+		if m.GroupVersionKind().Group == rbacGroup && !isUserRole(m, manifests) {
 			continue
 		}
 		f := c.object(ctx, m)
-		if f.Status != OK && m.dispensable() {
+		if f.Status != OK && m.optional() {
 			f.Status = Weak
 		}
 		findings = append(findings, f)
@@ -129,7 +129,7 @@ func differs(have *unstructured.Unstructured, m manifest) string {
 	for _, k := range []string{"apiVersion", "kind", "metadata", "status"} {
 		delete(want, k)
 	}
-	if path := lacks(have.Object, want, ""); path != "" {
+	if path := firstMissing(have.Object, want, ""); path != "" {
 		return "differs from what this version of nodefence requires, at " + strings.TrimPrefix(path, ".")
 	}
 	if have.GetKind() == "CustomResourceDefinition" && !established(have) {

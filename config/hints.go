@@ -36,7 +36,7 @@ func adviceFor(err error) string {
 
 var (
 	// noBlank finds a field whose colon is followed by its value at once; a URL has a slash there.
-	noBlank = regexp.MustCompile(`^\s*(- )?[A-Za-z][\w.-]*:[^\s/]`)
+	noSpaceAfterColon = regexp.MustCompile(`^\s*(- )?[A-Za-z][\w.-]*:[^\s/]`)
 	// bareIPv6 finds an address in brackets with a port, which YAML takes for a list.
 	bareIPv6 = regexp.MustCompile(`:\s+\[[0-9A-Fa-f:]+\]:\d`)
 	// bareTemplate finds a template as a value that has no quotes.
@@ -45,7 +45,7 @@ var (
 
 // strange names what the parser's message leaves out, and no editor shows, without repeating anything, and where it is: in
 // the line of an error, or in the one before, where the parser sees it only then.
-func strange(data []byte, line int) (cause string, at int) {
+func diagnoseSyntax(data []byte, line int) (cause string, at int) {
 	lines := strings.SplitN(string(data), "\n", line+1)
 	for at = min(line, len(lines)); at >= max(1, line-1); at-- {
 		text := lines[at-1]
@@ -60,7 +60,7 @@ func strange(data []byte, line int) (cause string, at int) {
 			return "; put the template ({{ … }}) in quotes", at
 		case bareIPv6.MatchString(text):
 			return "; put quotes around an address that contains brackets", at
-		case noBlank.MatchString(text):
+		case noSpaceAfterColon.MatchString(text):
 			return "; add a space after the colon of each field", at
 		}
 	}
@@ -68,7 +68,7 @@ func strange(data []byte, line int) (cause string, at int) {
 }
 
 // missingBlank tells whether a text is one of the fields whose colon has no blank after it.
-func missingBlank(n *yaml.Node, fields []string) string {
+func missingSpaceHint(n *yaml.Node, fields []string) string {
 	if n.Kind != yaml.ScalarNode {
 		return ""
 	}
@@ -81,20 +81,20 @@ func missingBlank(n *yaml.Node, fields []string) string {
 }
 
 // gluedColon tells whether a text in the place of a mapping is one whose colons have no blank after them.
-func gluedColon(n *yaml.Node) string {
-	if n.Kind == yaml.ScalarNode && noBlank.MatchString(n.Value) {
+func mappingSpaceHint(n *yaml.Node) string {
+	if n.Kind == yaml.ScalarNode && noSpaceAfterColon.MatchString(n.Value) {
 		return "; add a space after the colon of each name"
 	}
 	return ""
 }
 
 // misplaced tells whether a value with an unknown name is an item of a mapping beside it, that has lost its place.
-func misplaced(t reflect.Type, v *yaml.Node) string {
+func indentationHint(t reflect.Type, v *yaml.Node) string {
 	for i := range t.NumField() {
 		f := t.Field(i)
 		switch {
 		case f.Type.Kind() != reflect.Map:
-		case v.Kind == yaml.ScalarNode && f.Type.Elem().Kind() == reflect.String, v.Kind == yaml.MappingNode && holds(f.Type.Elem(), v):
+		case v.Kind == yaml.ScalarNode && f.Type.Elem().Kind() == reflect.String, v.Kind == yaml.MappingNode && startsWithFieldOf(f.Type.Elem(), v):
 			return fmt.Sprintf("; if it belongs under %q, check the indentation", fieldName(f))
 		}
 	}
@@ -102,7 +102,7 @@ func misplaced(t reflect.Type, v *yaml.Node) string {
 }
 
 // holds tells whether a mapping has the fields of a type.
-func holds(t reflect.Type, n *yaml.Node) bool {
+func startsWithFieldOf(t reflect.Type, n *yaml.Node) bool {
 	if t.Kind() != reflect.Struct || len(n.Content) == 0 {
 		return false
 	}
@@ -111,7 +111,7 @@ func holds(t reflect.Type, n *yaml.Node) bool {
 }
 
 // unquoted tells whether a mapping is a template without its quotes: YAML takes {{ … }} for one.
-func unquoted(n *yaml.Node) string {
+func unquotedTemplateHint(n *yaml.Node) string {
 	if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
 		return "; put the template ({{ … }}) in quotes"
 	}
@@ -119,7 +119,7 @@ func unquoted(n *yaml.Node) string {
 }
 
 // notNode says what is wrong with the name of a Node.
-func notNode(name string) string {
+func nodeNameProblem(name string) string {
 	if lower := strings.ToLower(name); lower != name && len(validation.IsDNS1123Subdomain(lower)) == 0 {
 		return fmt.Sprintf("is not a valid Node name, because Node names are lower case; did you mean %q?", lower)
 	}
@@ -133,10 +133,10 @@ var (
 	halfURL    = regexp.MustCompile(`^https?(//|:/[^/])`)
 )
 
-const mostPort = 1<<16 - 1
+const maxPort = 1<<16 - 1
 
 // mistyped tells why an address can lead nowhere, whatever the driver.
-func mistyped(address string) error {
+func checkAddressSyntax(address string) error {
 	scheme, rest, isURL := strings.Cut(address, "://")
 	if isURL {
 		if meant := suggest(strings.ToLower(scheme), []string{"https", "http"}); meant != "" {
@@ -156,8 +156,8 @@ func mistyped(address string) error {
 		return fmt.Errorf("%s contains a comma or semicolon; specify one address, with dots between its parts", clip(host))
 	}
 	host, port, _ := strings.Cut(host, ":")
-	if n, err := strconv.Atoi(port); err == nil && n > mostPort {
-		return fmt.Errorf("the address has the port %s, but the highest port is %d", clip(port), mostPort)
+	if n, err := strconv.Atoi(port); err == nil && n > maxPort {
+		return fmt.Errorf("the address has the port %s, but the highest port is %d", clip(port), maxPort)
 	}
 	if fewNumbers.MatchString(host) {
 		return fmt.Errorf("%s is not an IP address; it must have four parts, such as 10.0.0.31", clip(host))
@@ -176,7 +176,7 @@ func isRange(s string) bool {
 }
 
 // asNetworks says how a range of addresses is written as networks.
-func asNetworks(s string) error {
+func rangeError(s string) error {
 	begin, end, _ := strings.Cut(s, "-")
 	from, err := netip.ParseAddr(strings.TrimSpace(begin))
 	if err != nil {
@@ -191,7 +191,7 @@ func asNetworks(s string) error {
 	if err != nil || to.BitLen() != from.BitLen() || to.Less(from) {
 		return errors.New("is a range; write it as networks, such as 10.0.0.0/28")
 	}
-	if networks := cover(from, to); len(networks) <= mostNetworks {
+	if networks := coveringNetworks(from, to); len(networks) <= maxNetworks {
 		return errors.New("is a range; write it as networks: " + strings.Join(networks, ", "))
 	}
 	around := netip.PrefixFrom(from, from.BitLen())
@@ -202,27 +202,27 @@ func asNetworks(s string) error {
 }
 
 // mostNetworks is how many are written down for people.
-const mostNetworks = 3
+const maxNetworks = 3
 
 // cover gives the networks that are a range of addresses together, or more than anybody wants to write.
-func cover(from, to netip.Addr) (networks []string) {
-	for from.IsValid() && !to.Less(from) && len(networks) <= mostNetworks {
+func coveringNetworks(from, to netip.Addr) (networks []string) {
+	for from.IsValid() && !to.Less(from) && len(networks) <= maxNetworks {
 		widest := netip.PrefixFrom(from, from.BitLen())
 		for bits := widest.Bits() - 1; bits >= 0; bits-- {
 			wider := netip.PrefixFrom(from, bits)
-			if wider.Masked().Addr() != from || to.Less(last(wider)) {
+			if wider.Masked().Addr() != from || to.Less(lastAddress(wider)) {
 				break
 			}
 			widest = wider
 		}
 		networks = append(networks, widest.String())
-		from = last(widest).Next()
+		from = lastAddress(widest).Next()
 	}
 	return networks
 }
 
 // last gives the last address of a network.
-func last(network netip.Prefix) netip.Addr {
+func lastAddress(network netip.Prefix) netip.Addr {
 	bytes := network.Addr().AsSlice()
 	for bit := network.Bits(); bit < 8*len(bytes); bit++ {
 		bytes[bit/8] |= 1 << (7 - bit%8)

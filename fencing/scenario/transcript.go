@@ -27,12 +27,12 @@ func (w *World) report(old fencing.Case, d fencing.Decision) {
 		add("no longer held for %s", old.Hold.Reason)
 	}
 	for _, e := range d.Entries {
-		if told[e.Reason] {
+		if notableReasons[e.Reason] {
 			add("%s", e.Reason)
 		}
 	}
 	for _, a := range d.Actions {
-		if !quiet[a.Kind] && (a.Kind != fencing.ActionTaint && a.Kind != fencing.ActionUntaint || c.State != old.State) {
+		if !passiveActions[a.Kind] && (a.Kind != fencing.ActionTaint && a.Kind != fencing.ActionUntaint || c.State != old.State) {
 			add("→ %s", a.Kind)
 		}
 	}
@@ -42,7 +42,7 @@ func (w *World) report(old fencing.Case, d fencing.Decision) {
 }
 
 // quiet are the actions that touch nothing.
-var quiet = map[fencing.ActionKind]bool{fencing.ActionRead: true, fencing.ActionAlert: true, fencing.ActionAskNeighbours: true}
+var passiveActions = map[fencing.ActionKind]bool{fencing.ActionRead: true, fencing.ActionAlert: true, fencing.ActionAskNeighbours: true}
 
 // cut keeps a line short.
 func cut(s string) string {
@@ -54,7 +54,7 @@ func cut(s string) string {
 }
 
 // told are the entries of the timeline that say more than the state does.
-var told = map[fencing.Reason]bool{
+var notableReasons = map[fencing.Reason]bool{
 	fencing.ReasonTaintAdopted: true, fencing.ReasonPowerOffAccepted: true, fencing.ReasonPowerOffRefused: true,
 	fencing.ReasonPowerOffLost: true, fencing.ReasonTaintWithdrawn: true, fencing.ReasonEvacuated: true,
 	fencing.ReasonRelapsed: true, fencing.ReasonUntaintOverdue: true, fencing.ReasonUntaintWithdrawn: true,
@@ -83,7 +83,7 @@ func (w *World) show() {
 	}
 	for _, v := range witnesses {
 		by := ""
-		if len(w.ways) > 1 {
+		if len(w.providers) > 1 {
 			by = " by " + v.Provider
 		}
 		w.printf("show    %d readings, streak %d%s, power-offs %d, taint %t, machine %s", len(v.Readings), v.Streak.Count, by, c.PowerOff.Attempts, w.node.Taint.Present, w.machine.power)

@@ -9,41 +9,41 @@ import (
 // Draw makes a story from a seed: half an hour or so in which things go wrong with one
 // node, and then all is mended. The same seed gives the same story.
 func Draw(seed uint64) string {
-	d := &draw{random: rand.New(rand.NewPCG(seed, 1)), on: true, speaks: true}
-	d.say("# Generated from seed %d.", seed)
-	d.say("transcript verdicts=false")
-	d.say("policy mode=%s recover=%s", d.pick("Observe", "Confirm", "Fence", "Fence"), d.pick("LeaveOff", "PowerOn"))
-	d.say("bmc last-reset=%s", d.pick("true", "false"))
+	d := &generator{random: rand.New(rand.NewPCG(seed, 1)), on: true, kubeletRunning: true}
+	d.addLine("# Generated from seed %d.", seed)
+	d.addLine("transcript verdicts=false")
+	d.addLine("policy mode=%s recover=%s", d.pick("Observe", "Confirm", "Fence", "Fence"), d.pick("LeaveOff", "PowerOn"))
+	d.addLine("bmc last-reset=%s", d.pick("true", "false"))
 	for range 4 {
 		for range 2 + d.random.IntN(3) {
-			d.deed()
-			d.say("run %ds", 1+d.random.IntN(150))
+			d.incident()
+			d.addLine("run %ds", 1+d.random.IntN(150))
 		}
-		d.say("%s", separator+"\n")
+		d.addLine("%s", separator+"\n")
 	}
-	d.mend()
+	d.repairAll()
 	return d.text.String()
 }
 
 // draw is a story in the making. It knows of the machine what keeps the story possible: a
 // kubelet does not start on a machine that is off.
-type draw struct {
-	random             *rand.Rand
-	text               strings.Builder
-	on, speaks, asleep bool
+type generator struct {
+	random                     *rand.Rand
+	text                       strings.Builder
+	on, kubeletRunning, asleep bool
 }
 
-func (d *draw) say(format string, args ...any) { fmt.Fprintf(&d.text, format+"\n", args...) }
+func (d *generator) addLine(format string, args ...any) { fmt.Fprintf(&d.text, format+"\n", args...) }
 
-func (d *draw) pick(from ...string) string { return from[d.random.IntN(len(from))] }
+func (d *generator) pick(from ...string) string { return from[d.random.IntN(len(from))] }
 
 // deed is one thing that happens.
-func (d *draw) deed() {
+func (d *generator) incident() {
 	if d.random.IntN(2) == 0 {
 		d.machine()
 		return
 	}
-	d.say("%s", d.pick(
+	d.addLine("%s", d.pick(
 		"bmc ok", "bmc ok", "bmc fails=TimedOut", "bmc fails=Unreachable", "bmc fails=Busy retry-after=20s", "bmc flap=true", "bmc latency=7s",
 		"bmc says=Off", "bmc conflict=the_chassis_is_On", "bmc uuid=11111111-2222-3333-4444-555555555555",
 		"poweroff ignored=true", "poweroff ignored=false", "poweroff fails=Forbidden", "poweroff takes=25s",
@@ -56,44 +56,44 @@ func (d *draw) deed() {
 }
 
 // machine is something that happens to the machine or its operating system.
-func (d *draw) machine() {
+func (d *generator) machine() {
 	switch {
 	case d.asleep:
-		d.say("machine resume")
+		d.addLine("machine resume")
 		d.asleep = false
-		d.speaks = true
+		d.kubeletRunning = true
 	case !d.on:
-		d.say("machine on boot=%s", d.pick("20s", "60s", "4m"))
+		d.addLine("machine on boot=%s", d.pick("20s", "60s", "4m"))
 		d.on = true
-		d.speaks = true
-	case !d.speaks && d.random.IntN(2) == 0:
-		d.say("kubelet starts")
-		d.speaks = true
+		d.kubeletRunning = true
+	case !d.kubeletRunning && d.random.IntN(2) == 0:
+		d.addLine("kubelet starts")
+		d.kubeletRunning = true
 	default:
 		switch d.random.IntN(6) {
 		case 0, 1:
-			d.say("machine loses-power")
+			d.addLine("machine loses-power")
 			d.on = false
 		case 2:
-			d.say("machine reset boot=%s", d.pick("30s", "90s"))
-			d.speaks = true
+			d.addLine("machine reset boot=%s", d.pick("30s", "90s"))
+			d.kubeletRunning = true
 		case 3:
-			d.say("machine cycle off=%s boot=40s\nrun 2m", d.pick("3s", "12s", "25s"))
-			d.speaks = true
+			d.addLine("machine cycle off=%s boot=40s\nrun 2m", d.pick("3s", "12s", "25s"))
+			d.kubeletRunning = true
 		case 4:
-			d.say("machine suspend")
+			d.addLine("machine suspend")
 			d.asleep = true
 		default:
-			d.say("kubelet stops")
-			d.speaks = false
+			d.addLine("kubelet stops")
+			d.kubeletRunning = false
 		}
 	}
 }
 
 // mend lets everything be well again: a machine that hangs is reset, one that nodefence has
 // switched off is switched on, and persons look at what waits for them.
-func (d *draw) mend() {
-	d.say("# All faults are repaired.")
-	d.say("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")
-	d.say("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
+func (d *generator) repairAll() {
+	d.addLine("# All faults are repaired.")
+	d.addLine("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")
+	d.addLine("machine reset boot=60s\nrun 10m\nmachine reset boot=60s\nrun 30m\nask Trust\nrun 10m\nshow\n%s\n", separator)
 }
