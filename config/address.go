@@ -15,12 +15,13 @@ import (
 
 const maxAddress = 1024
 
-// CheckAddress tells what is wrong with an address whatever the driver, without repeating what may be a secret.
+// CheckAddress returns an error if no driver could use the address. The error quotes nothing that
+// may be a secret.
 func CheckAddress(address string) error { return checkAddress(address, nil) }
 
-// checkAddress tells what is wrong with an address. Its form is the driver's
-// affair; here it must be one word, hold no credentials, and have an allowed
-// host. An address may come from a Node's annotation, which its kubelet writes.
+// checkAddress requires an address to be one word, without credentials, on an allowed host. The
+// driver checks the rest. The address is untrusted, because it may come from a Node annotation that
+// the kubelet can write.
 func checkAddress(address string, allowed []hostRule) error {
 	switch {
 	case strings.TrimSpace(address) == "":
@@ -47,7 +48,7 @@ func checkAddress(address string, allowed []hostRule) error {
 	return fmt.Errorf("the host %s is not in machine.allowedHosts", host)
 }
 
-// hostOf gives the host of an address: a host, host:port or URL.
+// hostOf returns the host of an address, which is a host, host:port or URL.
 func hostOf(address string) (string, error) {
 	authority := address
 	if strings.Contains(address, "://") {
@@ -73,8 +74,8 @@ func hostOf(address string) (string, error) {
 	return authority, nil
 }
 
-// SameAddress gives an address in its one spelling: two that lead to the same machine by their text alone
-// are equal then. Names are not looked up.
+// SameAddress returns a canonical form of an address, for detecting two spellings of the same
+// endpoint. It does not resolve names.
 func SameAddress(address string) string {
 	rest := strings.TrimSpace(address)
 	if _, after, isURL := strings.Cut(rest, "://"); isURL {
@@ -96,11 +97,10 @@ func SameAddress(address string) string {
 	return strings.Join([]string{host, port, strings.TrimRight(path, "/")}, " ")
 }
 
-// usualPorts are those of HTTPS, HTTP and IPMI, which may be left out.
+// usualPorts are the default ports of HTTPS, HTTP and IPMI.
 var usualPorts = []string{"443", "80", "623"}
 
-// hostRule is one entry of machine.allowedHosts: a network, a name, or all names
-// below a domain.
+// hostRule is one entry of machine.allowedHosts: a network, a host name or a wildcard domain.
 type hostRule struct {
 	network netip.Prefix
 	name    string
@@ -127,8 +127,8 @@ func parseHostRule(s string) (hostRule, error) {
 	return hostRule{name: name}, nil
 }
 
-// allows compares addresses as addresses and names as names: no name is looked
-// up, because who answers for it may change between the look and the use.
+// allows reports whether the rule matches host. It does not resolve names, because the result could
+// change between check and use.
 func (r hostRule) allows(host string) bool {
 	if ip, err := netip.ParseAddr(host); err == nil {
 		return r.network.IsValid() && ip.Zone() == "" && r.network.Contains(ip.Unmap())

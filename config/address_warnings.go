@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// AddressDoubts gives the addresses of which the file alone shows that they will not work. They do not make it invalid:
-// earlier versions took such files, and the other machines in them are served.
+// AddressDoubts returns a warning for each address that cannot work. These are not errors, because
+// earlier versions accepted such files and the other machines remain usable.
 func (c *Configuration) AddressDoubts() (all []Problem) {
 	for i := range c.Groups {
 		for _, w := range c.Groups[i].managementPaths {
@@ -21,7 +21,8 @@ func (c *Configuration) AddressDoubts() (all []Problem) {
 	return all
 }
 
-// doubtAddresses finds them in a configuration that is valid, while its lines are known.
+// findAddressWarnings collects the warnings of a valid configuration, while p still has its line
+// numbers.
 func findAddressWarnings(c *Configuration, p *problems) {
 	for i := range c.Groups {
 		for _, w := range c.Groups[i].managementPaths {
@@ -57,7 +58,7 @@ func (w *Way) findAddressWarnings(warn func(path string, err error)) {
 	}
 }
 
-// unusable tells why the way's driver would not get to an address.
+// checkUsable returns an error if the path's driver cannot use the address.
 func (w *Way) checkUsable(address string) error {
 	if err := checkAddress(address, w.address.allowed); err != nil {
 		return err

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// ChannelKind is what a channel speaks to.
+// ChannelKind is the protocol of a channel.
 type ChannelKind string
 
 // The kinds of channels.
@@ -26,7 +26,7 @@ const (
 	Shoutrrr     ChannelKind = "Shoutrrr"
 )
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts only the exact name of a kind.
 func (k *ChannelKind) UnmarshalText(text []byte) error {
 	switch *k = ChannelKind(text); *k {
 	case Alertmanager, Webhook, Shoutrrr:
@@ -88,7 +88,6 @@ func defaultChannel() Channel {
 	}
 }
 
-// Bounds of a channel's times.
 const (
 	minRepeat, maxRepeat = time.Minute, 7 * 24 * time.Hour
 	maxGroupWait         = 5 * time.Minute
@@ -166,7 +165,7 @@ func reasonNames() []string {
 	return names
 }
 
-// validateURL quotes nothing: there may be a password in it.
+// validateURL never quotes the URL, which may contain a password.
 func validateURL(text, at string, p *problems) {
 	u, err := url.Parse(text)
 	switch {
@@ -179,8 +178,8 @@ func validateURL(text, at string, p *problems) {
 	}
 }
 
-// Wants tells whether people are to be told of the notice by this channel. They learn of the
-// end of all that they were told of, and of an end that is a warning itself.
+// Wants reports whether the channel should send the notice. A channel sends the end of everything
+// whose start it sent, and any end that is itself a warning.
 func (ch *Channel) Wants(n message.Notice) bool {
 	if n.Kind == message.Workload || len(ch.Namespaces) > 0 {
 		return ch.ownsWorkload(n) && (n.Over || n.Entry.Severity >= ch.Severity)
@@ -192,8 +191,8 @@ func (ch *Channel) Wants(n message.Notice) bool {
 	return ch.wantsKind(n.Kind) && (ch.Began(n) || warns)
 }
 
-// Began tells whether people may have been told by this channel of the case, the storm or the
-// doubt that a notice is about.
+// Began reports whether the channel may already have notified about the notice's case, storm or
+// warning.
 func (ch *Channel) Began(n message.Notice) bool {
 	if n.Kind == message.Workload || len(ch.Namespaces) > 0 {
 		return ch.ownsWorkload(n) && ch.Severity <= fencing.Warning
@@ -230,21 +229,21 @@ func (ch *Channel) wantsReason(r fencing.Reason) bool {
 	return len(ch.Reasons) == 0 || slices.Contains(ch.Reasons, r)
 }
 
-// Text writes the message of a notice.
+// Text renders a notice with the channel's template.
 func (ch *Channel) Text(v message.View) (string, error) { return ch.template.Text(v) }
 
-// Doubt says where the channel's template fails although it is accepted: there the default message is sent.
+// Doubt returns an error if the template is valid but fails for some notices. Those are sent with
+// the default template.
 func (ch *Channel) Doubt() error { return ch.template.Try(ch.Cluster) }
 
-// Trust says how the other end proves itself.
+// Trust returns the TLS settings for verifying the endpoint.
 func (ch *Channel) Trust() providers.TLS { return ch.tls }
 
 // urlKey is the key of a Shoutrrr URL.
 const urlKey = "url"
 
-// Secrets reads what the channel needs to log in or to sign, each time anew: user name and
-// password, or for Shoutrrr the URL as the password. Without credentials they are empty.
-// Errors hold no value (S13).
+// Secrets reads the channel's credentials, without caching. For Shoutrrr, the password is the URL.
+// The result is empty if none are configured. Errors contain no values (S13).
 func (ch *Channel) Secrets(ctx context.Context, secrets SecretGetter) (providers.Credentials, error) {
 	document := ""
 	if ch.Kind == Shoutrrr {
@@ -255,7 +254,7 @@ func (ch *Channel) Secrets(ctx context.Context, secrets SecretGetter) (providers
 		return providers.Credentials{}, fmt.Errorf("channel %s: %w", ch.Name, err)
 	}
 	if document != "" {
-		c.Password = strings.TrimSpace(c.Password) // editors leave a line break
+		c.Password = strings.TrimSpace(c.Password) // Editors add a trailing newline.
 	}
 	return c, nil
 }

@@ -14,23 +14,22 @@ import (
 
 // SecretGetter reads Secrets from the API server, or from a cache of it.
 type SecretGetter interface {
-	// Secret gives the data of a Secret. The error says what is wrong with it and
-	// holds none of its values.
+	// Secret returns the data of a Secret. Errors must not contain its values.
 	Secret(ctx context.Context, namespace, name string) (map[string][]byte, error)
 }
 
 const (
 	usernameKey = "username"
 	passwordKey = "password"
-	// doubtKey has what may have been misread in a file. No Secret can have a key with a blank.
+	// warningKey carries a warning about a file that may have been misread. It cannot collide,
+	// because Secret keys have no spaces.
 	warningKey = "in doubt"
-	// maxCredentials bounds a credentials file.
+	// maxCredentials is the size limit of a credentials file.
 	maxCredentials = 64 << 10
 )
 
-// Credentials reads the provider's credentials, each time anew, so that a
-// rotation counts from the next call. Errors say what is missing and where, and
-// never a value (S13). The getter may be nil for a provider without a Secret.
+// Credentials reads the provider's credentials. It does not cache, so a rotation applies from the
+// next call. Errors contain no values (S13). secrets may be nil if the provider uses no Secret.
 func (p *Provider) Credentials(ctx context.Context, secrets SecretGetter) (providers.Credentials, error) {
 	var document string
 	if driver, ok := p.driver.(providers.Keyed); ok {
@@ -43,8 +42,8 @@ func (p *Provider) Credentials(ctx context.Context, secrets SecretGetter) (provi
 	return c, nil
 }
 
-// credentials gives user name and password, or the name of a document and the document; and
-// nothing where no source is named: a driver then finds its own.
+// credentials returns the user name and password or, if document is set, that key and its content.
+// An empty source returns empty credentials, and the driver finds its own.
 func (s CredentialSource) credentials(ctx context.Context, secrets SecretGetter, document string) (providers.Credentials, error) {
 	if s == (CredentialSource{}) {
 		return providers.Credentials{}, nil
@@ -78,7 +77,7 @@ func (s CredentialSource) credentials(ctx context.Context, secrets SecretGetter,
 	return c, nil
 }
 
-// String names the source.
+// String describes the source for messages.
 func (s CredentialSource) String() string {
 	switch {
 	case s.Secret != nil:
@@ -89,7 +88,8 @@ func (s CredentialSource) String() string {
 	return "the directory " + s.Directory
 }
 
-// read gives the values by their keys. With the key of a document, a file is that document.
+// read returns the values by key, and a description of the source. If document is set, a file is
+// returned whole under that key.
 func (s CredentialSource) read(ctx context.Context, secrets SecretGetter, document string) (map[string][]byte, string, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, s.String(), err
@@ -130,7 +130,8 @@ func (s CredentialSource) read(ctx context.Context, secrets SecretGetter, docume
 	return values, s.String(), nil
 }
 
-// decoded gives the values as they were meant: a Secret may have been made from files in any encoding.
+// decodeValues converts the values to UTF-8, because a Secret may have been created from files in
+// any encoding.
 func decodeValues(values map[string][]byte) (map[string][]byte, error) {
 	out := make(map[string][]byte, len(values))
 	for k, v := range values {
@@ -143,8 +144,7 @@ func decodeValues(values map[string][]byte) (map[string][]byte, error) {
 	return out, nil
 }
 
-// clean gives one value without its trailing line break, which editors and
-// `echo` leave behind.
+// credentialValue returns the value of k without the trailing newline that editors and echo add.
 func credentialValue(values map[string][]byte, k string) (string, error) {
 	v, ok := values[k]
 	if !ok {

@@ -10,9 +10,8 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
-// parseCredentials reads a YAML file with the two keys. Its messages hold
-// nothing of the file, not even keys or the parser's own words: in a file that
-// is not understood, anything may be the password.
+// parseCredentials parses a YAML file with a user name and a password. Errors quote neither the
+// file nor the parser, because any part of a malformed file may be the password.
 func parseCredentials(data []byte) (map[string][]byte, error) {
 	root, line, err := parseYAML(data)
 	if err != nil {
@@ -37,8 +36,7 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 			return nil, fmt.Errorf("line %d: the value of %s is cut off at a #, because a space followed by # starts a YAML comment; "+
 				"put the value in single quotes, or add a space after the # if it is a comment", k.Line, k.Value)
 		}
-		// The text as written: a password of digits need not be quoted, and 0123
-		// stays 0123.
+		// Use the literal text, so that an unquoted 0123 stays 0123.
 		values[k.Value] = []byte(v.Value)
 		if k.Value == passwordKey && commentAfter(k, v) != "" {
 			values[warningKey] = fmt.Appendf(nil, "line %d: the password may be cut off at a #, because a space followed by # starts a YAML comment; "+
@@ -48,14 +46,15 @@ func parseCredentials(data []byte) (map[string][]byte, error) {
 	return values, nil
 }
 
-// cutByComment tells whether a value without quotes may have lost its end: people put a blank after the # of a
-// comment, and few passwords have one there.
+// cutByComment reports whether an unquoted value was probably cut off at a #. Real comments have a
+// space after the #, and few passwords do.
 func cutByComment(k, v *yaml.Node) bool {
 	text := strings.TrimLeft(commentAfter(k, v), "#")
 	return text != "" && text[0] != ' ' && text[0] != '\t'
 }
 
-// commentAfter gives the comment that ends a value without quotes, which may have been meant as its rest.
+// commentAfter returns the comment that follows an unquoted value, and may have been meant as part
+// of it.
 func commentAfter(k, v *yaml.Node) string {
 	if v.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle|yaml.LiteralStyle|yaml.FoldedStyle) != 0 {
 		return ""
@@ -63,11 +62,11 @@ func commentAfter(k, v *yaml.Node) string {
 	return cmp.Or(v.LineComment, k.LineComment)
 }
 
-// credentialLine is a line with one of the keys; what follows the colon is the value as somebody typed it.
+// credentialLine matches a line with either key, and captures the raw value.
 var credentialLine = regexp.MustCompile(`^(?:` + usernameKey + `|` + passwordKey + `):[ \t]+(\S.*)$`)
 
-// misread says which value was probably meant as text that YAML takes for something else, and why, without repeating
-// any of it. Otherwise the line is that of the parser.
+// diagnoseCredentials returns the line of a value that needs quoting, and a hint that does not
+// repeat the value. If it finds none, it returns parserLine.
 func diagnoseCredentials(data []byte, parserLine int) (line int, why string) {
 	for text := range bytes.Lines(data) {
 		line++

@@ -19,10 +19,9 @@ var (
 	textType     = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// decoder fills Go values from YAML nodes by the names in their json tags. It is
-// stricter than any library: unknown fields, duplicate keys, empty values and
-// values of another type are problems with path and line, and it goes on after
-// each, so that one look shows all of them.
+// decoder fills Go values from YAML nodes by their json tags. It rejects unknown fields, duplicate
+// keys, empty values and wrong types. Unlike a library, it records the path and line of each
+// problem and continues, so that one run reports them all.
 type decoder struct{ *problems }
 
 // value fills out from n. The caller has recorded the path's line.
@@ -53,9 +52,9 @@ func (d decoder) value(n *yaml.Node, path string, out reflect.Value) {
 }
 
 func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
-	lost := strings.HasSuffix(path, key("", passwordKey)) // no Node has that name, and the value is no address
+	lost := strings.HasSuffix(path, key("", passwordKey)) // A misplaced password must not be taken for a node's address.
 	if short, ok := out.Addr().Interface().(*NodeMachine); ok && !lost && n.Kind == yaml.ScalarNode && n.ShortTag() == "!!str" {
-		short.Address = n.Value // node: address
+		short.Address = n.Value // The short form, "node: address".
 		return
 	}
 	if n.Kind != yaml.MappingNode {
@@ -66,7 +65,7 @@ func (d decoder) structure(n *yaml.Node, path string, out reflect.Value) {
 	for k, v := range fields(n, path, d.problems) {
 		i, ok := fieldByName(out.Type(), k.Value)
 		if !ok && !plausibleName(k.Value) {
-			// `{root:secret}`, without a space, is a key.
+			// Without a space, `{root:secret}` is one key.
 			names := fieldNames(out.Type())
 			d.addLine(key(path, "…"), k.Line, "unknown field (name hidden because it may be a secret)%s%s; valid fields are %s", missingSpaceHint(k, names), indentationHint(out.Type(), v), quoteAll(names))
 			continue
@@ -127,7 +126,7 @@ func (d decoder) scalar(n *yaml.Node, path string, out reflect.Value) {
 	case n.Kind == yaml.ScalarNode && kind == reflect.Int && tag == "!!int":
 		v, err := strconv.ParseInt(n.Value, 10, 32)
 		if err != nil || len(n.Value) > 1 && n.Value[0] == '0' {
-			// 010 is eight to some readers and ten to others.
+			// YAML parsers disagree on whether 010 is eight or ten.
 			d.add(path, "must be a whole number in decimal digits")
 			return
 		}
@@ -152,7 +151,7 @@ func (d decoder) duration(n *yaml.Node, path string, out reflect.Value) {
 		return
 	}
 	v, err := time.ParseDuration(n.Value)
-	// ParseDuration takes a bare 0; a number of what?
+	// ParseDuration accepts a bare 0, but we require a unit.
 	if err != nil || n.ShortTag() != "!!str" {
 		d.add(path, "is %q, but must be %s", clip(n.Value), want)
 		return
@@ -160,7 +159,7 @@ func (d decoder) duration(n *yaml.Node, path string, out reflect.Value) {
 	out.Set(reflect.ValueOf(metav1.Duration{Duration: v}))
 }
 
-// text fills values that read themselves, such as modes and amounts.
+// text fills an encoding.TextUnmarshaler, such as a mode or an amount.
 func (d decoder) text(n *yaml.Node, path string, out reflect.Value) {
 	if n.Kind != yaml.ScalarNode {
 		d.add(path, "must be a single value, but is %s", describe(n))
@@ -184,8 +183,8 @@ func (d decoder) options(n *yaml.Node, path string, out reflect.Value) {
 	out.Set(reflect.ValueOf(Options(data)))
 }
 
-// fields gives the keys and values of a mapping. Keys that are no text, and the
-// second of two equal keys, are problems and are left out.
+// fields yields the keys and values of a mapping. It reports and skips duplicate and non-string
+// keys.
 func fields(n *yaml.Node, path string, p *problems) iter.Seq2[*yaml.Node, *yaml.Node] {
 	return func(yield func(k, v *yaml.Node) bool) {
 		first := map[string]int{}
@@ -212,7 +211,7 @@ func fields(n *yaml.Node, path string, p *problems) iter.Seq2[*yaml.Node, *yaml.
 	}
 }
 
-// fieldByName finds the field that a key fills.
+// fieldByName returns the index of the field with that JSON name.
 func fieldByName(t reflect.Type, name string) (int, bool) {
 	for i := range t.NumField() {
 		if fieldName(t.Field(i)) == name && name != "" {
@@ -222,9 +221,8 @@ func fieldByName(t reflect.Type, name string) (int, bool) {
 	return 0, false
 }
 
-// plausibleName tells whether a text may be meant for the name of a field or of
-// an option. Anything else may be a password that lost its place, and is not
-// repeated in messages (S13).
+// plausibleName reports whether s looks like the name of a field or an option. Anything else may be
+// a misplaced password, and must not appear in messages (S13).
 func plausibleName(s string) bool {
 	const maxLength = 24
 	for _, r := range s {
@@ -235,7 +233,7 @@ func plausibleName(s string) bool {
 	return s != "" && len(s) <= maxLength
 }
 
-// fieldName is a field's name in the file, or empty when it has none.
+// fieldName returns a field's name in the file, or "" if it has none.
 func fieldName(f reflect.StructField) string {
 	if !f.IsExported() {
 		return ""

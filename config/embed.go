@@ -2,19 +2,18 @@ package config
 
 import "embed"
 
-// Manifests are the files that an operator applies before nodefence runs: the
-// custom resource, the namespace and the permissions; and the alerts. Tests and the
-// demonstration apply the same ones.
+// Manifests contains the custom resource definitions, the namespace, the permissions and the
+// alerts. Operators, tests and the demo apply the same files.
 //
 //go:embed crd/*.yaml rbac/*.yaml rbac/retire/*.yaml rbac/fast/*.yaml rbac/drain/*.yaml rbac/medik8s/*.yaml rbac/impact/*.yaml rbac/detectors/*.yaml alerts/*.yaml
 var Manifests embed.FS
 
-// Workload are the files that run nodefence itself, and the shortest configuration.
+// Workload contains the manifests that run the controller, and a minimal configuration.
 //
 //go:embed deploy/deployment.yaml deploy/disruption.yaml deploy/service.yaml samples/observe.yaml
 var Workload embed.FS
 
-// Agent is all that runs the agent of the driver watchdog.
+// Agent is the manifest of the watchdog agent.
 //
 //go:embed watchdog/agent.yaml
 var Agent string

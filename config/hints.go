@@ -14,9 +14,9 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// What people type by mistake, and what they probably meant. None of it repeats a value that may be a secret.
+// This file turns common typing mistakes into hints. No hint repeats a value that may be a secret.
 
-// syntaxAdvice says what mostly is behind a message of the parser.
+// syntaxAdvice maps messages of the YAML parser to their usual cause.
 var syntaxAdvice = []struct{ says, advice string }{
 	{"could not find expected ':'", "; write each field as a name, a colon, a space and a value"},
 	{"found unexpected end of stream", "; a quote is opened here and not closed"},
@@ -35,16 +35,16 @@ func adviceFor(err error) string {
 }
 
 var (
-	// noBlank finds a field whose colon is followed by its value at once; a URL has a slash there.
+	// noSpaceAfterColon matches a field without a space after its colon, but not a URL.
 	noSpaceAfterColon = regexp.MustCompile(`^\s*(- )?[A-Za-z][\w.-]*:[^\s/]`)
-	// bareIPv6 finds an address in brackets with a port, which YAML takes for a list.
+	// bareIPv6 matches an unquoted [address]:port, which YAML parses as a list.
 	bareIPv6 = regexp.MustCompile(`:\s+\[[0-9A-Fa-f:]+\]:\d`)
-	// bareTemplate finds a template as a value that has no quotes.
+	// bareTemplate matches an unquoted template value.
 	bareTemplate = regexp.MustCompile(`^[^"'#]*:\s+[^"'#]*\{\{`)
 )
 
-// strange names what the parser's message leaves out, and no editor shows, without repeating anything, and where it is: in
-// the line of an error, or in the one before, where the parser sees it only then.
+// diagnoseSyntax returns a hint for a syntax error that is hard to see, and its line. It also
+// checks the preceding line, because the parser may notice the error one line late.
 func diagnoseSyntax(data []byte, line int) (cause string, at int) {
 	lines := strings.SplitN(string(data), "\n", line+1)
 	for at = min(line, len(lines)); at >= max(1, line-1); at-- {
@@ -67,7 +67,8 @@ func diagnoseSyntax(data []byte, line int) (cause string, at int) {
 	return "", line
 }
 
-// missingBlank tells whether a text is one of the fields whose colon has no blank after it.
+// missingSpaceHint returns a hint if n is one of the fields, written without a space after the
+// colon.
 func missingSpaceHint(n *yaml.Node, fields []string) string {
 	if n.Kind != yaml.ScalarNode {
 		return ""
@@ -80,7 +81,8 @@ func missingSpaceHint(n *yaml.Node, fields []string) string {
 	return ""
 }
 
-// gluedColon tells whether a text in the place of a mapping is one whose colons have no blank after them.
+// mappingSpaceHint returns a hint if n is a mapping that was parsed as a string, for lack of spaces
+// after its colons.
 func mappingSpaceHint(n *yaml.Node) string {
 	if n.Kind == yaml.ScalarNode && noSpaceAfterColon.MatchString(n.Value) {
 		return "; add a space after the colon of each name"
@@ -88,7 +90,8 @@ func mappingSpaceHint(n *yaml.Node) string {
 	return ""
 }
 
-// misplaced tells whether a value with an unknown name is an item of a mapping beside it, that has lost its place.
+// indentationHint returns a hint if v, the value of an unknown field of t, looks like an entry of
+// one of t's maps.
 func indentationHint(t reflect.Type, v *yaml.Node) string {
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -101,7 +104,7 @@ func indentationHint(t reflect.Type, v *yaml.Node) string {
 	return ""
 }
 
-// holds tells whether a mapping has the fields of a type.
+// startsWithFieldOf reports whether the first key of n is a field of t.
 func startsWithFieldOf(t reflect.Type, n *yaml.Node) bool {
 	if t.Kind() != reflect.Struct || len(n.Content) == 0 {
 		return false
@@ -110,7 +113,8 @@ func startsWithFieldOf(t reflect.Type, n *yaml.Node) bool {
 	return known
 }
 
-// unquoted tells whether a mapping is a template without its quotes: YAML takes {{ … }} for one.
+// unquotedTemplateHint returns a hint if n may be an unquoted {{ … }}, which YAML parses as a
+// mapping.
 func unquotedTemplateHint(n *yaml.Node) string {
 	if n.Kind == yaml.MappingNode && n.Style&yaml.FlowStyle != 0 {
 		return "; put the template ({{ … }}) in quotes"
@@ -118,7 +122,7 @@ func unquotedTemplateHint(n *yaml.Node) string {
 	return ""
 }
 
-// notNode says what is wrong with the name of a Node.
+// nodeNameProblem returns the message for an invalid Node name.
 func nodeNameProblem(name string) string {
 	if lower := strings.ToLower(name); lower != name && len(validation.IsDNS1123Subdomain(lower)) == 0 {
 		return fmt.Sprintf("is not a valid Node name, because Node names are lower case; did you mean %q?", lower)
@@ -128,14 +132,14 @@ func nodeNameProblem(name string) string {
 
 var (
 	fourNumbers = regexp.MustCompile(`^(\d+\.){3}\d+$`)
-	// fewNumbers are an IP address that is not complete: a number alone may be the ID of a machine.
+	// fewNumbers matches an incomplete IP address. A single number may be a machine ID.
 	fewNumbers = regexp.MustCompile(`^\d+(\.\d+){1,2}\.?$`)
 	halfURL    = regexp.MustCompile(`^https?(//|:/[^/])`)
 )
 
 const maxPort = 1<<16 - 1
 
-// mistyped tells why an address can lead nowhere, whatever the driver.
+// checkAddressSyntax returns an error if the address is malformed for every driver.
 func checkAddressSyntax(address string) error {
 	scheme, rest, isURL := strings.Cut(address, "://")
 	if isURL {
@@ -168,14 +172,14 @@ func checkAddressSyntax(address string) error {
 	return nil
 }
 
-// isRange tells whether a text is two addresses with a dash between, or an address and the end of another.
+// isRange reports whether s is an IP range, such as 10.0.0.1-10.0.0.9 or 10.0.0.1-9.
 func isRange(s string) bool {
 	from, to, dash := strings.Cut(s, "-")
 	_, err := netip.ParseAddr(strings.TrimSpace(from))
 	return dash && err == nil && strings.Trim(to, " .:0123456789abcdefABCDEF") == ""
 }
 
-// asNetworks says how a range of addresses is written as networks.
+// rangeError returns an error that shows how to write the IP range s as networks.
 func rangeError(s string) error {
 	begin, end, _ := strings.Cut(s, "-")
 	from, err := netip.ParseAddr(strings.TrimSpace(begin))
@@ -201,10 +205,11 @@ func rangeError(s string) error {
 	return fmt.Errorf("is a range; write it as a network: %s covers the whole range", around)
 }
 
-// mostNetworks is how many are written down for people.
+// maxNetworks is the most networks that rangeError lists.
 const maxNetworks = 3
 
-// cover gives the networks that are a range of addresses together, or more than anybody wants to write.
+// coveringNetworks returns the networks that cover the range exactly. It stops once it has more
+// than maxNetworks.
 func coveringNetworks(from, to netip.Addr) (networks []string) {
 	for from.IsValid() && !to.Less(from) && len(networks) <= maxNetworks {
 		widest := netip.PrefixFrom(from, from.BitLen())
@@ -221,12 +226,11 @@ func coveringNetworks(from, to netip.Addr) (networks []string) {
 	return networks
 }
 
-// last gives the last address of a network.
 func lastAddress(network netip.Prefix) netip.Addr {
 	bytes := network.Addr().AsSlice()
 	for bit := network.Bits(); bit < 8*len(bytes); bit++ {
 		bytes[bit/8] |= 1 << (7 - bit%8)
 	}
-	addr, _ := netip.AddrFromSlice(bytes) // it has the length of one
+	addr, _ := netip.AddrFromSlice(bytes) // The length is valid.
 	return addr
 }

@@ -39,7 +39,7 @@ func defaultIllness() Illness {
 	return Illness{MaxNodes: 1, WellFor: metav1.Duration{Duration: 10 * time.Minute}}
 }
 
-// IllnessRules gives the group's illness as decisions need it.
+// IllnessRules returns the group's rules for degraded nodes.
 func (g *Group) IllnessRules() fencing.Illness {
 	i := g.Illness
 	rules := fencing.Illness{Group: g.Name, Mode: g.Mode, IgnoreClaims: g.LeaveAlone.IgnoreClaims, Drain: i.Drain, MaxNodes: i.MaxNodes, WellFor: i.WellFor.Duration}

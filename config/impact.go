@@ -14,7 +14,7 @@ type Impact struct {
 	Every metav1.Duration `json:"every"`
 }
 
-// leastImpactEvery keeps small what it costs the API server: all pods are read.
+// minImpactEvery limits the load on the API server, because each analysis lists all pods.
 const minImpactEvery = 15 * time.Minute
 
 func validateImpact(i Impact, p *problems) {

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// NodeView is what the configuration sees of a Node. Templates use its fields.
+// NodeView is the part of a Node that selectors and templates can use.
 type NodeView struct {
 	Name        string
 	Labels      map[string]string
@@ -21,9 +21,8 @@ type NodeView struct {
 	SystemUUID string
 }
 
-// Group gives the group that a node belongs to, or nil when it belongs to none.
-// A node that two groups claim belongs to none of them either: whose policy holds
-// would be a guess, so it is an error that names both.
+// Group returns the node's group, or nil if it has none. If two groups select the node, Group
+// returns an error instead of guessing which policy applies.
 func (c *Configuration) Group(node NodeView) (*Group, error) {
 	var found *Group
 	for i := range c.Groups {
@@ -40,8 +39,8 @@ func (c *Configuration) Group(node NodeView) (*Group, error) {
 	return found, nil
 }
 
-// SelectsNothing names the groups that select none of the nodes: probably a
-// mistake, and certainly no protection.
+// SelectsNothing returns the names of the groups that select none of the nodes, which is probably a
+// mistake.
 func (c *Configuration) SelectsNothing(nodes []NodeView) []string {
 	var names []string
 	for i := range c.Groups {
@@ -57,7 +56,7 @@ func (c *Configuration) SelectsNothing(nodes []NodeView) []string {
 	return names
 }
 
-// Provider gives the provider of a name, or nil.
+// Provider returns the provider with that name, or nil.
 func (c *Configuration) Provider(name string) *Provider {
 	for i := range c.Providers {
 		if c.Providers[i].Name == name {
@@ -67,23 +66,23 @@ func (c *Configuration) Provider(name string) *Provider {
 	return nil
 }
 
-// Driver gives the driver that Parse made for this provider.
+// Driver returns the driver that Parse created for the provider.
 func (p *Provider) Driver() providers.Driver { return p.driver }
 
-// Close has the drivers end what they keep open between calls, such as sessions. It is for
-// a process that ends: what a replaced configuration left open ends by itself.
+// Close closes the drivers' sessions and connections. Call it at process exit only: those of a
+// replaced configuration expire by themselves.
 func (c *Configuration) Close() {
 	var wg sync.WaitGroup
 	for i := range c.Providers {
 		if d, ok := c.Providers[i].driver.(io.Closer); ok {
-			wg.Go(func() { _ = d.Close() }) // nothing can be done about it any more
+			wg.Go(func() { _ = d.Close() }) // The process is exiting.
 		}
 	}
 	wg.Wait()
 }
 
-// Ways gives the ways to the group's machines: the group's own first.
+// Ways returns the group's management paths, the primary path first.
 func (g *Group) Ways() []*Way { return g.managementPaths }
 
-// Policy gives what may be done for the group's nodes.
+// Policy returns the group's policy, including the budget.
 func (g *Group) Policy() fencing.Policy { return g.policy }

@@ -9,13 +9,12 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// maxWays bounds how many ways a group may have.
 const maxManagementPaths = 8
 
-// Way is one way to the machines of a group: a provider, and where each machine is
-// for it.
+// Way is a management path to the machines of a group: a provider, and each machine's address for
+// that provider.
 type Way struct {
-	path       string // of the mapping that holds provider and machine
+	path       string // The path in the file of the mapping with provider and machine.
 	group      string
 	name       string
 	addressing *Addressing
@@ -26,16 +25,15 @@ type Way struct {
 	allowUnproved, supply, readOnly bool
 }
 
-// Provider gives the provider that speaks to the machines.
+// Provider returns the path's provider.
 func (w *Way) Provider() *Provider { return w.provider }
 
-// Source gives what is known of the way itself: all of fencing.Source but what
-// depends on the node.
+// Source returns the fields of fencing.Source that do not depend on the node.
 func (w *Way) Source() fencing.Source {
 	return fencing.Source{Provider: w.name, AllowUnproved: w.allowUnproved, Supply: w.supply, ReadOnly: w.readOnly || w.watchdog(), Watchdog: w.watchdog()}
 }
 
-// watchdog tells whether the way leads to the agent on each node.
+// watchdog reports whether the path uses the watchdog agent.
 func (w *Way) watchdog() bool {
 	if w.provider == nil {
 		return false
@@ -44,7 +42,7 @@ func (w *Way) watchdog() bool {
 	return is
 }
 
-// leastHold is the hold below which the driver's word proves nothing, or nothing.
+// minHold returns the shortest proof window that is safe for the driver, or 0 if it has no minimum.
 func (w *Way) minHold() time.Duration {
 	if w.provider == nil {
 		return 0
@@ -55,7 +53,7 @@ func (w *Way) minHold() time.Duration {
 	return 0
 }
 
-// makeWays lists the group's ways, its own first.
+// managementPathsOf returns the group's paths, the primary path first.
 func managementPathsOf(g *Group) []*Way {
 	managementPaths := []*Way{{path: g.path, group: g.Name, name: g.ProviderName, addressing: &g.Addressing, allowUnproved: g.Identity.AllowUnproved}}
 	for i := range g.Also {
@@ -66,9 +64,8 @@ func managementPathsOf(g *Group) []*Way {
 	return managementPaths
 }
 
-// Machine gives the machine of a node of the group: all of providers.Machine the
-// credentials, which Provider().Credentials gives, and Expected.SharedUUID, which
-// only who sees all Nodes can know.
+// Machine returns the machine of a node in the group. The caller adds the credentials, from
+// Provider().Credentials, and Expected.SharedUUID, which depends on all Nodes.
 func (w *Way) Machine(node NodeView) (providers.Machine, error) {
 	m := providers.Machine{Node: node.Name, AllowUnproved: w.allowUnproved}
 	entry, path, err := w.entry(node)
@@ -91,14 +88,14 @@ func (w *Way) Machine(node NodeView) (providers.Machine, error) {
 	return m, nil
 }
 
-// Entry gives what machine.nodes says of a node's machine, or would have to say.
+// Entry returns the node's entry in machine.nodes, or the equivalent for an annotation or a
+// template.
 func (w *Way) Entry(node NodeView) (NodeMachine, error) {
 	entry, _, err := w.entry(node)
 	return entry, err
 }
 
-// entry gives what the configuration says of a node's machine, with an address that is
-// allowed, and where it says so.
+// entry is like locate, but also checks the address.
 func (w *Way) entry(node NodeView) (NodeMachine, string, error) {
 	entry, path, err := w.locate(node)
 	if err == nil {
@@ -110,9 +107,9 @@ func (w *Way) entry(node NodeView) (NodeMachine, string, error) {
 	return entry, path, nil
 }
 
-// identity gives what the machine must be: what the configuration says wins over what the
-// Node lacks, or a vendor's filler. Over a real identifier it must not: then one of the two
-// is about another machine.
+// identity returns the identity that the machine must have. A configured identifier replaces one
+// that is missing from the Node or is a vendor placeholder. A conflict with a real identifier is an
+// error, because one of the two belongs to another machine.
 func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, error) {
 	id := fencing.Identity{UUID: node.SystemUUID, Serial: entry.Serial, InstanceID: entry.InstanceID}
 	if entry.UUID != "" {
@@ -131,7 +128,7 @@ func (w *Way) identity(node NodeView, entry NodeMachine) (fencing.Identity, erro
 	return id, nil
 }
 
-// locate finds what the configuration says of a node's machine, and where it says so.
+// locate returns the node's machine, and the path of the field that defines it.
 func (w *Way) locate(node NodeView) (NodeMachine, string, error) {
 	a := w.addressing
 	path := w.path + ".machine"

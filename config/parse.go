@@ -14,9 +14,8 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// Parse reads a configuration. It is accepted as a whole, with its drivers made
-// and everything in it checked, or refused with an *Error that holds all that is
-// wrong. The registry says which drivers there are.
+// Parse validates a configuration and creates its drivers from the registry. If the file is
+// invalid, it returns an *Error that lists every problem.
 func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 	p := newProblems()
 	root := parseDocument(data, p)
@@ -39,10 +38,10 @@ func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 	return c, nil
 }
 
-// Stdin is the path that stands for the standard input.
+// Stdin is the path that means standard input.
 const Stdin = "-"
 
-// Load reads the configuration in a file, or from the standard input.
+// Load parses the configuration in a file, or on standard input.
 func Load(path string, registry providers.Registry) (*Configuration, error) {
 	data, name, err := read(path)
 	if err != nil {
@@ -67,12 +66,12 @@ func read(path string) (data []byte, name string, err error) {
 	return data, "the standard input", nil
 }
 
-// Digest tells configurations apart: it covers the file and the CA files that it
-// names, so it changes whenever a reload would matter.
+// Digest returns a hash of the file and the CA files that it names. It changes whenever a reload is
+// needed.
 func (c *Configuration) Digest() string { return c.digest }
 
-// header checks apiVersion and kind before everything else: in a file of another
-// kind or version no other message would help.
+// checkHeader checks apiVersion and kind. It runs first, because other messages would not help with
+// a file of another kind or version.
 func checkHeader(root *yaml.Node, p *problems) bool {
 	if root.Kind != yaml.MappingNode {
 		p.add("", "must be a mapping that begins with `apiVersion: %s` and `kind: %s`, but is %s", APIVersion, Kind, describe(root))
@@ -100,7 +99,7 @@ func checkHeader(root *yaml.Node, p *problems) bool {
 	return ok
 }
 
-// readFile reads a regular file of at most limit bytes. A pipe or a device could
+// readFile reads a regular file of at most limit bytes. It rejects pipes and devices, which could
 // block or never end.
 func readFile(path string, limit int64) ([]byte, error) {
 	info, err := os.Stat(path)
@@ -113,20 +112,18 @@ func readFile(path string, limit int64) ([]byte, error) {
 	return textfile.Bytes(path, limit)
 }
 
-// digest covers a configuration file and the files that it names.
+// digest hashes a configuration file and the files that it names.
 func digest(data []byte, files []string) string {
 	h := sha256.New()
-	fmt.Fprintf(h, "%d\n%s", len(data), data) //nolint:errcheck // a hash takes everything
+	fmt.Fprintf(h, "%d\n%s", len(data), data) //nolint:errcheck // writing to a hash cannot fail
 	for _, name := range slices.Sorted(slices.Values(files)) {
-		// A file that cannot be read any more is a change, too: Parse says what is
-		// wrong with it.
+		// A file that has become unreadable is also a change. Parse reports the cause.
 		content, err := readFile(name, MaxSize)
-		fmt.Fprintf(h, "%q %t %d\n%s", name, err == nil, len(content), content) //nolint:errcheck // a hash takes everything
+		fmt.Fprintf(h, "%q %t %d\n%s", name, err == nil, len(content), content) //nolint:errcheck // writing to a hash cannot fail
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))
 }
 
-// driverNames lists the registry for people.
 func driverNames(r providers.Registry) []string {
 	names := make([]string, 0, len(r))
 	for name := range r {

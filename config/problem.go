@@ -10,19 +10,17 @@ import (
 	"unicode/utf8"
 )
 
-// Problem is one thing that is wrong with a configuration file.
+// Problem is one error in a configuration file.
 type Problem struct {
-	// Path is where in the file's structure, such as groups[0].proof.readings;
-	// empty for the file as a whole.
+	// Path locates the field, such as groups[0].proof.readings. It is empty for the whole file.
 	Path string
-	// Line is where in the file's text, from 1; 0 for the file as a whole.
+	// Line starts at 1. It is 0 for the whole file.
 	Line int
-	// Message says what is wrong and what is right. It quotes no value that
-	// could be a secret.
+	// Message describes the error and the fix. It quotes no value that could be a secret.
 	Message string
 }
 
-// String gives line, path and message.
+// String returns the line, path and message.
 func (p Problem) String() string {
 	var b strings.Builder
 	if p.Line > 0 {
@@ -35,17 +33,15 @@ func (p Problem) String() string {
 	return b.String()
 }
 
-// Error is everything that is wrong with a configuration file, in the order of
-// its lines.
+// Error lists all problems of a configuration file, in line order.
 type Error struct {
 	Problems []Problem
 }
 
-// maxShown bounds the text of an Error: a file that is wrong throughout needs no
-// line for each place.
+// maxShown is the most problems that Error prints.
 const maxShown = 50
 
-// Error gives one line for each problem.
+// Error returns one line per problem.
 func (e *Error) Error() string {
 	lines := make([]string, 0, len(e.Problems))
 	for i, p := range e.Problems {
@@ -58,7 +54,7 @@ func (e *Error) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// problems collects what is wrong, and knows where each path is in the text.
+// problems collects errors, and maps each path to its line.
 type problems struct {
 	lines  map[string]int
 	found  []Problem
@@ -70,8 +66,8 @@ func newProblems() *problems {
 	return &problems{lines: map[string]int{}, seen: map[Problem]bool{}}
 }
 
-// decoded marks the end of decoding: what could not be decoded has no value, so
-// nothing more is said about it.
+// finishDecoding suppresses further problems at the paths that failed to decode, because they have
+// no value to validate.
 func (p *problems) finishDecoding() {
 	p.broken = map[string]bool{}
 	for _, problem := range p.found {
@@ -79,7 +75,8 @@ func (p *problems) finishDecoding() {
 	}
 }
 
-// brokenWithin tells whether something of a value could not be decoded: it is not known then what else is missing.
+// brokenWithin reports whether anything below path failed to decode. If so, it is unknown which
+// fields are missing.
 func (p *problems) brokenWithin(path string) bool {
 	for at := range p.broken {
 		if strings.HasPrefix(at, path+".") || strings.HasPrefix(at, path+"[") {
@@ -89,8 +86,7 @@ func (p *problems) brokenWithin(path string) bool {
 	return false
 }
 
-// at says where a path is; a path that is not in the file (a default, or a field
-// that is missing) is where the nearest thing around it is.
+// at returns the line of path or, if the file omits it, of its nearest ancestor.
 func (p *problems) at(path string) int {
 	for around := range ancestors(path) {
 		if line, ok := p.lines[around]; ok {
@@ -100,7 +96,7 @@ func (p *problems) at(path string) int {
 	return p.lines[""]
 }
 
-// upwards gives a path and what is around it, without the file itself.
+// ancestors yields path and its ancestors, except the root.
 func ancestors(path string) iter.Seq[string] {
 	return func(yield func(string) bool) {
 		for path != "" && yield(path) {
@@ -120,27 +116,26 @@ func (p *problems) addLine(path string, line int, format string, args ...any) {
 		}
 	}
 	problem := Problem{Path: path, Line: line, Message: fmt.Sprintf(format, args...)}
-	// One cause that shows in several groups (the budget) is said once.
+	// Report a problem only once, even if several checks find it.
 	if !p.seen[problem] {
 		p.seen[problem] = true
 		p.found = append(p.found, problem)
 	}
 }
 
-// err gives all problems in the order of the file, or nil.
+// err returns the problems as an *Error, or nil.
 func (p *problems) err() error {
 	if len(p.found) == 0 {
 		return nil
 	}
-	// Some checks walk maps: path and message make the order the same each time.
+	// Some checks iterate over maps, so sort by path and message too.
 	slices.SortFunc(p.found, func(a, b Problem) int {
 		return cmp.Or(cmp.Compare(a.Line, b.Line), cmp.Compare(a.Path, b.Path), cmp.Compare(a.Message, b.Message))
 	})
 	return &Error{Problems: p.found}
 }
 
-// join appends a field's name to a path. A key that is no name (it may be
-// anything that somebody typed) is quoted and cut short.
+// join appends a field name to a path. It quotes and truncates anything that is not a plain name.
 func join(path, field string) string {
 	for _, r := range field {
 		if r >= utf8.RuneSelf || r != '-' && r != '_' && !unicode.IsLetter(r) && !unicode.IsDigit(r) {

@@ -2,22 +2,21 @@ package config
 
 import "sync/atomic"
 
-// Store holds the configuration in force. Readers take it once per piece of work
-// and use that one throughout, so that no decision is made half by the old and
-// half by the new.
+// Store holds the current configuration. Load it once per unit of work, so that no decision mixes
+// two configurations.
 type Store struct {
 	current atomic.Pointer[Configuration]
 }
 
-// NewStore gives a Store with a first configuration.
+// NewStore returns a Store that holds c.
 func NewStore(c *Configuration) *Store {
 	s := &Store{}
 	s.Set(c)
 	return s
 }
 
-// Load gives the configuration in force.
+// Load returns the current configuration.
 func (s *Store) Load() *Configuration { return s.current.Load() }
 
-// Set puts another configuration in force.
+// Set replaces the current configuration.
 func (s *Store) Set(c *Configuration) { s.current.Store(c) }

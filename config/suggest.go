@@ -13,8 +13,8 @@ import (
 
 var modeNames = []string{fencing.Observe.String(), fencing.Confirm.String(), fencing.Fence.String()}
 
-// suggestField says what a misspelt field may have meant: one with a similar
-// name, or one of that name a level deeper; failing that, which there are.
+// suggestField returns a hint for an unknown field: a similar name, the same name one level deeper,
+// or else the valid names.
 func suggestField(t reflect.Type, name string) string {
 	known := fieldNames(t)
 	if s := suggest(name, known); s != "" {
@@ -31,13 +31,13 @@ func suggestField(t reflect.Type, name string) string {
 	return "; valid fields are " + quoteAll(known)
 }
 
-// suggest gives "; did you mean …?" for the known name nearest to got, if one is
-// near. Names that nobody types, and those beyond the first some hundred, are not compared: that would take minutes.
+// suggest returns "; did you mean …?" with the known name closest to got, or "" if none is close.
+// It skips very long names and the end of a long list, which could take minutes to compare.
 func suggest(got string, known []string) string {
 	const maxNames = 200
 	best := ""
 	bestDistance := 0
-	// Blanks and quotes as on web pages come with the name that was copied.
+	// Text copied from a web page may include typographic spaces and quotes.
 	copied := strings.TrimFunc(got, func(r rune) bool { return r > unicode.MaxASCII && !unicode.IsLetter(r) })
 	for _, k := range known[:min(len(known), maxNames)] {
 		if len(got) > maxKey || len(k) > maxKey {
@@ -56,8 +56,8 @@ func suggest(got string, known []string) string {
 	return "; did you mean " + strconv.Quote(best) + "?"
 }
 
-// distance is the number of letters to insert, delete, replace or swap with the
-// next to get from a to b, or more than limit when it is more.
+// distance returns the edit distance from a to b, counting a swap of adjacent letters as one edit.
+// Above limit, the result is only a lower bound.
 func distance(a, b string, limit int) int {
 	if len(a)-len(b) > limit || len(b)-len(a) > limit {
 		return limit + 1
@@ -85,7 +85,7 @@ func distance(a, b string, limit int) int {
 	return last[len(b)]
 }
 
-// quoteAll lists names for people, as many as one can read.
+// quoteAll returns a quoted list of names, truncated if it is long.
 func quoteAll(names []string) string {
 	const maxNames = 24
 	quoted := make([]string, 0, maxNames)

@@ -10,22 +10,20 @@ import (
 	"text/template/parse"
 )
 
-// addressTemplates is a group's machine section, ready for use.
+// addressTemplates is the compiled machine section of a management path.
 type addressTemplates struct {
 	template *template.Template
 	system   *template.Template
 	allowed  []hostRule
 }
 
-// nodeFields are what templates see: the fields of NodeView.
+// nodeFields are the fields of NodeView.
 var nodeFields = []string{"Name", "Labels", "Annotations", "ProviderID", "SystemUUID"}
 
-// templateFunctions are what templates may call, beside the logic of text/template
-// that isAllowed lists. There is no loop, no printf and no nesting: the result
-// is no longer than its parts, and a template ends.
+// templateFunctions and templateLogic are all that a template may call. Without loops, printf and
+// nested templates, every template terminates and its output is bounded.
 var templateFunctions = template.FuncMap{
-	// The built-in index gives an empty string for a missing key; a machine at a
-	// half-empty address must not be asked.
+	// The built-in index returns "" for a missing key, which would produce an incomplete address.
 	"index": func(m map[string]string, key string) (string, error) {
 		v, ok := m[key]
 		if !ok {
@@ -41,8 +39,8 @@ var templateFunctions = template.FuncMap{
 
 var templateLogic = []string{"and", "or", "not", "eq", "ne"}
 
-// parseTemplate reads a template and tries it on a sample Node. The second
-// result tells whether it uses the Node at all.
+// parseTemplate parses a template and runs it on a sample Node. The Boolean result reports whether
+// it uses the Node.
 func parseTemplate(text string) (*template.Template, bool, error) {
 	t, err := template.New("").Option("missingkey=error").Funcs(templateFunctions).Parse(text)
 	if err != nil {
@@ -62,7 +60,7 @@ func parseTemplate(text string) (*template.Template, bool, error) {
 	if err != nil {
 		return nil, false, err
 	}
-	// The sample has no labels of its own: here a missing key is no error.
+	// The sample has no labels, so a missing key is not an error here.
 	sample.Option("missingkey=zero").Funcs(template.FuncMap{"index": func(m map[string]string, key string) string { return m[key] }})
 	node := NodeView{Name: "sample", Labels: map[string]string{}, Annotations: map[string]string{}, ProviderID: "sample://sample", SystemUUID: "sample"}
 	if _, err := execute(sample, node); err != nil {
@@ -71,8 +69,8 @@ func parseTemplate(text string) (*template.Template, bool, error) {
 	return t, uses, nil
 }
 
-// allowNode looks at every part of a template, also at those that the sample
-// does not reach.
+// allowNode rejects unsupported constructs, including those in branches that the sample Node does
+// not reach.
 func allowNode(n parse.Node, uses *bool) error {
 	switch n := n.(type) {
 	case *parse.ListNode:
@@ -133,7 +131,7 @@ func allowFunction(name string) error {
 	return fmt.Errorf("the function %s is not supported", clip(name))
 }
 
-// execute fills in a template; anything that the Node lacks is an error.
+// execute renders a template. A missing label or annotation is an error.
 func execute(t *template.Template, node NodeView) (string, error) {
 	var out bytes.Buffer
 	if err := t.Execute(&out, node); err != nil {
@@ -147,7 +145,7 @@ func execute(t *template.Template, node NodeView) (string, error) {
 
 var templatePosition = regexp.MustCompile(`^[0-9:]+: (executing "" at )?`)
 
-// templateError takes the library's prefixes off a message.
+// templateError strips the prefixes of text/template from an error.
 func templateError(err error) error {
 	text := strings.ReplaceAll(err.Error(), "\n", " ")
 	text = strings.TrimPrefix(text, "template: ")

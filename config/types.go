@@ -8,14 +8,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// What every configuration file begins with.
+// The apiVersion and kind of every configuration file.
 const (
 	APIVersion = "nodefence.io/v1alpha1"
 	Kind       = "Configuration"
 )
 
-// Configuration is one configuration file, complete with its defaults. Only
-// Parse and Load make one; it never changes afterwards, so it may be shared.
+// Configuration is a configuration file with its defaults applied. Only Parse and Load create one.
+// It is immutable, and safe for concurrent use.
 type Configuration struct {
 	// APIVersion is always `nodefence.io/v1alpha1`. Required.
 	APIVersion string `json:"apiVersion"`
@@ -37,8 +37,8 @@ type Configuration struct {
 	// Notifications are the channels to notify, in addition to the log, Events and metrics. Default: none.
 	Notifications []Channel `json:"notifications,omitempty"`
 
-	digest  string   // of the file and of the files that it names
-	caFiles []string // the files that it names
+	digest  string   // See Digest.
+	caFiles []string // The CA files that the file names.
 
 	providerNames []string
 }

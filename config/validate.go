@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// validate checks a decoded configuration and makes what it stands for:
-// drivers, selectors, templates, policies.
+// validate checks a decoded configuration and builds its drivers, selectors, templates and
+// policies.
 func validate(c *Configuration, registry providers.Registry, p *problems) {
 	if len(c.Providers) == 0 {
 		p.add("providers", "is missing or empty; at least one provider is required")
@@ -65,11 +65,10 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 	}
 }
 
-// mostRecords keeps what etcd and a controller hold of cases small: a case has up to some
-// 100 KiB.
+// maxRecords limits the space used in etcd and in the controller, at up to about 100 KiB per case.
 const maxRecords = 10000
 
-// validateName checks that a name is a DNS label and that nothing else has it.
+// validateName checks that a name is a unique DNS label.
 func validateName(name, path string, taken map[string]string, p *problems) {
 	at := join(path, "name")
 	switch other, ok := taken[name]; {
@@ -115,8 +114,7 @@ func makeDriver(c *Configuration, v *Provider, registry providers.Registry, p *p
 	}
 }
 
-// optionLine finds the line of the option that a driver's message is about: the
-// deepest one that it names.
+// optionLine returns the line of the deepest option that a driver's error message names.
 func optionLine(p *problems, path string, options Options, message string) int {
 	line := p.at(path)
 	depth := 0
@@ -137,7 +135,7 @@ func optionLine(p *problems, path string, options Options, message string) int {
 	return line
 }
 
-// eachPath calls look with the path of each value below one.
+// eachPath calls visit with the path of everything nested in value.
 func eachPath(value any, path string, visit func(string)) {
 	below := func(at string, v any) {
 		visit(at)
@@ -155,8 +153,8 @@ func eachPath(value any, path string, visit func(string)) {
 	}
 }
 
-// withoutValues takes out of a driver's message what it repeats of its options,
-// unless it is a word: a password may have been put there by mistake (S13).
+// withoutValues removes option keys and values from a driver's message, unless they look like
+// names. One of them may be a misplaced password (S13).
 func withoutValues(message string, options Options) string {
 	var walk func(v any)
 	hide := func(s string) {
@@ -206,9 +204,8 @@ func validateSource(s CredentialSource, path string, p *problems) {
 			p.add(join(at, "name"), "must be the name of a Secret")
 		}
 	}
-	// Whether a file is there is asked when it is needed, as for a Secret: it may
-	// come later, and its absence must not undo a good configuration. The values
-	// are not quoted: a password may have been put here by mistake.
+	// Like a Secret, a file need not exist yet: its absence must not invalidate the configuration.
+	// The value is not quoted, because it may be a misplaced password.
 	for field, name := range map[string]string{"file": s.File, "directory": s.Directory} {
 		if name != "" && !absolute(name) {
 			p.add(join(path, field), "must be an absolute path")
@@ -218,8 +215,8 @@ func validateSource(s CredentialSource, path string, p *problems) {
 
 func absolute(name string) bool { return filepath.IsAbs(name) && !strings.ContainsRune(name, 0) }
 
-// validateTLS gives what the driver is made with. What is wrong is left out of
-// it, so that the driver can say what is wrong with the rest.
+// validateTLS returns the TLS settings for a driver. If they are invalid it returns the zero value,
+// so that the driver can still check its options.
 func validateTLS(c *Configuration, t TLS, path string, p *problems) providers.TLS {
 	before := len(p.found)
 	n := 0
@@ -254,8 +251,8 @@ func validateTLS(c *Configuration, t TLS, path string, p *problems) providers.TL
 
 const notFingerprint = "must be the SHA-256 fingerprint of a certificate: 64 hexadecimal digits, colons allowed"
 
-// readCA reads a PEM bundle: nothing but certificates, each of them readable. A
-// private key in it is a mistake that must not go unnoticed.
+// readCA reads a PEM bundle that contains only valid certificates. Anything else, such as a private
+// key, is an error.
 func readCA(name string) ([]byte, error) {
 	if !absolute(name) {
 		return nil, errors.New("must be an absolute path")
@@ -287,7 +284,7 @@ func readCA(name string) ([]byte, error) {
 	return data, nil
 }
 
-// validateBudget says what is wrong with the budget once for all groups.
+// validateBudget checks the budget, which all groups share.
 func validateBudget(b Budget, p *problems) {
 	if label := b.PerDomain.Label; label != "" && len(validation.IsQualifiedName(label)) > 0 {
 		p.add("budget.perDomain.label", "is %q, but must be a label key, such as topology.kubernetes.io/zone", clip(label))
@@ -300,7 +297,7 @@ func validateBudget(b Budget, p *problems) {
 	}
 }
 
-// validatePolicy says what is wrong with a group's part of its policy.
+// validatePolicy checks a group's policy, except for the budget.
 func validatePolicy(policy fencing.Policy, path string, p *problems) {
 	for _, e := range policy.Validate() {
 		if _, ok := budgetPaths[e.Field]; ok {

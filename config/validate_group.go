@@ -37,14 +37,14 @@ func validateGroup(c *Configuration, g *Group, p *problems) {
 	}
 }
 
-// validateWay finds the provider and makes the templates of a way.
+// validateManagementPath resolves the path's provider and compiles its templates.
 func validateManagementPath(c *Configuration, w *Way, p *problems) {
 	at := join(w.path, "provider")
 	switch w.provider = c.Provider(w.name); {
 	case w.name == "":
 		w.provider = nil
 		p.add(at, "is missing")
-	case w.provider == nil && len(c.providerNames) > 0: // that there is none is said already
+	case w.provider == nil && len(c.providerNames) > 0: // An empty list of providers is reported elsewhere.
 		p.add(at, "is %q, which is not a provider in this file%s; the providers are %s", clip(w.name), suggest(w.name, c.providerNames), quoteAll(c.providerNames))
 	}
 	if !w.watchdog() {
@@ -59,8 +59,8 @@ func validateManagementPath(c *Configuration, w *Way, p *problems) {
 	}
 }
 
-// validateSelector makes the selector. A group of all nodes must be meant: only
-// `selector: {}` says so, not a selector that lost its content.
+// validateSelector compiles the selector. Only `selector: {}` selects all nodes, so that a selector
+// that lost its content does not.
 func validateSelector(g *Group, p *problems) {
 	at := join(g.path, "selector")
 	s := g.Selector
@@ -75,7 +75,7 @@ func validateSelector(g *Group, p *problems) {
 	root := field.NewPath(at)
 	before := len(p.found)
 	for _, e := range metav1validation.ValidateLabelSelector(s, metav1validation.LabelSelectorValidationOptions{}, root) {
-		// The library ends with examples and a regular expression.
+		// Drop the library's examples and regular expression.
 		problem, _, _ := strings.Cut(e.ErrorBody(), " (e.g. ")
 		p.add(e.Field, "%s", problem)
 	}
@@ -89,7 +89,7 @@ func validateSelector(g *Group, p *problems) {
 	}
 }
 
-// validateAddressing makes the templates of the machine section.
+// validateAddressing checks and compiles the machine section.
 func validateAddressing(w *Way, p *problems) {
 	a := w.addressing
 	path := join(w.path, "machine")
@@ -104,7 +104,7 @@ func validateAddressing(w *Way, p *problems) {
 		w.address.allowed = append(w.address.allowed, rule)
 	}
 	if invalidRule {
-		w.address.allowed = nil // the file is refused for that, and not for each address, too
+		w.address.allowed = nil // Report the rule, not every address as well.
 	}
 	n := 0
 	for _, set := range []bool{a.Annotation != "", a.Template != "", a.Nodes != nil} {
@@ -180,9 +180,9 @@ func validateNode(name string, m NodeMachine, w *Way, path string, p *problems) 
 	}
 }
 
-// validateDistinct finds machines that were given to two nodes. A copied line
-// whose address was not changed would have the wrong machine powered off; the
-// identity would stop that, but here it is found before anything happens.
+// validateDistinct rejects a machine that is assigned to two nodes, as happens when a line is
+// copied. The identity check would prevent powering off the wrong machine, but this finds the
+// mistake before an incident.
 func validateDistinct(c *Configuration, p *problems) {
 	type owner struct{ node, path string }
 	taken := map[string]owner{}
@@ -192,7 +192,7 @@ func validateDistinct(c *Configuration, p *problems) {
 		}
 		other, ok := taken[kind+"\x00"+id]
 		if ok && other.node == node {
-			return // the same machine by another way
+			return // The same node, through another management path.
 		}
 		if ok {
 			p.add(path, "has the same %s as %s (line %d); two nodes cannot share a machine", kind, other.path, p.at(other.path))

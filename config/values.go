@@ -13,7 +13,7 @@ type Amount struct {
 	Percent bool
 }
 
-// String gives the amount as the file has it, such as 3 or 40%.
+// String returns the amount as written in the file, such as 3 or 40%.
 func (a Amount) String() string {
 	s := strconv.Itoa(a.Value)
 	if a.Percent {
@@ -22,10 +22,10 @@ func (a Amount) String() string {
 	return s
 }
 
-// MarshalText gives the amount as the file has it.
+// MarshalText returns the same text as String.
 func (a Amount) MarshalText() ([]byte, error) { return []byte(a.String()), nil }
 
-// UnmarshalText takes digits with or without a percent sign, and nothing else.
+// UnmarshalText accepts only digits, with an optional percent sign.
 func (a *Amount) UnmarshalText(text []byte) error {
 	digits, percent := strings.CutSuffix(string(text), "%")
 	n, err := strconv.ParseUint(digits, 10, 31)
@@ -36,16 +36,16 @@ func (a *Amount) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// Options are a driver's options as JSON. They may hold anything, so they are
-// kept out of whatever is printed (S13).
+// Options are a driver's options as JSON. They may contain secrets, so they are never printed
+// (S13).
 type Options json.RawMessage
 
-// String says only how much there is.
+// String returns only the size of the options.
 func (o Options) String() string { return fmt.Sprintf("[%d bytes of options]", len(o)) }
 
-// GoString says only how much there is.
+// GoString returns only the size of the options.
 func (o Options) GoString() string { return o.String() }
 
-// MarshalJSON gives the options themselves: a Configuration that was written out
-// can be read in again.
+// MarshalJSON returns the options themselves, so that a marshalled Configuration can be parsed
+// again.
 func (o Options) MarshalJSON() ([]byte, error) { return json.RawMessage(o).MarshalJSON() }

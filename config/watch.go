@@ -11,46 +11,43 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Watcher follows a configuration file.
+// Watcher reloads a configuration file when it changes.
 type Watcher struct {
-	// Path is the file.
+	// Path is the path of the file.
 	Path string
-	// Registry says which drivers there are.
+	// Registry contains the available drivers.
 	Registry providers.Registry
-	// Current is the configuration in force at the start; nil when there is none,
-	// and then the first good one is a change.
+	// Current is the configuration in effect at the start. If it is nil, the first valid file
+	// counts as a change.
 	Current *Configuration
-	// Accept looks at a configuration that is valid by itself; an error refuses it.
-	// Nil accepts all.
+	// Accept, if set, can reject a valid configuration by returning an error.
 	Accept func(*Configuration) error
-	// Quiet is how long the file must have been left alone before it is read, so
-	// that half a file is not taken for a whole one. Default: 250ms.
+	// Quiet is how long the file must be unchanged before it is read, to avoid reading a partial
+	// write. Default: 250ms.
 	Quiet time.Duration
-	// Every is how often it is read without any sign of a change: notification
-	// fails on some file systems, and does not cover CA files. Default: 1m.
+	// Every is the polling interval. Change notifications fail on some file systems, and do not
+	// cover CA files. Default: 1m.
 	Every time.Duration
 }
 
 const (
 	defaultQuiet = 250 * time.Millisecond
 	defaultEvery = time.Minute
-	// maxQuiet bounds the wait for quiet in a directory that is never quiet, as a
-	// multiple of Quiet.
+	// maxQuiet limits the wait in a directory that changes constantly, as a multiple of Quiet.
 	maxQuiet = 20
 )
 
-// Watch follows a configuration file with the defaults of Watcher.
+// Watch runs a Watcher with default settings.
 func Watch(ctx context.Context, path string, registry providers.Registry, onChange func(*Configuration), onError func(error)) {
 	(&Watcher{Path: path, Registry: registry}).Run(ctx, onChange, onError)
 }
 
-// Run calls onChange for each new configuration until the context ends. A bad
-// one is refused: onError is called once, and what was in force stays in force,
-// also when the file vanishes. Both functions are called from here, one call at a
-// time; nothing goes on after Run has returned.
+// Run calls onChange for each new configuration until ctx ends. If the file is invalid or missing,
+// it calls onError once and the previous configuration stays in effect. Both callbacks run on the
+// calling goroutine, and nothing runs after Run returns.
 func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onError func(error)) {
 	if w.Path == Stdin {
-		<-ctx.Done() // what was read there once does not change
+		<-ctx.Done() // Standard input cannot change.
 		return
 	}
 	f := watchRun{Watcher: w, current: w.Current, onChange: onChange, onError: onError}
@@ -58,8 +55,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 	var failures <-chan error
 	notify, err := fsnotify.NewWatcher()
 	if err != nil {
-		// Too many watches on this host, for example. Reading now and then still
-		// works.
+		// The host may be out of watches. Polling still works.
 		onError(fmt.Errorf("cannot watch %s, so changes are detected only every %s: %w", w.Path, w.every(), err))
 	} else {
 		defer func() { _ = notify.Close() }() // it only reads
@@ -71,7 +67,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 	defer tick.Stop()
 	quiet := time.NewTimer(w.quiet())
 	defer quiet.Stop()
-	// The watch begins before the first look, so that nothing falls between.
+	// reload starts watching before it reads, so no change is missed.
 	f.reload()
 	quiet.Stop()
 	var since time.Time
@@ -80,8 +76,8 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 		case <-ctx.Done():
 			return
 		case <-events:
-			// Any event of the directory counts: a ConfigMap changes by a rename of
-			// a link that the file's path does not show.
+			// Every event in the directory counts, because the kubelet updates a ConfigMap by
+			// renaming a symbolic link with another name.
 			if since.IsZero() {
 				since = time.Now()
 			}
@@ -89,7 +85,7 @@ func (w *Watcher) Run(ctx context.Context, onChange func(*Configuration), onErro
 				quiet.Reset(w.quiet())
 			}
 			continue
-		case <-failures: //nolint:errcheck // events were lost, for whatever reason: look
+		case <-failures: //nolint:errcheck // events may have been lost, so reload
 		case <-quiet.C:
 		case <-tick.C:
 		}
@@ -112,17 +108,17 @@ func (w *Watcher) every() time.Duration {
 	return defaultEvery
 }
 
-// follower is one Run of a Watcher.
+// watchRun is the state of one call of Run.
 type watchRun struct {
 	*Watcher
 	notify       *fsnotify.Watcher
 	current      *Configuration
-	lastReported string // what was last refused, and why
+	lastReported string // The last rejected content, and its error.
 	onChange     func(*Configuration)
 	onError      func(error)
 }
 
-// look reads the file and says what is new.
+// reload reads the file, and calls onChange or onError if it has changed.
 func (f *watchRun) reload() {
 	f.watchDirectories()
 	data, err := readFile(f.Path, MaxSize)
@@ -147,7 +143,7 @@ func (f *watchRun) reload() {
 	f.onChange(c)
 }
 
-// refuse reports an error once for each content and cause.
+// reportOnce reports an error once per content and cause.
 func (f *watchRun) reportOnce(content string, err error) {
 	if id := content + "\x00" + err.Error(); id != f.lastReported {
 		f.lastReported = id
@@ -155,10 +151,9 @@ func (f *watchRun) reportOnce(content string, err error) {
 	}
 }
 
-// follow watches the directory of the file and, when the file is a link, the one
-// it leads to. It is done again before each look, for directories that were
-// replaced; what is watched already costs nothing, and what cannot be watched is
-// read every now and then.
+// watchDirectories watches the directory of the file and, for a symbolic link, that of its target.
+// It runs before each read, in case a directory was replaced. Errors are ignored because polling
+// covers them.
 func (f *watchRun) watchDirectories() {
 	if f.notify == nil {
 		return

@@ -16,12 +16,11 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// MaxSize bounds a configuration file. A ConfigMap holds no more.
+// MaxSize is the size limit of a configuration file, in bytes. It is the limit of a ConfigMap.
 const MaxSize = 1 << 20
 
-// document gives the root of the one YAML document in data, free of anchors,
-// aliases, merge keys and tags: none of them is needed here, and without them no
-// file is larger than it looks and every value has one place.
+// parseDocument returns the root of the only YAML document in data, or nil. It rejects anchors,
+// aliases, merge keys and tags, so that a file cannot expand and every value has one location.
 func parseDocument(data []byte, p *problems) *yaml.Node {
 	text, err := textfile.Decode(data)
 	if err != nil {
@@ -59,8 +58,8 @@ func parseDocument(data []byte, p *problems) *yaml.Node {
 	return root
 }
 
-// readable refuses what no editor shows: too much, other encodings, control
-// characters, and line separators that would make line numbers wrong.
+// checkText rejects oversized files, invalid UTF-8, control characters, and line separators that
+// would make line numbers wrong.
 func checkText(data []byte, p *problems) bool {
 	if len(data) > MaxSize {
 		p.add("", "the file has more than %d bytes", MaxSize)
@@ -87,11 +86,10 @@ func checkText(data []byte, p *problems) bool {
 
 var errSecondDocument = errors.New("the file has more than one YAML document; one is expected")
 
-// parseYAML gives the root of the only document, or an error and its line.
+// parseYAML returns the root of the only document, or an error and its line.
 func parseYAML(data []byte) (root *yaml.Node, line int, err error) {
 	defer func() {
-		// The library panics on what it takes for its own bugs. Here it is one
-		// more file that cannot be read.
+		// The library panics on internal errors. Treat that as an unreadable file.
 		if r := recover(); r != nil {
 			root = nil
 			line = 1
@@ -114,13 +112,12 @@ func parseYAML(data []byte) (root *yaml.Node, line int, err error) {
 	return nil, second.Line, errSecondDocument
 }
 
-// unknownAnchor is a message that repeats what may be the beginning of a password.
+// unknownAnchor matches a parser message that may quote the start of a password.
 var unknownAnchor = regexp.MustCompile(`unknown anchor '[^']*' referenced`)
 
 var yamlLine = regexp.MustCompile(`^line (\d+): `)
 
-// splitLine takes the line out of the library's error; it names none for the
-// first line.
+// splitLine separates the line number from the library's error. The library omits it for line 1.
 func splitLine(err error) (int, error) {
 	if errors.Is(err, io.EOF) {
 		return 1, err
@@ -137,10 +134,9 @@ func splitLine(err error) (int, error) {
 	return line, errors.New(text[len(m[0]):])
 }
 
-// refine finds the line of a syntax error. The library gives the beginning of
-// the block around it, which in a long file is far away; the error shows as soon
-// as the line that causes it has been read, so the shortest beginning of the
-// file that fails alike ends there.
+// locateSyntaxError returns the line of a syntax error. The library reports the start of the
+// enclosing block, which may be far away. This searches for the shortest prefix of the file that
+// fails with the same error.
 func locateSyntaxError(data []byte, line int, want error) int {
 	lines := bytes.SplitAfter(data, []byte("\n"))
 	low := max(1, min(line, len(lines)))
@@ -157,12 +153,12 @@ func locateSyntaxError(data []byte, line int, want error) int {
 	return low
 }
 
-// deepest is how many levels a file may have. The options of a provider are all that has more than ten; and what
-// is said of a value begins with its path, so that the paths of very deep ones would take gigabytes.
+// maxDepth limits nesting. Only provider options need more than ten levels, and the paths of very
+// deep values would take gigabytes.
 const maxDepth = 50
 
-// plain reports anchors, aliases, merge keys and tags, and what lies deeper than so many levels. It does not
-// follow aliases, so it is done in one pass over the text.
+// checkPlainYAML reports anchors, aliases, merge keys, tags and nesting deeper than levels. It does
+// not follow aliases, so it takes linear time.
 func checkPlainYAML(n *yaml.Node, levels int, p *problems) {
 	switch {
 	case levels == 0:
@@ -184,8 +180,7 @@ func checkPlainYAML(n *yaml.Node, levels int, p *problems) {
 
 func isNull(n *yaml.Node) bool { return n.Kind == yaml.ScalarNode && n.ShortTag() == "!!null" }
 
-// describe says what a node is, without its value: it may be a secret in the
-// wrong place.
+// describe returns the type of a node, but not its value, which may be a misplaced secret.
 func describe(n *yaml.Node) string {
 	switch n.Kind {
 	case yaml.MappingNode:
@@ -207,8 +202,7 @@ func describe(n *yaml.Node) string {
 	return "a string"
 }
 
-// toJSON gives a node as a value that encoding/json writes. Only strings,
-// numbers, booleans, null, lists and mappings with unique text keys have one.
+// toJSON converts a node to a value for encoding/json, and records the line of each path.
 func toJSON(n *yaml.Node, path string, p *problems) any {
 	switch n.Kind {
 	case yaml.SequenceNode:

@@ -16,11 +16,11 @@ import (
 	"k8s.io/client-go/dynamic"
 )
 
-// Status is what became of one thing that nodefence needs.
+// Status is the result of checking one requirement.
 type Status string
 
-// The states. Missing: nodefence cannot do its work, or is less protected than it should
-// be. Weak: it can, and something should be looked at. Unknown: it could not be found out.
+// Missing means that nodefence cannot work, or is less protected than it should be. Weak means that
+// it works, but something needs attention. Unknown means that the check failed.
 const (
 	OK      Status = "ok"
 	Missing Status = "missing"
@@ -28,32 +28,31 @@ const (
 	Unknown Status = "unknown"
 )
 
-// Finding is one thing that nodefence needs of the cluster.
+// Finding is the result of checking one object or permission.
 type Finding struct {
 	Status  Status `json:"status"`
 	What    string `json:"what"`
 	Message string `json:"message,omitempty"`
-	// Remedy is a command, or words where no command mends it.
+	// Remedy is a command that fixes the problem, or instructions if there is none.
 	Remedy string `json:"remedy,omitempty"`
 }
 
-// Cluster is what is compared.
+// Cluster is the cluster to check.
 type Cluster struct {
 	Client dynamic.Interface
 	// Namespace is where nodefence runs.
 	Namespace string
-	// Self is by which name the API server knows us.
+	// Self is the caller's user name.
 	Self string
-	// Account is what the controller runs as; empty for the manifests' own.
+	// Account is the controller's user name. If it is empty, the account in the manifests is used.
 	Account string
 }
 
-// Configured is what a configuration asks for beyond what all need.
+// Configured lists the additional requirements of a configuration.
 type Configured struct {
-	// Features are the fields that manifests may be needed for (NeededFor), and whether
-	// they are in use.
+	// Features reports, for each NeededFor value, whether the feature is in use.
 	Features map[string]bool
-	// Secrets are those that the controller reads.
+	// Secrets are the Secrets that the controller reads.
 	Secrets []types.NamespacedName
 }
 
@@ -69,7 +68,8 @@ func Look(ctx context.Context, c Cluster, files fs.FS, configured Configured) ([
 	}
 	var findings []Finding
 	for _, m := range manifests {
-		// Of nodefence's own roles only what they allow counts: others may have given it.
+		// For the controller's roles, only the permissions are checked, because other roles may
+		// grant them.
 		if m.GroupVersionKind().Group == rbacGroup && !isUserRole(m, manifests) {
 			continue
 		}
@@ -83,7 +83,7 @@ func Look(ctx context.Context, c Cluster, files fs.FS, configured Configured) ([
 	if err != nil {
 		return nil, err
 	}
-	// The manifests name an example.
+	// The Secret in the manifests is only an example.
 	needs = slices.DeleteFunc(needs, func(n need) bool { return n.Resource == "secrets" && !configured.reads(n) })
 	for _, s := range configured.Secrets {
 		if n := (need{Namespace: s.Namespace, Resource: "secrets", Name: s.Name, Verbs: []string{"get"}}); !covered(needs, n) {
@@ -93,7 +93,7 @@ func Look(ctx context.Context, c Cluster, files fs.FS, configured Configured) ([
 	return append(findings, c.permissions(ctx, needs)...), ctx.Err()
 }
 
-// object looks whether the object is there, and has all that the manifest has.
+// object checks that the object exists and contains everything in the manifest.
 func (c Cluster) object(ctx context.Context, m manifest) Finding {
 	f := Finding{Status: OK, What: m.GetKind() + " " + m.GetName()}
 	if m.GetNamespace() != "" {
@@ -123,7 +123,7 @@ func (c Cluster) object(ctx context.Context, m manifest) Finding {
 	return f
 }
 
-// differs says what is missing in an object that is there.
+// differs describes what an existing object lacks, or returns "".
 func differs(have *unstructured.Unstructured, m manifest) string {
 	want := maps.Clone(m.Object)
 	for _, k := range []string{"apiVersion", "kind", "metadata", "status"} {

@@ -7,10 +7,9 @@ import (
 	"slices"
 )
 
-// lacks gives the path of the first thing that the manifest has and the cluster's object
-// has not, empty when there is none. The object may have more: defaults, and the fields
-// of a newer version. Descriptions do not count, nor does by which fields resources can be
-// selected: Kubernetes 1.30 drops that, and all works without.
+// firstMissing returns the path of the first part of want that have lacks, or "". have may contain
+// more, such as defaults and the fields of a newer version. Descriptions are ignored, and so is
+// selectableFields, which is optional and which Kubernetes 1.30 drops.
 func firstMissing(have, want any, path string) string {
 	switch want := want.(type) {
 	case map[string]any:
@@ -33,15 +32,15 @@ func firstMissing(have, want any, path string) string {
 		}
 		return ""
 	}
-	// The API server leaves out what says the same as nothing.
+	// The API server omits zero values.
 	if reflect.DeepEqual(have, want) || have == nil && (want == nil || reflect.ValueOf(want).IsZero()) {
 		return ""
 	}
 	return path
 }
 
-// lacksElement looks for an element by its name, or else for any that has all of it: the
-// order of lists is of no account in what is compared here.
+// missingElement is firstMissing for one list element. It matches by name if there is one,
+// otherwise by content. Order is ignored.
 func missingElement(have []any, want any, path string) string {
 	name := nameOf(want)
 	for _, h := range have {

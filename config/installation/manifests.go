@@ -1,9 +1,8 @@
-// Package installation compares a cluster with the manifests that an operator applies:
-// what of them is missing, and which command mends it.
+// Package installation compares a cluster with nodefence's manifests, and reports what is missing
+// and how to fix it.
 //
-// What lives here: reading the manifests, which are the one truth about what nodefence
-// needs, and asking the API server. What must not: lists of permissions or objects. A new
-// file in config/crd or config/rbac is checked without a change here.
+// The manifests are the only list of required objects and permissions, so a new file in config/crd
+// or config/rbac is checked without a change here.
 package installation
 
 import (
@@ -21,15 +20,14 @@ import (
 	"k8s.io/apimachinery/pkg/util/yaml"
 )
 
-// NeededFor is the annotation of an object that only some installations need. Its value is
-// the field of the configuration that needs it, such as untaint.deleteNodeAfter, or what else
-// the cluster has.
+// NeededFor is the annotation that marks an optional object. Its value is the configuration field,
+// such as untaint.deleteNodeAfter, or the cluster feature that requires the object.
 const NeededFor = "nodefence.io/needed-for"
 
-// DefaultNamespace is where the manifests, as they are written, put nodefence.
+// DefaultNamespace is the namespace in the unmodified manifests.
 const DefaultNamespace = "nodefence"
 
-// In gives a manifest for another namespace, by the same rules as the Helm chart.
+// In rewrites a manifest for another namespace, by the same rules as the Helm chart.
 func In(text []byte, namespace string) []byte {
 	return []byte(strings.NewReplacer(
 		"namespace: "+DefaultNamespace, "namespace: "+namespace,
@@ -44,8 +42,8 @@ type manifest struct {
 	*unstructured.Unstructured
 }
 
-// read gives all objects that a configuration with these features needs, the namespace
-// first: the others may lie in it.
+// read returns the objects that the features require. The Namespace comes first, because it
+// contains the others.
 func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, error) {
 	var all []manifest
 	err := fs.WalkDir(files, ".", func(path string, d fs.DirEntry, err error) error {
@@ -64,12 +62,12 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 				return fmt.Errorf("%s: %w", path, err)
 			}
 			m := manifest{file: path, namespace: namespace, Unstructured: &unstructured.Unstructured{}}
-			// As the API server's answers are read: whole numbers stay whole.
+			// Decode like an API response, so that integers stay integers.
 			if err := json.Unmarshal(document.Raw, &m.Object); err != nil {
 				return fmt.Errorf("%s: %w", path, err)
 			}
 			if len(m.Object) == 0 {
-				continue // comments alone
+				continue // Only comments.
 			}
 			feature := m.GetAnnotations()[NeededFor]
 			needed, known := features[feature]
@@ -85,11 +83,11 @@ func read(files fs.FS, namespace string, features map[string]bool) ([]manifest, 
 	return all, err
 }
 
-// Monitoring is the API group of the Prometheus Operator, and what the alerts are needed for.
+// Monitoring is the API group of the Prometheus Operator, and the NeededFor value of the alerts.
 const Monitoring = "monitoring.coreos.com"
 
-// dispensable tells whether nodefence does its own work without the object: people are worse
-// off, and may have something of their own in its place.
+// optional reports whether the controller works without the object. Operators may have their own
+// roles and alerts.
 func (m manifest) optional() bool {
 	group := m.GroupVersionKind().Group
 	return group == rbacGroup || group == Monitoring
@@ -102,7 +100,7 @@ func rank(m manifest) int {
 	return 1
 }
 
-// apply is the command that applies the manifest's file, as this binary has it.
+// apply returns the command that applies this binary's version of the manifest's file.
 func (m manifest) apply() string {
 	where := ""
 	if m.namespace != DefaultNamespace {

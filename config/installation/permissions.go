@@ -16,19 +16,19 @@ import (
 
 const rbacGroup = rbacv1.GroupName
 
-// need is what one account must be allowed to do with one resource.
+// need is the permissions that one account requires on one resource.
 type need struct {
 	Account               string
 	Namespace             string // empty for the whole cluster
 	Group, Resource, Name string
 	Verbs                 []string
-	// role is the command that makes the role, and, when bound is set, gives it to
-	// Account. bind begins the command that gives it to the user that follows.
+	// role is the command that creates the role and, if bound is set, binds it to Account. bind is
+	// the command that binds it to another user, without the user name.
 	role, bind string
 	bound      bool
 }
 
-// remedy is the command that allows an account what is needed.
+// remedy returns the command that grants the permissions to account.
 func (n need) remedy(account string) string {
 	if n.bound && account == n.Account {
 		return n.role
@@ -36,7 +36,7 @@ func (n need) remedy(account string) string {
 	return n.role + " && " + n.bind + account
 }
 
-// String names the resource as kubectl does, and where it is.
+// String returns the resource in kubectl's notation, with its namespace.
 func (n need) String() string {
 	resource, sub, _ := strings.Cut(n.Resource, "/")
 	s := schema.GroupResource{Group: n.Group, Resource: resource}.String()
@@ -52,8 +52,8 @@ func (n need) String() string {
 	return s
 }
 
-// forPeople tells whether the object is a role that no manifest binds: operators bind it to
-// people of theirs.
+// isUserRole reports whether m is a role that no manifest binds. Operators bind such roles to their
+// users.
 func isUserRole(m manifest, manifests []manifest) bool {
 	return strings.HasSuffix(m.GetKind(), "Role") && !slices.ContainsFunc(manifests, func(b manifest) bool {
 		kind, _, _ := unstructured.NestedString(b.Object, "roleRef", "kind")
@@ -62,8 +62,7 @@ func isUserRole(m manifest, manifests []manifest) bool {
 	})
 }
 
-// needsOf reads out of the manifests what they allow to service accounts. Roles that they
-// bind to nobody are for people.
+// needsOf returns the permissions that the manifests grant to service accounts.
 func needsOf(manifests []manifest) ([]need, error) {
 	var needs []need
 	for _, m := range manifests {
@@ -95,7 +94,7 @@ func needsOf(manifests []manifest) ([]need, error) {
 	return needs, nil
 }
 
-// bindCommand begins a command that binds the same role to the user that follows.
+// bindCommand returns the command that binds the same role to a user, without the user name.
 func bindCommand(b rbacv1.RoleBinding) string {
 	kind := "clusterrolebinding"
 	where := ""
@@ -127,7 +126,7 @@ func needsOfRules(rules []rbacv1.PolicyRule, n need) (needs []need) {
 	return needs
 }
 
-// covered tells whether the manifests' own needs are at least this one.
+// covered reports whether one of the needs includes n.
 func covered(needs []need, n need) bool {
 	return slices.ContainsFunc(needs, func(have need) bool {
 		return have.Group == n.Group && have.Resource == n.Resource && (have.Namespace == "" || have.Namespace == n.Namespace) &&
@@ -135,7 +134,7 @@ func covered(needs []need, n need) bool {
 	})
 }
 
-// forSecret completes the need of a Secret that no manifest knows.
+// forSecret adds the account and remedies to the need for a Secret that no manifest names.
 func (n need) forSecret(account string) need {
 	role := "nodefence-" + n.Name
 	n.Account = account
@@ -144,8 +143,7 @@ func (n need) forSecret(account string) need {
 	return n
 }
 
-// ownAccount is the account that the manifests create for the controller, which every
-// installation has.
+// ownAccount returns the user name of the controller's service account in the manifests.
 func ownAccount(manifests []manifest) string {
 	for _, m := range manifests {
 		if m.GetKind() == rbacv1.ServiceAccountKind && m.GetAnnotations()[NeededFor] == "" {
@@ -155,12 +153,12 @@ func ownAccount(manifests []manifest) string {
 	return ""
 }
 
-// userOf is the user name of a service account.
+// userOf returns the user name of a service account.
 func userOf(namespace, name string) string {
 	return "system:serviceaccount:" + namespace + ":" + name
 }
 
-// permissions asks whether the controller's account may do all that is needed.
+// permissions checks that the controller's account has every permission in needs.
 func (c Cluster) permissions(ctx context.Context, needs []need) []Finding {
 	findings := make([]Finding, 0, len(needs))
 	for _, n := range needs {
@@ -173,7 +171,7 @@ func (c Cluster) permissions(ctx context.Context, needs []need) []Finding {
 		for _, verb := range n.Verbs {
 			allowed, err := c.allowed(ctx, account, n, verb)
 			if err != nil {
-				// The next question would end as this one did.
+				// The remaining checks would fail for the same reason.
 				return append(findings, Finding{
 					Status: Unknown, What: "permissions of " + account, Message: err.Error(),
 					Remedy: "retry as this account, or with an account that can create subjectaccessreviews",
@@ -191,7 +189,8 @@ func (c Cluster) permissions(ctx context.Context, needs []need) []Finding {
 	return findings
 }
 
-// allowed asks for ourselves, which everybody may, or for another account.
+// allowed reports whether account may use verb. For the caller's own account it uses a
+// SelfSubjectAccessReview, which needs no permission.
 func (c Cluster) allowed(ctx context.Context, account string, n need, verb string) (bool, error) {
 	resource, sub, _ := strings.Cut(n.Resource, "/")
 	attributes := &authorizationv1.ResourceAttributes{Namespace: n.Namespace, Verb: verb, Group: n.Group, Resource: resource, Subresource: sub, Name: n.Name}
@@ -215,7 +214,7 @@ func (c Cluster) allowed(ctx context.Context, account string, n need, verb strin
 	return allowed, err
 }
 
-// groupsOf gives the groups that the API server puts every account into.
+// groupsOf returns the groups that the API server assigns to the account.
 func groupsOf(account string) []string {
 	groups := []string{"system:authenticated"}
 	if rest, ok := strings.CutPrefix(account, "system:serviceaccount:"); ok {

@@ -10,11 +10,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// FromCase gives the spec and status that record c. Times are kept to the
-// microsecond, which is what the controller's clock is cut to.
+// FromCase returns the spec and status that store c. Times are stored to the microsecond, the
+// resolution of the controller's clock.
 //
-// They are two types because the core imports nothing, and a new version of the resource must not touch decisions. On the
-// way back, an unknown state or a missing time is an error: to take it for a new case would forget a taint or a power-off.
+// The types are separate so that package fencing imports nothing, and a new API version cannot
+// affect decisions.
 //
 //nolint:gocritic // a Case is a value
 func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
@@ -90,9 +90,8 @@ func fromFailure(f fencing.Failure) *Failure {
 	return out
 }
 
-// ToCase gives the case that the object records. A value that nodefence never
-// writes is an error with its path: an object that somebody edited by hand is not
-// guessed at.
+// ToCase returns the stored case. A value that nodefence never writes, such as an unknown state, is
+// an error with its path. Guessing, or starting a new case, could forget a taint or a power-off.
 func (o *FencingCase) ToCase() (fencing.Case, error) {
 	s := &o.Status
 	r := &reader{}
@@ -158,7 +157,7 @@ func (r *reader) reason(path, s string) fencing.Reason {
 	return reason
 }
 
-// needed is a reason that may not be empty: a hold without one would be none.
+// requiredReason is like reason, but rejects "", which would mean that the case is not held.
 func (r *reader) requiredReason(path, s string) fencing.Reason {
 	if s == "" {
 		r.fail(path, errors.New("is empty"))
@@ -173,7 +172,7 @@ func (r *reader) failure(path string, f *Failure) (out fencing.Failure) {
 	out.Message, out.Throttled = f.Message, f.Throttled
 	r.text(path+".kind", &out.Kind, f.Kind)
 	if f.Kind == "" {
-		// A failure without a kind would pass for a reading that did not fail (S2).
+		// A failure without a kind would count as a successful reading (S2).
 		r.fail(path+".kind", errors.New("is empty"))
 	}
 	if f.RetryAfter != nil {

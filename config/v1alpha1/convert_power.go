@@ -2,8 +2,7 @@ package v1alpha1
 
 import "github.com/nodefence/nodefence/fencing"
 
-// fromPower gives what is kept of power-offs, or of power-ons; nothing when there were
-// none.
+// fromPower converts a record of power-offs or power-ons. It returns nil if there was no attempt.
 func fromPower(p fencing.PowerOffRecord) *PowerOff {
 	if p.Attempts == 0 {
 		return nil
@@ -11,7 +10,6 @@ func fromPower(p fencing.PowerOffRecord) *PowerOff {
 	return &PowerOff{Provider: p.Provider, Attempts: int32(p.Attempts), IntendedAt: micro(p.IntendedAt), EndedAt: micro(p.EndedAt), Failure: fromFailure(p.Failure)}
 }
 
-// power reads the same.
 func (r *reader) power(path string, p *PowerOff) fencing.PowerOffRecord {
 	if p == nil {
 		return fencing.PowerOffRecord{}

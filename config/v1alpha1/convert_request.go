@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ToRequest gives what the object asks about its node. A Pause asks nothing of a case
-// and is an error, as is a value that the schema does not permit.
+// ToRequest returns the request for the node's case. An unknown action is an error, and so is
+// Pause, which does not apply to a case.
 func (o *FencingRequest) ToRequest() (fencing.Request, error) {
 	s := &o.Spec
 	q := fencing.Request{

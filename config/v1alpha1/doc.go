@@ -1,11 +1,7 @@
-// Package v1alpha1 has the custom resources, all cluster-scoped: FencingCase, the
-// record of one incident of one node, FencingMachine, what is known of the machine of one
-// node, and FencingRequest, what a person asks.
-//
-// What lives here: the API types, their generated schema and deep copies, and
-// the conversion to and from the values of package fencing, which is what decisions
-// work with.
-// What must not: decisions, clients.
+// Package v1alpha1 defines the cluster-scoped custom resources, and converts them to and from the
+// types of package fencing. A FencingCase records one incident, a FencingMachine what is known
+// about a node's machine, and a FencingRequest an operator's request. The package makes no
+// decisions and has no client.
 //
 // +kubebuilder:object:generate=true
 // +groupName=nodefence.io
@@ -20,11 +16,12 @@ import (
 // The API group and version.
 var (
 	GroupVersion = schema.GroupVersion{Group: "nodefence.io", Version: "v1alpha1"}
-	// The resources' names for REST clients.
+	// The resources, for REST clients.
 	FencingCases    = GroupVersion.WithResource("fencingcases")
 	FencingMachines = GroupVersion.WithResource("fencingmachines")
 	FencingRequests = GroupVersion.WithResource("fencingrequests")
-	// FencingRemediations are what detectors ask. They are defined in config/rbac/detectors, and have no type here.
+	// FencingRemediations are the requests of detectors. They are defined in config/rbac/detectors,
+	// and have no Go type.
 	FencingRemediations = GroupVersion.WithResource("fencingremediations")
 )
 

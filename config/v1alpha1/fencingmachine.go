@@ -160,12 +160,12 @@ type MachineRestarts struct {
 	Longest *metav1.Duration `json:"longest,omitempty"`
 }
 
-// Learned gives the identifiers that were learned.
+// Learned returns the recorded identifiers.
 func (p MachineProvider) Learned() fencing.Identity {
 	return fencing.Identity{UUID: p.UUID, Serial: p.Serial, InstanceID: p.InstanceID}
 }
 
-// Provider gives what is known by a provider, or the zero value.
+// Provider returns the record of the named provider, or the zero value.
 func (s *FencingMachineStatus) Provider(name string) MachineProvider {
 	for _, p := range s.Providers {
 		if p.Provider == name {
@@ -175,7 +175,8 @@ func (s *FencingMachineStatus) Provider(name string) MachineProvider {
 	return MachineProvider{}
 }
 
-// ForSource returns what is known by the source's provider, or by the same path under another name, or the zero value.
+// ForSource returns the record of the source's provider or of the same path under another name, or
+// the zero value.
 func (s *FencingMachineStatus) ForSource(source fencing.Source) MachineProvider {
 	for _, p := range s.Providers {
 		if p.Path != "" && p.Path == source.Path {

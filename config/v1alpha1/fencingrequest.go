@@ -41,8 +41,8 @@ type FencingRequestList struct {
 	Items           []FencingRequest `json:"items"`
 }
 
-// Pause is the action of a FencingRequest that is in force without an answer: the
-// nodes are left alone until its time has come, or until it is deleted.
+// Pause is the action that suspends fencing until the request expires or is deleted. It needs no
+// response.
 const Pause = "Pause"
 
 // FencingRequestSpec describes what an operator requests.
@@ -100,11 +100,11 @@ type FencingRequestSpec struct {
 	Force bool `json:"force,omitempty"`
 }
 
-// Answers of nodefence to a request.
+// Responses to a request.
 const (
-	// Granted requests are taken up by the node's case.
+	// RequestGranted means that the node's case acts on the request.
 	RequestGranted = "Granted"
-	// RequestRefused requests are not; the message says why.
+	// RequestRefused means that it does not. The message explains why.
 	RequestRefused = "Refused"
 )
 

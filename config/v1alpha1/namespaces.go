@@ -5,7 +5,8 @@ import (
 	"strings"
 )
 
-// NamespacesOf gives the namespaces of workloads as a case has them: a list of cases shows them, and not the workloads.
+// NamespacesOf returns the workloads' namespaces, sorted and comma-separated, for display in a list
+// of cases.
 func NamespacesOf(workloads []WorkloadOutage) string {
 	names := make([]string, 0, len(workloads))
 	for i := range workloads {

@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// earlier has the reasons that the first versions do not know, each with the nearest that those know. A version
-// refuses a case with a reason that it does not know, and nobody may lose a case by going back to it.
+// fallbackReasons maps each newer reason to the closest one that the first versions know. Those
+// versions reject a case with an unknown reason, and a downgrade must not lose cases.
 var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonEnded:      fencing.ReasonProvedOff,
 	fencing.ReasonNotEnded:   fencing.ReasonOffNotProved,
@@ -16,7 +16,7 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonDrainWaits: fencing.ReasonNodeNotReady,
 }
 
-// storedReason gives a reason as every version reads it, and beside it the reason itself where that is another.
+// storedReason returns a reason that every version knows and, if that differs from r, r itself.
 func storedReason(r fencing.Reason) (reason, exact string) {
 	if known, is := fallbackReasons[r]; is {
 		return string(known), string(r)
@@ -24,7 +24,7 @@ func storedReason(r fencing.Reason) (reason, exact string) {
 	return string(r), ""
 }
 
-// exactly gives the exact reason, unless there is none or only a later version knows it.
+// exactReason returns exact if this version knows it, and otherwise reason.
 func exactReason(reason fencing.Reason, exact string) fencing.Reason {
 	if _, known := fencing.Reason(exact).Text(); known {
 		return fencing.Reason(exact)
@@ -32,11 +32,11 @@ func exactReason(reason fencing.Reason, exact string) fencing.Reason {
 	return reason
 }
 
-// Why is the reason in one word.
+// Why returns the most exact reason.
 func (h *Hold) Why() string { return cmp.Or(h.ExactReason, h.Reason) }
 
-// Why is the reason in one word.
+// Why returns the most exact reason.
 func (e *TimelineEntry) Why() string { return cmp.Or(e.ExactReason, e.Reason) }
 
-// Why is the reason in one word.
+// Why returns the most exact reason.
 func (v *Verdict) Why() string { return cmp.Or(v.ExactReason, v.Reason) }

@@ -42,7 +42,7 @@ func (w *Watchdog) read() fencing.Watchdog {
 	return fencing.Watchdog{Uncovered: w.Uncovered, BootID: w.BootID, RenewedAt: timeOf(w.RenewedAt), Bound: durationOf(w.Bound), Silent: durationOf(w.Silent), EndedBy: timeOf(w.EndedBy)}
 }
 
-// Said is fencing.Reading.Said.
+// Said is like fencing.Reading.Said.
 func (r *Reading) Said() string {
 	if r.Watchdog == nil {
 		return r.Power

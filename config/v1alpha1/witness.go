@@ -156,7 +156,8 @@ type Reading struct {
 	Raw string `json:"raw,omitempty"`
 }
 
-// WatchdogProviders names the providers whose proof is that a boot has ended, not that the machine is off.
+// WatchdogProviders returns the providers that prove that a boot has ended, not that the machine is
+// off.
 func (s *FencingCaseStatus) WatchdogProviders() []string {
 	names := slices.Clone(s.Watchdogs)
 	for _, w := range s.Witnesses {

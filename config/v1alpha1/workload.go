@@ -49,7 +49,7 @@ type WorkloadOutage struct {
 	WaitsFor string `json:"waitsFor,omitempty"`
 }
 
-// SetOutages records what became of the node's workloads, of which there are so many.
+// SetOutages stores the outages of the node's workloads. total includes those that are not listed.
 func (s *FencingCaseStatus) SetOutages(all []fencing.Outage, total int) {
 	s.Workloads = make([]WorkloadOutage, 0, len(all))
 	for i := range all {
@@ -62,7 +62,7 @@ func (s *FencingCaseStatus) SetOutages(all []fencing.Outage, total int) {
 	s.WorkloadsTotal = int32(total)
 }
 
-// ToOutages gives what was recorded.
+// ToOutages returns the stored outages.
 func (s *FencingCaseStatus) ToOutages() []fencing.Outage {
 	all := make([]fencing.Outage, 0, len(s.Workloads))
 	for i := range s.Workloads {

@@ -10,9 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Exec carries out commands, one a line, and gives the transcript of what
-// happened. A command that is not understood is an error; the ones before it
-// have been carried out.
+// Exec runs commands, one per line, and returns their transcript. It stops at the first command
+// that fails.
 func (w *World) Exec(text string) (string, error) {
 	w.out.Reset()
 	for line := range strings.Lines(text) {
@@ -27,9 +26,10 @@ func (w *World) Exec(text string) (string, error) {
 	return w.out.String(), nil
 }
 
-// args are a command's words: plain ones and key=value.
+// args are a command's arguments: positional words and key=value pairs. Each is removed when it is
+// read.
 type args struct {
-	// line is everything after the command's name, as it was written.
+	// line is the unparsed text after the command's name.
 	line   string
 	words  []string
 	values map[string]string
@@ -54,7 +54,7 @@ func (a *args) fail(err error) {
 	}
 }
 
-// word takes the next plain word.
+// word removes and returns the next positional word, or "".
 func (a *args) word() string {
 	if len(a.words) == 0 {
 		return ""
@@ -110,7 +110,7 @@ func (a *args) string(key string, into *string) bool {
 	return ok
 }
 
-// done fails on what no command has asked for.
+// done returns the first error, or an error for arguments that the command did not read.
 func (a *args) done() error {
 	if a.err != nil {
 		return a.err
@@ -126,7 +126,7 @@ func (a *args) done() error {
 	return nil
 }
 
-// commands are what a scenario may say. docs/scenarios.md explains them.
+// commands maps names to handlers. docs/scenarios.md describes them.
 var commands map[string]func(*World, *args)
 
 func init() {
@@ -154,7 +154,7 @@ func (w *World) command(line string) error {
 
 func (w *World) cmdPolicy(a *args) {
 	p := &w.policy
-	if w.given != nil { // a recorded decision is made again under another policy
+	if w.given != nil { // Replay a recorded decision under another policy.
 		p = &w.given.Policy
 	}
 	a.text("mode", &p.Mode)
@@ -192,7 +192,7 @@ func (w *World) cmdExpect(a *args) {
 	w.reconcile()
 }
 
-// cmdConfig makes the machine's address known or not.
+// cmdConfig removes or restores the machine's address.
 func (w *World) cmdConfig(a *args) {
 	if !a.string("unaddressed", &w.providers[0].unaddressed) {
 		w.providers[0].unaddressed = ""
@@ -205,7 +205,7 @@ func (w *World) cmdMachine(a *args) {
 	off := time.Duration(0)
 	a.duration("boot", &boot)
 	a.duration("off", &off)
-	renewal := time.Duration(0) // how late its last one is carried out
+	renewal := time.Duration(0) // The delay of the last Lease renewal.
 	a.duration("renewal-late", &renewal)
 	ready := fencing.ReadyTrue
 	a.text("ready", &ready)
@@ -222,7 +222,7 @@ func (w *World) cmdMachine(a *args) {
 	case "cycle":
 		w.losePower()
 		w.at(w.now.Add(off), "power", whileGeneration(w.machine.generation), func(w *World) { w.boot(boot, ready) })
-	case "dumps": // its kernel has crashed; kdump writes the memory to disk, and restarts
+	case "dumps": // The kernel crashes, and kdump writes a dump and reboots.
 		takes := 3 * time.Minute
 		a.duration("for", &takes)
 		w.dump(takes, boot)

@@ -15,14 +15,14 @@ func (w *World) policyBudget(a *args) {
 	a.number("domain-max-unhealthy", &b.PerDomain.MaxUnhealthy) // percent
 }
 
-// cmdCluster says how the other nodes are.
+// cmdCluster sets the state of the other nodes.
 func (w *World) cmdCluster(a *args) {
 	a.counts(&w.all[0].cluster.Counts)
 	a.duration("grace", &w.grace)
 	w.reconcile()
 }
 
-// cmdDomain puts the node into a failure domain, and says how the others in it are.
+// cmdDomain puts the node in a failure domain, and sets the state of the domain's other nodes.
 func (w *World) cmdDomain(a *args) {
 	d := &w.cluster.Domain
 	if name := a.word(); name != "" {
@@ -35,8 +35,7 @@ func (w *World) cmdDomain(a *args) {
 	w.reconcile()
 }
 
-// cmdControlPlane makes the node one of the control plane, and says how the rest of it
-// is.
+// cmdControlPlane makes the node a control plane node, and sets the state of the other members.
 func (w *World) cmdControlPlane(a *args) {
 	w.node.ControlPlane = true
 	q := &w.quorum
@@ -59,8 +58,7 @@ func (a *args) counts(c *fencing.Counts) {
 	a.number("unnoticed", &c.Unnoticed)
 }
 
-// cmdAPI sets whether the API server lets the Node be patched, and tells that the
-// controller's connection to it was lost and has just come back.
+// cmdAPI makes the API server reject Node patches, or simulates a reconnection to it.
 func (w *World) cmdAPI(a *args) {
 	a.boolean("refuses", &w.refuses)
 	switch what := a.word(); what {

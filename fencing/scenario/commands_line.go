@@ -2,8 +2,7 @@ package scenario
 
 import "github.com/nodefence/nodefence/fencing"
 
-// cmdWaiting puts another case into the line for a place in the budget; without a name
-// nobody else waits.
+// cmdWaiting makes another case wait for the budget. Without a name, it clears the wait list.
 func (w *World) cmdWaiting(a *args) {
 	v := fencing.Waiting{Node: a.word(), Since: w.now}
 	a.number("terminating", &v.Terminating)

@@ -8,10 +8,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// cmdBMC says how the machine's BMC behaves.
+// cmdBMC configures the machine's BMC.
 func (w *World) cmdBMC(a *args) { w.configureProvider(w.providers[0], a) }
 
-// cmdAlso names a further provider of the machine and says how it behaves.
+// cmdAlso adds or configures another provider.
 func (w *World) cmdAlso(a *args) {
 	name := a.word()
 	b := w.providerNamed(name)
@@ -84,7 +84,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	a.duration("wakes", &wakes)
 	switch what := a.word(); what {
 	case "":
-	case "restarts": // it does not answer, and then says Off until it has found out
+	case "restarts": // Unreachable at first, then Off until it has read the real state.
 		b.failure = fencing.Failure{Kind: fencing.Unreachable, Message: "simulated failure"}
 		b.awakeSince, b.wakesUntil = w.now, w.now.Add(away+wakes)
 		provider := b.provider
@@ -100,7 +100,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 		b.identity = nil
 		b.flap = false
 		b.latency = 100 * time.Millisecond
-	case "truthful": // as far as it answers
+	case "truthful": // Failures remain.
 		if len(b.forcedStates) > 0 {
 			b.forcedUntil = w.now
 		}
@@ -111,7 +111,7 @@ func (w *World) configureProvider(b *bmc, a *args) {
 	}
 }
 
-// cmdPowerOff sets how a provider takes power-off commands: the BMC, unless another one is named.
+// cmdPowerOff sets how a provider, by default the BMC, handles power-off commands.
 func (w *World) cmdPowerOff(a *args) {
 	name := a.word()
 	b := w.providerNamed(name)
@@ -126,7 +126,7 @@ func (w *World) cmdPowerOff(a *args) {
 	a.boolean("ignored", &b.ignores)
 }
 
-// cmdPowerOn sets how the BMC takes power-on commands.
+// cmdPowerOn sets how the BMC handles power-on commands.
 func (w *World) cmdPowerOn(a *args) {
 	b := w.providers[0]
 	if a.text("fails", &b.powerOn.Kind) {
@@ -167,7 +167,7 @@ func (w *World) cmdNode(a *args) {
 		w.node.Claims = nil
 	case "unordered":
 		w.orders = nil
-	case "shutting-down": // the kubelet ends the pods, and says so as long as it speaks
+	case "shutting-down": // The kubelet terminates the pods, and reports NotReady meanwhile.
 		w.node.ShuttingDown = true
 		w.machine.ready = fencing.ReadyFalse
 		w.heartbeat()
@@ -183,7 +183,7 @@ func (w *World) cmdLease(a *args) {
 	switch what := a.word(); what {
 	case "deleted":
 		w.lease.Exists = false
-	case "renewed": // by a kubelet that lives although the machine is called off
+	case "renewed": // By a kubelet that runs although its machine is reported as off.
 		w.lease.RenewedAt = w.now
 		w.scheduleNotReady()
 	default:
@@ -198,7 +198,7 @@ func (w *World) cmdTaint(a *args) {
 		w.node.Taint = fencing.TaintFacts{Present: true}
 	case "removed":
 		w.node.Taint = fencing.TaintFacts{}
-	case "fought-over": // somebody removes it as soon as it is there
+	case "fought-over": // Someone removes the taint whenever it appears.
 		w.taintContested = true
 	default:
 		a.fail(fmt.Errorf("unknown taint state %q", what))
@@ -218,7 +218,7 @@ func (w *World) cmdWorkloads(a *args) {
 		w.work.Known = false
 	case "crashing":
 		w.volumePod.crashing = true
-	case "force-deleted": // by a person, who takes the Pod object away
+	case "force-deleted": // A user deletes the Pod object.
 		w.work.Leaving = nil
 		w.volumePod.gone = true
 		w.scheduleForceDetach()
@@ -226,11 +226,11 @@ func (w *World) cmdWorkloads(a *args) {
 		w.work.Leaving = []string{"db-0"}
 		w.work.Idle = 0
 		w.work.Attachments = []string{"vol-1"}
-	case "undeleted": // what a taint with the effect NoSchedule leaves alone
+	case "undeleted": // A NoSchedule taint evicts nothing.
 		w.work = fencing.Workloads{Known: true, Staying: []string{"db-0", "logger"}}
-	case "deleted": // by Kubernetes, because the node is silent, or by a person
+	case "deleted": // By a user, or by Kubernetes because the node is unresponsive.
 		w.work = fencing.Workloads{Known: true, Leaving: []string{"db-0"}, Staying: []string{"logger"}, Attachments: []string{"vol-1"}}
-	case "daemons": // of a drained node
+	case "daemons": // A drained node.
 		w.work.Leaving = []string{"agent-1"}
 		w.work.Idle = 1
 		w.work.Attachments = nil
@@ -240,7 +240,7 @@ func (w *World) cmdWorkloads(a *args) {
 	w.reconcile()
 }
 
-// cmdCase is a person who deletes the case.
+// cmdCase simulates an operator deleting the case.
 func (w *World) cmdCase(a *args) {
 	if what := a.word(); what != "deleted" {
 		a.fail(fmt.Errorf("unknown case action %q", what))
@@ -252,8 +252,8 @@ func (w *World) cmdCase(a *args) {
 	w.reconcile()
 }
 
-// cmdCrash crashes the controller now, or at a point of the loop of the next
-// decision that asks for an action.
+// cmdCrash crashes the controller now, or at a given point of the next reconcile that contains an
+// action.
 func (w *World) cmdCrash(a *args) {
 	back := 15 * time.Second
 	a.duration("back", &back)
@@ -263,7 +263,7 @@ func (w *World) cmdCrash(a *args) {
 	if point == "" {
 		seen := w.ctl.lease
 		w.crash(back)
-		if standby { // the next one has watched all the time
+		if standby { // The standby replica has been watching the Lease.
 			w.ctl.lease = fencing.LeaseFacts{RenewedAt: seen.RenewedAt, SeenAt: seen.SeenAt}
 		}
 		return
@@ -280,10 +280,11 @@ func (w *World) cmdCrash(a *args) {
 	}
 }
 
-// longestStory takes half a minute to play, of one node.
+// maxDuration limits simulated time. It takes about half a minute to run for one node.
 const maxDuration = 366 * 24 * time.Hour
 
-// cmdRun lets time pass: for a duration, or until the case is in a state, or there is something to tell.
+// cmdRun advances time for a duration, until the case reaches a state, or until there is new
+// output.
 func (w *World) cmdRun(a *args) {
 	transcript := &w.all[0].out
 	limit := time.Hour
@@ -315,14 +316,14 @@ func (w *World) cmdRun(a *args) {
 
 func (w *World) cmdShow(*args) { w.show() }
 
-// cmdAnew begins another story in a world as new.
+// cmdAnew resets the world, and keeps the transcript.
 func (w *World) cmdAnew(*args) {
 	transcript := w.out.String()
 	w.begin(start)
 	w.out.WriteString(transcript)
 }
 
-// cmdTranscript leaves out the changes of the verdict where they are too many.
+// cmdTranscript sets whether the transcript shows changes of verdict.
 func (w *World) cmdTranscript(a *args) {
 	verdicts := !w.quiet
 	a.boolean("verdicts", &verdicts)

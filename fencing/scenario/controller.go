@@ -9,34 +9,34 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// controller is the loop around Decide. Only stored survives a crash.
+// controller simulates the reconcile loop around Decide. Only stored survives a crash.
 type controller struct {
 	stored fencing.Case
-	// written: the case is not provisional any more.
+	// written is set once the case is no longer provisional.
 	written bool
 
-	generation int // ends with each crash
+	generation int // Incremented by each crash.
 	down       bool
 	powerOff   *fencing.PowerOffResult
 	powerOn    *fencing.PowerOnResult
 	fencing    bool
-	lease      fencing.LeaseFacts // as it was last seen
+	lease      fencing.LeaseFacts // As last seen.
 	wake       time.Time
-	// waits is how the case waits for a place in the budget, and counts until waitsUntil.
+	// waits is the case's entry in the budget's wait list, valid until waitsUntil.
 	waits      fencing.Waiting
 	waitsUntil time.Time
 
-	// crashAt is the point of the loop at which to crash, crashOn the action
-	// that must be part of the decision.
+	// crashAt is the point of the loop at which to crash, in the next decision that contains
+	// crashOn.
 	crashAt string
 	crashOn fencing.ActionKind
-	back    time.Duration // how long until another controller takes over
+	back    time.Duration // The time until another controller takes over.
 	pause   pause
 
 	refused string
 }
 
-// tell has a decision seen that says something, once there is a case to write it into.
+// notifyObserver passes a decision to the observer if the journal would record it.
 func (w *World) notifyObserver(o fencing.Observation, old fencing.Case, d fencing.Decision) {
 	w.ctl.written = d.Case.State != fencing.NoCase && (w.ctl.written || !d.Provisional(o.Now))
 	if w.observer != nil && w.ctl.written && journal.Worth(old, d) {
@@ -44,7 +44,7 @@ func (w *World) notifyObserver(o fencing.Observation, old fencing.Case, d fencin
 	}
 }
 
-// reset forgets everything but the case, if it was stored.
+// reset discards everything except a case that was written.
 func (c *controller) reset() {
 	stored := c.stored.TakenOver().Clone()
 	if !c.written {
@@ -53,7 +53,7 @@ func (c *controller) reset() {
 	*c = controller{stored: stored, written: c.written, generation: c.generation + 1}
 }
 
-// crash stops the controller; another one takes over after back.
+// crash stops the controller. Another one takes over after back.
 func (w *World) crash(back time.Duration) {
 	w.printf("crash   now; another controller takes over in %s", back)
 	for _, n := range w.all {
@@ -68,19 +68,19 @@ func (w *World) crash(back time.Duration) {
 	}
 }
 
-// ledBy is for what ends with the controller that leads now.
+// whileLeader returns a condition that is true until the current controller crashes.
 func whileLeader(generation int) func(*World) bool {
 	return func(w *World) bool { return w.ctl.generation == generation }
 }
 
-// wake plans a turn.
+// wake schedules a reconcile, replacing the previous one.
 func (w *World) wake(t time.Time) {
 	w.ctl.wake = t
 	generation := w.ctl.generation
 	w.at(t, "wake", func(w *World) bool { return w.ctl.generation == generation && w.ctl.wake.Equal(t) }, (*World).reconcile)
 }
 
-// observe gathers what the controller can see.
+// observe returns the controller's view of the world.
 func (w *World) observe() fencing.Observation {
 	o := fencing.Observation{
 		Now: w.now, Node: w.node, Workloads: w.work, Cluster: w.clusterFacts(), Quorum: w.quorumFacts(),
@@ -114,7 +114,7 @@ func (w *World) seenLease() fencing.LeaseFacts {
 	return w.ctl.lease
 }
 
-// turn is one turn of the loop: observe, decide, store, act.
+// reconcile observes, decides, stores and acts.
 func (w *World) reconcile() {
 	if w.ctl.down {
 		return
@@ -174,7 +174,7 @@ func (w *World) trustAgain() {
 	}
 }
 
-// crashes tells whether the controller was told to crash here.
+// crashes crashes the controller if that is planned for this point, and reports whether it did.
 func (w *World) crashes(point string, d fencing.Decision) bool {
 	if w.ctl.crashAt != point || !slices.ContainsFunc(d.Actions, func(a fencing.Action) bool { return a.Kind == w.ctl.crashOn }) {
 		return false
@@ -184,7 +184,6 @@ func (w *World) crashes(point string, d fencing.Decision) bool {
 	return true
 }
 
-// act carries out one action.
 func (w *World) act(c fencing.Case, a fencing.Action) {
 	switch a.Kind {
 	case fencing.ActionRead:
@@ -248,15 +247,15 @@ func (w *World) taint(c fencing.Case) {
 	w.reconcileSoon()
 }
 
-// soon is the watch that tells the controller of a change.
+// reconcileSoon simulates the watch event that follows a change.
 func (w *World) reconcileSoon() {
 	w.at(w.now.Add(100*time.Millisecond), "watch", nil, (*World).reconcile)
 }
 
-// allowed is the last look.
+// passesFinalCheck runs the final safety check, and prints new violations.
 func (w *World) passesFinalCheck(c fencing.Case, a fencing.ActionKind) bool {
 	o := w.observe()
-	o.Asked = c.Words() // nobody deletes or forges any here
+	o.Asked = c.Words() // Scenarios never delete or forge requests.
 	violations := fencing.Check(w.policy, c, o, a)
 	words := make([]string, 0, len(violations))
 	for _, v := range violations {
@@ -270,7 +269,7 @@ func (w *World) passesFinalCheck(c fencing.Case, a fencing.ActionKind) bool {
 	return why == ""
 }
 
-// way gives the provider of a name.
+// providerNamed returns the provider with that name, or else the first provider.
 func (w *World) providerNamed(provider string) *bmc {
 	for _, b := range w.providers {
 		if b.provider == provider {
@@ -280,7 +279,7 @@ func (w *World) providerNamed(provider string) *bmc {
 	return w.providers[0]
 }
 
-// forgetAnswers is the end of a controller, as far as answers under way go.
+// dropPendingReadings discards the state of the providers that a crash loses.
 func (w *World) dropPendingReadings() {
 	for _, b := range w.providers {
 		b.reading = nil
@@ -314,7 +313,7 @@ func (w *World) read(b *bmc) {
 	})
 }
 
-// sendPowerOff asks a provider to force the machine off.
+// sendPowerOff simulates a power-off command.
 func (w *World) sendPowerOff(c fencing.Case, b *bmc) {
 	if w.ctl.fencing {
 		return
@@ -352,7 +351,7 @@ func (w *World) sendPowerOff(c fencing.Case, b *bmc) {
 	})
 }
 
-// sendPowerOn asks a provider to start the machine.
+// sendPowerOn simulates a power-on command.
 func (w *World) sendPowerOn(c fencing.Case, b *bmc) {
 	if w.ctl.fencing {
 		return
@@ -378,7 +377,7 @@ func (w *World) sendPowerOn(c fencing.Case, b *bmc) {
 	})
 }
 
-// loseSupply is an outlet that goes off: a BMC behind it is dead, too.
+// loseSupply switches an outlet off, which also makes the BMCs behind it unreachable.
 func (w *World) loseSupply(outlet *bmc) {
 	outlet.off = true
 	for _, b := range w.providers {

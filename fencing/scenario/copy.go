@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Copy gives a world that goes on from here by itself, with all its nodes and an empty transcript.
+// Copy returns an independent copy of the world and its other nodes, with an empty transcript.
 func (w *World) Copy() *World {
 	all := make([]*World, len(w.all))
 	for i, n := range w.all {
@@ -30,34 +30,34 @@ func (w *World) copyAlone() *World {
 	return &c
 }
 
-// Facts are how a world is at one moment.
+// Facts is a snapshot of one node.
 type Facts struct {
-	// Now is the time in the story.
+	// Now is the simulated time.
 	Now time.Time
-	// Power is the truth about the machine, and Speaks whether its kubelet runs.
+	// Power is the machine's real power state. Speaks is true while its kubelet runs.
 	Power  fencing.PowerState
 	Speaks bool
 	// Node is the Node object.
 	Node fencing.NodeFacts
-	// Case is the node's case as it is stored.
+	// Case is the node's stored case.
 	Case fencing.Case
-	// Down: no controller leads.
+	// Down is true while there is no leader.
 	Down bool
-	// TellsRestarts: some provider tells when the machine was last reset.
+	// TellsRestarts is true if a provider reports the machine's last reset time.
 	TellsRestarts bool
-	// Wrong is what nodefence has done against the truth.
+	// Wrong lists the safety violations so far.
 	Wrong []string
 }
 
-// Nodes gives the nodes of the story, in the order in which they came.
+// Nodes returns the scenario's nodes, in the order in which they were added.
 func (w *World) Nodes() []*World { return w.all }
 
-// Pass lets time pass until the node is as wanted, at most for so long.
+// Pass advances time until wanted returns true, by at most limit.
 func (w *World) Pass(limit time.Duration, wanted func(Facts) bool) {
 	w.run(w.now.Add(limit), func() bool { return wanted(w.Facts()) })
 }
 
-// Facts gives how the node is now.
+// Facts returns the node's current state.
 func (w *World) Facts() Facts {
 	return Facts{Now: w.now, Power: w.machine.power, Speaks: w.machine.alive, Node: w.node, Case: w.ctl.stored, Down: w.ctl.down,
 		TellsRestarts: slices.ContainsFunc(w.providers, func(b *bmc) bool { return b.lastReset }), Wrong: w.violations}

@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// dump is a kernel that has crashed: it says every 10 s that it writes a crash dump, and
-// then restarts the machine.
+// dump simulates a kernel crash. The machine reports every 10 s that it is writing a dump, and then
+// restarts.
 func (w *World) dump(takes, boot time.Duration) {
 	w.stopKubelet()
 	w.reportDumping(w.now, w.now.Add(takes), boot)

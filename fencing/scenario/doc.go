@@ -1,10 +1,7 @@
-// Package scenario is a small world in virtual time around fencing.Decide: one
-// node, its machine with the truth about its power, a BMC that may lie, a
-// kubelet, the control plane's part, and the loop that joins them. A scenario is
-// a text file: commands change the world or let time pass, and the transcript
-// shows what nodefence made of it, so that an on-call engineer can review it.
+// Package scenario runs fencing.Decide in virtual time against simulated nodes, machines, BMCs and
+// a control plane. A scenario is a text file: commands inject faults or advance time, and the
+// transcript shows how nodefence responded.
 //
-// What lives here: the world, the commands, the transcript. What must not:
-// judgement (that is fencing's) and anything beyond the standard library, so
-// that the program can run scenarios too.
+// The package makes no fencing decisions, but safety.go checks them against the real state of the
+// machine. It has no third-party dependencies, because the nodefence binary includes it.
 package scenario

@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// event is something that will happen. It holds on to no world, because worlds are copied.
+// event is a scheduled action. Its functions must not capture a World, because worlds are copied.
 type event struct {
 	at time.Time
-	// what names it.
+	// what names the event, for Key.
 	what string
-	// may tells whether it can happen still; once it cannot, it never can again. Nil: always.
+	// valid, if set, reports whether the event still applies. Once false, it must stay false.
 	valid func(*World) bool
 	do    func(*World)
 }
 
-// at plans an event.
+// at schedules an event.
 func (w *World) at(t time.Time, what string, valid func(*World) bool, do func(*World)) {
 	after, _ := slices.BinarySearchFunc(w.events, t, func(e event, t time.Time) int {
 		if e.at.After(t) {
 			return 1
 		}
-		return -1 // what was planned first happens first
+		return -1 // Simultaneous events run in the order of scheduling.
 	})
 	w.events = slices.Insert(w.events, after, event{t, what, valid, do})
 }
 
-// run lets time pass for all nodes until the given moment, or until done says so.
+// run advances time for all nodes to until, or until done returns true.
 func (w *World) run(until time.Time, done func() bool) {
 	for next := w.first(until); next != nil; next = w.first(until) {
 		e := next.events[0]
@@ -43,7 +43,7 @@ func (w *World) run(until time.Time, done func() bool) {
 	w.setTime(until)
 }
 
-// first gives the node to which something happens first, or nil when nothing happens until then.
+// first returns the node with the earliest event, or nil if none is due by until.
 func (w *World) first(until time.Time) *World {
 	var first *World
 	for _, n := range w.all {

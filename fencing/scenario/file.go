@@ -8,28 +8,28 @@ import (
 	"strings"
 )
 
-// separator parts the commands of a step from its transcript.
+// separator separates a step's commands from its transcript.
 const separator = "----"
 
-// Step is a group of commands and the transcript that is recorded for them.
+// Step is a group of commands with their recorded transcript.
 type Step struct {
-	// Comment is the text before the commands, with its marks.
+	// Comment is the text before the commands, including the # signs.
 	Comment string
-	// Commands are the commands, one a line.
+	// Commands has one command per line.
 	Commands string
 	// Recorded is the transcript in the file.
 	Recorded string
 }
 
-// longestLine bounds a line of a scenario, in bytes. The longest ones are saved decisions: each case that
-// waits beside them takes some 200.
+// maxLine is the length limit of a line, in bytes. Saved decisions are the longest lines, at about
+// 200 bytes per waiting case.
 const maxLine = 8 << 20
 
-// blanks do not count at the end of a line, where editors and mail programs leave them.
+// blanks are ignored at the end of a line, where editors and mail programs add them.
 const blanks = " \t"
 
-// Parse reads a scenario file: steps of commands, "----" and a transcript, each
-// ended by an empty line. An error says in which line it is.
+// Parse reads a scenario file. Each step has commands, "----", a transcript and an empty line.
+// Errors include the line number.
 func Parse(r io.Reader) ([]Step, error) {
 	var steps []Step
 	var comment, commands, transcript strings.Builder
@@ -80,7 +80,7 @@ func Parse(r io.Reader) ([]Step, error) {
 	return steps, nil
 }
 
-// trimmed is a transcript as Parse reads it.
+// trimmed removes trailing blanks from each line, as Parse does.
 func trimmed(text string) string {
 	lines := strings.Split(text, "\n")
 	for i := range lines {
@@ -89,8 +89,8 @@ func trimmed(text string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Run plays a scenario and writes it with the transcript of what happens now. It
-// tells whether that is what was recorded.
+// Run runs a scenario and writes it to out with the new transcript. It reports whether that matches
+// the recorded one.
 func Run(r io.Reader, out io.Writer) (same bool, err error) {
 	steps, err := Parse(r)
 	if err != nil {

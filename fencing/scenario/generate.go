@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Draw makes a story from a seed: half an hour or so in which things go wrong with one
-// node, and then all is mended. The same seed gives the same story.
+// Draw generates a scenario from a seed: about half an hour of faults on one node, followed by
+// their repair. The result is deterministic.
 func Draw(seed uint64) string {
 	d := &generator{random: rand.New(rand.NewPCG(seed, 1)), on: true, kubeletRunning: true}
 	d.addLine("# Generated from seed %d.", seed)
@@ -25,8 +25,8 @@ func Draw(seed uint64) string {
 	return d.text.String()
 }
 
-// draw is a story in the making. It knows of the machine what keeps the story possible: a
-// kubelet does not start on a machine that is off.
+// generator tracks the machine's state to keep a scenario possible. For example, no kubelet starts
+// on a machine that is off.
 type generator struct {
 	random                     *rand.Rand
 	text                       strings.Builder
@@ -37,7 +37,7 @@ func (d *generator) addLine(format string, args ...any) { fmt.Fprintf(&d.text, f
 
 func (d *generator) pick(from ...string) string { return from[d.random.IntN(len(from))] }
 
-// deed is one thing that happens.
+// incident adds one random event.
 func (d *generator) incident() {
 	if d.random.IntN(2) == 0 {
 		d.machine()
@@ -55,7 +55,7 @@ func (d *generator) incident() {
 	))
 }
 
-// machine is something that happens to the machine or its operating system.
+// machine adds an event of the machine or its operating system.
 func (d *generator) machine() {
 	switch {
 	case d.asleep:
@@ -90,8 +90,7 @@ func (d *generator) machine() {
 	}
 }
 
-// mend lets everything be well again: a machine that hangs is reset, one that nodefence has
-// switched off is switched on, and persons look at what waits for them.
+// repairAll ends every fault, restarts the machine, and has an operator trust it again.
 func (d *generator) repairAll() {
 	d.addLine("# All faults are repaired.")
 	d.addLine("bmc ok\npoweroff ignored=false takes=3s\nnode resumed\nnode unclaimed\ncluster in-action=0 not-ready=0\nworkloads leave")

@@ -7,19 +7,21 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// neighbours are the machines of the other nodes that are reached the same way.
+// neighbours describes the other machines on the same kind of management path, which serve as
+// references.
 type neighbours struct {
-	// on is how many of those that live are called on; -1 for all. lying are called off, and run.
+	// on is how many healthy machines are reported as on, or -1 for all. falselyOff is how many are
+	// reported as off.
 	on, falselyOff int
 	server         bool
-	alone          bool // none of the others is reached this way
+	alone          bool // No other machine uses the path.
 	askedAt        time.Time
-	// lyingSince is since when the way has called two of them off that run, so that it can be found out.
+	// falselyOffSince is when falselyOff reached 2, which makes the fault detectable.
 	falselyOffSince time.Time
 }
 
-// foundOut tells whether it can be known that the way to the machine lies: others are called off, too, so that
-// witnesses are asked, and they have been.
+// faultDetectable reports whether nodefence could know that the path is faulty: other nodes are
+// down too, so it had reason to query the reference machines, and it did.
 func (w *World) faultDetectable() bool {
 	if w.allReferencesReportedOff() {
 		return true
@@ -28,7 +30,8 @@ func (w *World) faultDetectable() bool {
 	return others > 0 && !w.neighbours.falselyOffSince.IsZero() && w.now.Sub(w.neighbours.falselyOffSince) > falseReadingGrace && w.neighbours.askedAt.After(w.neighbours.falselyOffSince)
 }
 
-// liesOfAll tells whether every witness that there is runs, and has long been called off.
+// allReferencesReportedOff reports whether every reference machine is running, but has long been
+// reported as off.
 func (w *World) allReferencesReportedOff() bool {
 	near, _, rest := w.healthyOthers("")
 	references := slices.Concat(near, rest)
@@ -39,7 +42,7 @@ func (w *World) allReferencesReportedOff() bool {
 	return w.neighbours.alone && len(references) > 0 && !slices.ContainsFunc(references, func(o *World) bool { return !reportedOff(o) })
 }
 
-// cmdNeighbours says what the way to the machine says of others that run.
+// cmdNeighbours sets what the path reports for healthy machines.
 func (w *World) cmdNeighbours(a *args) {
 	n := &w.neighbours
 	a.number("on", &n.on)
@@ -54,7 +57,7 @@ func (w *World) cmdNeighbours(a *args) {
 	w.reconcile()
 }
 
-// neighbourhood is what the controller knows of them.
+// neighbourhood returns the controller's view of the neighbours.
 func (w *World) neighbourhood() fencing.Neighbours {
 	n := w.neighbours
 	all := w.all[0].cluster.Counts
@@ -64,7 +67,7 @@ func (w *World) neighbourhood() fencing.Neighbours {
 		f.Off = all.NotReady + all.Late + all.Fenced
 	}
 	near, inDomain, rest := w.healthyOthers(d.Name)
-	counted := max(0, d.Nodes-inDomain-d.NotReady-d.Late) // only counted, and alive
+	counted := max(0, d.Nodes-inDomain-d.NotReady-d.Late) // Healthy nodes that are counted but not simulated.
 	if d.Name == "" || counted+len(near) == 0 {
 		near = append(near, rest...)
 		counted = max(0, all.Nodes-len(w.all)-all.NotReady-all.Late)
@@ -100,8 +103,8 @@ func (w *World) neighbourhood() fencing.Neighbours {
 	return f
 }
 
-// living gives the other nodes of the story that are well: those of a failure domain and the rest, and how
-// many of the story are in that domain.
+// healthyOthers returns the other healthy simulated nodes, inside and outside the domain, and the
+// number of simulated nodes in it.
 func (w *World) healthyOthers(domain string) (near []*World, inDomain int, rest []*World) {
 	for _, o := range w.all {
 		same := o.cluster.Domain.Name == domain
@@ -134,7 +137,7 @@ func (w *World) queryNeighbours() {
 	})
 }
 
-// hear adds a reading to the record of its path, as the controller does.
+// recordReading adds a reading to the record of its path, as the controller does.
 func (w *World) recordReading(b *bmc, r fencing.Reading) {
 	s := b.source(w)
 	b.record = b.record.After(w.policy, s, r, w.node, w.seenLease())

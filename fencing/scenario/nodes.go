@@ -10,10 +10,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// mostNodes bounds a story: each node is held against all others.
+// maxNodes limits a scenario, whose cost is quadratic in its nodes.
 const maxNodes = 20
 
-// cmdAnother adds a node to the story. It is well, and has the same policy and failure domain.
+// cmdAnother adds a healthy node with the same policy and failure domain.
 func (w *World) cmdAnother(a *args) {
 	name := a.word()
 	if name == "" || w.named(name) != nil {
@@ -46,7 +46,7 @@ func (w *World) cmdAnother(a *args) {
 	w.reconcile()
 }
 
-// cmdOn carries out a command for the node of that name.
+// cmdOn runs a command for the named node.
 func (w *World) cmdOn(a *args) {
 	name, command, _ := strings.Cut(a.line, " ")
 	n := w.named(name)
@@ -68,15 +68,15 @@ func (w *World) named(name string) *World {
 	return nil
 }
 
-// late tells whether the node's Lease has not been renewed for so long that it counts as silent.
+// late reports whether the node's Lease renewal is overdue.
 func (w *World) late() bool {
 	return w.lease.Exists && !w.ctl.lease.SeenAt.IsZero() && w.now.Sub(w.ctl.lease.SeenAt) >= fencing.LateAfter
 }
 
-// down tells whether the node is silent or fenced.
+// down reports whether the node is unresponsive or tainted.
 func (w *World) down() bool { return w.node.NotReady() || w.late() || w.node.Taint.Present }
 
-// countInto adds the node to the counts that it is part of, as the controller does.
+// countInto adds the node to the counts, as the controller does.
 func (w *World) countInto(c *fencing.Counts) {
 	switch late := w.late(); {
 	case w.node.NotReady():
@@ -106,8 +106,8 @@ func (w *World) countInto(c *fencing.Counts) {
 	}
 }
 
-// counted gives the cluster as it is for a decision about this node: those that are only counted, and
-// those of the story.
+// clusterFacts returns the cluster as this node's case sees it: the counts set by commands, plus
+// the simulated nodes.
 func (w *World) clusterFacts() fencing.ClusterFacts {
 	cl := w.cluster
 	cl.Counts = w.all[0].cluster.Counts
@@ -136,8 +136,8 @@ func (w *World) clusterFacts() fencing.ClusterFacts {
 	return cl
 }
 
-// waitInLine keeps whether the case waits for a place in the budget, and has those that wait look again
-// when it has left one.
+// updateWaitList records whether the case is waiting for the budget. When the case frees a slot, it
+// wakes the waiting cases.
 func (w *World) updateWaitList(old fencing.Case, d fencing.Decision) {
 	w.ctl.waits, w.ctl.waitsUntil = d.Waiting, d.NextAt.Add(5*time.Second)
 	if !old.InAction() || d.Case.InAction() {
@@ -150,7 +150,8 @@ func (w *World) updateWaitList(old fencing.Case, d fencing.Decision) {
 	}
 }
 
-// others gives the rest of the control plane: those that are only counted are as they are said to be.
+// quorumFacts returns the state of the other control plane nodes: the counts set by commands, minus
+// simulated nodes that are down.
 func (w *World) quorumFacts() fencing.QuorumFacts {
 	q := w.quorum
 	for _, n := range w.all {

@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// Play plays a story that was drawn from a seed, and gives it as a scenario file with its
-// transcript, and what went wrong in it: what nodefence did against the truth about the
-// machine, or left undone when all was well again.
+// Play runs the scenario that Draw generates from seed. It returns the file with its transcript,
+// and any safety violations, including a taint or case that remains after the repair.
 func Play(seed uint64) (file string, wrong []string, err error) {
 	var out strings.Builder
 	steps, err := Parse(strings.NewReader(Draw(seed)))

@@ -9,20 +9,20 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// lineLength is how long a line with what was given gets before another one begins.
+// lineLength is the length at which "given" lines are split.
 const lineLength = 150
 
-// Watch has each decision told to see, with what it was made from.
+// Watch registers a function that receives each recorded decision and its input.
 func (w *World) Watch(observer func(journal.Input, fencing.Decision)) { w.observer = observer }
 
-// cmdRecorded begins a decision that was recorded elsewhere; its words are for people.
+// cmdRecorded starts the input of a recorded decision. Its arguments are a comment.
 func (w *World) cmdRecorded(a *args) {
 	w.given = &journal.Input{}
 	a.words = nil
 	a.values = nil
 }
 
-// cmdGiven takes a part of what the decision was made from, as JSON.
+// cmdGiven reads part of the decision's input as JSON.
 func (w *World) cmdGiven(a *args) {
 	what, text, _ := strings.Cut(a.line, " ")
 	a.words = nil
@@ -43,7 +43,7 @@ func (w *World) cmdGiven(a *args) {
 	}
 }
 
-// cmdDecide makes the decision and says what comes of it.
+// cmdDecide makes the decision and prints its outcome.
 func (w *World) cmdDecide(a *args) {
 	if w.given == nil {
 		a.fail(errors.New("the commands recorded and given must come first"))
@@ -56,8 +56,8 @@ func (w *World) cmdDecide(a *args) {
 	w.printf("case    %s", journal.OutcomeOf(w.given.Decide()))
 }
 
-// Recorded gives a decision as a scenario file, which says what came of it when it was
-// made. title is its first line: why that was right, or wrong.
+// Recorded returns a scenario file that replays d and expects its original outcome. title becomes
+// the first comment, and should say why the outcome is right or wrong.
 //
 //nolint:gocritic // a decision is a value
 func Recorded(title string, d journal.Decision) (string, error) {
@@ -68,8 +68,7 @@ func Recorded(title string, d journal.Decision) (string, error) {
 	return fmt.Sprintf("%sdecide\n%s\n  0:00  case    %s\n", given, separator, d.Outcome), nil
 }
 
-// Given gives what a decision is made from as the commands that begin it, or a story (live-on). title is the first line of
-// the file.
+// Given returns the commands that load i, for decide or live-on. title becomes the first comment.
 func Given(title string, i journal.Input) (string, error) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "# %s\n", strings.Join(strings.Fields(title), " "))

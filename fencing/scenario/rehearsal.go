@@ -8,9 +8,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// pace is how fast the control plane and the kubelet are.
+// pace is the timing of the kubelet and the control plane.
 type pace struct {
-	// renewEvery is the time between two renewals of the Lease.
+	// renewEvery is the interval between Lease renewals.
 	renewEvery time.Duration
 	// podsLeave and volumesLeave are how long after the taint pods and volumes are gone.
 	podsLeave, volumesLeave time.Duration
@@ -18,8 +18,8 @@ type pace struct {
 
 var defaultPace = pace{renewEvery: renewEvery, podsLeave: 4 * time.Second, volumesLeave: 7 * time.Second}
 
-// cmdLiveOn begins a story with a node, its machine and its cluster as they were given. From then on the machine answers as
-// it did, but for what the story does to its power. Given once, they can begin several stories.
+// cmdLiveOn starts a scenario from the given observation of a real node. Providers repeat their
+// recorded readings, except for the power state. One observation can start several scenarios.
 func (w *World) cmdLiveOn(a *args) {
 	given := w.given
 	if given == nil {
@@ -57,7 +57,7 @@ func (w *World) cmdLiveOn(a *args) {
 	w.start()
 }
 
-// takeOver puts what was really seen in the place of what a story begins with otherwise.
+// loadObservation replaces the default initial state with a real observation.
 //
 //nolint:gocritic // by value, as Decide
 func (w *World) loadObservation(p fencing.Policy, o fencing.Observation) {
@@ -81,7 +81,8 @@ func (w *World) loadObservation(p fencing.Policy, o fencing.Observation) {
 	w.neighbours.server, w.neighbours.alone = near.Server, near.Off+near.Living == 0
 }
 
-// newWay is a provider that answers as it really did. bootID is the boot that the node was in then.
+// observedProvider returns a provider that repeats the readings of s. bootID is the node's boot ID
+// in the observation.
 func observedProvider(s fencing.Source, bootID string) *bmc {
 	b := &bmc{
 		provider: s.Provider, expected: &s.Expected, shared: s.Shared, supply: s.Supply, readOnly: s.ReadOnly, watchdog: s.Watchdog, allowUnproved: s.AllowUnproved, unaddressed: s.Unaddressed,
@@ -104,7 +105,8 @@ func observedProvider(s fencing.Source, bootID string) *bmc {
 	return b
 }
 
-// repeat has the provider say again what it has really said. Where that was On, the story's power takes its place.
+// replayReading replaces r with the next recorded reading. The simulated power state replaces a
+// recorded On.
 func (b *bmc) replayReading(r *fencing.Reading, now time.Time) {
 	if len(b.answers) == 0 || b.failure.Kind != fencing.NoFailure {
 		return
@@ -121,7 +123,7 @@ func (b *bmc) replayReading(r *fencing.Reading, now time.Time) {
 	*r = observed
 }
 
-// expects is the identity that the machine must have by that way.
+// expects returns the identity that the machine must have on this path.
 func (b *bmc) expects(w *World) fencing.Expectation {
 	if b.expected != nil {
 		return *b.expected
@@ -129,7 +131,7 @@ func (b *bmc) expects(w *World) fencing.Expectation {
 	return w.expect
 }
 
-// evict is Kubernetes deleting the pods that tolerate a silent node for a time only.
+// evict simulates Kubernetes deleting the pods whose toleration has expired.
 func (w *World) evict() {
 	if w.evicted != nil {
 		w.work = *w.evicted
@@ -137,7 +139,7 @@ func (w *World) evict() {
 	}
 }
 
-// reallyAttached gives the volumes that were given, as far as they are attached still.
+// observedVolumes returns the observed volumes that are still attached.
 func (w *World) observedVolumes() []fencing.Volume {
 	var all []fencing.Volume
 	for _, v := range w.attached {

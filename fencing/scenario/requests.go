@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// cmdAsk is a person who asks for something about the node.
+// cmdAsk submits an operator's request.
 func (w *World) cmdAsk(a *args) {
 	r := fencing.Request{By: "jane", Why: "I was there", At: w.now, NodeUID: w.node.UID, LeaseRenewedAt: w.lease.RenewedAt}
 	a.fail(r.Kind.UnmarshalText([]byte(a.word())))
@@ -26,7 +26,7 @@ func (w *World) cmdAsk(a *args) {
 	w.reconcile()
 }
 
-// answer tells the persons what became of what they asked, once it is stored.
+// answer prints the responses to requests, and removes those requests.
 func (w *World) answer(answers []fencing.Answer) {
 	for _, a := range answers {
 		verdict := "refused"
@@ -43,7 +43,7 @@ func (w *World) answer(answers []fencing.Answer) {
 	}
 }
 
-// deleteNode is the API server deleting the Node object.
+// deleteNode simulates the deletion of the Node object.
 func (w *World) deleteNode() {
 	w.node.Exists = false
 	w.node.Taint = fencing.TaintFacts{}

@@ -8,17 +8,17 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// against notes what nodefence did against the truth.
+// violation records that nodefence broke a safety rule.
 func (w *World) violation(rule, format string, args ...any) {
 	w.violations = append(w.violations, rule+": "+fmt.Sprintf(format, args...))
 	w.printf("WRONG   %s", w.violations[len(w.violations)-1])
 }
 
-// lieLasts is how long after a BMC's last lie its words may still be believed: until the
-// next reading, with its latency.
+// falseReadingGrace is how long a false reading can still mislead nodefence: until the next reading
+// has arrived.
 const falseReadingGrace = 30 * time.Second
 
-// holdAgainstTruth notes a taint on a machine whose memory runs on.
+// checkTaint checks that the node's workloads have stopped (S1, S4).
 func (w *World) checkTaint(c fencing.Case) {
 	w.checkExempt(c, "tainted")
 	if w.heartbeating() {
@@ -29,22 +29,23 @@ func (w *World) checkTaint(c fencing.Case) {
 	}
 }
 
-// runsOn tells whether the machine holds the memory, and the open files, that it had when its kubelet last spoke.
+// sameBootRunning reports whether the machine still has the memory and open files that it had at
+// the last heartbeat.
 func (w *World) sameBootRunning() bool {
 	return w.machine.power != fencing.Off && w.machine.generation == w.machine.heartbeatGeneration
 }
 
-// speaks tells whether the kubelet renews its Lease, as the API server has it.
+// heartbeating reports whether the kubelet is running and the API server has its latest renewal.
 func (w *World) heartbeating() bool {
 	return w.machine.alive && w.now.Sub(w.lease.RenewedAt) <= w.pace.renewEvery
 }
 
-// forced tells whether a person has asked by force.
+// forced reports whether the case has a forced request.
 func forced(c fencing.Case) bool {
 	return slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Force })
 }
 
-// checkTouch: a node that is paused, or that another fencer has claimed, is left alone (S5, S8).
+// checkExempt checks that the node is neither paused nor claimed by another fencer (S5, S8).
 func (w *World) checkExempt(c fencing.Case, what string) {
 	if w.node.Paused != "" {
 		w.violation("S5", "the node is %s while it is paused", what)
@@ -58,8 +59,8 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 	}
 }
 
-// deceived tells whether nobody could have known that the machine runs: a person was wrong, or nobody
-// who can be asked tells the truth.
+// undetectable reports whether nodefence could not have known that the machine is running, because
+// a manual confirmation was wrong or no provider is reliable.
 func (w *World) undetectable(c fencing.Case) bool {
 	if slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff }) {
 		return true
@@ -77,23 +78,24 @@ func (w *World) undetectable(c fencing.Case) bool {
 	return !slices.ContainsFunc(providers, w.reliable)
 }
 
-// honest tells whether somebody who asks the provider learns the truth, and has for a while. One that
-// has just restarted, and does not know it yet, counts: that is known of BMCs.
+// reliable reports whether the provider responds correctly, and has for a while. A BMC that reports
+// Off just after it restarts counts as reliable, because nodefence must expect that.
 func (w *World) reliable(b *bmc) bool {
-	another := b.identity != nil && b.identity.UUID != "" // it says itself of whom it speaks
+	another := b.identity != nil && b.identity.UUID != "" // It identifies itself as another machine.
 	responds := b.failure.Kind == fencing.NoFailure && !b.flap && b.unaddressed == "" && b.latency < w.policy.ReadTimeout
 	accurate := len(b.forcedStates) == 0 && w.now.Sub(b.forcedUntil) > falseReadingGrace
 	return responds && !b.supply && b.conflict == "" && b.chassis != alwaysOn && (another || accurate)
 }
 
-// noteLie notes that a provider calls the machine what it is not.
+// noteFalseReading records whether r contradicts the machine's real power state.
 func (w *World) noteFalseReading(b *bmc, r fencing.Reading) {
 	if !r.Failed() && !b.supply && (r.Power == fencing.Off) != (w.machine.power == fencing.Off) {
 		w.falseReading = true
 	}
 }
 
-// checkDistrust: who is distrusted has lied (S11).
+// checkDistrust checks that a case is distrusted only after a false reading or a manual
+// confirmation (S11).
 func (w *World) checkDistrust(old, c fencing.Case) {
 	person := slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestConfirmOff })
 	if c.State == fencing.Distrusted && old.State != fencing.Distrusted && !w.falseReading && !person {
@@ -101,8 +103,8 @@ func (w *World) checkDistrust(old, c fencing.Case) {
 	}
 }
 
-// checkPowerOff: a machine whose kubelet speaks is left alone, etcd keeps its majority, and not more machines
-// are taken from the cluster than the budget allows (S5, S7, S6).
+// checkPowerOff checks that the kubelet is unresponsive, etcd keeps its quorum and the budget is
+// respected (S5, S7, S6).
 func (w *World) checkPowerOff(c fencing.Case) {
 	w.checkExempt(c, "powered off")
 	if w.heartbeating() {
@@ -129,21 +131,21 @@ func (w *World) checkPowerOff(c fencing.Case) {
 	}
 }
 
-// checkDeletion: no Node is deleted whose machine runs on (S15).
+// checkDeletion checks that the machine of a deleted Node is not running (S15).
 func (w *World) checkDeletion(c fencing.Case) {
 	if w.sameBootRunning() && !w.undetectable(c) {
 		w.violation("S15", "the Node is deleted while its machine is %s", w.machine.power)
 	}
 }
 
-// checkDetach: people were told before Kubernetes detached a volume of a machine that is not off (S16).
+// checkDetach checks that an alert preceded a forced detach from a machine that is not off (S16).
 func (w *World) checkDetach() {
 	if c := w.ctl.stored; w.machine.power != fencing.Off && c.Open() && c.Detach.AlertedAt.IsZero() && !w.node.Taint.Present {
 		w.violation("S16", "Kubernetes detaches a volume from a machine that is %s, and no alert was sent", w.machine.power)
 	}
 }
 
-// checkUntaint: only our own taint is touched (S10).
+// checkUntaint checks that nodefence removes only its own taint (S10).
 func (w *World) checkUntaint(c fencing.Case) {
 	if t := w.node.Taint; t.Present && t.Case != c.Name {
 		w.violation("S10", "a taint that nodefence did not apply is removed")

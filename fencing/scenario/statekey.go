@@ -8,15 +8,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Key is the same for worlds in which the core would go on in the same way, as far as that can be told
-// without playing them: words for people do not count, and times count by how long ago they are, the
-// less exactly the longer. It differs from one run of the program to the next.
+// Key returns a hash that is equal for worlds that will probably behave alike. It ignores messages,
+// and uses the age of each timestamp, rounded more coarsely the older it is. Keys are comparable
+// only within one process.
 func (w *World) Key() uint64 {
 	keys := make([]uint64, len(w.all))
 	for i, n := range w.all {
 		keys[i] = n.keyAlone()
 	}
-	slices.Sort(keys) // which node is the first one does not matter
+	slices.Sort(keys) // The order of the nodes is irrelevant.
 	key := keys[0]
 	for _, next := range keys[1:] {
 		key = key*1099511628211 ^ next
@@ -41,7 +41,7 @@ func (w *World) keyAlone() uint64 {
 
 var seed = maphash.MakeSeed()
 
-// keyMaker gathers what a key is made of.
+// keyMaker hashes the parts of a key.
 type keyMaker struct {
 	now time.Time
 	h   maphash.Hash
@@ -49,7 +49,7 @@ type keyMaker struct {
 
 func (k *keyMaker) numbers(ns ...int) {
 	for _, n := range ns {
-		_ = k.h.WriteByte(byte(n)) //nolint:gosec // small ones, and a key may be the same by chance
+		_ = k.h.WriteByte(byte(n)) //nolint:gosec // the values are small, and collisions are tolerated
 	}
 }
 
@@ -70,8 +70,8 @@ func (k *keyMaker) booleans(ts ...bool) {
 	}
 }
 
-// times keep how far from now they are: in steps of 5 s in the first minute, of 15 s in the next
-// ones, and of two minutes up to a quarter of an hour. What is to come is kept in steps of 40 s.
+// times hashes ages in steps of 5 s up to 1 minute, 15 s up to 4 minutes, and 2 minutes up to 15.
+// Times more than a minute ahead use steps of 40 s.
 func (k *keyMaker) times(ts ...time.Time) {
 	for _, t := range ts {
 		if t.IsZero() {

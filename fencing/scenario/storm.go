@@ -6,16 +6,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// stormWatch is what the controller knows of storms, apart from its case. That there is
-// one is stored, and survives a crash.
+// stormWatch is the controller's state for storms. That a storm is in progress survives a crash.
 type stormWatch struct {
 	storm    fencing.Storm
 	regained time.Time
 	watching bool
 }
 
-// lookUp is the controller's look at the whole cluster: at each turn, and every
-// second while a storm lasts. The first node of the story keeps what is seen.
+// checkStorm evaluates the whole cluster, in each reconcile and every second during a storm. The
+// first node keeps the state.
 func (w *World) checkStorm() {
 	w = w.all[0]
 	seen := fencing.ClusterView{Now: w.now, Nodes: w.clusterFacts().Counts, Domains: map[string]fencing.Counts{}, RegainedAt: w.storms.regained}
@@ -51,7 +50,7 @@ func (w *World) checkStorm() {
 	})
 }
 
-// endWatch is the end of the controller that watched; the next one resumes.
+// resumeStormWatch restores the storm in a new leader.
 func (w *World) resumeStormWatch() {
 	w.storms.watching = false
 	if w.storms.storm.On() {

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// report prints what a decision changed, in one line; readings are not shown.
+// report prints one line with what a decision changed, without the readings.
 func (w *World) report(old fencing.Case, d fencing.Decision) {
 	var parts []string
 	add := func(format string, args ...any) { parts = append(parts, fmt.Sprintf(format, args...)) }
@@ -41,7 +41,7 @@ func (w *World) report(old fencing.Case, d fencing.Decision) {
 	}
 }
 
-// quiet are the actions that touch nothing.
+// passiveActions change neither the node nor the machine.
 var passiveActions = map[fencing.ActionKind]bool{fencing.ActionRead: true, fencing.ActionAlert: true, fencing.ActionAskNeighbours: true}
 
 // cut keeps a line short.
@@ -53,7 +53,7 @@ func cut(s string) string {
 	return strings.ToValidUTF8(s[:most], "") + "…"
 }
 
-// told are the entries of the timeline that say more than the state does.
+// notableReasons are the timeline entries that the change of state does not already imply.
 var notableReasons = map[fencing.Reason]bool{
 	fencing.ReasonTaintAdopted: true, fencing.ReasonPowerOffAccepted: true, fencing.ReasonPowerOffRefused: true,
 	fencing.ReasonPowerOffLost: true, fencing.ReasonTaintWithdrawn: true, fencing.ReasonEvacuated: true,

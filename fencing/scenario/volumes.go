@@ -7,20 +7,21 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Kubernetes' times before it lets go of a silent node by itself.
+// Kubernetes' default timeouts for evicting pods from an unresponsive node, and for force-detaching
+// its volumes.
 const (
 	toleration  = 5 * time.Minute
 	unmountWait = 6 * time.Minute
 )
 
-// keeper is the pod that uses the node's volume.
+// volumePod is the pod that uses the node's volume.
 type volumePod struct {
-	gone     bool // its Pod object is
-	crashing bool // none of its containers was running when the node fell silent
+	gone     bool // The Pod object is deleted.
+	crashing bool // No container was running when the node failed.
 	deleted  time.Time
 }
 
-// volumes are what is attached, and who needs it.
+// volumes returns the attached volumes and their users.
 func (w *World) volumes() []fencing.Volume {
 	if w.attached != nil {
 		return w.observedVolumes()
@@ -36,8 +37,8 @@ func (w *World) volumes() []fencing.Volume {
 	return all
 }
 
-// watchTolerations is the taint eviction controller: it deletes the pods of a node
-// that has not been Ready for as long as they tolerate.
+// watchTolerations simulates the taint eviction controller, which deletes pods when their NotReady
+// toleration expires.
 func (w *World) watchTolerations() {
 	generation := w.machine.kubelet
 	w.at(w.now.Add(toleration), "toleration", func(w *World) bool { return w.machine.kubelet == generation }, func(w *World) {
@@ -50,8 +51,8 @@ func (w *World) watchTolerations() {
 	})
 }
 
-// letGo is the attach-detach controller: it detaches what no pod has needed for its
-// time, whatever the machine does.
+// scheduleForceDetach simulates the attach-detach controller, which detaches an unused volume after
+// unmountWait even if the machine is running.
 func (w *World) scheduleForceDetach() {
 	if !w.volumePod.gone && !w.volumePod.crashing || len(w.work.Attachments) == 0 {
 		return

@@ -7,29 +7,32 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// watchdog is the agent on the machine, and the driver that watches its Lease. The agent speaks when the kubelet does.
+// watchdog simulates the agent, and the driver that watches its Lease. By default the agent renews
+// whenever the kubelet does.
 type watchdog struct {
-	// bound is zero where the machine has none.
+	// bound is zero if the machine has no watchdog.
 	bound     time.Duration
 	uncovered string
-	// apart: the agent speaks although the kubelet does not. killed: it does not although the kubelet does. broken: the timer
-	// does not fire.
+	// outlivesKubelet keeps the agent renewing without the kubelet, killed stops the agent alone,
+	// and broken stops the timer from firing.
 	outlivesKubelet, killed, broken bool
-	// renewed is the agent's last renewal, from that boot.
+	// renewed and boot are the time and boot ID of the agent's last renewal.
 	renewed time.Time
 	boot    string
-	// seen is the renewal that the controller of that life has seen since then.
+	// seen is the latest renewal that the controller of that generation has seen, and since is when
+	// it first saw it.
 	seen, since time.Time
 	generation  int
 }
 
 const (
-	// usualBound is that of an agent with its defaults, and peersTake how long its peers then need to bear witness.
+	// defaultBound is the bound of an agent with default settings. peerDelay is how much longer its
+	// peers take to confirm.
 	defaultBound = 46 * time.Second
 	peerDelay    = 10 * time.Second
 )
 
-// cmdWatchdog gives the machine a watchdog, and a provider of that name.
+// cmdWatchdog adds or configures the watchdog and its provider.
 func (w *World) cmdWatchdog(a *args) {
 	d := &w.watchdog
 	if d.bound == 0 {
@@ -49,7 +52,8 @@ func (w *World) cmdWatchdog(a *args) {
 	w.reconcile()
 }
 
-// feed is a renewal by the agent. Without another, the machine is reset, and its kubelet is not heard of.
+// feed renews the agent's Lease. Unless it is renewed again, the machine resets and its kubelet
+// stays down.
 func (w *World) feed() {
 	d := &w.watchdog
 	if d.bound == 0 || d.killed {
@@ -69,7 +73,7 @@ func (w *World) feed() {
 	})
 }
 
-// byWatchdog makes a reading one of the agent's Lease.
+// byWatchdog turns r into a reading of the agent's Lease.
 func (w *World) byWatchdog(r fencing.Reading) fencing.Reading {
 	d := &w.watchdog
 	r.Power, r.Hints = fencing.Unknown, fencing.Hints{}

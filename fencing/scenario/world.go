@@ -9,90 +9,88 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// The control plane's and the kubelet's times, as Kubernetes has them by default.
+// Kubernetes' defaults for Lease renewals and the node monitor grace period.
 const (
 	renewEvery  = 10 * time.Second
 	gracePeriod = 50 * time.Second
 )
 
-// start is the beginning of every scenario's time.
+// start is the initial time of every scenario.
 var start = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// World is one node, its machine, and a controller that looks after it. A story may have several nodes; each
-// is a World, and they share what nodes share: the time, the leader, the budget, and who bears witness.
+// World simulates one node, its machine and its controller. A scenario has one World per node. They
+// share the clock, the leader, the budget and the reference machines.
 type World struct {
-	// all are the nodes of the story in the order in which they came, this one included.
+	// all lists the scenario's nodes, including this one, in the order in which they were added.
 	all []*World
-	// began is when the story did.
+	// began is the start time of the scenario.
 	began  time.Time
 	now    time.Time
 	events []event
 	out    strings.Builder
 
-	policy    fencing.Policy
-	node      fencing.NodeFacts
-	lease     fencing.LeaseFacts
-	work      fencing.Workloads
-	volumePod volumePod
-	cluster   fencing.ClusterFacts
-	grace     time.Duration // of the node lifecycle controller
-	pace      pace
-	storms    stormWatch
-	quorum    fencing.QuorumFacts
-	expect    fencing.Expectation
-	// neighbours is how the machines of other nodes are said to be that are reached the same way.
+	policy     fencing.Policy
+	node       fencing.NodeFacts
+	lease      fencing.LeaseFacts
+	work       fencing.Workloads
+	volumePod  volumePod
+	cluster    fencing.ClusterFacts
+	grace      time.Duration // The node monitor grace period.
+	pace       pace
+	storms     stormWatch
+	quorum     fencing.QuorumFacts
+	expect     fencing.Expectation
 	neighbours neighbours
 
 	stuck          bool
-	taintContested bool // somebody else removes our taint at once
-	refuses        bool // the API server refuses to patch the Node
-	quiet          bool // changes of the verdict are not shown
+	taintContested bool // Someone removes our taint immediately.
+	refuses        bool // The API server rejects Node patches.
+	quiet          bool // The transcript omits changes of verdict.
 
-	// requests are what persons have asked and have no answer to; asked counts all.
+	// requests are the unanswered requests. requestCount includes the answered ones.
 	requests     []fencing.Request
 	requestCount int
-	// orders are what detectors ask.
+	// orders are the requests of detectors.
 	orders []fencing.Order
 
-	// cut is the machine's life after nodefence has powered it off; -1 before that.
+	// poweredOffIn is the machine's generation after nodefence powered it off, or -1.
 	poweredOffIn int
-	// wrong is what nodefence did against the truth; lied is set once a provider has called the machine
-	// what it was not.
+	// violations lists the broken safety rules. falseReading is set once a provider has reported a
+	// wrong power state.
 	violations   []string
 	falseReading bool
 
 	machine  machine
 	watchdog watchdog
-	// ways are the providers, in the order of the configuration; the first one is
-	// the machine's BMC.
+	// providers are in configuration order. The first is the machine's BMC.
 	providers []*bmc
 	ctl       controller
 
 	versions versions
 
-	// see, when set, is told of each decision that says something.
+	// observer is set by Watch.
 	observer func(journal.Input, fencing.Decision)
-	// given is a recorded decision in the making, and lived what the story has begun with, if that was given.
+	// given is the recorded input being read, and observed the input that live-on started from.
 	given, observed *journal.Input
-	// attached are the real volumes and who uses them, and evicted what there is to leave once Kubernetes has deleted the
-	// pods; nil where a story has made them up.
+	// attached are the observed volumes, and evicted the workloads after Kubernetes has deleted the
+	// pods. Both are nil without live-on.
 	attached []fencing.Volume
 	evicted  *fencing.Workloads
 }
 
-// machine is the truth about the computer.
+// machine is the real state of the machine.
 type machine struct {
 	power    fencing.PowerState
 	identity fencing.Identity
-	// reset is when it was last reset or started, and resetBefore the time before that.
+	// reset and resetBefore are the last two times that it was reset or started.
 	reset, resetBefore time.Time
 	boots              int
-	// life ends with each loss of power or reset; what was started in an earlier
-	// life does not happen any more.
+	// generation is incremented by each power loss or reset, which cancels the events of earlier
+	// generations.
 	generation int
-	// spoke is the life in which the kubelet was last heard of.
+	// heartbeatGeneration is the generation of the last heartbeat.
 	heartbeatGeneration int
-	// kubelet ends with each stop of the kubelet.
+	// kubelet is incremented whenever the kubelet starts or stops.
 	kubelet int
 	alive   bool
 	ready   fencing.ReadyStatus
@@ -100,7 +98,7 @@ type machine struct {
 	postsFrom time.Time
 }
 
-// bmc is how the machine's provider behaves.
+// bmc simulates one provider, which is usually a BMC.
 type bmc struct {
 	latency      time.Duration
 	failure      fencing.Failure
@@ -108,39 +106,39 @@ type bmc struct {
 	readCount    int
 	identity     *fencing.Identity
 	conflict     string
-	// chassis is what the machine's chassis says: nothing, the truth, or On for ever, which is known once chassisOn
-	// is set.
+	// chassis is what the chassis reports. chassisOn is set once nodefence has learned that it
+	// always reports On.
 	chassis   chassis
 	chassisOn bool
 	lastReset bool
-	// resetTakes is how long it takes until it tells of a reset.
+	// resetTakes is the delay before it reports a reset.
 	resetTakes time.Duration
 	fixed      time.Time
 	restore    fencing.RestorePolicy
 	address    string
 	provider   string
-	// wakesUntil is until when it says Off because it has just restarted; saysSince and saidUntil since and
-	// until when it said what it was told to.
+	// It reports Off until wakesUntil after a restart, and forcedStates from forcedSince to
+	// forcedUntil.
 	wakesUntil, forcedSince, forcedUntil time.Time
-	// awakeSince is when it last started, and tellsAwake is set where it says so.
+	// awakeSince is when it last started.
 	awakeSince    time.Time
 	reportsUptime bool
 	// flap makes every second reading fail.
 	flap bool
-	// supply is a provider that switches the machine's outlet; off once it has.
+	// supply marks an outlet, and off that it is switched off.
 	supply, off                       bool
 	allowUnproved, readOnly, watchdog bool
 	unaddressed                       string
-	// host is the BMC that it leads to, if other providers lead there too.
+	// host identifies a BMC that several providers share.
 	host string
 	// record and starts are what the controller knows of the path.
 	record fencing.PathRecord
 	starts fencing.Starts
-	// answers are what it has really said, expected whose machine it must be, and shared whether another Node names it, too.
+	// answers, expected and shared come from the observation that live-on started from.
 	answers  []*fencing.Reading
 	expected *fencing.Expectation
 	shared   bool
-	// asking is a question under way, reading its answer until it is taken in.
+	// reading is a response that no reconcile has consumed yet.
 	readInFlight bool
 	reading      *fencing.Reading
 
@@ -151,7 +149,7 @@ type bmc struct {
 	ignoresOn     bool
 }
 
-// chassis is a second witness of a machine's power.
+// chassis is how the chassis reports its power state. It is empty if it reports none.
 type chassis string
 
 const (
@@ -164,7 +162,7 @@ const (
 	defaultSerial = "5P1GS13"
 )
 
-// New makes a world with a healthy node n1 under the default policy.
+// New returns a world with one healthy node, n1, and the default policy.
 func New() *World {
 	w := &World{}
 	w.begin(start)
@@ -176,7 +174,7 @@ func (w *World) begin(now time.Time) {
 	w.start()
 }
 
-// found makes the world, in which nothing has happened yet.
+// initialize resets the world to its initial state.
 func (w *World) initialize(now time.Time) {
 	*w = World{
 		began:     now,
@@ -198,14 +196,14 @@ func (w *World) initialize(now time.Time) {
 	w.ctl.reset()
 }
 
-// start has the kubelet speak and the controller look for the first time.
+// start runs the first heartbeat and reconcile.
 func (w *World) start() {
 	w.startKubelet(fencing.ReadyTrue)
 	w.wake(w.now)
 	w.run(w.now, func() bool { return false })
 }
 
-// startKubelet starts the kubelet: it reports its status and renews its Lease.
+// startKubelet starts posting the node status and renewing the Lease.
 func (w *World) startKubelet(ready fencing.ReadyStatus) {
 	w.machine.kubelet++
 	w.machine.alive = true
@@ -222,7 +220,7 @@ func (w *World) renewAt(t time.Time) {
 	})
 }
 
-// heartbeat is what the API server sees of a living kubelet.
+// heartbeat renews the Lease and posts any change of status.
 func (w *World) heartbeat() {
 	if !w.node.Exists {
 		return
@@ -243,8 +241,8 @@ func (w *World) heartbeat() {
 
 func bootOf(boots int) string { return fmt.Sprintf("boot-%d", boots) }
 
-// watchSilence is the node lifecycle controller: a node whose Lease is not renewed
-// for the grace period is Unknown.
+// scheduleNotReady simulates the node lifecycle controller, which sets Ready to Unknown after the
+// grace period without a renewal.
 func (w *World) scheduleNotReady() {
 	renewed := w.now
 	w.at(w.now.Add(w.grace), "grace", func(w *World) bool { return !w.lease.RenewedAt.After(renewed) }, func(w *World) {
@@ -269,7 +267,7 @@ func (w *World) stopKubelet() {
 	w.machine.alive = false
 }
 
-// setPower sets the truth; a machine without power has no kubelet.
+// setPower sets the real power state. The kubelet stops unless it is On.
 func (w *World) setPower(p fencing.PowerState) {
 	w.machine.power = p
 	if p != fencing.On {
@@ -277,7 +275,7 @@ func (w *World) setPower(p fencing.PowerState) {
 	}
 }
 
-// boot starts the machine anew; its kubelet reports after the given time.
+// boot restarts the machine. Its kubelet starts after takes, or never if takes is not positive.
 func (w *World) boot(takes time.Duration, ready fencing.ReadyStatus) {
 	w.stopKubelet()
 	w.machine.generation++
@@ -296,18 +294,17 @@ func (w *World) boot(takes time.Duration, ready fencing.ReadyStatus) {
 	})
 }
 
-// inLife is for what ends with the machine's present life.
+// whileGeneration returns a condition that is true until the machine next resets or loses power.
 func whileGeneration(generation int) func(*World) bool {
 	return func(w *World) bool { return w.machine.generation == generation }
 }
 
-// lose takes the machine's power away.
 func (w *World) losePower() {
 	w.machine.generation++
 	w.setPower(fencing.Off)
 }
 
-// renewLate is an API server that carries out a renewal late that was sent just now.
+// renewLate simulates the API server applying a renewal, sent now, after a delay.
 func (w *World) renewLate(late time.Duration) {
 	sent := w.now
 	w.at(w.now.Add(late), "late renewal", nil, func(w *World) {
@@ -319,7 +316,8 @@ func (w *World) renewLate(late time.Duration) {
 	})
 }
 
-// evacuate is what Kubernetes does about a taint: the pods go, then the volumes.
+// evacuate simulates Kubernetes' response to the taint: it deletes the pods, then detaches the
+// volumes.
 func (w *World) evacuate() {
 	w.work.Lingering = len(w.work.Leaving)
 	if w.stuck {
@@ -340,8 +338,7 @@ func (w *World) evacuate() {
 	})
 }
 
-// reply is what a provider says now; what it says of the power is settled when it
-// was asked.
+// reply returns the provider's reading. The power state is sampled at the time of the query.
 func (w *World) reply(b *bmc) fencing.Reading {
 	r := fencing.Reading{
 		Provider: b.provider, Driver: "lab", Address: b.address, AskedAt: w.now,
@@ -350,7 +347,7 @@ func (w *World) reply(b *bmc) fencing.Reading {
 	}
 	b.replayReading(&r, w.now)
 	if b.supply {
-		// An outlet knows nothing of the machine behind it.
+		// An outlet cannot identify the machine or see its state.
 		r.Identity = fencing.Identity{}
 		r.Power = fencing.On
 		if b.off {
