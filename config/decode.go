@@ -107,7 +107,7 @@ func (d decoder) list(n *yaml.Node, path string, out reflect.Value) {
 		d.lines[index(path, i)] = item.Line
 		switch item := list.Index(i).Addr().Interface().(type) {
 		case *Group:
-			*item = defaultGroup()
+			*item, _ = defaults()
 		case *Channel:
 			*item = defaultChannel()
 		}

@@ -6,9 +6,10 @@ import (
 	"os"
 	"reflect"
 	"slices"
-	"strings"
+	"time"
 
 	"go.yaml.in/yaml/v3"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/textfile"
@@ -26,7 +27,8 @@ func Parse(data []byte, registry providers.Registry) (*Configuration, error) {
 	if !checkHeader(root, p) {
 		return nil, p.err()
 	}
-	c := &Configuration{Budget: defaultBudget(), Records: defaultRecords()}
+	c := &Configuration{Records: Records{Keep: 500, KeepFor: metav1.Duration{Duration: 90 * 24 * time.Hour}, Summaries: 2000}}
+	_, c.Budget = defaults()
 	decoder{p}.value(root, "", reflect.ValueOf(c).Elem())
 	p.finishDecoding()
 	validate(c, registry, p)
@@ -122,13 +124,4 @@ func digest(data []byte, files []string) string {
 		fmt.Fprintf(h, "%q %t %d\n%s", name, err == nil, len(content), content) //nolint:errcheck // writing to a hash cannot fail
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))
-}
-
-func driverNames(r providers.Registry) []string {
-	names := make([]string, 0, len(r))
-	for name := range r {
-		names = append(names, name)
-	}
-	slices.SortFunc(names, strings.Compare)
-	return names
 }

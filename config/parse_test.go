@@ -169,30 +169,6 @@ budget: {maxConcurrent: 2, maxUnhealthy: 3, cooldown: 8m, perDomain: {label: exa
 	}
 }
 
-// TestPolicyIsCovered fails when fencing.Policy gets a field that the
-// configuration cannot set.
-func TestPolicyIsCovered(t *testing.T) {
-	var known []string
-	for i, typ := 0, reflect.TypeFor[fencing.Policy](); i < typ.NumField(); i++ {
-		known = append(known, typ.Field(i).Name)
-	}
-	for _, name := range known {
-		if policyPaths[name] == "" && name != "Group" && name != "Budget" {
-			t.Errorf("no path for fencing.Policy.%s", name)
-		}
-	}
-	for name, path := range policyPaths {
-		typ := reflect.TypeFor[Group]()
-		for _, part := range strings.Split(path, ".") {
-			i, ok := fieldByName(typ, part)
-			if !ok {
-				t.Fatalf("%s: no field %s", name, path)
-			}
-			typ = typ.Field(i).Type
-		}
-	}
-}
-
 func TestOptionsKeepTheirForm(t *testing.T) {
 	var seen json.RawMessage
 	registry := providers.Registry{"redfish": func(s providers.Settings) (providers.Driver, error) {

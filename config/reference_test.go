@@ -57,7 +57,6 @@ type reference struct {
 	text strings.Builder
 	// comments are those of the types (Group) and of their fields (Group.Name).
 	comments map[string]string
-	defaults Configuration
 }
 
 func newReference(t *testing.T) *reference {
@@ -70,7 +69,7 @@ func newReference(t *testing.T) *reference {
 		}
 		decls = append(decls, file.Decls...)
 	}
-	r := &reference{t: t, comments: map[string]string{}, defaults: Configuration{Groups: []Group{defaultGroup()}, Budget: defaultBudget(), Records: defaultRecords()}}
+	r := &reference{t: t, comments: map[string]string{}}
 	for _, decl := range decls {
 		d, ok := decl.(*ast.GenDecl)
 		if !ok {
@@ -174,31 +173,15 @@ func (r *reference) row(path string, t reflect.Type, f reflect.StructField) {
 // inForce gives default and range of a field that is part of the policy, or
 // nothing.
 func (r *reference) inForce(at string) (value, bounds string) {
-	find := func(paths map[string]string, prefix string) (string, bool) {
-		for field, p := range paths {
-			if prefix+p == at {
-				return field, true
-			}
-		}
-		return "", false
-	}
-	v := reflect.ValueOf(r.defaults)
-	field, ok := find(policyPaths, "groups[].")
-	if field == "IgnoreClaims" {
-		return "none", bound(field)
-	}
-	if ok {
-		v = reflect.ValueOf(r.defaults.Groups[0])
-		at = strings.TrimPrefix(at, "groups[].")
-	} else if field, ok = find(budgetPaths, ""); !ok {
+	g, b := defaults()
+	keys := policyKeys(&g, &b, &fencing.Policy{})
+	i := slices.IndexFunc(keys, func(k policyKey) bool { return at == "groups[]."+k.path || k.inBudget() && at == k.path })
+	if i < 0 {
 		return "", ""
 	}
-	for part := range strings.SplitSeq(at, ".") {
-		i, ok := fieldByName(v.Type(), part)
-		if !ok {
-			r.t.Fatalf("no field %s", at)
-		}
-		v = v.Field(i)
+	field, v := keys[i].field, valueAt(r.t, keys[i], &g, &b)
+	if field == "IgnoreClaims" {
+		return "none", bound(field)
 	}
 	if d, ok := v.Interface().(metav1.Duration); ok {
 		return short(d.Duration), bound(field)

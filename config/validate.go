@@ -6,7 +6,9 @@ import (
 	"encoding/pem"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -96,7 +98,7 @@ func makeDriver(c *Configuration, v *Provider, registry providers.Registry, p *p
 	settings := providers.Settings{Name: v.Name, Options: []byte(v.Options), Now: time.Now}
 	settings.TLS = validateTLS(c, v.TLS, join(v.path, "tls"), p)
 	at := join(v.path, "driver")
-	known := driverNames(registry)
+	known := slices.Sorted(maps.Keys(registry))
 	factory := registry[v.DriverName]
 	switch {
 	case v.DriverName == "":
@@ -186,13 +188,7 @@ func withoutValues(message string, options Options) string {
 }
 
 func validateSource(s CredentialSource, path string, p *problems) {
-	n := 0
-	for _, set := range []bool{s.Secret != nil, s.File != "", s.Directory != ""} {
-		if set {
-			n++
-		}
-	}
-	if n != 1 && !p.brokenWithin(path) {
+	if n := countTrue(s.Secret != nil, s.File != "", s.Directory != ""); n != 1 && !p.brokenWithin(path) {
 		p.add(path, "must have exactly one of %s, but has %d", quoteAll([]string{"secret", "file", "directory"}), n)
 	}
 	if s.Secret != nil {
@@ -219,13 +215,7 @@ func absolute(name string) bool { return filepath.IsAbs(name) && !strings.Contai
 // so that the driver can still check its options.
 func validateTLS(c *Configuration, t TLS, path string, p *problems) providers.TLS {
 	before := len(p.found)
-	n := 0
-	for _, set := range []bool{t.CAFile != "", t.Fingerprint != "", t.InsecureSkipVerify} {
-		if set {
-			n++
-		}
-	}
-	if n > 1 {
+	if n := countTrue(t.CAFile != "", t.Fingerprint != "", t.InsecureSkipVerify); n > 1 {
 		p.add(path, `must have at most one of "caFile", "fingerprint", "insecureSkipVerify", but has %d`, n)
 	}
 	out := providers.TLS{Fingerprint: t.Fingerprint, Insecure: t.InsecureSkipVerify, AllowRSAKeyExchange: t.AllowRSAKeyExchange}
@@ -289,10 +279,10 @@ func validateBudget(b Budget, p *problems) {
 	if label := b.PerDomain.Label; label != "" && len(validation.IsQualifiedName(label)) > 0 {
 		p.add("budget.perDomain.label", "is %q, but must be a label key, such as topology.kubernetes.io/zone", clip(label))
 	}
-	group := defaultGroup()
+	group, _ := defaults()
 	for _, e := range makePolicy(&group, b).Validate() {
-		if at, ok := budgetPaths[e.Field]; ok {
-			p.add(at, "%s", e.Problem)
+		if k := keyOf(e.Field); k.inBudget() {
+			p.add(k.path, "%s", e.Problem)
 		}
 	}
 }
@@ -300,14 +290,21 @@ func validateBudget(b Budget, p *problems) {
 // validatePolicy checks a group's policy, except for the budget.
 func validatePolicy(policy fencing.Policy, path string, p *problems) {
 	for _, e := range policy.Validate() {
-		if _, ok := budgetPaths[e.Field]; ok {
-			continue
-		}
-		at, ok := policyPaths[e.Field]
-		if !ok {
+		switch k := keyOf(e.Field); {
+		case k.path == "":
 			p.add(path, "%v", e)
-			continue
+		case !k.inBudget():
+			p.add(path+"."+k.path, "%s", e.Problem)
 		}
-		p.add(path+"."+at, "%s", e.Problem)
 	}
+}
+
+// countTrue returns how many of the conditions are true.
+func countTrue(conditions ...bool) (n int) {
+	for _, c := range conditions {
+		if c {
+			n++
+		}
+	}
+	return n
 }

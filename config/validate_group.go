@@ -106,13 +106,7 @@ func validateAddressing(w *Way, p *problems) {
 	if invalidRule {
 		w.address.allowed = nil // Report the rule, not every address as well.
 	}
-	n := 0
-	for _, set := range []bool{a.Annotation != "", a.Template != "", a.Nodes != nil} {
-		if set {
-			n++
-		}
-	}
-	if n != 1 && !p.brokenWithin(path) {
+	if n := countTrue(a.Annotation != "", a.Template != "", a.Nodes != nil); n != 1 && !p.brokenWithin(path) {
 		p.add(path, "must have exactly one of %s, but has %d", quoteAll([]string{"annotation", "template", "nodes"}), n)
 	}
 	if a.Annotation != "" {
