@@ -6,15 +6,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// policyBudget sets what bounds all cases together.
-func (w *World) policyBudget(a *args) {
-	b := &w.policy.Budget
-	a.number("max-concurrent", &b.MaxConcurrent)
-	a.duration("cooldown", &b.Cooldown)
-	a.number("domain-max-concurrent", &b.PerDomain.MaxConcurrent)
-	a.number("domain-max-unhealthy", &b.PerDomain.MaxUnhealthy) // percent
-}
-
 // cmdCluster sets the state of the other nodes.
 func (w *World) cmdCluster(a *args) {
 	a.counts(&w.all[0].cluster.Counts)
@@ -67,6 +58,22 @@ func (w *World) cmdAPI(a *args) {
 		w.all[0].storms.regained = w.now
 	default:
 		a.fail(fmt.Errorf("unknown API server state %q", what))
+	}
+	w.reconcile()
+}
+
+// cmdWaiting makes another case wait for the budget. Without a name, it clears the wait list.
+func (w *World) cmdWaiting(a *args) {
+	v := fencing.Waiting{Node: a.word(), Since: w.now}
+	a.number("terminating", &v.Terminating)
+	a.number("stateful-sets", &v.StatefulSets)
+	a.number("volumes", &v.Volumes)
+	a.number("full-budgets", &v.FullBudgets)
+	a.string("domain", &v.Domain)
+	a.boolean("domain-full", &v.DomainFull)
+	w.cluster.Waiting = nil
+	if v.Node != "" {
+		w.cluster.Waiting = []fencing.Waiting{v}
 	}
 	w.reconcile()
 }

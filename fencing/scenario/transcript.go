@@ -44,15 +44,6 @@ func (w *World) report(old fencing.Case, d fencing.Decision) {
 // passiveActions change neither the node nor the machine.
 var passiveActions = map[fencing.ActionKind]bool{fencing.ActionRead: true, fencing.ActionAlert: true, fencing.ActionAskNeighbours: true}
 
-// cut keeps a line short.
-func cut(s string) string {
-	const most = 100
-	if len(s) <= most {
-		return s
-	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
-}
-
 // notableReasons are the timeline entries that the change of state does not already imply.
 var notableReasons = map[fencing.Reason]bool{
 	fencing.ReasonTaintAdopted: true, fencing.ReasonPowerOffAccepted: true, fencing.ReasonPowerOffRefused: true,
@@ -88,4 +79,13 @@ func (w *World) show() {
 		}
 		w.printf("show    %d readings, streak %d%s, power-offs %d, taint %t, machine %s", len(v.Readings), v.Streak.Count, by, c.PowerOff.Attempts, w.node.Taint.Present, w.machine.power)
 	}
+}
+
+// cut keeps 100 bytes of a message. The ellipsis is extra, because saved transcripts have it so.
+func cut(s string) string {
+	const maxBytes = 100
+	if len(s) <= maxBytes {
+		return s
+	}
+	return fencing.Truncate(s+"…", maxBytes+len("…"))
 }
