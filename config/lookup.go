@@ -3,6 +3,7 @@ package config
 import (
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -45,11 +46,7 @@ func (c *Configuration) SelectsNothing(nodes []NodeView) []string {
 	var names []string
 	for i := range c.Groups {
 		g := &c.Groups[i]
-		matches := false
-		for _, n := range nodes {
-			matches = matches || g.selector.Matches(labels.Set(n.Labels))
-		}
-		if !matches {
+		if !slices.ContainsFunc(nodes, func(n NodeView) bool { return g.selector.Matches(labels.Set(n.Labels)) }) {
 			names = append(names, g.Name)
 		}
 	}

@@ -6,7 +6,6 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
-	"unicode/utf8"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -99,14 +98,4 @@ func quoteAll(names []string) string {
 }
 
 // clip shortens a value for a message.
-func clip(s string) string {
-	const maxNames = 80
-	if len(s) <= maxNames {
-		return s
-	}
-	cut := maxNames
-	for cut > 0 && !utf8.RuneStart(s[cut]) {
-		cut--
-	}
-	return s[:cut] + "…"
-}
+func clip(s string) string { return fencing.Truncate(s, maxKey) }

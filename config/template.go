@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"text/template"
 	"text/template/parse"
@@ -111,22 +112,15 @@ func allowNode(n parse.Node, uses *bool) error {
 }
 
 func allowField(n *parse.FieldNode) error {
-	for _, f := range nodeFields {
-		if n.Ident[0] == f {
-			return nil
-		}
+	if slices.Contains(nodeFields, n.Ident[0]) {
+		return nil
 	}
 	return fmt.Errorf("there is no field .%s%s; valid fields are %s", clip(n.Ident[0]), suggest(n.Ident[0], nodeFields), quoteAll(nodeFields))
 }
 
 func allowFunction(name string) error {
-	if _, ok := templateFunctions[name]; ok {
+	if _, ok := templateFunctions[name]; ok || slices.Contains(templateLogic, name) {
 		return nil
-	}
-	for _, f := range templateLogic {
-		if name == f {
-			return nil
-		}
 	}
 	return fmt.Errorf("the function %s is not supported", clip(name))
 }

@@ -3,6 +3,7 @@ package v1alpha1
 import (
 	"errors"
 	"fmt"
+	"reflect"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,7 +27,18 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 		Verdict: fromVerdict(c.Verdict),
 	}
 	s.SpeaksSince = micro(c.SpeaksSince)
-	recordFromCase(&s, c)
+	s.Early = c.Early
+	s.ShutdownAnnouncedAt, s.RestartedAt = micro(c.ShutdownAt), micro(c.RestartedAt)
+	s.DeletionIntendedAt = micro(c.DeletionIntendedAt)
+	for _, g := range c.Requests {
+		s.Requests = append(s.Requests, fromGranted(g))
+	}
+	if d := fromDisruption(c.Disruption); !reflect.DeepEqual(*d, Disruption{}) {
+		s.Disruption = d
+	}
+	if t := c.Detach; t != (fencing.Detach{}) {
+		s.Detach = &Detach{At: micro(t.At), Volume: t.Volume, Message: t.Message, UnusedSince: micro(t.UnusedSince), AlertedAt: micro(t.AlertedAt)}
+	}
 	switch h := c.Hold; h.Reason {
 	case "":
 		s.WaitingSince = micro(h.Since)
@@ -47,6 +59,21 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 		s.Timeline = append(s.Timeline, TimelineEntry{At: metav1.NewMicroTime(e.At), Severity: e.Severity.String(), Reason: reason, ExactReason: exact, Message: e.Message})
 	}
 	return spec, s
+}
+
+// fromPower converts a record of power-offs or power-ons. It returns nil if there was no attempt.
+func fromPower(p fencing.PowerOffRecord) *PowerOff {
+	if p.Attempts == 0 {
+		return nil
+	}
+	return &PowerOff{Provider: p.Provider, Attempts: int32(p.Attempts), IntendedAt: micro(p.IntendedAt), EndedAt: micro(p.EndedAt), Failure: fromFailure(p.Failure)}
+}
+
+func (r *reader) power(path string, p *PowerOff) fencing.PowerOffRecord {
+	if p == nil {
+		return fencing.PowerOffRecord{}
+	}
+	return fencing.PowerOffRecord{Provider: p.Provider, Attempts: int(p.Attempts), IntendedAt: timeOf(p.IntendedAt), EndedAt: timeOf(p.EndedAt), Failure: r.failure(path+".failure", p.Failure)}
 }
 
 func fromWitness(w *fencing.Witness) Witness {
@@ -101,7 +128,18 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 		NotReadySince: timeOf(s.NotReadySince), ReadySince: timeOf(s.ReadySince),
 	}
 	c.SpeaksSince = timeOf(s.SpeaksSince)
-	r.record(&c, s)
+	c.Early = s.Early
+	c.ShutdownAt, c.RestartedAt = timeOf(s.ShutdownAnnouncedAt), timeOf(s.RestartedAt)
+	c.DeletionIntendedAt = timeOf(s.DeletionIntendedAt)
+	for i := range s.Requests {
+		c.Requests = append(c.Requests, r.granted(fmt.Sprintf("status.requests[%d]", i), &s.Requests[i]))
+	}
+	if s.Disruption != nil {
+		c.Disruption = s.Disruption.toDisruption()
+	}
+	if t := s.Detach; t != nil {
+		c.Detach = fencing.Detach{At: timeOf(t.At), Volume: t.Volume, Message: t.Message, UnusedSince: timeOf(t.UnusedSince), AlertedAt: timeOf(t.AlertedAt)}
+	}
 	r.text("status.state", &c.State, s.State)
 	if v := s.Verdict; v != nil {
 		c.Verdict = fencing.Verdict{Message: v.Message, Provider: v.Provider, Since: timeOf(v.Since)}
