@@ -17,23 +17,23 @@ import (
 )
 
 // act carries out what was decided and stored, and tells when to look again.
-func (c *Controller) act(ctx context.Context, seen *view, dec fencing.Decision) (next time.Time, err error) {
+func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decision) (next time.Time, err error) {
 	node := seen.Node.Name
-	c.learn(seen, dec)
-	c.yieldFor(seen.Observation)
-	ctx = whenUrgent(ctx, dec)
-	err = errors.Join(c.carryOut(ctx, node, seen.how, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.asked, dec.Answers))
+	c.remember(seen, dec)
+	c.yieldIfOwnNodeDown(seen.Observation)
+	ctx = withUrgency(ctx, dec)
+	err = errors.Join(c.runActions(ctx, node, seen.assignment, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.pending, dec.Answers))
 	c.memory.Planned.Set(node, !dec.NextAt.IsZero())
-	onlyLease := dec.Case.State == fencing.NoCase && seen.how.Policy.WatchEvery == 0 && seen.Lease.Exists
-	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.how.Policy.SuspectAfter)) {
-		c.memory.Renewals.Await(node, seen.how.Policy.SuspectAfter)
+	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists
+	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.assignment.Policy.SuspectAfter)) {
+		c.memory.Renewals.Await(node, seen.assignment.Policy.SuspectAfter)
 		return time.Time{}, nil
 	}
 	return dec.NextAt, err
 }
 
 // learn remembers what the decision says of the node and of its machine.
-func (c *Controller) learn(seen *view, dec fencing.Decision) {
+func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 	node := seen.Node.Name
 	c.memory.Nodes.Judge(&seen.Observation, dec.Case)
 	c.memory.Statements.Started(node, seen.Sources, dec.Started)
@@ -50,7 +50,7 @@ func (c *Controller) learn(seen *view, dec fencing.Decision) {
 }
 
 // whenUrgent has calls wait for no limit of our own that are part of what changes the cluster or a machine.
-func whenUrgent(ctx context.Context, dec fencing.Decision) context.Context {
+func withUrgency(ctx context.Context, dec fencing.Decision) context.Context {
 	if dec.Case.InAction() || dec.Case.Moving() || slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool {
 		return a.Kind != fencing.ActionRead && a.Kind != fencing.ActionAlert
 	}) {
@@ -83,7 +83,7 @@ func laneOf(dec fencing.Decision) queue.Lane {
 }
 
 // carryOut does it. Alerts go first: people learn of a doubt even when what follows fails.
-func (c *Controller) carryOut(ctx context.Context, node string, a fleet.Assignment, dec fencing.Decision) error {
+func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assignment, dec fencing.Decision) error {
 	var errs []error
 	done := 0
 	for _, action := range dec.Actions {
@@ -91,21 +91,21 @@ func (c *Controller) carryOut(ctx context.Context, node string, a fleet.Assignme
 		begin := c.clock.Now()
 		switch action.Kind {
 		case fencing.ActionAlert:
-			c.people.Alert(dec.Case, action.Alert)
+			c.reporter.Alert(dec.Case, action.Alert)
 		case fencing.ActionRead:
-			c.machines.Read(node, a, action.Provider)
+			c.prober.Read(node, a, action.Provider)
 		case fencing.ActionAskNeighbours:
-			c.machines.Neighbours.Ask(node, action.Provider)
+			c.prober.Neighbours.Ask(node, action.Provider)
 		case fencing.ActionPowerOff, fencing.ActionPowerOn:
 			c.switchPower(dec.Case, a, action.Kind)
 		case fencing.ActionTaint, fencing.ActionUntaint:
-			errs = append(errs, c.mark(ctx, dec.Case, action.Kind))
+			errs = append(errs, c.patchTaint(ctx, dec.Case, action.Kind))
 		case fencing.ActionNotReady:
-			errs = append(errs, c.afterLastLook(ctx, dec.Case, action.Kind, c.callNotReady))
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.markNotReady))
 		case fencing.ActionForceDelete:
-			errs = append(errs, c.afterLastLook(ctx, dec.Case, action.Kind, c.kube.ForceDelete))
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.ForceDelete))
 		case fencing.ActionDeleteNode:
-			errs = append(errs, c.afterLastLook(ctx, dec.Case, action.Kind, c.kube.DeleteNode))
+			errs = append(errs, c.withPrecheck(ctx, dec.Case, action.Kind, c.kube.DeleteNode))
 		}
 		if n := len(errs); n > done {
 			c.tracer.Action(dec.Case, action.Kind, begin, c.clock.Now(), errs[n-1])
@@ -117,27 +117,27 @@ func (c *Controller) carryOut(ctx context.Context, node string, a fleet.Assignme
 
 // looksAtOnce is how often in a row a Node is looked at that changes meanwhile: Kubernetes' own
 // controllers write to one that has just become not Ready, several times within a few milliseconds.
-const looksAtOnce = 5
+const maxPrechecks = 5
 
 // afterLastLook does something irrevocable within the leader's lease, if the last look
 // permits it (S4, S8).
-func (c *Controller) afterLastLook(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
+func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
 	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
 		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	var changed error
-	for range looksAtOnce {
-		n, err := c.lastLook(ctx, kase, action)
-		if errors.Is(err, errDone) {
+	for range maxPrechecks {
+		n, err := c.precheck(ctx, kase, action)
+		if errors.Is(err, errAlreadyTainted) {
 			return nil
 		}
 		if errors.Is(err, errForbidden) {
 			// Often only a change that the caches have not seen yet, or a reading that has become too old: the case
 			// is decided anew from what is so now.
-			c.pace.Forbidden(kase.Node)
-			c.again.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
+			c.latency.Forbidden(kase.Node)
+			c.retryLog.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
 			return nil
 		}
 		if err != nil {
@@ -148,15 +148,15 @@ func (c *Controller) afterLastLook(ctx context.Context, kase fencing.Case, actio
 			return changed
 		}
 	}
-	return fmt.Errorf("%s failed %d times in a row: %w", action, looksAtOnce, changed)
+	return fmt.Errorf("%s failed %d times in a row: %w", action, maxPrechecks, changed)
 }
 
 // mark taints or untaints the Node (S10).
-func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
+func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
 	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
 		return nil // a last look would only find it there, while other taints wait for the API server
 	}
-	return c.afterLastLook(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
+	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
 		ops := kube.TaintPatch(n, kase)
 		ok := true
 		if action == fencing.ActionUntaint {
@@ -165,18 +165,18 @@ func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing
 		if !ok {
 			return nil
 		}
-		answered := c.pace.Asks(kase.Node)
+		answered := c.latency.Asks(kase.Node)
 		err := c.kube.PatchNode(ctx, kase.Node, ops)
 		answered()
 		if err != nil {
-			if action == fencing.ActionTaint && !refused(err) {
+			if action == fencing.ActionTaint && !rejected(err) {
 				c.pendingTaints.Store(kase.Node, true)
 			}
 			return err
 		}
 		if action == fencing.ActionTaint {
 			c.pendingTaints.Delete(kase.Node)
-			c.pace.Tainted(kase.Node)
+			c.latency.Tainted(kase.Node)
 			c.memory.Cases.Tainted(kase.Node, c.clock.Now())
 		}
 		c.log.Info("node patched", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action))
@@ -184,7 +184,7 @@ func (c *Controller) mark(ctx context.Context, kase fencing.Case, action fencing
 	})
 }
 
-func (c *Controller) callNotReady(ctx context.Context, n *corev1.Node) error {
-	defer c.pace.Asks(n.Name)()
+func (c *Controller) markNotReady(ctx context.Context, n *corev1.Node) error {
+	defer c.latency.Asks(n.Name)()
 	return c.kube.CallNotReady(ctx, n)
 }

@@ -11,20 +11,20 @@ import (
 
 // noteWorkloads stores what became of the node's workloads, when all else is done. Otherwise it is stored with the next
 // decision: a case in which something is to happen soon does not wait for the answer.
-func (c *Controller) noteWorkloads(ctx context.Context, node string) {
+func (c *Controller) storeWorkloads(ctx context.Context, node string) {
 	kase, stored := c.memory.Cases.Get(node)
 	busy := kase.InAction() || kase.Moving() || kase.NearProof()
-	if stored == nil || !kase.Open() || busy || !c.asides.HasNews(kase.Name) || !c.places.Enter(node, queue.Others) {
+	if stored == nil || !kase.Open() || busy || !c.workloads.HasNews(kase.Name) || !c.slots.Enter(node, queue.Others) {
 		return
 	}
-	newly, err := c.write(ctx, stored, kase, stored.Status.ZippedJournal)
+	updated, err := c.write(ctx, stored, kase, stored.Status.ZippedJournal)
 	if err != nil {
-		c.memory.Cases.NotStored(node, fencing.Decision{Case: kase}, !refused(err), c.clock.Now())
-		if !refused(err) {
+		c.memory.Cases.NotStored(node, fencing.Decision{Case: kase}, !rejected(err), c.clock.Now())
+		if !rejected(err) {
 			c.reload(ctx, node, kase.Name) // or the next decision would find a version that it does not know
 		}
-		c.again.Warn("failed to store the outcome for the node's workloads; retrying", zap.String("node", node), zap.Error(err))
+		c.retryLog.Warn("failed to store the outcome for the node's workloads; retrying", zap.String("node", node), zap.Error(err))
 		return
 	}
-	c.memory.Cases.Put(kase, newly)
+	c.memory.Cases.Put(kase, updated)
 }

@@ -21,7 +21,7 @@ type caseStub struct {
 	metav1.ObjectMeta
 	node string
 	// begun: it has no status yet.
-	begun bool
+	statusless bool
 	// closed is when it was closed; zero while it is open.
 	closed time.Time
 	// summary: it was cut to one.
@@ -49,12 +49,12 @@ func trimCase(o any) (any, error) {
 		}
 	}
 	_, summary, _ := unstructured.NestedFieldNoCopy(u.Object, "status", "summarizedAt")
-	return &caseStub{closed: closed, summary: summary, ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion()}, node: node, begun: u.Object["status"] == nil}, nil
+	return &caseStub{closed: closed, summary: summary, ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion()}, node: node, statusless: u.Object["status"] == nil}, nil
 }
 
 // begunOn is the index of the cases without a status by their nodes.
-func begunOn(o any) ([]string, error) {
-	if s, ok := o.(*caseStub); ok && s.begun {
+func statuslessByNode(o any) ([]string, error) {
+	if s, ok := o.(*caseStub); ok && s.statusless {
 		return []string{s.node}, nil
 	}
 	return nil, nil
@@ -62,14 +62,14 @@ func begunOn(o any) ([]string, error) {
 
 // caseSeen looks at a node again whose case has just been created.
 func (c *Controller) caseSeen(s *caseStub) {
-	if s.begun {
+	if s.statusless {
 		c.queue.AddAfter(s.node, kube.StoreDeadline)
 	}
 }
 
 // findBegun takes over a case that was created although the answer to that was lost,
 // of a node that came back meanwhile: nobody else would ever close it.
-func (c *Controller) findBegun(ctx context.Context, node string) {
+func (c *Controller) adoptStatusless(ctx context.Context, node string) {
 	stubs, err := kube.ByNode[*caseStub](c.caseWatch.GetIndexer(), node)
 	if err == nil && len(stubs) > 0 {
 		c.reload(ctx, node, stubs[0].Name)
@@ -84,7 +84,7 @@ func (c *Controller) caseDeleted(s *caseStub) {
 		c.memory.Statements.Believe(s.node)
 		c.log.Warn("an open case was deleted; re-evaluating the node", zap.String("node", s.node), zap.String("case", s.Name))
 		if kase.Name == s.Name {
-			c.people.Notifier.Tell(message.OfDeleted(kase, c.clock.Now()))
+			c.reporter.Notifier.Tell(message.OfDeleted(kase, c.clock.Now()))
 		}
 		c.queue.Add(s.node)
 	}

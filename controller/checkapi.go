@@ -13,7 +13,7 @@ import (
 )
 
 // checkAPI makes sure that the custom resources are there, and says how to mend it.
-func (c *Controller) checkAPI(ctx context.Context) error {
+func (c *Controller) checkCRDs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
 	for _, resource := range []schema.GroupVersionResource{v1alpha1.FencingCases, v1alpha1.FencingRequests} {

@@ -89,8 +89,8 @@ type Controller struct {
 	// kube is the API server, memory what is known, machines asks them, and people are told.
 	kube     *kube.Cluster
 	memory   *memory.Memory
-	machines *machines.Asker
-	people   *people.Teller
+	prober   *machines.Prober
+	reporter *people.Reporter
 	owners   *people.Owners
 	survey   *survey.Survey
 	election *election.Election
@@ -99,31 +99,31 @@ type Controller struct {
 	metrics  *metrics.Metrics
 	tracer   *tracing.Tracer
 	log      *zap.Logger
-	again    *zap.Logger // for what is tried again
+	retryLog *zap.Logger // for what is tried again
 	clock    clock.Clock
 
-	beside     func(context.Context)
+	extraTask  func(context.Context)
 	caseClient kube.CaseClient
 	// leases are those of our own namespace.
 	leases typedcoordinationv1.LeaseInterface
 	// host is the node that the controller runs on, and leads from: how long it stays the
 	// leader although that node is silent.
-	host     string
-	leadsFor time.Time
+	ownNode       string
+	keepLeadUntil time.Time
 	// gateMayBeOff is Settings.TaintGateMayBeOff.
 	gateMayBeOff bool
 	running      sync.WaitGroup
 	queue        queue.Nodes
-	places       *queue.Places
-	pace         *queue.Pacer
-	asides       *workloads.Inquirer
+	slots        *queue.Places
+	latency      *queue.Pacer
+	workloads    *workloads.Inquirer
 	storms       *stormWatch
 	dumps        *machines.Dumps
-	renewals     *leaseFeed
+	leaseFeed    *leaseFeed
 	caseWatch    cache.SharedIndexInformer
 	requests     *requests.Book
 	detectors    *detectors.Book
-	ward         *illness.Ward
+	drainer      *illness.Drainer
 	// pendingTaints holds the names of the nodes for which a taint's patch may still be in flight.
 	pendingTaints sync.Map
 
@@ -146,37 +146,37 @@ func New(s Settings) (*Controller, error) {
 		return nil, err
 	}
 	now := clock.New(s.Now)
-	again := Repeated(s.Log)
-	cluster := kube.NewCluster(s.Client, s.Dynamic, now, s.Log, again)
+	retryLog := Repeated(s.Log)
+	cluster := kube.NewCluster(s.Client, s.Dynamic, now, s.Log, retryLog)
 	known := memory.New(cluster.UID)
 	c := &Controller{
-		kube: cluster, memory: known, election: leader, guard: term.NewGuard(leader), fleet: s.Fleet, metrics: s.Metrics, tracer: s.Tracer, log: s.Log, again: again, clock: now,
+		kube: cluster, memory: known, election: leader, guard: term.NewGuard(leader), fleet: s.Fleet, metrics: s.Metrics, tracer: s.Tracer, log: s.Log, retryLog: retryLog, clock: now,
 		caseClient: kube.NewCaseClient(s.Dynamic), leases: s.Client.CoordinationV1().Leases(s.Election.Namespace),
-		host: s.Node, gateMayBeOff: s.TaintGateMayBeOff, storms: &stormWatch{}, dumps: s.Dumps, beside: s.Beside,
+		ownNode: s.Node, gateMayBeOff: s.TaintGateMayBeOff, storms: &stormWatch{}, dumps: s.Dumps, extraTask: s.Beside,
 	}
-	c.people = people.New(people.Teller{Clock: now, Log: s.Log, Again: again, Events: c.guard.Events(s.Events), Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})
-	wake := func(node string) { c.queue.Add(node) }
-	c.places = queue.NewPlaces(max(1, s.Workers), wake)
-	c.pace = queue.NewPacer(now.Now, func(own time.Duration) { s.Metrics.OwnSeconds.Observe(own.Seconds()) }, c.places.Answered)
-	c.queue = queue.New(c.pace.Due, s.Metrics.Queue)
-	c.machines = machines.New(machines.Asker{Clock: now, Kube: cluster, Records: s.Machines, Fleet: s.Fleet, Memory: known, Metrics: s.Metrics, Tracer: s.Tracer, Log: s.Log, Again: again,
-		Wake: wake, Background: c.background, Sooner: func(node string, wait time.Duration) { c.survey.Within(node, wait) }}, s.MaxReadings, s.MaxPerNetwork)
-	c.survey = survey.New(c.machines, c.people)
-	c.asides = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: again, Wake: wake, Background: c.background})
-	c.owners = &people.Owners{Teller: c.people, Kube: cluster, Losses: c.asides.Losses, Write: s.OwnerEvents}
-	c.requests, err = requests.New(&requests.Book{Clock: now, Kube: cluster, Fleet: s.Fleet, People: c.people, Log: s.Log, Again: again, Wake: c.wake})
+	c.reporter = people.New(people.Reporter{Clock: now, Log: s.Log, Again: retryLog, Events: c.guard.Events(s.Events), Metrics: s.Metrics, Cases: known.Cases, Notifier: s.Notifier, Namespace: s.Election.Namespace, Leases: c.leases})
+	enqueue := func(node string) { c.queue.Add(node) }
+	c.slots = queue.NewPlaces(max(1, s.Workers), enqueue)
+	c.latency = queue.NewPacer(now.Now, func(own time.Duration) { s.Metrics.OwnSeconds.Observe(own.Seconds()) }, c.slots.Answered)
+	c.queue = queue.New(c.latency.Due, s.Metrics.Queue)
+	c.prober = machines.New(machines.Prober{Clock: now, Kube: cluster, Records: s.Machines, Fleet: s.Fleet, Memory: known, Metrics: s.Metrics, Tracer: s.Tracer, Log: s.Log, Again: retryLog,
+		Wake: enqueue, Background: c.background, Sooner: func(node string, wait time.Duration) { c.survey.Within(node, wait) }}, s.MaxReadings, s.MaxPerNetwork)
+	c.survey = survey.New(c.prober, c.reporter)
+	c.workloads = workloads.New(&workloads.Inquirer{Clock: now, Kube: cluster, Memory: known, Again: retryLog, Wake: enqueue, Background: c.background})
+	c.owners = &people.Owners{Teller: c.reporter, Kube: cluster, Losses: c.workloads.Losses, Write: s.OwnerEvents}
+	c.requests, err = requests.New(&requests.Book{Clock: now, Kube: cluster, Fleet: s.Fleet, People: c.reporter, Log: s.Log, Again: retryLog, Wake: c.enqueue})
 	if err != nil {
 		return nil, fmt.Errorf("watch the requests: %w", err)
 	}
-	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: again, Wake: wake, Management: s.Management, Node: cluster.Node})
+	c.detectors, err = detectors.New(&detectors.Book{Clock: now, Dynamic: s.Dynamic, Namespace: s.Election.Namespace, Again: retryLog, Wake: enqueue, Management: s.Management, Node: cluster.Node})
 	if err != nil {
 		return nil, fmt.Errorf("watch detectors: %w", err)
 	}
-	c.ward = &illness.Ward{Clock: now, Kube: cluster, Election: leader, Requests: c.requests, People: c.people, Rules: s.Illness, Budget: s.Fleet.Budget,
+	c.drainer = &illness.Drainer{Clock: now, Kube: cluster, Election: leader, Requests: c.requests, People: c.reporter, Rules: s.Illness, Budget: s.Fleet.Budget,
 		Storm: func() bool { return c.storms.get().On() }, Lease: known.Renewals.Get, Orders: c.detectors.Orders}
 	s.Metrics.Count(known.Cases.All)
-	c.renewals = &leaseFeed{c: c, from: s.Renewals}
-	if err := c.listen(); err != nil {
+	c.leaseFeed = &leaseFeed{c: c, from: s.Renewals}
+	if err := c.addHandlers(); err != nil {
 		return nil, err
 	}
 	return c, nil
@@ -189,13 +189,13 @@ var ErrNotSynced = errors.New("the caches did not sync")
 // leader's lease is lost (then an error: the process is to start anew).
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.queue.ShutDown()
-	if err := c.checkAPI(ctx); err != nil {
+	if err := c.checkCRDs(ctx); err != nil {
 		return err
 	}
 	watching, stop := context.WithCancel(context.WithoutCancel(ctx)) // what is begun ends with what is known
-	ended := c.watch(watching)
+	ended := c.runWatches(watching)
 	defer func() { stop(); ended() }()
-	if !cache.WaitForCacheSync(ctx.Done(), c.kube.HasSynced, c.renewals.HasSynced, c.requests.HasSynced) {
+	if !cache.WaitForCacheSync(ctx.Done(), c.kube.HasSynced, c.leaseFeed.HasSynced, c.requests.HasSynced) {
 		return fmt.Errorf("watch the cluster: %w: %w", ErrNotSynced, context.Cause(ctx))
 	}
 	c.ready.Store(true)
@@ -217,8 +217,8 @@ func (c *Controller) lead(ctx context.Context) {
 	ctx = c.guard.Context(ctx)
 	c.term = ctx
 	c.memory.Renewals.BeginTerm(c.clock.Now())
-	defer c.people.Begin(ctx)()
-	c.people.Resume(ctx)
+	defer c.reporter.Begin(ctx)()
+	c.reporter.Resume(ctx)
 	if err := c.loadCases(ctx); err != nil {
 		c.log.Error("failed to load cases; giving up leadership", zap.Error(err))
 		return
@@ -233,7 +233,7 @@ func (c *Controller) lead(ctx context.Context) {
 		return
 	}
 	defer stopWatching()
-	stopLearning, err := c.machines.Store.Load(ctx)
+	stopLearning, err := c.prober.Store.Load(ctx)
 	if err != nil {
 		c.log.Error("failed to watch machines; giving up leadership", zap.Error(err))
 		return
@@ -244,21 +244,21 @@ func (c *Controller) lead(ctx context.Context) {
 	}
 	defer c.detectors.Begin(ctx)()
 	c.Requeue()
-	c.lookUp(ctx) // before the first decision
+	c.checkStorm(ctx) // before the first decision
 	c.metrics.Leading.Set(1)
 	defer c.metrics.Leading.Set(0)
 	var workers sync.WaitGroup
-	for range c.places.Workers() {
+	for range c.slots.Workers() {
 		workers.Go(func() { c.worker(ctx) })
 	}
-	workers.Go(func() { c.watchLeases(ctx) })
+	workers.Go(func() { c.enqueueLateLeases(ctx) })
 	workers.Go(func() { c.survey.Run(ctx) })
 	workers.Go(func() { c.watchStorms(ctx) })
-	workers.Go(func() { c.keepRecords(ctx) })
-	workers.Go(func() { c.asides.Follow(ctx) })
-	workers.Go(func() { c.ward.Run(ctx) })
-	if c.beside != nil {
-		workers.Go(func() { c.beside(ctx) })
+	workers.Go(func() { c.enforceRetention(ctx) })
+	workers.Go(func() { c.workloads.Follow(ctx) })
+	workers.Go(func() { c.drainer.Run(ctx) })
+	if c.extraTask != nil {
+		workers.Go(func() { c.extraTask(ctx) })
 	}
 	workers.Go(func() { c.owners.Run(ctx) })
 	<-ctx.Done()
@@ -276,7 +276,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	pages := map[string]*memory.OpenCase{}
+	open := map[string]*memory.OpenCase{}
 	known := map[string]bool{}
 	for _, u := range unreadable {
 		known[u.GetName()] = true
@@ -295,25 +295,25 @@ func (c *Controller) loadCases(ctx context.Context) error {
 			c.block(fc, err)
 			continue
 		}
-		c.people.Resumed(kase)
+		c.reporter.Resumed(kase)
 		if !kase.Open() {
-			c.asides.Reopen(fc)
+			c.workloads.Reopen(fc)
 		}
 		if !kase.Open() || c.memory.Cases.IsBlocked(kase.Node) {
 			continue
 		}
 		// One without a status has only been created, and perhaps late.
-		if other := pages[kase.Node]; other != nil && (fc.Status.State == "" || other.Stored.Status.State != "" && other.Case.OpenedAt.After(kase.OpenedAt)) {
+		if other := open[kase.Node]; other != nil && (fc.Status.State == "" || other.Stored.Status.State != "" && other.Case.OpenedAt.After(kase.OpenedAt)) {
 			continue
 		}
-		pages[kase.Node] = memory.NewOpenCase(kase.TakenOver(), fc)
+		open[kase.Node] = memory.NewOpenCase(kase.TakenOver(), fc)
 		if kase.State == fencing.Tainting || !kase.Taint.WithdrawnAt.IsZero() {
 			c.pendingTaints.Store(kase.Node, true)
 		}
 		c.queue.Add(kase.Node)
 	}
-	c.people.Settle(func(kase string) bool { return known[kase] }, c.kube.Exists)
-	c.memory.Cases.Reset(pages)
+	c.reporter.Settle(func(kase string) bool { return known[kase] }, c.kube.Exists)
+	c.memory.Cases.Reset(open)
 	for _, kase := range c.memory.Cases.Open() {
 		c.log.Info("case resumed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("state", kase.State))
 		c.repeatAlert(kase)
@@ -343,7 +343,7 @@ func (c *Controller) block(fc *v1alpha1.FencingCase, err error) {
 	c.log.Error("case is unusable; its node will not be fenced until the case is deleted",
 		zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase", Name: fc.Name, UID: fc.UID}
-	c.people.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nodefence will not act on node "+fc.Spec.NodeName+" until you delete this unusable case: "+err.Error())
+	c.reporter.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nodefence will not act on node "+fc.Spec.NodeName+" until you delete this unusable case: "+err.Error())
 }
 
 // blockUnreadable does so for one that is not even a FencingCase as this version knows them.
@@ -355,7 +355,7 @@ func (c *Controller) blockUnreadable(u kube.Unreadable) {
 
 // watchCases learns of cases that a person deletes.
 func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
-	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: begunOn}, nil).Informer()
+	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: statuslessByNode}, nil).Informer()
 	if err := c.caseWatch.SetTransform(trimCase); err != nil {
 		return nil, fmt.Errorf("watch cases: %w", err)
 	}
@@ -369,12 +369,12 @@ func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
 
 // background runs what asks a machine beside the loop, until the term ends; lead
 // waits for all of it. The turn's own deadline is not the question's.
-func (c *Controller) background(ask func(context.Context)) {
-	c.running.Go(func() { ask(c.term) })
+func (c *Controller) background(task func(context.Context)) {
+	c.running.Go(func() { task(c.term) })
 }
 
 // wake decides anew about a node; about every one where the name is empty.
-func (c *Controller) wake(node string) {
+func (c *Controller) enqueue(node string) {
 	if node == "" {
 		c.Requeue()
 		return

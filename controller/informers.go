@@ -13,10 +13,10 @@ import (
 )
 
 // listen has the caches tell of changes.
-func (c *Controller) listen() error {
+func (c *Controller) addHandlers() error {
 	for _, step := range []func() error{
 		c.kube.Trim,
-		func() error { return c.kube.OnClaim(c.wakeOpen) },
+		func() error { return c.kube.OnClaim(c.enqueueIfOpen) },
 		func() error { return kube.Handle(c.kube.Nodes, c.nodeChanged, c.nodeDeleted) },
 		func() error { return c.kube.OnPod(c.podChanged) },
 		func() error { return kube.Handle(c.kube.Attachments, c.attachmentChanged, c.attachmentChanged) },
@@ -29,9 +29,9 @@ func (c *Controller) listen() error {
 }
 
 // watch keeps the caches up to date until ctx ends, and gives what waits for their end.
-func (c *Controller) watch(ctx context.Context) (ended func()) {
+func (c *Controller) runWatches(ctx context.Context) (ended func()) {
 	var running sync.WaitGroup
-	for _, run := range []func(context.Context){c.kube.Run, c.renewals.run, c.requests.RunWithContext, c.election.Watch} {
+	for _, run := range []func(context.Context){c.kube.Run, c.leaseFeed.run, c.requests.RunWithContext, c.election.Watch} {
 		running.Go(func() { run(ctx) })
 	}
 	return running.Wait
@@ -39,32 +39,34 @@ func (c *Controller) watch(ctx context.Context) (ended func()) {
 
 func (c *Controller) nodeChanged(n *corev1.Node) {
 	c.memory.Nodes.Set(kube.NodeFacts(n), n.Labels[c.fleet.Budget().PerDomain.Label], n.Spec.ProviderID, c.clock.Now())
-	c.machines.Neighbours.Set(n.Name, c.fleet.Assign(n))
-	c.asides.Stir()
+	c.prober.Neighbours.Set(n.Name, c.fleet.Assign(n))
+	c.workloads.Stir()
 	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)
 }
 
 func (c *Controller) nodeDeleted(n *corev1.Node) {
 	c.memory.Nodes.Remove(n.Name)
-	c.machines.Neighbours.Set(n.Name, fleet.Assignment{})
+	c.prober.Neighbours.Set(n.Name, fleet.Assignment{})
 	c.memory.Statements.Forget(n.Name)
 	c.memory.Renewals.Forget(n.Name)
-	c.asides.Forget(n.Name)
+	c.workloads.Forget(n.Name)
 	c.survey.Changed(n.Name)
 	c.queue.Add(n.Name)
 }
 
 func (c *Controller) podChanged(node string) {
-	c.asides.Stir()
-	c.wakeOpen(node)
+	c.workloads.Stir()
+	c.enqueueIfOpen(node)
 }
 
-func (c *Controller) attachmentChanged(va *storagev1.VolumeAttachment) { c.wakeOpen(va.Spec.NodeName) }
+func (c *Controller) attachmentChanged(va *storagev1.VolumeAttachment) {
+	c.enqueueIfOpen(va.Spec.NodeName)
+}
 
 // wakeOpen decides anew about a node that has an open case; pods and volumes of
 // other nodes change all the time and mean nothing here.
-func (c *Controller) wakeOpen(node string) {
+func (c *Controller) enqueueIfOpen(node string) {
 	if kase, _ := c.memory.Cases.Get(node); kase.Open() {
 		c.queue.Add(node)
 	}

@@ -9,18 +9,18 @@ import (
 
 // record gives the case's journal with what a decision was made from, if it said
 // something. One that cannot be written holds nothing up: the timeline has what happened.
-func (c *Controller) record(seen *view, dec fencing.Decision) []byte {
+func (c *Controller) appendJournal(seen *observed, dec fencing.Decision) []byte {
 	var before []byte
 	if seen.stored != nil {
 		before = seen.stored.Status.ZippedJournal
 	}
-	in := journal.Input{Policy: seen.how.Policy, Case: seen.kase, Observation: seen.Observation}
+	in := journal.Input{Policy: seen.assignment.Policy, Case: seen.kase, Observation: seen.Observation}
 	if !journal.Worth(in.Case, dec) {
 		return before
 	}
 	written, err := journal.Append(before, journal.Decision{Input: in, Outcome: journal.OutcomeOf(dec)})
 	if err != nil {
-		c.again.Warn("failed to record a decision in the case's journal", zap.String("case", dec.Case.Name), zap.Error(err))
+		c.retryLog.Warn("failed to record a decision in the case's journal", zap.String("case", dec.Case.Name), zap.Error(err))
 		return before
 	}
 	return written

@@ -17,13 +17,13 @@ import (
 
 const (
 	// tidyEvery is how often old records are looked for.
-	tidyEvery = time.Minute
+	pruneEvery = time.Minute
 	// tidyAtOnce bounds how many of a kind are dealt with then.
-	tidyAtOnce = 200
+	maxPruned = 200
 )
 
 // past is a record of something that is over.
-type past struct {
+type finishedRecord struct {
 	name string
 	uid  types.UID
 	end  time.Time
@@ -34,49 +34,49 @@ type past struct {
 // keepRecords cuts the oldest closed cases to a summary, and deletes the oldest summaries and
 // answered requests, beyond what the configuration keeps, until ctx ends: a node that comes
 // and goes makes new ones all the time.
-func (c *Controller) keepRecords(ctx context.Context) {
-	tick := time.NewTicker(tidyEvery)
+func (c *Controller) enforceRetention(ctx context.Context) {
+	tick := time.NewTicker(pruneEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			c.tidyCases(ctx)
-			c.tidy(ctx, "failed to delete an old request; retrying", "request", c.outdated(c.answeredRequests()), func(ctx context.Context, r past) error {
+			c.pruneCases(ctx)
+			c.prune(ctx, "failed to delete an old request; retrying", "request", c.expired(c.answeredRequests()), func(ctx context.Context, r finishedRecord) error {
 				return kube.NewRequestClient(c.kube.Dynamic).Delete(ctx, r.name, r.uid)
 			})
 		}
 	}
 }
 
-func (c *Controller) tidyCases(ctx context.Context) {
-	old := c.outdated(c.closedCases())
+func (c *Controller) pruneCases(ctx context.Context) {
+	old := c.expired(c.closedCases())
 	older := max(0, len(old)-c.fleet.Records().Summaries)
-	whole := slices.DeleteFunc(slices.Clone(old[older:]), func(r past) bool { return r.summary })
-	c.tidy(ctx, "failed to delete an old case; retrying", "case", old[:older], func(ctx context.Context, r past) error {
+	whole := slices.DeleteFunc(slices.Clone(old[older:]), func(r finishedRecord) bool { return r.summary })
+	c.prune(ctx, "failed to delete an old case; retrying", "case", old[:older], func(ctx context.Context, r finishedRecord) error {
 		return c.caseClient.Delete(ctx, r.name, r.uid)
 	})
-	c.tidy(ctx, "failed to reduce an old case to a summary; retrying", "case", whole, func(ctx context.Context, r past) error {
+	c.prune(ctx, "failed to reduce an old case to a summary; retrying", "case", whole, func(ctx context.Context, r finishedRecord) error {
 		return c.summarize(ctx, r.name)
 	})
 }
 
 // tidy deals with the first records until one fails.
-func (c *Controller) tidy(ctx context.Context, failed, kind string, records []past, do func(context.Context, past) error) {
-	ctx, cancel := context.WithTimeout(ctx, tidyEvery/4)
+func (c *Controller) prune(ctx context.Context, failed, kind string, records []finishedRecord, do func(context.Context, finishedRecord) error) {
+	ctx, cancel := context.WithTimeout(ctx, pruneEvery/4)
 	defer cancel()
-	for _, r := range records[:min(len(records), tidyAtOnce)] {
+	for _, r := range records[:min(len(records), maxPruned)] {
 		if err := do(ctx, r); err != nil && !apierrors.IsNotFound(err) {
-			c.again.Warn(failed, zap.String(kind, r.name), zap.Error(err))
+			c.retryLog.Warn(failed, zap.String(kind, r.name), zap.Error(err))
 			return
 		}
 	}
 }
 
 // outdated gives those that are not to be kept as they are, the oldest first.
-func (c *Controller) outdated(records []past) []past {
-	slices.SortFunc(records, func(a, b past) int { return a.end.Compare(b.end) })
+func (c *Controller) expired(records []finishedRecord) []finishedRecord {
+	slices.SortFunc(records, func(a, b finishedRecord) int { return a.end.Compare(b.end) })
 	bounds := c.fleet.Records()
 	now := c.clock.Now()
 	n := max(0, len(records)-bounds.Keep)
@@ -86,10 +86,10 @@ func (c *Controller) outdated(records []past) []past {
 	return records[:n]
 }
 
-func (c *Controller) closedCases() (closed []past) {
+func (c *Controller) closedCases() (closed []finishedRecord) {
 	for _, o := range c.caseWatch.GetStore().List() {
 		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() {
-			closed = append(closed, past{s.Name, s.UID, s.closed, s.summary})
+			closed = append(closed, finishedRecord{s.Name, s.UID, s.closed, s.summary})
 		}
 	}
 	return closed
@@ -121,7 +121,7 @@ func summaryOf(s *v1alpha1.FencingCaseStatus, now time.Time) v1alpha1.FencingCas
 // answeredRequests leaves out what an open case leans on: the last look reads it again. A
 // pause is not over with its answer, and no admission policy knows the time at which it is:
 // so nodefence may delete none, and whoever made it does.
-func (c *Controller) answeredRequests() (answered []past) {
+func (c *Controller) answeredRequests() (answered []finishedRecord) {
 	needed := map[string]bool{}
 	for _, kase := range c.memory.Cases.Open() {
 		for _, r := range kase.Requests {
@@ -131,7 +131,7 @@ func (c *Controller) answeredRequests() (answered []past) {
 	for _, o := range c.requests.GetStore().List() {
 		r, ok := o.(*v1alpha1.FencingRequest)
 		if ok && r.Spec.Action != v1alpha1.Pause && r.Status.AnsweredAt != nil && !needed[string(r.UID)] {
-			answered = append(answered, past{name: r.Name, uid: r.UID, end: r.Status.AnsweredAt.Time})
+			answered = append(answered, finishedRecord{name: r.Name, uid: r.UID, end: r.Status.AnsweredAt.Time})
 		}
 	}
 	return answered

@@ -21,22 +21,22 @@ import (
 var errForbidden = errors.New("blocked by the final safety check")
 
 // errDone is the cause when what is to be done was done: the caches have not seen it yet.
-var errDone = errors.New("the Node is already tainted")
+var errAlreadyTainted = errors.New("the Node is already tainted")
 
 // live is what the API server itself says of a node.
-type live struct {
+type liveState struct {
 	node      *corev1.Node
 	lease     fencing.LeaseFacts
 	claims    []fencing.Claim
 	workloads fencing.Workloads
-	asked     []fencing.Request
+	granted   []fencing.Request
 	orders    []fencing.Order
 	pauses    []*v1alpha1.FencingRequest
 }
 
 // readLive reads what an action hangs on, all at once: where the API server is slow, one answer
 // after the other would be old before the last one came.
-func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (l live, err error) {
+func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (l liveState, err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
 		l.node, err = c.kube.Client.CoreV1().Nodes().Get(ctx, kase.Node, metav1.GetOptions{})
@@ -47,7 +47,7 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 	})
 	g.Go(func() error { return c.election.Confirm(ctx) })
 	g.Go(func() (err error) { l.lease, err = c.liveLease(ctx, kase.Node); return err })
-	g.Go(func() (err error) { l.asked, err = c.requests.Granted(ctx, kase); return err })
+	g.Go(func() (err error) { l.granted, err = c.requests.Granted(ctx, kase); return err })
 	g.Go(func() (err error) { l.pauses, err = c.requests.LivePauses(ctx); return err })
 	g.Go(func() error { l.orders = c.detectors.Live(ctx, kase.Node); return nil })
 	if action != fencing.ActionUntaint {
@@ -66,8 +66,8 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 // lastLook reads Node and Lease from the API server itself and lets fencing.Check
 // judge the action (S4). It returns the Node as it was read: its resource version
 // is the precondition of what follows.
-func (c *Controller) lastLook(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (*corev1.Node, error) {
-	answered := c.pace.Asks(kase.Node)
+func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (*corev1.Node, error) {
+	answered := c.latency.Asks(kase.Node)
 	l, err := c.readLive(ctx, kase, action)
 	answered()
 	if err != nil {
@@ -75,19 +75,19 @@ func (c *Controller) lastLook(ctx context.Context, kase fencing.Case, action fen
 	}
 	n := l.node
 	if action == fencing.ActionTaint && kase.Name != "" && kube.NodeFacts(n).Taint.Case == kase.Name {
-		return nil, errDone
+		return nil, errAlreadyTainted
 	}
-	o := fencing.Observation{Node: kube.NodeFacts(n), Lease: l.lease, Workloads: l.workloads, Asked: l.asked, Orders: l.orders}
+	o := fencing.Observation{Node: kube.NodeFacts(n), Lease: l.lease, Workloads: l.workloads, Asked: l.granted, Orders: l.orders}
 	o.Node.DumpSeenAt = c.clock.At(c.dumps.SeenFrom(n))
-	o.Node.Host = kase.Node == c.host
+	o.Node.Host = kase.Node == c.ownNode
 	o.Node.Claims = append(o.Node.Claims, l.claims...)
-	a := c.machines.Assign(n, kase)
+	a := c.prober.Assign(n, kase)
 	o.Sources = a.Sources()
 	o.Unaddressed = a.Problem
-	o.Cluster = c.cluster(kase.Node)
-	c.machines.Neighbours.Show(&o)
+	o.Cluster = c.clusterFacts(kase.Node)
+	c.prober.Neighbours.Show(&o)
 	if action == fencing.ActionPowerOff {
-		if err := c.askControlPlane(ctx, &o); err != nil {
+		if err := c.addLiveQuorum(ctx, &o); err != nil {
 			return nil, fmt.Errorf("final safety check before %s: %w", action, err)
 		}
 		c.countInAction(&o, c.memory.Cases.InAction(kase.Node, c.clock.Now()))

@@ -96,7 +96,7 @@ func (c *Controller) leaseGone(node string) {
 }
 
 // watchLeases has the nodes decided about whose Lease is late, until ctx ends.
-func (c *Controller) watchLeases(ctx context.Context) {
+func (c *Controller) enqueueLateLeases(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {

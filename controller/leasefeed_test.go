@@ -55,7 +55,7 @@ func TestLateLeases(t *testing.T) {
 				ctx, cancel := context.WithCancel(t.Context())
 				defer synctest.Wait()
 				defer cancel()
-				go ctl.watchLeases(ctx)
+				go ctl.enqueueLateLeases(ctx)
 				begin, woken := time.Now(), []time.Duration(nil)
 				go func() {
 					for {

@@ -9,7 +9,7 @@ import (
 
 const (
 	// sameEach of one message are written in sameEvery, and then every sameAfter-th.
-	sameEvery, sameEach, sameAfter = time.Minute, 20, 100
+	sampleWindow, sampleFirst, sampleThereafter = time.Minute, 20, 100
 )
 
 // Repeated gives a logger for what fails again and again while something is down, on any
@@ -17,6 +17,6 @@ const (
 // much was left out, the metrics tell.
 func Repeated(log *zap.Logger) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
-		return zapcore.NewSamplerWithOptions(c, sameEvery, sameEach, sameAfter)
+		return zapcore.NewSamplerWithOptions(c, sampleWindow, sampleFirst, sampleThereafter)
 	}))
 }

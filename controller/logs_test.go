@@ -12,13 +12,13 @@ import (
 func TestRepeatedLines(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	log := zap.New(core)
-	again := Repeated(log)
+	retryLog := Repeated(log)
 	for range 5000 {
-		again.Warn("turn failed")
+		retryLog.Warn("turn failed")
 		log.Info("a decision")
 	}
-	again.Warn("another")
-	if n := logs.FilterMessage("turn failed").Len(); n < sameEach || n > sameEach+5000/sameAfter {
+	retryLog.Warn("another")
+	if n := logs.FilterMessage("turn failed").Len(); n < sampleFirst || n > sampleFirst+5000/sampleThereafter {
 		t.Errorf("%d lines of what is repeated", n)
 	}
 	if n, other := logs.FilterMessage("a decision").Len(), logs.FilterMessage("another").Len(); n != 5000 || other != 1 {

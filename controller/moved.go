@@ -109,8 +109,8 @@ func NewSharedSecrets(from config.SecretGetter) *SharedSecrets { return kube.New
 // ServerSuffices tells whether the API server does what nodefence relies on.
 //
 // Deprecated: use kube.ServerSuffices.
-func ServerSuffices(info *apiversion.Info, most fencing.Mode) error {
-	return kube.ServerSuffices(info, most, false)
+func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode) error {
+	return kube.ServerSuffices(info, maxMode, false)
 }
 
 // IsReady tells whether the node's Ready condition is True.

@@ -11,32 +11,32 @@ import (
 )
 
 // view is what a turn of the loop knows of its node.
-type view struct {
+type observed struct {
 	fencing.Observation
-	how fleet.Assignment
+	assignment fleet.Assignment
 	// kase is the case as it was decided last, and stored the object as the API server has it: nil while there is none.
 	kase   fencing.Case
 	stored *v1alpha1.FencingCase
 	// asked are the requests of persons who wait for an answer.
-	asked []*v1alpha1.FencingRequest
+	pending []*v1alpha1.FencingRequest
 }
 
 // observe gathers what is known of a node. Machines are not asked here: their newest answers lie in the mailbox. leave
 // is set where nothing is to be done about the node, and says why.
-func (c *Controller) observe(ctx context.Context, node string) (seen *view, leave string) {
-	seen = &view{}
+func (c *Controller) observe(ctx context.Context, node string) (seen *observed, skip string) {
+	seen = &observed{}
 	var requests []fencing.Request
-	seen.asked, requests = c.requests.Pending(node, c.clock.Ours)
+	seen.pending, requests = c.requests.Pending(node, c.clock.Ours)
 	if c.memory.Cases.IsBlocked(node) {
 		return seen, "the node's case is unreadable, so nodefence will not act on the node until you delete the case; see kubectl describe fencingcase"
 	}
 	seen.kase, seen.stored = c.memory.Cases.Get(node)
 	if !seen.kase.Open() {
-		c.findBegun(ctx, node)
+		c.adoptStatusless(ctx, node)
 		seen.kase, seen.stored = c.memory.Cases.Get(node)
 	}
-	seen.Observation, seen.how = c.look(ctx, node, seen.kase)
-	if !seen.how.Managed && !seen.kase.Open() && seen.Node.Taint.Case == "" {
+	seen.Observation, seen.assignment = c.observeCached(ctx, node, seen.kase)
+	if !seen.assignment.Managed && !seen.kase.Open() && seen.Node.Taint.Case == "" {
 		// Nothing to wait for: a change of the Node or of the configuration wakes it.
 		c.memory.Planned.Set(node, seen.Node.Exists)
 		c.memory.Mailbox.Take(node, &seen.Observation)
@@ -47,15 +47,15 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *view, leav
 }
 
 // look gives what the caches know of a node, and how it is to be handled.
-func (c *Controller) look(ctx context.Context, node string, kase fencing.Case) (fencing.Observation, fleet.Assignment) {
+func (c *Controller) observeCached(ctx context.Context, node string, kase fencing.Case) (fencing.Observation, fleet.Assignment) {
 	o := fencing.Observation{Now: c.clock.Now(), Node: fencing.NodeFacts{Name: node}, TaintGateMayBeOff: c.gateMayBeOff}
 	a := fleet.Assignment{Policy: machines.LastPolicy(kase)}
 	n, ok := c.kube.Node(node)
 	if ok {
 		o.Node = kube.NodeFacts(n)
 		o.Node.DumpSeenAt = c.clock.At(c.dumps.SeenFrom(n))
-		o.Node.Host = node == c.host
-		a = c.machines.Assign(n, kase)
+		o.Node.Host = node == c.ownNode
+		a = c.prober.Assign(n, kase)
 		c.requests.SetPause(&o.Node, n, c.requests.Pause(node, a.Policy.Group))
 		o.Node.NotReadySeenAt = c.memory.Nodes.NotReadySince(node)
 		o.Node.ShuttingDown = o.Node.ShuttingDown || o.Node.Ready == fencing.ReadyUnknown && c.memory.Nodes.ShuttingDown(node)
@@ -67,14 +67,14 @@ func (c *Controller) look(ctx context.Context, node string, kase fencing.Case) (
 	if kase.Open() {
 		o.Workloads = c.kube.Workloads(ctx, node, kase.TaintEffect(a.Policy))
 		o.Withdrawn = c.requests.Withdrawn(kase)
-		c.asides.AddVolumes(&o, kase)
-		c.asides.AddDisruption(&o, kase)
+		c.workloads.AddVolumes(&o, kase)
+		c.workloads.AddDisruption(&o, kase)
 	}
-	o.Cluster = c.cluster(node)
+	o.Cluster = c.clusterFacts(node)
 	if o.Node.NotReady() {
-		c.seeControlPlane(&o)
+		c.addCachedQuorum(&o)
 	}
-	c.machines.Neighbours.Show(&o)
+	c.prober.Neighbours.Show(&o)
 	c.memory.Mailbox.Peek(node, &o)
 	if a.Policy.WatchEvery == 0 {
 		for i := range o.Sources {

@@ -57,7 +57,7 @@ func (c *Controller) trySwitch(ctx context.Context, kase fencing.Case, deadline 
 	if err != nil {
 		return err
 	}
-	if _, err := c.lastLook(ctx, kase, action); err != nil {
+	if _, err := c.precheck(ctx, kase, action); err != nil {
 		return err
 	}
 	if err := c.stillIntended(kase); err != nil {

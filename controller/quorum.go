@@ -15,13 +15,13 @@ import (
 )
 
 // well tells whether a node is Ready, heard of, and not being fenced.
-func (c *Controller) well(n *corev1.Node) bool {
+func (c *Controller) healthy(n *corev1.Node) bool {
 	f := kube.NodeFacts(n)
 	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !c.memory.Renewals.Late(n.Name, c.clock.Now())
 }
 
 // seeControlPlane adds to an observation what the caches know of the control plane.
-func (c *Controller) seeControlPlane(o *fencing.Observation) {
+func (c *Controller) addCachedQuorum(o *fencing.Observation) {
 	p := c.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || p.Nodes[o.Node.Name]
 	if !o.Node.ControlPlane {
@@ -29,19 +29,19 @@ func (c *Controller) seeControlPlane(o *fencing.Observation) {
 	}
 	o.Quorum = p.Quorum(o.Node.Name, func(node string) bool {
 		n, ok := c.kube.Node(node)
-		return ok && c.well(n)
+		return ok && c.healthy(n)
 	})
 }
 
 // askControlPlane does the same for the last look before a power-off: whether the other
 // nodes are well is read from the API server itself.
-func (c *Controller) askControlPlane(ctx context.Context, o *fencing.Observation) error {
+func (c *Controller) addLiveQuorum(ctx context.Context, o *fencing.Observation) error {
 	p := c.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || p.Nodes[o.Node.Name]
 	if !o.Node.ControlPlane {
 		return nil
 	}
-	well := map[string]bool{}
+	healthy := map[string]bool{}
 	for _, name := range slices.Sorted(maps.Keys(p.Nodes)) {
 		if name == o.Node.Name {
 			continue
@@ -50,9 +50,9 @@ func (c *Controller) askControlPlane(ctx context.Context, o *fencing.Observation
 		if err != nil && !apierrors.IsNotFound(err) {
 			return fmt.Errorf("read node %s of the control plane: %w", name, err)
 		}
-		well[name] = err == nil && c.well(n)
+		healthy[name] = err == nil && c.healthy(n)
 	}
-	o.Quorum = p.Quorum(o.Node.Name, func(node string) bool { return well[node] })
+	o.Quorum = p.Quorum(o.Node.Name, func(node string) bool { return healthy[node] })
 	return nil
 }
 

@@ -23,43 +23,43 @@ const NodeLabel = "nodefence.io/node"
 
 // errNoPlace is the cause when the API server is slow and others are more urgent: nothing was stored, and nothing is
 // done. The node is woken when there is a place.
-var errNoPlace = errors.New("deferred in favour of more urgent cases")
+var errNoSlot = errors.New("deferred in favour of more urgent cases")
 
 // store writes down what was decided, before anything is done (S9). A case of which nothing is new but its readings, or
 // on which nothing hangs yet, is only remembered.
-func (c *Controller) store(ctx context.Context, seen *view, dec *fencing.Decision) error {
+func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Decision) error {
 	node := seen.Node.Name
 	created := seen.stored == nil
 	changed := !reflect.DeepEqual(dec.Case, seen.kase) || created && dec.Case.Open()
 	if !changed || c.memory.Cases.Keep(dec.Case) || created && c.provisional(*dec, seen.Now) {
-		if changesNode(*dec) && !c.places.Enter(node, laneOf(*dec)) {
-			return errNoPlace
+		if changesNode(*dec) && !c.slots.Enter(node, laneOf(*dec)) {
+			return errNoSlot
 		}
 		return nil
 	}
-	if !c.places.Enter(node, laneOf(*dec)) {
+	if !c.slots.Enter(node, laneOf(*dec)) {
 		c.memory.Cases.NotStored(node, *dec, false, c.clock.Now())
-		return errNoPlace
+		return errNoSlot
 	}
 	if created || len(seen.stored.Status.Timeline) == 0 {
 		dec.Entries = dec.Case.Timeline // what was said while the case was provisional is told now
 	}
-	journal := c.record(seen, *dec)
-	answered := c.pace.Asks(node)
-	newly, err := c.write(whenUrgent(ctx, *dec), seen.stored, dec.Case, journal)
+	journal := c.appendJournal(seen, *dec)
+	answered := c.latency.Asks(node)
+	updated, err := c.write(withUrgency(ctx, *dec), seen.stored, dec.Case, journal)
 	answered()
 	if err != nil {
-		c.memory.Cases.NotStored(node, *dec, !refused(err), c.clock.Now())
+		c.memory.Cases.NotStored(node, *dec, !rejected(err), c.clock.Now())
 		return fmt.Errorf("cannot act on node %s until its case is stored: %w", node, err)
 	}
-	c.memory.Cases.Put(dec.Case, newly)
-	c.people.Decided(*dec, newly)
+	c.memory.Cases.Put(dec.Case, updated)
+	c.reporter.Decided(*dec, updated)
 	c.tracer.Closed(dec.Case)
 	if !dec.Case.Open() {
-		c.asides.Close(node, newly)
+		c.workloads.Close(node, updated)
 	}
 	if seen.kase.InAction() && !dec.Case.InAction() {
-		c.wakeLine()
+		c.enqueueWaitList()
 	}
 	return nil
 }
@@ -71,19 +71,19 @@ func (c *Controller) provisional(dec fencing.Decision, now time.Time) bool {
 	}
 	if !dec.Case.Open() {
 		c.tracer.Closed(dec.Case)
-		c.asides.Forget(dec.Case.Node)
+		c.workloads.Forget(dec.Case.Node)
 	}
 	return true
 }
 
 // refused tells whether an error says for certain that nothing was stored.
-func refused(err error) bool {
+func rejected(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsNotFound(err) || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) ||
 		apierrors.IsUnauthorized(err) || apierrors.IsBadRequest(err) || apierrors.IsRequestEntityTooLargeError(err) || apierrors.IsTooManyRequests(err)
 }
 
 // wakeLine decides anew about all that wait for the place that has become free.
-func (c *Controller) wakeLine() {
+func (c *Controller) enqueueWaitList() {
 	for _, n := range c.memory.Line.Nodes() {
 		c.queue.Add(n)
 	}
@@ -110,12 +110,12 @@ func (c *Controller) write(ctx context.Context, stored *v1alpha1.FencingCase, ka
 	status.Conditions = stored.Status.Conditions
 	status.ZippedJournal = written
 	setConditions(&status, kase)
-	c.asides.Record(kase.Name, &status, &stored.Status)
+	c.workloads.Record(kase.Name, &status, &stored.Status)
 	next.Status = status
 	next.Status.Namespaces = v1alpha1.NamespacesOf(next.Status.Workloads)
 	out, err := c.caseClient.UpdateStatus(ctx, next)
 	if err != nil {
-		c.asides.NotRecorded(kase.Name)
+		c.workloads.NotRecorded(kase.Name)
 	}
 	if err != nil && created {
 		// It is there now, and has to come to an end like any other.
@@ -170,7 +170,7 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 	case len(unreadable) > 0:
 		c.blockUnreadable(unreadable[0])
 	case err != nil:
-		c.again.Warn("failed to reload a case", zap.String("case", name), zap.Error(err))
+		c.retryLog.Warn("failed to reload a case", zap.String("case", name), zap.Error(err))
 	default:
 		kase, err := readCase(fc)
 		if err != nil {
@@ -187,10 +187,10 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 		before, _ := c.memory.Cases.Get(node)
 		c.memory.Cases.Put(kase, fc)
 		if !kase.Open() {
-			c.asides.Close(node, fc)
+			c.workloads.Close(node, fc)
 		}
 		if doubted {
-			c.tellLate(dec, fc)
+			c.reportLate(dec, fc)
 		} else if kase.Hold.Reason != before.Hold.Reason {
 			c.repeatAlert(kase)
 		}
@@ -201,18 +201,18 @@ func (c *Controller) reload(ctx context.Context, node, name string) {
 // it could raise the alert itself (S14).
 func (c *Controller) repeatAlert(kase fencing.Case) {
 	if kase.Held() && !kase.Hold.ToldForAll() {
-		c.people.Alert(kase, kase.Hold.Alert(c.clock.Now()))
+		c.reporter.Alert(kase, kase.Hold.Alert(c.clock.Now()))
 	}
 }
 
 // tellLate tells what a decision said that was stored after all: only the answer
 // had been lost. Its alerts count as given in the case, and would not be given
 // before they are due again (S14). Its other actions are decided anew.
-func (c *Controller) tellLate(dec fencing.Decision, fc *v1alpha1.FencingCase) {
-	c.people.Decided(dec, fc)
+func (c *Controller) reportLate(dec fencing.Decision, fc *v1alpha1.FencingCase) {
+	c.reporter.Decided(dec, fc)
 	for _, action := range dec.Actions {
 		if action.Kind == fencing.ActionAlert {
-			c.people.Alert(dec.Case, action.Alert)
+			c.reporter.Alert(dec.Case, action.Alert)
 		}
 	}
 }

@@ -20,7 +20,7 @@ const withdrawnAnnotation = "nodefence.io/out-of-service-withdrawn"
 //
 // The API server may still apply a patch that timed out, or that an earlier leader sent. The patch tests the Node's resource
 // version, so any change to the Node makes it fail.
-func (c *Controller) revokeTaint(ctx context.Context, seen *view, kase fencing.Case) error {
+func (c *Controller) revokeTaint(ctx context.Context, seen *observed, kase fencing.Case) error {
 	node := seen.Node.Name
 	if _, pending := c.pendingTaints.Load(node); !pending || kase.State == fencing.Tainting {
 		return nil

@@ -19,9 +19,9 @@ var errYielded = errors.New("gave up leadership because this controller's own no
 const (
 	// othersFirst is how long others may take a lead that was given away: they learn of it
 	// at once.
-	othersFirst = 10 * time.Second
+	yieldDelay = 10 * time.Second
 	// leadsAlone is how long the lead is kept when nobody took it.
-	leadsAlone = 5 * time.Minute
+	keepLeadFor = 5 * time.Minute
 )
 
 // Runner runs one controller after the other: one that has given the lead away waits for
@@ -34,16 +34,16 @@ type Runner struct {
 // NewRunner makes a runner that has not begun.
 func NewRunner(s Settings) (*Runner, error) {
 	r := &Runner{settings: s}
-	return r, r.renew(time.Time{})
+	return r, r.newController(time.Time{})
 }
 
 // renew makes the next controller; it keeps the lead until then, if it gets it.
-func (r *Runner) renew(leadsFor time.Time) error {
+func (r *Runner) newController(keepLeadUntil time.Time) error {
 	c, err := New(r.settings)
 	if err != nil {
 		return err
 	}
-	c.leadsFor = leadsFor
+	c.keepLeadUntil = keepLeadUntil
 	r.current.Store(c)
 	return nil
 }
@@ -57,8 +57,8 @@ func (r *Runner) Run(ctx context.Context) error {
 			return err
 		}
 		r.settings.Log.Warn("another replica can now become the leader", zap.Error(err))
-		r.settings.Election.After = othersFirst
-		if err := r.renew(r.current.Load().clock.Now().Add(othersFirst + leadsAlone)); err != nil {
+		r.settings.Election.After = yieldDelay
+		if err := r.newController(r.current.Load().clock.Now().Add(yieldDelay + keepLeadFor)); err != nil {
 			return err
 		}
 	}
@@ -74,8 +74,8 @@ func (r *Runner) Handler(g prometheus.Gatherer) http.Handler {
 
 // yieldFor gives the lead away when the node that we run on is silent, so that another
 // leader deals with it: one that fences its own node does not live to finish that (S8).
-func (c *Controller) yieldFor(o fencing.Observation) {
-	if o.Node.Host && o.Node.NotReady() && !o.Now.Before(c.leadsFor) {
+func (c *Controller) yieldIfOwnNodeDown(o fencing.Observation) {
+	if o.Node.Host && o.Node.NotReady() && !o.Now.Before(c.keepLeadUntil) {
 		c.log.Warn("giving up leadership because this controller's own node is unresponsive", zap.String("node", o.Node.Name))
 		c.election.Yield()
 	}

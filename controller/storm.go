@@ -18,7 +18,7 @@ import (
 )
 
 // lookEvery is how often the leader looks at the whole cluster.
-const lookEvery = time.Second
+const stormCheckEvery = time.Second
 
 // stormWatch knows whether there is a storm.
 type stormWatch struct {
@@ -49,7 +49,7 @@ func (w *stormWatch) setRecorded(on bool) {
 }
 
 // cluster gives what is known of the cluster for a decision about a node (S6).
-func (c *Controller) cluster(node string) fencing.ClusterFacts {
+func (c *Controller) clusterFacts(node string) fencing.ClusterFacts {
 	cl := c.memory.Nodes.Cluster(node)
 	cl.StormSeenAt = c.storms.get().SeenFor(cl.Domain.Name)
 	cl.RegainedAt = c.clock.At(c.election.Regained())
@@ -80,34 +80,34 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 
 // watchStorms looks at the whole cluster until ctx ends.
 func (c *Controller) watchStorms(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(stormCheckEvery)
 	defer tick.Stop()
 	for {
 		select {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			c.lookUp(ctx)
+			c.checkStorm(ctx)
 			c.requests.AnswerPauses(ctx)
-			c.people.Record(ctx)
+			c.reporter.Record(ctx)
 		}
 	}
 }
 
 // lookUp sees how many nodes are silent, tells people of a storm, and records it.
-func (c *Controller) lookUp(ctx context.Context) {
+func (c *Controller) checkStorm(ctx context.Context) {
 	seen := fencing.ClusterView{Now: c.clock.Now(), RegainedAt: c.clock.At(c.election.Regained())}
 	c.memory.Cases.AddHeld(&seen)
 	c.memory.Nodes.Listen(seen.Now, c.memory.Renewals)
-	c.machines.Neighbours.Count(c.memory.Nodes.Standings())
+	c.prober.Neighbours.Count(c.memory.Nodes.Standings())
 	seen.Nodes, seen.Domains = c.memory.Nodes.Counts()
-	var told []fencing.Entry
+	var entries []fencing.Entry
 	storm, unrecorded := c.storms.change(func(s fencing.Storm) (next fencing.Storm) {
-		next, told = s.Next(c.fleet.Budget(), seen)
+		next, entries = s.Next(c.fleet.Budget(), seen)
 		return next
 	})
-	for _, e := range told {
-		c.people.Storm(e)
+	for _, e := range entries {
+		c.reporter.Storm(e)
 	}
 	c.metrics.SetStorm(storm.On())
 	if !unrecorded {
@@ -115,7 +115,7 @@ func (c *Controller) lookUp(ctx context.Context) {
 	}
 	if err := c.recordStorm(ctx, storm); err != nil {
 		// It is tried again at the next look.
-		c.again.Warn("failed to record the storm state", zap.Error(err))
+		c.retryLog.Warn("failed to record the storm state", zap.Error(err))
 		return
 	}
 	c.storms.setRecorded(storm.On())

@@ -28,11 +28,11 @@ import (
 
 const (
 	// lookEvery is how often an installation without the resource is looked at for it.
-	lookEvery = 5 * time.Minute
+	crdCheckEvery = 5 * time.Minute
 	// firstLook bounds how long a new leader waits until it knows what detectors ask.
-	firstLook = 10 * time.Second
+	syncTimeout = 10 * time.Second
 	// tellEvery is how often words are renewed where nothing else has changed.
-	tellEvery = 30 * time.Second
+	messageEvery = 30 * time.Second
 )
 
 // Book knows what detectors ask, while the controller leads.
@@ -49,18 +49,18 @@ type Book struct {
 	Node       func(name string) (*corev1.Node, bool)
 
 	informer cache.SharedIndexInformer
-	stirred  chan struct{}
+	dirty    chan struct{}
 	mu       sync.Mutex
 	// outcomes are the newest, by node.
 	outcomes map[string]Outcome
 	// asked is what was last read in the management cluster. It is replaced, and never changed.
-	asked []asked
+	machineRequests []machineRequest
 }
 
 // New completes one.
 func New(b *Book) (*Book, error) {
 	b.outcomes = map[string]Outcome{}
-	b.stirred = make(chan struct{}, 1)
+	b.dirty = make(chan struct{}, 1)
 	b.informer = dynamicinformer.NewFilteredDynamicInformer(b.Dynamic, v1alpha1.FencingRemediations, b.Namespace, 0, cache.Indexers{kube.NodeIndex: byNode}, nil).Informer()
 	_, err := b.informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
 		AddFunc:    b.changed,
@@ -92,7 +92,7 @@ func (b *Book) changed(o any) {
 func (b *Book) updated(was, is any) {
 	before, ok := was.(*unstructured.Unstructured)
 	after, too := is.(*unstructured.Unstructured)
-	if !ok || !too || (remediation{before}).asks() == (remediation{after}).asks() && (remediation{before}).node() == (remediation{after}).node() {
+	if !ok || !too || (remediation{before}).active() == (remediation{after}).active() && (remediation{before}).node() == (remediation{after}).node() {
 		return
 	}
 	b.changed(was)
@@ -106,12 +106,12 @@ func (b *Book) Begin(ctx context.Context) (ended func()) {
 	var running sync.WaitGroup
 	running.Go(func() { b.run(ctx, sync.OnceFunc(func() { close(known) })) })
 	if b.Management != nil {
-		running.Go(func() { b.hearManagement(ctx) })
+		running.Go(func() { b.pollManagement(ctx) })
 	}
 	select {
 	case <-known:
 	case <-ctx.Done():
-	case <-time.After(firstLook):
+	case <-time.After(syncTimeout):
 	}
 	return running.Wait
 }
@@ -123,9 +123,9 @@ func (b *Book) run(ctx context.Context, known func()) {
 		if err == nil {
 			break
 		}
-		again := firstLook
+		retryAfter := syncTimeout
 		if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-			again = lookEvery
+			retryAfter = crdCheckEvery
 			known()
 		} else {
 			b.Again.Warn("failed to check for remediation requests from detectors; retrying", zap.Error(err))
@@ -133,7 +133,7 @@ func (b *Book) run(ctx context.Context, known func()) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(again):
+		case <-time.After(retryAfter):
 		}
 	}
 	var running sync.WaitGroup
@@ -143,14 +143,14 @@ func (b *Book) run(ctx context.Context, known func()) {
 		return
 	}
 	known()
-	b.tellAll(ctx)
+	b.updateAll(ctx)
 }
 
 func (b *Book) remediations() dynamic.ResourceInterface {
 	return b.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(b.Namespace)
 }
 
-func (b *Book) about(node string) []remediation {
+func (b *Book) forNode(node string) []remediation {
 	all, err := kube.ByNode[*unstructured.Unstructured](b.informer.GetIndexer(), node)
 	if err != nil {
 		return nil // the index is there since New
@@ -165,8 +165,8 @@ func (b *Book) about(node string) []remediation {
 
 // Orders are what detectors ask about a node, as the cache has it.
 func (b *Book) Orders(node string) (orders []fencing.Order) {
-	for _, r := range b.about(node) {
-		if r.asks() {
+	for _, r := range b.forNode(node) {
+		if r.active() {
 			orders = append(orders, r.order(b.Clock.Ours))
 		}
 	}
@@ -176,8 +176,8 @@ func (b *Book) Orders(node string) (orders []fencing.Order) {
 // Live are those that the API server has, too. One that cannot be read asks for nothing (S4). Cluster API's are not
 // read again: see countsFor.
 func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
-	for _, r := range b.about(node) {
-		if !r.asks() {
+	for _, r := range b.forNode(node) {
+		if !r.active() {
 			continue
 		}
 		u, err := b.remediations().Get(ctx, r.GetName(), metav1.GetOptions{})
@@ -185,7 +185,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 			b.Again.Warn("ignoring a detector's request, because it could not be re-read", zap.String("node", node), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 			continue
 		}
-		if now := (remediation{u}); now.asks() && now.node() == node {
+		if now := (remediation{u}); now.active() && now.node() == node {
 			orders = append(orders, now.order(b.Clock.Ours))
 		}
 	}
@@ -194,7 +194,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 
 // Tell has detectors told what becomes of a node that they ask for. It does not wait for that.
 func (b *Book) Tell(node string, outcome func() Outcome) {
-	wanted := len(b.about(node))+len(b.managementOrders(node)) > 0
+	wanted := len(b.forNode(node))+len(b.managementOrders(node)) > 0
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !wanted {
@@ -203,7 +203,7 @@ func (b *Book) Tell(node string, outcome func() Outcome) {
 	}
 	b.outcomes[node] = outcome()
 	select {
-	case b.stirred <- struct{}{}:
+	case b.dirty <- struct{}{}:
 	default: // it is told already
 	}
 }

@@ -42,7 +42,7 @@ func readMachine(u *unstructured.Unstructured) machine {
 
 // stranger says why the Machine is not that of the Node, which may be nil, or nothing. Names of nodes repeat from
 // cluster to cluster, and so do the provider IDs that are made from them (S3).
-func (m machine) stranger(cluster string, n *corev1.Node) string {
+func (m machine) mismatch(cluster string, n *corev1.Node) string {
 	switch {
 	case m.cluster != cluster:
 		return "the Machine does not belong to the Cluster " + cluster

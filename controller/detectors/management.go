@@ -22,14 +22,14 @@ import (
 const (
 	// askEvery is how often the management cluster is asked, and how long it may take to answer. It is not watched: a
 	// watch that has died looks like one that has nothing to say.
-	askEvery = 5 * time.Second
+	pollEvery = 5 * time.Second
 	// countsFor is how long what was read there counts. No last look reads it again, so that no action waits for
 	// another cluster.
-	countsFor = 3 * askEvery
+	validFor = 3 * pollEvery
 	// warnEvery is how often the log says that it is away, which may last for days.
 	warnEvery = time.Minute
 	// mostAsked is how many resources are read, and mostAnswer how long an answer may be, in bytes.
-	mostAsked, mostAnswer = 500, 8 << 20
+	maxRequests, maxResponseBytes = 500, 8 << 20
 )
 
 // Management is where Cluster API keeps the Machines of the cluster that nodefence looks after: in that cluster
@@ -46,7 +46,7 @@ func NewManagement(cfg *rest.Config, namespace, cluster string) (*Management, er
 	cfg.RateLimiter = nil
 	cfg.QPS = 20
 	cfg.Burst = 40
-	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return bounded{next} })
+	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { return boundedTransport{next} })
 	client, err := dynamic.NewForConfig(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("management cluster: %w", err)
@@ -54,13 +54,13 @@ func NewManagement(cfg *rest.Config, namespace, cluster string) (*Management, er
 	return &Management{Dynamic: client, Namespace: namespace, Cluster: cluster}, nil
 }
 
-type bounded struct{ next http.RoundTripper }
+type boundedTransport struct{ next http.RoundTripper }
 
 // RoundTrip ends an answer after mostAnswer.
-func (b bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+func (b boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := b.next.RoundTrip(r)
 	if err == nil {
-		answer.Body = http.MaxBytesReader(nil, answer.Body, mostAnswer)
+		answer.Body = http.MaxBytesReader(nil, answer.Body, maxResponseBytes)
 	}
 	return answer, err
 }
@@ -83,7 +83,7 @@ func (m *Management) machine(ctx context.Context, owner *metav1.OwnerReference) 
 }
 
 // asked is what a MachineHealthCheck asks about one Machine.
-type asked struct {
+type machineRequest struct {
 	remediation
 	machine machine
 	// firstRead and lastRead are by our clock.
@@ -91,24 +91,24 @@ type asked struct {
 }
 
 // hearManagement reads what is asked there and answers it, until ctx ends.
-func (b *Book) hearManagement(ctx context.Context) {
-	tick := time.NewTicker(askEvery)
+func (b *Book) pollManagement(ctx context.Context) {
+	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	var warned time.Time
 	for round := 0; ; round++ {
 		all, err := b.readManagement(ctx)
 		b.mu.Lock()
-		before := b.asked
-		b.asked = all
+		before := b.machineRequests
+		b.machineRequests = all
 		b.mu.Unlock()
-		for _, some := range [][]asked{before, all} {
+		for _, some := range [][]machineRequest{before, all} {
 			for _, a := range some {
-				if b.stranger(a) == "" {
+				if b.mismatch(a) == "" {
 					b.Wake(a.machine.node)
 				}
 			}
 		}
-		err = errors.Join(err, b.answerManagement(ctx, all, round%int(tellEvery/askEvery) == 0))
+		err = errors.Join(err, b.updateManagement(ctx, all, round%int(messageEvery/pollEvery) == 0))
 		if err != nil && ctx.Err() == nil && b.Clock.Now().Sub(warned) >= warnEvery {
 			warned = b.Clock.Now()
 			b.Again.Warn("failed to read or update Cluster API remediation requests; continuing without them. Check --cluster-api and the account's permissions in the management cluster", zap.Error(err))
@@ -122,28 +122,28 @@ func (b *Book) hearManagement(ctx context.Context) {
 }
 
 // readManagement gives what could be read, and the first error. Only hearManagement calls it, which alone writes b.asked.
-func (b *Book) readManagement(ctx context.Context) (all []asked, failed error) {
-	ctx, cancel := context.WithTimeout(ctx, askEvery)
+func (b *Book) readManagement(ctx context.Context) (all []machineRequest, failed error) {
+	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	m := b.Management
-	list, err := m.remediations().List(ctx, metav1.ListOptions{LabelSelector: clusterLabel + "=" + m.Cluster, Limit: mostAsked})
+	list, err := m.remediations().List(ctx, metav1.ListOptions{LabelSelector: clusterLabel + "=" + m.Cluster, Limit: maxRequests})
 	if err != nil {
-		return b.asked, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // they grow old
+		return b.machineRequests, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // they grow old
 	}
 	now := b.Clock.Now()
-	known := map[string]asked{}
-	for _, a := range b.asked {
+	known := map[string]machineRequest{}
+	for _, a := range b.machineRequests {
 		known[string(a.GetUID())] = a
 	}
-	for i := range list.Items[:min(len(list.Items), mostAsked)] {
+	for i := range list.Items[:min(len(list.Items), maxRequests)] {
 		r := remediation{&list.Items[i]}
 		owner := r.machineOwner()
-		if owner == nil || !r.asks() || r.GetLabels()[clusterLabel] != m.Cluster {
+		if owner == nil || !r.active() || r.GetLabels()[clusterLabel] != m.Cluster {
 			continue
 		}
 		was := known[string(r.GetUID())]
-		a := asked{remediation: r, machine: was.machine, firstRead: cmp.Or(was.firstRead, now), lastRead: now}
-		if b.stranger(a) != "" { // a Machine that has its Node keeps it
+		a := machineRequest{remediation: r, machine: was.machine, firstRead: cmp.Or(was.firstRead, now), lastRead: now}
+		if b.mismatch(a) != "" { // a Machine that has its Node keeps it
 			a.machine, err = m.machine(ctx, owner)
 			if err != nil {
 				failed = cmp.Or(failed, err)
@@ -155,28 +155,28 @@ func (b *Book) readManagement(ctx context.Context) (all []asked, failed error) {
 	return all, failed
 }
 
-func (b *Book) stranger(a asked) string {
+func (b *Book) mismatch(a machineRequest) string {
 	n, _ := b.Node(a.machine.node)
-	return a.machine.stranger(b.Management.Cluster, n)
+	return a.machine.mismatch(b.Management.Cluster, n)
 }
 
-func (b *Book) fresh(a asked) bool { return b.Clock.Now().Sub(a.lastRead) < countsFor }
+func (b *Book) fresh(a machineRequest) bool { return b.Clock.Now().Sub(a.lastRead) < validFor }
 
 // answerManagement writes the conditions. It sets no finalizer: that would outlive a cluster that is deleted with
 // nodefence in it.
-func (b *Book) answerManagement(ctx context.Context, all []asked, words bool) (failed error) {
-	ctx, cancel := context.WithTimeout(ctx, askEvery)
+func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
+	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	for _, a := range all {
-		to, tell := b.outcome(a.machine.node)
-		if why := b.stranger(a); why != "" {
+		to, update := b.outcome(a.machine.node)
+		if why := b.mismatch(a); why != "" {
 			to = Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: why}
-			tell = len(a.conditions()) == 0 // the nodefence of the Machine's own cluster has the last word
+			update = len(a.conditions()) == 0 // the nodefence of the Machine's own cluster has the last word
 		}
-		if !tell || !b.fresh(a) {
+		if !update || !b.fresh(a) {
 			continue
 		}
-		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, words)
+		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, withMessages)
 		if err != nil && !apierrors.IsNotFound(err) {
 			failed = cmp.Or(failed, fmt.Errorf("update the FencingRemediation %s: %w", a.GetName(), err))
 		}
@@ -187,10 +187,10 @@ func (b *Book) answerManagement(ctx context.Context, all []asked, words bool) (f
 // managementOrders are what Cluster API asks about a node. It waits for nothing.
 func (b *Book) managementOrders(node string) (orders []fencing.Order) {
 	b.mu.Lock()
-	all := b.asked
+	all := b.machineRequests
 	b.mu.Unlock()
 	for _, a := range all {
-		if a.machine.node != node || !b.fresh(a) || b.stranger(a) != "" {
+		if a.machine.node != node || !b.fresh(a) || b.mismatch(a) != "" {
 			continue
 		}
 		at := a.order(b.Clock.Ours).At

@@ -18,7 +18,7 @@ func TestManagementThatMisbehaves(t *testing.T) {
 	for want, serve := range map[string]http.HandlerFunc{
 		"deadline exceeded": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },
 		"too large": func(w http.ResponseWriter, _ *http.Request) {
-			fmt.Fprint(w, begin, strings.Repeat(" ", mostAnswer), "]}")
+			fmt.Fprint(w, begin, strings.Repeat(" ", maxResponseBytes), "]}")
 		},
 		"invalid character": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "<html>") },
 		"unexpected EOF": func(w http.ResponseWriter, _ *http.Request) {

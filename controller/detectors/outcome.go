@@ -27,15 +27,15 @@ type Outcome struct {
 	// Deletes is set where the Node is to be deleted.
 	Deletes bool
 	// lasts: what has succeeded before stays so.
-	lasts bool
+	keepsSuccess bool
 	// keeps: the node is back, and our taint is still to be taken off.
-	keeps bool
+	keepsFinalizer bool
 }
 
 // Refused is the outcome for a node that nodefence does not look after.
 func Refused(exists bool, why string) Outcome {
 	if !exists {
-		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name", lasts: true}
+		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name", keepsSuccess: true}
 	}
 	return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NotLookedAfter", Message: why}
 }
@@ -48,7 +48,7 @@ func Of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
 	}
 	to := of(p, c)
 	to.Deletes = p.DeleteNodeAfter > 0 || slices.ContainsFunc(c.Requests, func(g fencing.Granted) bool { return g.Kind == fencing.RequestRetire && !g.Void })
-	to.keeps = o.Node.Taint.Case != "" && o.Node.Ready == fencing.ReadyTrue
+	to.keepsFinalizer = o.Node.Taint.Case != "" && o.Node.Ready == fencing.ReadyTrue
 	return to
 }
 
@@ -60,33 +60,33 @@ func of(p fencing.Policy, c fencing.Case) Outcome {
 	case p.Mode == fencing.Observe:
 		return Outcome{Succeeded: metav1.ConditionFalse, Reason: string(fencing.ReasonObserveOnly), Message: fmt.Sprintf("group %s is in mode Observe, so nodefence changes nothing", p.Group)}
 	case c.Open() && c.Held():
-		return waits(string(c.Hold.Reason), "held: "+c.Hold.Message)
+		return inProgress(string(c.Hold.Reason), "held: "+c.Hold.Message)
 	case c.Open() && tainted:
-		return waits(c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase "+c.Name)
+		return inProgress(c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase "+c.Name)
 	case c.Open():
 		n := len(c.Timeline)
 		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // until when it is waited
-			return waits(c.State.String(), c.Timeline[n-1].Message)
+			return inProgress(c.State.String(), c.Timeline[n-1].Message)
 		}
 		text, _ := c.Verdict.Reason.Text()
-		return waits(c.State.String(), fmt.Sprintf("%s See fencingcase %s.", text.Sentence, c.Name))
+		return inProgress(c.State.String(), fmt.Sprintf("%s See fencingcase %s.", text.Sentence, c.Name))
 	}
-	to := waits("KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes")
-	to.lasts = true
+	to := inProgress("KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes")
+	to.keepsSuccess = true
 	return to
 }
 
-func waits(reason, message string) Outcome {
+func inProgress(reason, message string) Outcome {
 	return Outcome{Succeeded: metav1.ConditionUnknown, Reason: reason, Message: message}
 }
 
 // gaveUp is what the detector is told that does not wait any more.
-var gaveUp = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it", lasts: true}
+var timedOutOutcome = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it", keepsSuccess: true}
 
 // conditions gives them as they are to be, with those that the resource has now.
 func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.Condition {
 	next := append([]metav1.Condition(nil), has...)
-	if to.lasts && apimeta.IsStatusConditionTrue(has, succeeded) {
+	if to.keepsSuccess && apimeta.IsStatusConditionTrue(has, succeeded) {
 		return next
 	}
 	set := func(kind string, status metav1.ConditionStatus, reason, message string) {

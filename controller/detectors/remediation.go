@@ -16,13 +16,13 @@ const (
 	// nodeAnnotation names the Node; without it the resource has the node's name.
 	nodeAnnotation = "remediation.medik8s.io/node-name"
 	// timedOut is the annotation by which the detector gives up waiting.
-	timedOut = "remediation.medik8s.io/nhc-timed-out"
+	timedOutAnnotation = "remediation.medik8s.io/nhc-timed-out"
 	// finalizer keeps a resource until nodefence's taint is off its node.
 	finalizer = "nodefence.io/fencing-remediation"
 )
 
 // holders are the kinds of owners that take the Lease of a node before they ask, by the name KIND-NAME.
-var holders = []string{"NodeHealthCheck", "MachineHealthCheck"}
+var leaseHolderKinds = []string{"NodeHealthCheck", "MachineHealthCheck"}
 
 // remediation is a FencingRemediation.
 type remediation struct{ *unstructured.Unstructured }
@@ -38,17 +38,17 @@ func (r remediation) node() string {
 }
 
 // asks tells whether the detector still wants something to be done.
-func (r remediation) asks() bool { return r.GetDeletionTimestamp() == nil && !r.gaveUp() }
+func (r remediation) active() bool { return r.GetDeletionTimestamp() == nil && !r.timedOut() }
 
-func (r remediation) gaveUp() bool { return r.GetAnnotations()[timedOut] != "" }
+func (r remediation) timedOut() bool { return r.GetAnnotations()[timedOutAnnotation] != "" }
 
-func (r remediation) kept() bool { return slices.Contains(r.GetFinalizers(), finalizer) }
+func (r remediation) hasFinalizer() bool { return slices.Contains(r.GetFinalizers(), finalizer) }
 
 // order is what it asks. ours gives our clock's time of the API server's.
 func (r remediation) order(ours func(time.Time) time.Time) fencing.Order {
 	at := ours(r.GetCreationTimestamp().Add(time.Second)) // the API server leaves out what is beyond the second
 	for _, owner := range r.GetOwnerReferences() {
-		if slices.Contains(holders, owner.Kind) {
+		if slices.Contains(leaseHolderKinds, owner.Kind) {
 			return fencing.Order{By: owner.Kind + " " + owner.Name, Holder: owner.Kind + "-" + owner.Name, At: at}
 		}
 	}
@@ -58,11 +58,11 @@ func (r remediation) order(ours func(time.Time) time.Time) fencing.Order {
 // conditions are what it was told. What somebody else has written there so that it cannot be read counts as nothing.
 func (r remediation) conditions() []metav1.Condition {
 	status, _, _ := unstructured.NestedMap(r.Object, "status")
-	var told struct {
+	var decoded struct {
 		Conditions []metav1.Condition `json:"conditions"`
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(status, &told); err != nil {
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(status, &decoded); err != nil {
 		return nil
 	}
-	return told.Conditions
+	return decoded.Conditions
 }

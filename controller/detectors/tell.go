@@ -19,28 +19,28 @@ import (
 )
 
 // tellAll writes outcomes into the resources until ctx ends, beside the loop that decides.
-func (b *Book) tellAll(ctx context.Context) {
-	tick := time.NewTicker(tellEvery)
+func (b *Book) updateAll(ctx context.Context) {
+	tick := time.NewTicker(messageEvery)
 	defer tick.Stop()
 	for {
-		words := false
+		withMessages := false
 		select {
 		case <-ctx.Done():
 			return
-		case <-b.stirred:
+		case <-b.dirty:
 		case <-tick.C:
-			words = true
+			withMessages = true
 		}
 		for _, o := range b.informer.GetStore().List() {
 			if u, ok := o.(*unstructured.Unstructured); ok {
-				b.tell(ctx, remediation{u}, words)
+				b.updateOne(ctx, remediation{u}, withMessages)
 			}
 		}
 	}
 }
 
 // tell brings one resource up to date. words has it written, too, when only the words are others.
-func (b *Book) tell(ctx context.Context, r remediation, words bool) {
+func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) {
 	to, known := b.outcome(r.node())
 	if !known {
 		return // its node is decided about first
@@ -48,17 +48,17 @@ func (b *Book) tell(ctx context.Context, r remediation, words bool) {
 	var err error
 	switch {
 	case r.GetDeletionTimestamp() != nil:
-		if r.kept() && !to.keeps {
+		if r.hasFinalizer() && !to.keepsFinalizer {
 			err = b.setFinalizers(ctx, r, slices.DeleteFunc(slices.Clone(r.GetFinalizers()), func(f string) bool { return f == finalizer }))
 		}
-	case !r.kept():
+	case !r.hasFinalizer():
 		err = b.setFinalizers(ctx, r, append(slices.Clone(r.GetFinalizers()), finalizer))
 	}
 	if err == nil && r.GetDeletionTimestamp() == nil {
-		if r.gaveUp() {
-			to = gaveUp
+		if r.timedOut() {
+			to = timedOutOutcome
 		}
-		err = b.setConditions(ctx, b.remediations(), r, to, words)
+		err = b.setConditions(ctx, b.remediations(), r, to, withMessages)
 	}
 	// A conflict or a resource that is gone: the cache is behind, and its news come at once.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
@@ -71,17 +71,17 @@ func (b *Book) setFinalizers(ctx context.Context, r remediation, finalizers []st
 	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
 
-func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, words bool) error {
+func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
 	has := r.conditions()
 	next := to.conditions(has, metav1.NewTime(b.Clock.Now()))
-	if reflect.DeepEqual(has, next) || !words && sameButWords(has, next) {
+	if reflect.DeepEqual(has, next) || !withMessages && equalExceptMessages(has, next) {
 		return nil
 	}
 	return patch(ctx, in, r, map[string]any{"status": map[string]any{"conditions": next}}, "status")
 }
 
 // sameButWords tells whether only messages differ.
-func sameButWords(has, next []metav1.Condition) bool {
+func equalExceptMessages(has, next []metav1.Condition) bool {
 	return slices.EqualFunc(has, next, func(a, b metav1.Condition) bool {
 		return a.Type == b.Type && a.Status == b.Status && a.Reason == b.Reason
 	})

@@ -64,9 +64,9 @@ func (s Settings) LongestAction() time.Duration {
 }
 
 func (s Settings) validate() error {
-	if most := s.LongestAction(); most < kube.PatchDeadline {
+	if longest := s.LongestAction(); longest < kube.PatchDeadline {
 		return fmt.Errorf("leader election: a lease of %s that is renewed every %s leaves %s for an action, but a taint needs %s; lengthen the lease",
-			s.LeaseDuration, s.RetryPeriod, most, kube.PatchDeadline)
+			s.LeaseDuration, s.RetryPeriod, longest, kube.PatchDeadline)
 	}
 	return nil
 }
@@ -114,7 +114,7 @@ func New(client kube.API, leases typedcoordinationv1.CoordinationV1Interface, s 
 		b, wasLease := before.(*coordinationv1.Lease)
 		n, isLease := now.(*coordinationv1.Lease)
 		if wasLease && isLease {
-			e.seen(b, n)
+			e.leaseUpdated(b, n)
 		}
 	}})
 	if err != nil {
@@ -212,7 +212,7 @@ func elapsed(a, b time.Time) time.Duration {
 
 // seen takes in a change of the lease: one that its holder has released is free now, and
 // client-go would look again only after a while.
-func (e *Election) seen(before, now *coordinationv1.Lease) {
+func (e *Election) leaseUpdated(before, now *coordinationv1.Lease) {
 	held := func(l *coordinationv1.Lease) bool {
 		return l.Spec.HolderIdentity != nil && *l.Spec.HolderIdentity != ""
 	}
@@ -222,11 +222,11 @@ func (e *Election) seen(before, now *coordinationv1.Lease) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	e.freed = true
-	e.tryAtOnce()
+	e.restartCampaign()
 }
 
 // tryAtOnce ends a campaign that would wait, so that a new one begins. mu is held.
-func (e *Election) tryAtOnce() {
+func (e *Election) restartCampaign() {
 	if e.writing {
 		return
 	}
@@ -332,14 +332,14 @@ type timedLock struct {
 
 // longestLease is for how long a lease of others is believed to last, unless our own lasts longer: one that somebody
 // has broken would keep everybody from leading.
-const longestLease = time.Hour
+const maxLeaseDuration = time.Hour
 
 // Get reads the lease.
 func (l *timedLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord, []byte, error) {
 	r, raw, err := l.Interface.Get(ctx)
 	if err == nil {
 		l.e.noteHolder(r.HolderIdentity)
-		r.LeaseDurationSeconds = min(r.LeaseDurationSeconds, int(max(longestLease, l.e.Settings.LeaseDuration)/time.Second))
+		r.LeaseDurationSeconds = min(r.LeaseDurationSeconds, int(max(maxLeaseDuration, l.e.Settings.LeaseDuration)/time.Second))
 	}
 	return r, raw, err
 }
@@ -363,7 +363,7 @@ func (l *timedLock) timed(r resourcelock.LeaderElectionRecord, write func() erro
 	l.e.mu.Lock()
 	defer l.e.mu.Unlock()
 	l.e.writing = false
-	defer l.e.tryAtOnce()
+	defer l.e.restartCampaign()
 	if err == nil && r.HolderIdentity == l.e.Settings.Identity {
 		if last := l.e.renewed.Swap(&sent); last != nil && l.e.lost(*last, sent) {
 			now := l.e.now()

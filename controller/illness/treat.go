@@ -19,116 +19,116 @@ import (
 
 const (
 	// evictAtOnce is how many evictions are under way: one that takes long must not keep the others.
-	evictAtOnce = 8
+	maxEvictions = 8
 	// quietFor is how long a reason is not told again, so that a sign that comes and goes floods nobody; remindEvery is
 	// when it is told although nothing has changed (S14).
 	quietFor, remindEvery = 15 * time.Minute, 24 * time.Hour
 )
 
 // visit judges a node by the caches. The API server is asked only where something is to be done, or the cordon is ours.
-func (w *Ward) visit(ctx context.Context, n *corev1.Node, census *fencing.Census) fencing.Care {
-	rules := w.Rules(n)
-	p := w.examine(n, rules)
-	p.Node.Claims = append(p.Node.Claims, w.Kube.Claims(n.Name, census.Now)...)
-	w.Requests.SetPause(&p.Node, n, w.Requests.Pause(n.Name, rules.Group))
+func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.Census) fencing.Care {
+	rules := d.Rules(n)
+	p := d.observe(n, rules)
+	p.Node.Claims = append(p.Node.Claims, d.Kube.Claims(n.Name, census.Now)...)
+	d.Requests.SetPause(&p.Node, n, d.Requests.Pause(n.Name, rules.Group))
 	care := rules.Treat(p, *census)
 	if care.Do == fencing.NoTreatment && p.Cordon != fencing.OurCordon {
 		return care
 	}
-	done, err := w.treat(ctx, n, rules, census)
+	done, err := d.act(ctx, n, rules, census)
 	if err == nil {
 		return done
 	}
 	if apierrors.IsForbidden(err) {
 		err = fmt.Errorf("permission denied; apply config/rbac/drain: %w", err)
 	}
-	w.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
+	d.People.Again.Warn("failed to handle a degraded node; retrying", zap.String("node", n.Name), zap.Error(err))
 	return fencing.Care{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
 }
 
 // treat judges anew by what the API server itself has, and acts within the leader's lease (S4, S8).
-func (w *Ward) treat(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.Census) (fencing.Care, error) {
-	if err := w.Election.MayAct(kube.PatchDeadline); err != nil {
+func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.Census) (fencing.Care, error) {
+	if err := d.Election.MayAct(kube.PatchDeadline); err != nil {
 		return fencing.Care{}, err
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
-	n, err := w.Kube.Client.CoreV1().Nodes().Get(ctx, cached.Name, metav1.GetOptions{})
+	n, err := d.Kube.Client.CoreV1().Nodes().Get(ctx, cached.Name, metav1.GetOptions{})
 	if err != nil {
 		return fencing.Care{}, fmt.Errorf("read node %s: %w", cached.Name, err)
 	}
 	if n.ResourceVersion != cached.ResourceVersion {
 		return fencing.Care{}, nil // the cache is behind, and the census with it
 	}
-	pauses, err := w.Requests.LivePauses(ctx)
+	pauses, err := d.Requests.LivePauses(ctx)
 	if err != nil {
 		return fencing.Care{}, err
 	}
-	claims, err := w.Kube.LiveClaims(ctx, n.Name)
+	claims, err := d.Kube.LiveClaims(ctx, n.Name)
 	if err != nil {
 		return fencing.Care{}, err
 	}
-	p := w.examine(n, rules)
+	p := d.observe(n, rules)
 	p.Node.Claims = append(p.Node.Claims, claims...)
-	w.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, w.Clock.Now(), w.Clock.Ours))
+	d.Requests.SetPause(&p.Node, n, requests.Longest(pauses, n.Name, rules.Group, d.Clock.Now(), d.Clock.Ours))
 	care := rules.Treat(p, *census)
 	if care.Do == fencing.NoTreatment {
 		return care, nil
 	}
-	if err := w.Election.Confirm(ctx); err != nil {
+	if err := d.Election.Confirm(ctx); err != nil {
 		return fencing.Care{}, err
 	}
 	switch care.Do {
 	case fencing.EvictPods:
-		return w.evict(ctx, n, care)
+		return d.evict(ctx, n, care)
 	case fencing.SetCordon: // it takes its place whatever the answer is
-		w.charts[n.Name].sentFor = n.ResourceVersion
+		d.records[n.Name].sentFor = n.ResourceVersion
 		census.Cordons(n.Name)
 	}
-	return care, w.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, care.Do, w.Clock.Now()))
+	return care, d.Kube.PatchNode(kube.Urgently(ctx), n.Name, kube.CordonPatch(n, care.Do, d.Clock.Now()))
 }
 
-func (w *Ward) evict(ctx context.Context, n *corev1.Node, care fencing.Care) (fencing.Care, error) {
-	pods, err := w.Kube.Residents(ctx, n.Name)
+func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.Care) (fencing.Care, error) {
+	pods, err := d.Kube.Residents(ctx, n.Name)
 	if err != nil {
 		return care, err
 	}
 	_, cordonedAt := kube.CordonOf(n)
 	var evictions errgroup.Group
-	evictions.SetLimit(evictAtOnce)
+	evictions.SetLimit(maxEvictions)
 	left := make([]string, len(pods))
 	for i := range pods {
 		pod := &pods[i]
 		left[i] = pod.Namespace + "/" + pod.Name
-		r := fencing.Resident{CreatedAt: w.Clock.Ours(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
+		r := fencing.Resident{CreatedAt: d.Clock.Ours(pod.CreationTimestamp.Time), Owned: metav1.GetControllerOfNoCopy(pod) != nil, Leaving: pod.DeletionTimestamp != nil}
 		if r.Evicted(cordonedAt) {
-			evictions.Go(func() error { return w.Kube.Evict(ctx, pod) })
+			evictions.Go(func() error { return d.Kube.Evict(ctx, pod) })
 		}
 	}
 	slices.Sort(left)
-	return care.Left(left, w.Clock.Now().Sub(cordonedAt)), evictions.Wait()
+	return care.Left(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
 }
 
 // tell has people told what is new, and closes the chart of a node that is well.
-func (w *Ward) tell(node string, care fencing.Care) {
-	c := w.charts[node]
-	e := fencing.Entry{At: w.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}
+func (d *Drainer) report(node string, care fencing.Care) {
+	c := d.records[node]
+	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}
 	wait := quietFor
 	switch {
 	case care.Reason == "":
 		return
 	case care.Reason == fencing.ReasonWell:
-		delete(w.charts, node)
+		delete(d.records, node)
 		e.Severity = fencing.Info
-		if c.told.Reason == "" {
+		if c.reported.Reason == "" {
 			return
 		}
-	case care.Reason == c.told.Reason && care.Message == c.told.Message:
+	case care.Reason == c.reported.Reason && care.Message == c.reported.Message:
 		wait = remindEvery
 	}
-	if e.At.Sub(c.toldAt[e.Reason]) >= wait {
-		c.told = e
-		c.toldAt[e.Reason] = e.At
-		w.People.Illness(node, c.uid, c.group, e)
+	if e.At.Sub(c.reportedAt[e.Reason]) >= wait {
+		c.reported = e
+		c.reportedAt[e.Reason] = e.At
+		d.People.Illness(node, c.uid, c.group, e)
 	}
 }

@@ -22,15 +22,15 @@ import (
 )
 
 // roundEvery is how often all nodes are looked at, in the cache.
-const roundEvery = 10 * time.Second
+const checkEvery = 10 * time.Second
 
 // Ward makes its rounds while the controller leads.
-type Ward struct {
+type Drainer struct {
 	Clock    clock.Clock
 	Kube     *kube.Cluster
 	Election *election.Election
 	Requests *requests.Book
-	People   *people.Teller
+	People   *people.Reporter
 	// Rules and Budget are those in force. Without Rules no round is made.
 	Rules  func(*corev1.Node) fencing.Illness
 	Budget func() fencing.Budget
@@ -40,21 +40,21 @@ type Ward struct {
 	Orders func(node string) []fencing.Order
 
 	// charts are by node, from its first symptom until it is well.
-	charts map[string]*chart
+	records map[string]*nodeRecord
 	// watching is set after the first round.
 	watching bool
 }
 
 // chart is what this leader has seen of a node, and said of it.
-type chart struct {
-	uid      types.UID
-	group    string
-	onsets   map[onset]time.Time
-	unwellAt time.Time
+type nodeRecord struct {
+	uid         types.UID
+	group       string
+	onsets      map[onset]time.Time
+	unhealthyAt time.Time
 	// sentFor is the resource version for which a cordon was sent. It can only arrive while the Node has that.
-	sentFor string
-	told    fencing.Entry
-	toldAt  map[fencing.Reason]time.Time
+	sentFor    string
+	reported   fencing.Entry
+	reportedAt map[fencing.Reason]time.Time
 }
 
 // onset is one change of a condition: with another time of its transition it was gone between two rounds.
@@ -64,13 +64,13 @@ type onset struct {
 }
 
 // Run makes rounds until ctx ends; none before it can be known who is silent (S6).
-func (w *Ward) Run(ctx context.Context) {
-	if w.Rules == nil {
+func (d *Drainer) Run(ctx context.Context) {
+	if d.Rules == nil {
 		return
 	}
-	w.charts = map[string]*chart{}
-	begun := w.Clock.Now()
-	tick := time.NewTicker(roundEvery)
+	d.records = map[string]*nodeRecord{}
+	begun := d.Clock.Now()
+	tick := time.NewTicker(checkEvery)
 	defer tick.Stop()
 	for {
 		select {
@@ -78,66 +78,66 @@ func (w *Ward) Run(ctx context.Context) {
 			return
 		case <-tick.C:
 		}
-		known := w.Clock.Now().Add(-fencing.LateAfter)
-		if !begun.After(known) && !w.Clock.At(w.Election.Regained()).After(known) {
-			w.round(ctx)
-			w.watching = true
+		known := d.Clock.Now().Add(-fencing.LateAfter)
+		if !begun.After(known) && !d.Clock.At(d.Election.Regained()).After(known) {
+			d.checkNodes(ctx)
+			d.watching = true
 		}
 	}
 }
 
-func (w *Ward) round(ctx context.Context) {
-	for name, c := range w.charts {
-		if n, there := w.Kube.Node(name); !there || n.UID != c.uid {
-			w.tell(name, fencing.Care{Reason: fencing.ReasonWell, Message: "the Node was deleted"})
+func (d *Drainer) checkNodes(ctx context.Context) {
+	for name, c := range d.records {
+		if n, there := d.Kube.Node(name); !there || n.UID != c.uid {
+			d.report(name, fencing.Care{Reason: fencing.ReasonWell, Message: "the Node was deleted"})
 		}
 	}
-	var all, charted []*corev1.Node
-	for _, o := range w.Kube.Nodes.GetStore().List() {
+	var all, tracked []*corev1.Node
+	for _, o := range d.Kube.Nodes.GetStore().List() {
 		if n, ok := o.(*corev1.Node); ok {
 			all = append(all, n)
-			if w.admit(n) {
-				charted = append(charted, n)
+			if d.track(n) {
+				tracked = append(tracked, n)
 			}
 		}
 	}
-	if len(charted) == 0 {
+	if len(tracked) == 0 {
 		return
 	}
-	census := fencing.Census{Now: w.Clock.Now(), Budget: w.Budget(), Storm: w.Storm()}
+	census := fencing.Census{Now: d.Clock.Now(), Budget: d.Budget(), Storm: d.Storm()}
 	for _, n := range all {
-		rules := w.Rules(n)
-		census.Count(rules.Group, w.examine(n, rules))
+		rules := d.Rules(n)
+		census.Count(rules.Group, d.observe(n, rules))
 	}
-	slices.SortFunc(charted, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
-	for _, n := range charted {
-		care := w.visit(ctx, n, &census)
+	slices.SortFunc(tracked, func(a, b *corev1.Node) int { return strings.Compare(a.Name, b.Name) })
+	for _, n := range tracked {
+		care := d.reconcile(ctx, n, &census)
 		if ctx.Err() != nil {
 			return // the end of the term is no news of the node
 		}
-		w.tell(n.Name, care)
+		d.report(n.Name, care)
 	}
 }
 
 // admit tells whether the node has a chart, and begins one at a symptom or a mark of ours.
-func (w *Ward) admit(n *corev1.Node) bool {
-	if w.charts[n.Name] != nil {
+func (d *Drainer) track(n *corev1.Node) bool {
+	if d.records[n.Name] != nil {
 		return true
 	}
 	cordon, _ := kube.CordonOf(n)
 	if !cordon.Marked() && len(n.Status.Conditions) == 1 && n.Status.Conditions[0].Type == corev1.NodeReady {
 		return false // Ready is no sign, and to find the group of thousands of nodes takes time
 	}
-	rules := w.Rules(n)
-	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return showing(n, s) != nil }) {
+	rules := d.Rules(n)
+	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return matchingCondition(n, s) != nil }) {
 		return false
 	}
-	w.charts[n.Name] = &chart{uid: n.UID, group: rules.Group, unwellAt: w.Clock.Now(), toldAt: map[fencing.Reason]time.Time{}}
+	d.records[n.Name] = &nodeRecord{uid: n.UID, group: rules.Group, unhealthyAt: d.Clock.Now(), reportedAt: map[fencing.Reason]time.Time{}}
 	return true
 }
 
 // showing gives the condition by which the node shows the sign, or nil.
-func showing(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
+func matchingCondition(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
 	for i := range n.Status.Conditions {
 		if c := &n.Status.Conditions[i]; string(c.Type) == s.Condition && string(c.Status) == s.Status {
 			return c
@@ -147,43 +147,48 @@ func showing(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
 }
 
 // examine gives what the Node says of its health, and brings its chart up to date.
-func (w *Ward) examine(n *corev1.Node, rules fencing.Illness) fencing.Patient {
-	p := fencing.Patient{Node: kube.NodeFacts(n), Lease: w.Lease(n.Name)}
+func (d *Drainer) observe(n *corev1.Node, rules fencing.Illness) fencing.Patient {
+	p := fencing.Patient{Node: kube.NodeFacts(n), Lease: d.Lease(n.Name)}
 	p.Cordon, _ = kube.CordonOf(n)
-	c := w.charts[n.Name]
+	c := d.records[n.Name]
 	if c == nil {
 		return p
 	}
-	now := w.Clock.Now()
+	now := d.Clock.Now()
 	onsets := map[onset]time.Time{}
 	for _, s := range rules.Signs {
-		shown := showing(n, s)
+		shown := matchingCondition(n, s)
 		if shown == nil {
 			continue
 		}
 		key := onset{s.Condition, s.Status, shown.LastTransitionTime.Unix()}
 		since, known := c.onsets[key]
 		if !known {
-			since = w.began(shown.LastTransitionTime.Time, now)
+			since = d.symptomSince(shown.LastTransitionTime.Time, now)
 		}
 		onsets[key] = since
 		p.Symptoms = append(p.Symptoms, fencing.Symptom{Sign: s, Since: since})
 	}
 	c.onsets = onsets
 	if len(onsets) > 0 || !p.Up(now) {
-		c.unwellAt = now
+		c.unhealthyAt = now
 	}
-	p.UnwellAt = c.unwellAt
+	p.UnwellAt = c.unhealthyAt
 	p.CordonSent = c.sentFor == n.ResourceVersion
-	p.Orders = w.Orders(n.Name)
+	p.Orders = d.Orders(n.Name)
 	return p
 }
 
 // began is since when a symptom counts that is seen for the first time. The node's own clock is believed only of what
 // a new leader finds.
-func (w *Ward) began(said, now time.Time) time.Time {
-	if w.watching || said.IsZero() || w.Clock.Ours(said).After(now) {
+func (d *Drainer) symptomSince(transition, now time.Time) time.Time {
+	if d.watching || transition.IsZero() || d.Clock.Ours(transition).After(now) {
 		return now
 	}
-	return w.Clock.Ours(said)
+	return d.Clock.Ours(transition)
 }
+
+// Ward is the former name of Drainer.
+//
+// Deprecated: use Drainer.
+type Ward = Drainer

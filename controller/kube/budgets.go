@@ -17,14 +17,14 @@ import (
 // read, watched or kept while no case needs it: their status changes with every pod.
 // While a node has just been lost, the list is as old as budgetsNews at most.
 const (
-	budgetsFresh = time.Minute
-	budgetsNews  = 10 * time.Second
+	budgetsFresh          = time.Minute
+	budgetsFreshAfterLoss = 10 * time.Second
 )
 
 // FreshBudgets is how old the list may be for a case that was recorded so long ago.
 func FreshBudgets(recorded time.Duration) time.Duration {
 	if recorded < budgetsFresh {
-		return budgetsNews
+		return budgetsFreshAfterLoss
 	}
 	return budgetsFresh
 }

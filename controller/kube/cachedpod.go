@@ -47,7 +47,7 @@ func newCachedPod(p *corev1.Pod) *cachedPod {
 		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
 		ready: podReady(p), running: anyRuns(p),
 	}
-	for _, claim := range claims(p) {
+	for _, claim := range pvcNames(p) {
 		c.claims = append(c.claims, strings.TrimPrefix(claim, p.Namespace+"/"))
 	}
 	for _, t := range p.Spec.Tolerations {

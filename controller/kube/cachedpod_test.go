@@ -50,7 +50,7 @@ func TestCachedPodIsJudgedAsTheWholeOne(t *testing.T) {
 		},
 	}
 	judged := func(p *corev1.Pod) []any {
-		return []any{p.UID, p.Spec.NodeName, stays(p, fencing.NoExecute), lingers(p), idle(p), podReady(p), claims(p), volumeUser(p, SilenceTaint(fencing.ReadyUnknown))}
+		return []any{p.UID, p.Spec.NodeName, stays(p, fencing.NoExecute), lingers(p), idle(p), podReady(p), pvcNames(p), volumeUser(p, SilenceTaint(fencing.ReadyUnknown))}
 	}
 	for chosen := range 1 << len(traits) {
 		p := usualPod("db-0")
@@ -76,7 +76,7 @@ func TestCachedPodIsSmall(t *testing.T) {
 	store := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles})
 	before := live()
 	for i := range pods {
-		new(Cluster).keep(trimPod, store.Add, usualPod(fmt.Sprint("db-", i)))
+		new(Cluster).addToCache(trimPod, store.Add, usualPod(fmt.Sprint("db-", i)))
 	}
 	each := (live() - before) / pods
 	if kept := len(store.List()); kept != pods || each > most {

@@ -20,7 +20,7 @@ import (
 // an action reads the node's Lease, and what it finds is remembered here and read again, until the node is free.
 
 // claimReadLasts is how long what was read counts. It is read again well before.
-const claimReadLasts = 3 * time.Minute
+const claimReadValidFor = 3 * time.Minute
 
 // claimReads are the claims that were read one by one. The zero value has none.
 type claimReads struct {
@@ -51,7 +51,7 @@ func (r *claimReads) of(node string, now time.Time) (valid []fencing.Claim) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	read := r.claimed[node]
-	if now.Sub(read.at) > claimReadLasts {
+	if now.Sub(read.at) > claimReadValidFor {
 		return nil
 	}
 	for _, c := range read.claims {
@@ -79,16 +79,16 @@ func (k *Cluster) claimsFailed(ctx context.Context, r *cache.Reflector, err erro
 	defer cancel()
 	// Whether there is a Lease of that name does not matter, only whether it may be asked for.
 	_, err = k.Client.CoordinationV1().Leases(ClaimNamespace).Get(ctx, claimLease("any"), metav1.GetOptions{})
-	blind := apierrors.IsForbidden(err)
-	if blind {
-		k.again.Error("ALERT: Medik8s is installed, but nodefence may not read its node Leases, so every case is held; "+mayReadClaims, zap.Error(err))
+	unreadable := apierrors.IsForbidden(err)
+	if unreadable {
+		k.retryLog.Error("ALERT: Medik8s is installed, but nodefence may not read its node Leases, so every case is held; "+claimsRemedy, zap.Error(err))
 	}
-	k.claims.blind.Store(blind)
-	k.claims.hidden.Store(true)
+	k.claims.unreadable.Store(unreadable)
+	k.claims.unwatchable.Store(true)
 	for _, node := range k.claims.read.nodes() {
 		claims, err := k.readClaim(ctx, node)
 		if err != nil {
-			k.again.Warn("failed to check whether Medik8s still claims a node; retrying", zap.String("node", node), zap.Error(err))
+			k.retryLog.Warn("failed to check whether Medik8s still claims a node; retrying", zap.String("node", node), zap.Error(err))
 			continue
 		}
 		k.claims.read.set(node, claims, k.clock.Now())

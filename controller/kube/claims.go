@@ -55,7 +55,7 @@ type claimWatch struct {
 	cache.SharedIndexInformer
 	// absent: there is no namespace for them. hidden: there is, and they may not be watched. blind: nor may they be
 	// read one by one.
-	absent, hidden, blind atomic.Bool
+	absent, unwatchable, unreadable atomic.Bool
 	// read is what was read of them one by one.
 	read claimReads
 	// changed is called with a node whose claim has come or gone.
@@ -63,46 +63,46 @@ type claimWatch struct {
 }
 
 // settled tells whether it is known what is to be known.
-func (w *claimWatch) settled() bool { return w.HasSynced() || w.absent.Load() || w.hidden.Load() }
+func (w *claimWatch) settled() bool { return w.HasSynced() || w.absent.Load() || w.unwatchable.Load() }
 
 // OnClaim has changed called with the node whose claim comes, is renewed or goes.
 func (k *Cluster) OnClaim(changed func(node string)) error {
 	k.claims.changed = changed
-	told := func(l *coordinationv1.Lease) {
+	notify := func(l *coordinationv1.Lease) {
 		if node, ok := strings.CutPrefix(l.Name, "node-"); ok {
 			changed(node)
 		}
 	}
-	return Handle(k.claims, told, told)
+	return Handle(k.claims, notify, notify)
 }
 
 // mayReadClaims says how to permit it.
-const mayReadClaims = "apply config/rbac to grant the permission"
+const claimsRemedy = "apply config/rbac to grant the permission"
 
 // followClaims watches the Leases as soon as there is a namespace for them.
-func (k *Cluster) followClaims(ctx context.Context) {
+func (k *Cluster) watchClaims(ctx context.Context) {
 	for {
-		there, err := k.claimsThere(ctx)
+		there, err := k.claimNamespaceExists(ctx)
 		if there {
 			k.claims.RunWithContext(ctx)
 			return
 		}
-		again := time.Minute
+		retry := time.Minute
 		if err != nil {
-			again = time.Second
-			k.again.Warn("failed to check whether Medik8s is installed; retrying", zap.Error(err))
+			retry = time.Second
+			k.retryLog.Warn("failed to check whether Medik8s is installed; retrying", zap.Error(err))
 		}
 		k.claims.absent.Store(err == nil)
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(again):
+		case <-time.After(retry):
 		}
 	}
 }
 
 // claimsThere tells whether the cluster has a namespace for the Leases.
-func (k *Cluster) claimsThere(ctx context.Context) (bool, error) {
+func (k *Cluster) claimNamespaceExists(ctx context.Context) (bool, error) {
 	_, err := k.Client.CoreV1().Namespaces().Get(ctx, ClaimNamespace, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
@@ -117,8 +117,8 @@ func (k *Cluster) claimsThere(ctx context.Context) (bool, error) {
 
 // Claims are the Lease's claims on a node, as far as they are known without asking.
 func (k *Cluster) Claims(node string, now time.Time) []fencing.Claim {
-	if k.claims.blind.Load() && !k.claims.HasSynced() {
-		return []fencing.Claim{fencing.HiddenClaim(ClaimNamespace, mayReadClaims)}
+	if k.claims.unreadable.Load() && !k.claims.HasSynced() {
+		return []fencing.Claim{fencing.HiddenClaim(ClaimNamespace, claimsRemedy)}
 	}
 	l, _ := Lookup[*coordinationv1.Lease](k.claims.GetStore(), ClaimNamespace+"/"+claimLease(node))
 	if claims := k.leaseClaim(l, now); len(claims) > 0 {
@@ -131,12 +131,12 @@ func (k *Cluster) Claims(node string, now time.Time) []fencing.Claim {
 // there.
 func (k *Cluster) LiveClaims(ctx context.Context, node string) ([]fencing.Claim, error) {
 	if k.claims.absent.Load() { // else that would be one more answer to wait for
-		if there, err := k.claimsThere(ctx); err != nil || !there {
+		if there, err := k.claimNamespaceExists(ctx); err != nil || !there {
 			return nil, err
 		}
 	}
 	claims, err := k.readClaim(ctx, node)
-	if err == nil && k.claims.hidden.Load() {
+	if err == nil && k.claims.unwatchable.Load() {
 		k.claims.read.set(node, claims, k.clock.Now())
 	}
 	return claims, err
@@ -148,10 +148,10 @@ func (k *Cluster) readClaim(ctx context.Context, node string) ([]fencing.Claim, 
 		return nil, nil
 	}
 	if apierrors.IsForbidden(err) {
-		if there, err := k.claimsThere(ctx); err != nil || !there {
+		if there, err := k.claimNamespaceExists(ctx); err != nil || !there {
 			return nil, err
 		}
-		return []fencing.Claim{fencing.HiddenClaim(ClaimNamespace, mayReadClaims)}, nil
+		return []fencing.Claim{fencing.HiddenClaim(ClaimNamespace, claimsRemedy)}, nil
 	}
 	if err != nil {
 		return nil, fmt.Errorf("read the Lease of node %s in %s: %w", node, ClaimNamespace, err)

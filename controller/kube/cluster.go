@@ -25,15 +25,15 @@ type Cluster struct {
 	Client                   API
 	Dynamic                  dynamic.Interface
 	log                      *zap.Logger
-	again                    *zap.Logger // for what is tried again
+	retryLog                 *zap.Logger // for what is tried again
 	Nodes, Pods, Attachments cache.SharedIndexInformer
 	claims                   *claimWatch
 	Budgets                  *BudgetList
 }
 
 // NewCluster gives one whose caches are empty until it runs.
-func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, again *zap.Logger) *Cluster {
-	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, again: again, Budgets: newBudgetList()}
+func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
+	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, Budgets: newBudgetList()}
 	k.Nodes = NewInformer(client, client.CoreV1().Nodes(), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
 	k.Pods = NewInformer(client, client.CoreV1().Pods(metav1.NamespaceAll), &corev1.Pod{}, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles})
 	k.Attachments = NewInformer(client, client.StorageV1().VolumeAttachments(), &storagev1.VolumeAttachment{}, cache.Indexers{NodeIndex: attachmentNode})
@@ -58,7 +58,7 @@ func (k *Cluster) Run(ctx context.Context) {
 	for _, i := range []cache.SharedIndexInformer{k.Nodes, k.Pods, k.Attachments} {
 		running.Go(func() { i.RunWithContext(ctx) })
 	}
-	running.Go(func() { k.followClaims(ctx) })
+	running.Go(func() { k.watchClaims(ctx) })
 	running.Wait()
 }
 
@@ -94,8 +94,8 @@ func (k *Cluster) PodsOn(node string) ([]*corev1.Pod, error) {
 
 // OnPod has changed called with the node of a pod that comes, changes or goes; with nothing for one that has none.
 func (k *Cluster) OnPod(changed func(node string)) error {
-	told := func(p *cachedPod) { changed(p.node) }
-	return Handle(k.Pods, told, told)
+	notify := func(p *cachedPod) { changed(p.node) }
+	return Handle(k.Pods, notify, notify)
 }
 
 // AttachmentsOn gives the volumes that are attached to a node as the cache has them.

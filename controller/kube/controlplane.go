@@ -110,7 +110,7 @@ func (k *Cluster) ControlPlane() ControlPlane {
 
 // Quorum gives what a power-off of the node's machine needs to know of the others; well
 // tells whether another node is.
-func (p ControlPlane) Quorum(node string, well func(node string) bool) fencing.QuorumFacts {
+func (p ControlPlane) Quorum(node string, healthy func(node string) bool) fencing.QuorumFacts {
 	q := fencing.QuorumFacts{Members: len(p.etcd)}
 	if _, member := p.etcd[node]; !member {
 		q.Members++ // its static pod may be gone with its kubelet
@@ -119,7 +119,7 @@ func (p ControlPlane) Quorum(node string, well func(node string) bool) fencing.Q
 		switch {
 		case n == node:
 			continue
-		case !well(n):
+		case !healthy(n):
 			q.Busy = cmp.Or(q.Busy, n)
 			continue
 		}

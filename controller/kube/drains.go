@@ -15,7 +15,7 @@ import (
 
 // mostDrained is how many cordoned nodes are looked at: a few are drained at a time, and
 // those that stay cordoned for good may be many.
-const mostDrained = 10
+const maxDrainedNodes = 10
 
 // findDrains adds to the budgets without room which cordoned nodes still run pods that they
 // cover. The caches keep no labels, so the API server is asked.
@@ -23,13 +23,13 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 	if !slices.ContainsFunc(budgets, func(b PodBudget) bool { return b.Allowed <= 0 }) {
 		return nil
 	}
-	for _, node := range k.cordonedLately() {
+	for _, node := range k.recentlyCordoned() {
 		list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
 		if err != nil {
 			return fmt.Errorf("check for blocked drains: list the pods of node %s: %w", node, err)
 		}
 		for i := range budgets {
-			if pods := budgets[i].keeps(list.Items); pods > 0 {
+			if pods := budgets[i].blockedPods(list.Items); pods > 0 {
 				budgets[i].Drains = append(budgets[i].Drains, fencing.Drain{Node: node, Budget: budgets[i].Key(), Pods: pods})
 			}
 		}
@@ -38,7 +38,7 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 }
 
 // keeps gives how many of the pods the budget keeps from being evicted.
-func (b PodBudget) keeps(pods []corev1.Pod) (kept int) {
+func (b PodBudget) blockedPods(pods []corev1.Pod) (kept int) {
 	if b.Allowed > 0 {
 		return 0
 	}
@@ -53,7 +53,7 @@ func (b PodBudget) keeps(pods []corev1.Pod) (kept int) {
 
 // cordonedLately names the nodes that are cordoned and Ready, the latest first. One that is
 // not Ready has a case of its own.
-func (k *Cluster) cordonedLately() []string {
+func (k *Cluster) recentlyCordoned() []string {
 	var nodes []*corev1.Node
 	for _, o := range k.Nodes.GetStore().List() {
 		if n, ok := o.(*corev1.Node); ok && n.Spec.Unschedulable && NodeFacts(n).Ready == fencing.ReadyTrue {
@@ -63,8 +63,8 @@ func (k *Cluster) cordonedLately() []string {
 	slices.SortFunc(nodes, func(a, b *corev1.Node) int {
 		return cmp.Or(cordonedAt(b).Compare(cordonedAt(a).Time), cmp.Compare(a.Name, b.Name))
 	})
-	names := make([]string, 0, mostDrained)
-	for _, n := range nodes[:min(mostDrained, len(nodes))] {
+	names := make([]string, 0, maxDrainedNodes)
+	for _, n := range nodes[:min(maxDrainedNodes, len(nodes))] {
 		names = append(names, n.Name)
 	}
 	return names

@@ -30,7 +30,7 @@ func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
 		ready.Message = "nodefence has proved out of band that the machine is off."
 		ops := append(preconditions(n), PatchOp{"test", path + "/type", corev1.NodeReady}, PatchOp{"replace", path, ready})
 		if err := k.PatchNode(ctx, n.Name, ops, "status"); err != nil {
-			return permitted(fmt.Errorf("mark the node NotReady: %w", err))
+			return withRBACHint(fmt.Errorf("mark the node NotReady: %w", err))
 		}
 		k.log.Info("node marked NotReady", zap.String("node", n.Name))
 	}
@@ -60,11 +60,11 @@ func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 		}
 		k.log.Info("pod deleted without a grace period", zap.String("node", n.Name), zap.String("pod", pod.Namespace+"/"+pod.Name))
 	}
-	return permitted(errors.Join(errs...))
+	return withRBACHint(errors.Join(errs...))
 }
 
 // permitted says what to do where the right is missing.
-func permitted(err error) error {
+func withRBACHint(err error) error {
 	if apierrors.IsForbidden(err) {
 		return fmt.Errorf("permission denied; apply config/rbac/fast: %w", err)
 	}

@@ -23,7 +23,7 @@ func (k *Cluster) Glance(ctx context.Context, node string) error {
 	var one sync.Mutex
 	err := eachPage(ctx, "nodes", k.Client.CoreV1().Nodes(), &one, func(l *corev1.NodeList) {
 		for i := range l.Items {
-			k.keep(trimNode, k.Nodes.GetIndexer().Add, &l.Items[i])
+			k.addToCache(trimNode, k.Nodes.GetIndexer().Add, &l.Items[i])
 		}
 	})
 	if err != nil {
@@ -37,11 +37,11 @@ func (k *Cluster) Glance(ctx context.Context, node string) error {
 		return fmt.Errorf("list the pods of node %s: %w", node, err)
 	}
 	for i := range pods.Items {
-		k.keep(trimPod, k.Pods.GetIndexer().Add, &pods.Items[i])
+		k.addToCache(trimPod, k.Pods.GetIndexer().Add, &pods.Items[i])
 	}
 	err = eachPage(ctx, "volumeattachments", k.Client.StorageV1().VolumeAttachments(), &one, func(l *storagev1.VolumeAttachmentList) {
 		for i := range l.Items {
-			k.keep(trimAttachment, k.Attachments.GetIndexer().Add, &l.Items[i])
+			k.addToCache(trimAttachment, k.Attachments.GetIndexer().Add, &l.Items[i])
 		}
 	})
 	if err != nil {
@@ -56,7 +56,7 @@ func (k *Cluster) Glance(ctx context.Context, node string) error {
 }
 
 // keep puts an object into a cache as a watch would.
-func (k *Cluster) keep(trim func(any) (any, error), add func(any) error, o any) {
+func (k *Cluster) addToCache(trim func(any) (any, error), add func(any) error, o any) {
 	if slim, err := trim(o); err == nil {
 		_ = add(slim) // its indexes know objects of that kind
 	}
@@ -75,7 +75,7 @@ func (k *Cluster) staticPods(ctx context.Context, part string) (found []corev1.P
 		}
 		found = append(found, *p.DeepCopy())
 		if podRole(p) != "" {
-			k.keep(trimPod, k.Pods.GetIndexer().Add, p)
+			k.addToCache(trimPod, k.Pods.GetIndexer().Add, p)
 		}
 	}
 	return found, nil

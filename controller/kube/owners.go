@@ -49,7 +49,7 @@ func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inqu
 	for _, b := range covering {
 		found.Budgets = append(found.Budgets, *b)
 	}
-	return found, lostWith(list.Items)
+	return found, lostWorkloads(list.Items)
 }
 
 // ownerOf names what runs a pod. A Deployment does so by a ReplicaSet that is named

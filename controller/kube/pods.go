@@ -15,7 +15,7 @@ func ownedByDaemonSet(p *corev1.Pod) bool {
 
 // renames are the controllers that give the next pod another name, so that they do not wait until the last
 // one is gone. All others may, as a StatefulSet does.
-var renames = []string{"ReplicaSet", "ReplicationController", "Job", "Node"}
+var renamingOwners = []string{"ReplicaSet", "ReplicationController", "Job", "Node"}
 
 // idle tells whether a pod gains nothing by leaving its node: a DaemonSet owns it, which runs it nowhere
 // else; or it has finished, and nobody waits for its name. On a silent node a pod that is being deleted
@@ -24,7 +24,7 @@ func idle(p *corev1.Pod) bool {
 	if ownedByDaemonSet(p) {
 		return true
 	}
-	awaited := p.DeletionTimestamp != nil && slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return !slices.Contains(renames, o.Kind) })
+	awaited := p.DeletionTimestamp != nil && slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return !slices.Contains(renamingOwners, o.Kind) })
 	return finished(p) && !awaited
 }
 

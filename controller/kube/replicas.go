@@ -11,7 +11,7 @@ import (
 )
 
 // lostWith gives the workloads whose pods these are. What runs on each node, or has finished, is not missed.
-func lostWith(pods []corev1.Pod) []fencing.Outage {
+func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 	all := map[fencing.Owner]*fencing.Outage{}
 	names := map[fencing.Owner][]string{}
 	for i := range pods {
@@ -31,7 +31,7 @@ func lostWith(pods []corev1.Pod) []fencing.Outage {
 			o.Stays = stays(pod, fencing.NoExecute)
 			all[owner] = o
 		}
-		all[owner].Claims += len(claims(pod))
+		all[owner].Claims += len(pvcNames(pod))
 		names[owner] = append(names[owner], pod.Name)
 	}
 	lost := make([]fencing.Outage, 0, len(all))
@@ -68,7 +68,7 @@ const (
 
 const (
 	// randomLength is how many letters those are, and longestName how long a name is that was cut for them.
-	randomLength, longestName = 5, 63
+	randomLength, maxNameLength = 5, 63
 	// letters are those that they are chosen from, as those of the hash (k8s.io/apimachinery v0.37.2,
 	// pkg/util/rand/rand.go).
 	letters = "bcdfghjklmnpqrstvwxz2456789"
@@ -96,7 +96,7 @@ func familiesOf(namespace, pod string) (all [3]family) {
 // generated tells whether the API server has made up the name's end, after the dash that is its last.
 func generated(pod string, dash int) bool {
 	at := len(pod) - randomLength
-	return at > 0 && (dash == at-1 || len(pod) == longestName) && strings.Trim(pod[at:], letters) == ""
+	return at > 0 && (dash == at-1 || len(pod) == maxNameLength) && strings.Trim(pod[at:], letters) == ""
 }
 
 // familyOf gives the family of a pod that a workload of that kind runs.
@@ -153,24 +153,24 @@ func (k *Cluster) Replicas(lost []Lost) []fencing.Replicas {
 	return found
 }
 
-func (k *Cluster) count(r *fencing.Replicas, pod *corev1.Pod, lostWith string) {
+func (k *Cluster) count(r *fencing.Replicas, pod *corev1.Pod, lostNode string) {
 	node := pod.Spec.NodeName
 	if node == "" {
 		r.Waiting = pod.Name
 		return
 	}
 	n, there := k.Node(node)
-	speaks := there && IsReady(n)
+	nodeReady := there && IsReady(n)
 	runs := podReady(pod) && pod.DeletionTimestamp == nil || pod.Status.Phase == corev1.PodSucceeded
 	switch {
-	case node == lostWith:
+	case node == lostNode:
 		r.Left = false
-	case speaks && !runs && !finished(pod) && pod.DeletionTimestamp == nil:
+	case nodeReady && !runs && !finished(pod) && pod.DeletionTimestamp == nil:
 		r.Waiting = pod.Name
-	case runs || !speaks && !finished(pod):
+	case runs || !nodeReady && !finished(pod):
 		r.Others++
 	}
-	if runs && speaks {
+	if runs && nodeReady {
 		r.Running++
 		if !slices.Contains(r.On, node) {
 			r.On = append(r.On, node)

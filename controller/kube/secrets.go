@@ -19,7 +19,7 @@ const (
 	// secretWait is how long a reading waits for a Secret that is known from before, and secretKept how long
 	// that one is used while the API server does not answer: when many machines die it is slow, and their
 	// proofs must not wait for it.
-	secretWait, secretKept = time.Second, 10 * time.Minute
+	secretWait, secretMaxAge = time.Second, 10 * time.Minute
 )
 
 // SharedSecrets reads a Secret once for all that need it at the same moment: many machines have
@@ -33,7 +33,7 @@ type SharedSecrets struct {
 
 type sharedSecret struct {
 	// turn has a place for the one that reads, and guards the rest.
-	turn chan struct{}
+	lock chan struct{}
 	// readAt is when it was last read, and triedAt when that was last tried.
 	readAt, triedAt time.Time
 	data            map[string][]byte
@@ -48,15 +48,15 @@ func NewSharedSecrets(from config.SecretGetter) *SharedSecrets {
 func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
 	one := s.one(namespace + "/" + name)
 	select {
-	case one.turn <- struct{}{}:
-		defer func() { <-one.turn }()
+	case one.lock <- struct{}{}:
+		defer func() { <-one.lock }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("read secret %s/%s: %w", namespace, name, ctx.Err())
 	}
 	if one.data != nil && time.Since(one.triedAt) < secretFresh {
 		return one.data, nil
 	}
-	if one.data != nil && time.Since(one.readAt) <= secretKept {
+	if one.data != nil && time.Since(one.readAt) <= secretMaxAge {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, secretWait)
 		defer cancel()
@@ -68,7 +68,7 @@ func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map
 	case err == nil:
 		one.readAt = one.triedAt
 		one.data = data
-	case one.data == nil || saysNo(err) || time.Since(one.readAt) > secretKept:
+	case one.data == nil || deniedOrMissing(err) || time.Since(one.readAt) > secretMaxAge:
 		one.data = nil
 		return nil, err
 	}
@@ -76,7 +76,7 @@ func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map
 }
 
 // saysNo tells whether the API server has answered that there is no such Secret, or none for us.
-func saysNo(err error) bool {
+func deniedOrMissing(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err)
 }
 
@@ -84,7 +84,7 @@ func (s *SharedSecrets) one(key string) *sharedSecret {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.byName[key] == nil {
-		s.byName[key] = &sharedSecret{turn: make(chan struct{}, 1)}
+		s.byName[key] = &sharedSecret{lock: make(chan struct{}, 1)}
 	}
 	return s.byName[key]
 }

@@ -59,7 +59,7 @@ func TestSecretsAreShared(t *testing.T) {
 		if got := read(); got != 2 || from.calls != 3 {
 			t.Errorf("while the API server is away the Secret is that of call %d, after %d calls", got, from.calls)
 		}
-		time.Sleep(secretKept)
+		time.Sleep(secretMaxAge)
 		if _, err := s.Secret(t.Context(), "nodefence", "bmc"); !errors.Is(err, from.fail) {
 			t.Errorf("error %v", err)
 		}
@@ -114,7 +114,7 @@ func TestSecretsAreReadAnew(t *testing.T) {
 			if _, err := s.Secret(t.Context(), "nodefence", "bmc"); err != nil {
 				t.Errorf("after %d calls: %v", from.calls, err)
 			}
-			time.Sleep(secretKept + time.Second)
+			time.Sleep(secretMaxAge + time.Second)
 		}
 	})
 }

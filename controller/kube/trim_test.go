@@ -10,19 +10,19 @@ import (
 
 func TestCachedNodeKeepsWhatOthersSayOfIt(t *testing.T) {
 	since := metav1.Unix(1000, 0)
-	told := func(kind corev1.NodeConditionType, status corev1.ConditionStatus) corev1.NodeCondition {
+	notify := func(kind corev1.NodeConditionType, status corev1.ConditionStatus) corev1.NodeCondition {
 		return corev1.NodeCondition{Type: kind, Status: status, LastTransitionTime: since, LastHeartbeatTime: metav1.Unix(2000, 0), Reason: "Why", Message: "at length"}
 	}
 	n := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Annotations: map[string]string{"nodefence.io/any": "kept"}}}
 	n.Status.Conditions = []corev1.NodeCondition{
-		told(corev1.NodeMemoryPressure, "False"), told(corev1.NodeDiskPressure, "True"), told(corev1.NodePIDPressure, "Unknown"),
-		told(corev1.NodeNetworkUnavailable, "False"), told("KernelDeadlock", "False"), told(corev1.NodeReady, "True"),
+		notify(corev1.NodeMemoryPressure, "False"), notify(corev1.NodeDiskPressure, "True"), notify(corev1.NodePIDPressure, "Unknown"),
+		notify(corev1.NodeNetworkUnavailable, "False"), notify("KernelDeadlock", "False"), notify(corev1.NodeReady, "True"),
 	}
 	want := []corev1.NodeCondition{
 		{Type: corev1.NodeDiskPressure, Status: "True", LastTransitionTime: since},
 		{Type: corev1.NodePIDPressure, Status: "Unknown", LastTransitionTime: since},
 		{Type: "KernelDeadlock", Status: "False", LastTransitionTime: since},
-		told(corev1.NodeReady, "True"),
+		notify(corev1.NodeReady, "True"),
 	}
 	o, err := trimNode(n)
 	if err != nil {

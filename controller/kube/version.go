@@ -28,8 +28,8 @@ var (
 // be set and nothing would follow, and people would believe that it had: only mode
 // Observe may run there. A version that cannot be read suffices for no more either.
 // gateIsOn is what the configuration says of the TaintGate.
-func ServerSuffices(info *apiversion.Info, most fencing.Mode, gateIsOn bool) error {
-	if most == fencing.Observe {
+func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode, gateIsOn bool) error {
+	if maxMode == fencing.Observe {
 		return nil
 	}
 	have, err := version.ParseGeneric(info.GitVersion)
@@ -52,12 +52,12 @@ func GateMayBeOff(info *apiversion.Info) bool {
 }
 
 // mostMetrics bounds what is read of the API server's metrics, in bytes.
-const mostMetrics = 64 << 20
+const maxMetricsBytes = 64 << 20
 
 // GateSaidOff looks in the API server's metrics whether it runs with the TaintGate off, as it tells from
 // Kubernetes 1.26 on. It is the controller manager's that counts, but both are mostly given the same.
 func GateSaidOff(metrics io.Reader) (off bool, err error) {
-	lines := bufio.NewScanner(io.LimitReader(metrics, mostMetrics))
+	lines := bufio.NewScanner(io.LimitReader(metrics, maxMetricsBytes))
 	for lines.Scan() {
 		if l := lines.Text(); strings.HasPrefix(l, `kubernetes_feature_enabled{name="`+TaintGate+`"`) {
 			return strings.HasSuffix(l, "} 0"), nil

@@ -17,7 +17,7 @@ func VolumesOf(names []string, bound map[string]string, pods []*corev1.Pod, tain
 	for _, name := range names {
 		v := fencing.Volume{Name: name, Unknown: bound[name] == ""}
 		for _, pod := range pods {
-			if !v.Unknown && slices.Contains(claims(pod), bound[name]) {
+			if !v.Unknown && slices.Contains(pvcNames(pod), bound[name]) {
 				v.Users = append(v.Users, volumeUser(pod, taint))
 			}
 		}

@@ -10,7 +10,7 @@ import (
 )
 
 // mostWords bounds what is kept of what a pod waits for, in bytes.
-const mostWords = 500
+const maxReasonBytes = 500
 
 // WaitsFor asks what a pod waits for that does not run: in the scheduler's words, or as its containers have it. It is
 // empty where the pod runs by now, or is gone. left is the node that the pod's volumes have to leave, if they claim any.
@@ -25,24 +25,24 @@ func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (s
 	pod := &list.Items[0]
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return cut("a node to be scheduled on: " + c.Message), nil
+			return oneLine("a node to be scheduled on: " + c.Message), nil
 		}
 	}
-	if attached, err := k.AttachmentsOn(left); err == nil && len(attached) > 0 && len(claims(pod)) > 0 && len(pod.Status.ContainerStatuses) > 0 && pod.Status.Phase != corev1.PodRunning {
+	if attached, err := k.AttachmentsOn(left); err == nil && len(attached) > 0 && len(pvcNames(pod)) > 0 && len(pod.Status.ContainerStatuses) > 0 && pod.Status.Phase != corev1.PodRunning {
 		return "its volumes to detach from " + left, nil
 	}
 	for _, s := range pod.Status.ContainerStatuses {
 		if w := s.State.Waiting; w != nil && w.Reason != "" {
-			return cut("its container " + s.Name + ": " + w.Reason), nil
+			return oneLine("its container " + s.Name + ": " + w.Reason), nil
 		}
 	}
 	return "its containers to become ready", nil
 }
 
-func cut(s string) string {
+func oneLine(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
-	if len(s) <= mostWords {
+	if len(s) <= maxReasonBytes {
 		return s
 	}
-	return strings.ToValidUTF8(s[:mostWords], "") + "…"
+	return strings.ToValidUTF8(s[:maxReasonBytes], "") + "…"
 }

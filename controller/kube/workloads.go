@@ -67,7 +67,7 @@ func workloadsOf(effect fencing.TaintEffect, pods []*corev1.Pod, attachments []*
 			continue
 		}
 		w.Staying = append(w.Staying, name)
-		for _, claim := range claims(pod) {
+		for _, claim := range pvcNames(pod) {
 			kept[claim] = name
 			if effect == fencing.NoSchedule || idle(pod) {
 				kept[claim] = "" // it leaves once it is deleted, or would run nowhere else
@@ -104,7 +104,7 @@ func VolumeName(va *storagev1.VolumeAttachment) string {
 }
 
 // claims lists the claims of a pod, as namespace/name.
-func claims(pod *corev1.Pod) []string {
+func pvcNames(pod *corev1.Pod) []string {
 	var names []string
 	for i := range pod.Spec.Volumes {
 		v := &pod.Spec.Volumes[i]

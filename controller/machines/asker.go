@@ -24,7 +24,7 @@ import (
 
 // Asker asks machines beside the loop: for a case, as witnesses for others, and while all is well. What they say is
 // remembered, whoever asked.
-type Asker struct {
+type Prober struct {
 	Clock      clock.Clock
 	Kube       *kube.Cluster
 	Fleet      fleet.Fleet
@@ -40,7 +40,7 @@ type Asker struct {
 	// Wake has a node decided about anew.
 	Wake func(node string)
 	// Background runs what asks until the leader's term ends.
-	Background func(ask func(context.Context))
+	Background func(task func(context.Context))
 	// Sooner has the machine of a healthy node looked at within that time.
 	Sooner func(node string, within time.Duration)
 }
@@ -51,9 +51,9 @@ type Asker struct {
 const SurveyAgain = time.Minute
 
 // New completes one. At most so many machines are asked at once, and so many of them in one network.
-func New(a Asker, most, perNetwork int) *Asker {
-	a.gate = NewGate(most, perNetwork)
-	a.Neighbours = newNeighbours(&a, most, perNetwork)
+func New(a Prober, limit, perNetwork int) *Prober {
+	a.gate = NewGate(limit, perNetwork)
+	a.Neighbours = newNeighbours(&a, limit, perNetwork)
 	if a.Records == nil {
 		a.Records = a.Kube.Dynamic
 	}
@@ -62,20 +62,20 @@ func New(a Asker, most, perNetwork int) *Asker {
 }
 
 // Read asks the machine beside the loop; the answer wakes the node's next turn.
-func (a *Asker) Read(node string, how fleet.Assignment, provider string) {
-	w, ok := how.Way(provider)
+func (a *Prober) Read(node string, assignment fleet.Assignment, provider string) {
+	w, ok := assignment.Way(provider)
 	if !ok || !w.Usable() || !a.Memory.Mailbox.BeginReading(node, provider) {
 		return
 	}
 	a.Background(func(ctx context.Context) {
-		r := a.readOnce(ctx, node, how.Policy, w)
+		r := a.readOnce(ctx, node, assignment.Policy, w)
 		if !r.SaysOff() {
 			return
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(r.AskedAt.Add(how.Policy.ReadInterval).Sub(a.Clock.Now())):
-			a.readOn(node, provider, r.AskedAt)
+		case <-time.After(r.AskedAt.Add(assignment.Policy.ReadInterval).Sub(a.Clock.Now())):
+			a.continueProof(node, provider, r.AskedAt)
 		}
 	})
 }
@@ -83,7 +83,7 @@ func (a *Asker) Read(node string, how fleet.Assignment, provider string) {
 // readOn asks for the next answer of a proof that no turn has asked for in time, because the API server keeps the
 // case waiting: too long without one would break the proof, and it would begin anew (S1). Whom to ask is found out
 // anew: the Node or the configuration may name another machine by now.
-func (a *Asker) readOn(node, provider string, last time.Time) {
+func (a *Prober) continueProof(node, provider string, last time.Time) {
 	kase, _ := a.Memory.Cases.Get(node)
 	newest, taken := kase.Witness(provider).Newest()
 	proves := kase.State == fencing.Suspected && !taken || kase.NearProof() || kase.State == fencing.Tainting
@@ -94,7 +94,7 @@ func (a *Asker) readOn(node, provider string, last time.Time) {
 }
 
 // readOnce asks the machine, and has the node decided anew with the answer.
-func (a *Asker) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
+func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
 	defer a.gate.Enter(ctx, w.Address)()
 	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
 	defer cancel()
@@ -113,7 +113,7 @@ func (a *Asker) readOnce(ctx context.Context, node string, p fencing.Policy, w f
 
 // Ask makes one reading. A panic in a driver, which parses what devices send, is
 // a failed reading and not the end of the controller.
-func (a *Asker) Ask(ctx context.Context, w fleet.Way, read func(context.Context, providers.Machine) fencing.Reading) (r fencing.Reading) {
+func (a *Prober) Ask(ctx context.Context, w fleet.Way, read func(context.Context, providers.Machine) fencing.Reading) (r fencing.Reading) {
 	asked := a.Clock.Now()
 	defer func() {
 		if p := recover(); p != nil {
@@ -140,7 +140,7 @@ func (a *Asker) Ask(ctx context.Context, w fleet.Way, read func(context.Context,
 
 // Hear adds a reading to the record of its path. Every reading passes through here, whichever part of the controller
 // asked for it.
-func (a *Asker) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fencing.Reading) {
+func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fencing.Reading) {
 	s.Provider = cmp.Or(r.Provider, s.Provider)
 	facts := kube.NodeFacts(n)
 	lease := a.Memory.Renewals.Get(n.Name)
@@ -169,32 +169,32 @@ func (a *Asker) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenci
 // Assign asks the fleet, and adds what only the controller sees: whether the
 // node's UUID belongs to another node too, and what its machine has told while the
 // node was well (S3).
-func (a *Asker) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
-	how := a.Fleet.Assign(n)
-	if !how.Managed && kase.Open() {
+func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
+	assignment := a.Fleet.Assign(n)
+	if !assignment.Managed && kase.Open() {
 		// The group went away while its case was open. Nothing more is begun, but
 		// what was begun is finished.
-		how.Policy = LastPolicy(kase)
-		how.Problem = "no group in the configuration selects the node any more"
+		assignment.Policy = LastPolicy(kase)
+		assignment.Problem = "no group in the configuration selects the node any more"
 	}
-	for i := range how.Ways {
-		x := &how.Ways[i].Expected
-		how.Ways[i].Shared = a.Neighbours.twice(n.Name, how.Ways[i].Provider)
+	for i := range assignment.Ways {
+		x := &assignment.Ways[i].Expected
+		assignment.Ways[i].Shared = a.Neighbours.sharesAddress(n.Name, assignment.Ways[i].Provider)
 		x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)
 		x.SharedInstanceID = a.Memory.Nodes.Claimed(n.Spec.ProviderID)
-		how.Ways[i].ChassisOn = !a.Memory.Statements.Of(n.Name, how.Ways[i].Source).ChassisOn.IsZero()
-		stored := a.Memory.Machines.StoredAs(n.Name, how.Ways[i].Source)
-		how.Ways[i].Strangers = a.Memory.Machines.Strangers(n.Name, string(n.UID), stored, how.Ways[i].Address)
+		assignment.Ways[i].ChassisOn = !a.Memory.Statements.Of(n.Name, assignment.Ways[i].Source).ChassisOn.IsZero()
+		stored := a.Memory.Machines.StoredAs(n.Name, assignment.Ways[i].Source)
+		assignment.Ways[i].Strangers = a.Memory.Machines.Strangers(n.Name, string(n.UID), stored, assignment.Ways[i].Address)
 		x.Learned = a.Memory.Machines.Learned(n.Name, string(n.UID), stored)
 		if a.Memory.Nodes.Elsewhere(n.Name, x.Learned.UUID) {
 			x.Learned.UUID = ""
 		}
 	}
-	return how
+	return assignment
 }
 
 // lives tells whether a machine that was called off is known to run on.
-func (a *Asker) lives(node string, heard memory.Statement) bool {
+func (a *Prober) contradicted(node string, heard memory.Statement) bool {
 	o, ok := a.Kube.Node(node)
 	return ok && !heard.WrongSince(kube.NodeFacts(o), a.Memory.Renewals.Get(node)).IsZero()
 }
@@ -206,3 +206,8 @@ func LastPolicy(kase fencing.Case) fencing.Policy {
 	p.Mode = fencing.Observe
 	return p
 }
+
+// Asker is the former name of Prober.
+//
+// Deprecated: use Prober.
+type Asker = Prober

@@ -38,7 +38,7 @@ const (
 	// of that it counts.
 	keepDumps = 5 * time.Minute
 	// mostDumps bounds how many senders are remembered, whatever is sent.
-	mostDumps = 4096
+	maxDumpSenders = 4096
 )
 
 // NewDumps makes one that has heard nothing yet. now is the clock, nil for the real one.
@@ -77,13 +77,13 @@ func (d *Dumps) Receive(packet []byte, from netip.Addr) {
 	defer d.mu.Unlock()
 	now := d.now()
 	from = from.Unmap().WithZone("")
-	if _, known := d.seen[from]; !known && len(d.seen) >= mostDumps {
+	if _, known := d.seen[from]; !known && len(d.seen) >= maxDumpSenders {
 		for a, at := range d.seen {
 			if now.Sub(at) > keepDumps {
 				delete(d.seen, a)
 			}
 		}
-		if len(d.seen) >= mostDumps {
+		if len(d.seen) >= maxDumpSenders {
 			return
 		}
 	}

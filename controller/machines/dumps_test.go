@@ -99,17 +99,17 @@ func TestDumpsOfNodes(t *testing.T) {
 		t.Errorf("nobody listens: %s", got)
 	}
 	flood := func(from byte) {
-		for i := range 2 * mostDumps {
+		for i := range 2 * maxDumpSenders {
 			d.Receive(good, netip.AddrFrom4([4]byte{10, from, byte(i >> 8), byte(i)}))
 		}
 	}
 	flood(1)
-	if len(d.seen) != mostDumps {
+	if len(d.seen) != maxDumpSenders {
 		t.Errorf("%d senders are remembered", len(d.seen))
 	}
 	now = now.Add(2 * keepDumps)
 	flood(2)
-	if got := d.SeenFrom(nodeAt("10.2.0.0")); !got.Equal(now) || len(d.seen) != mostDumps {
+	if got := d.SeenFrom(nodeAt("10.2.0.0")); !got.Equal(now) || len(d.seen) != maxDumpSenders {
 		t.Errorf("after the flood: %s, %d senders", got, len(d.seen))
 	}
 }

@@ -25,13 +25,13 @@ type Gate struct {
 }
 
 type network struct {
-	places chan struct{}
-	users  int // who have a place or wait for one; gate.mu guards it
+	slots chan struct{}
+	users int // who have a place or wait for one; gate.mu guards it
 }
 
 // NewGate lets so many in at once, and so many to each network.
-func NewGate(most, perNetwork int) *Gate {
-	return &Gate{all: make(chan struct{}, max(1, most)), perNetwork: max(1, perNetwork), networks: map[string]*network{}}
+func NewGate(limit, perNetwork int) *Gate {
+	return &Gate{all: make(chan struct{}, max(1, limit)), perNetwork: max(1, perNetwork), networks: map[string]*network{}}
 }
 
 // Enter waits for a place for a question to an address, and gives what gives it back. When
@@ -40,11 +40,11 @@ func (g *Gate) Enter(ctx context.Context, address string) (leave func()) {
 	free := func() {}
 	if key := networkOf(address); key != "" {
 		n := g.join(key)
-		free = func() { g.part(key, n) }
-		if !take(ctx, n.places) {
+		free = func() { g.leave(key, n) }
+		if !take(ctx, n.slots) {
 			return free
 		}
-		free = func() { <-n.places; g.part(key, n) }
+		free = func() { <-n.slots; g.leave(key, n) }
 	}
 	if !take(ctx, g.all) {
 		return free
@@ -54,9 +54,9 @@ func (g *Gate) Enter(ctx context.Context, address string) (leave func()) {
 	return func() { slow.Stop(); once() }
 }
 
-func take(ctx context.Context, places chan struct{}) bool {
+func take(ctx context.Context, slots chan struct{}) bool {
 	select {
-	case places <- struct{}{}:
+	case slots <- struct{}{}:
 		return true
 	case <-ctx.Done():
 		return false
@@ -68,14 +68,14 @@ func (g *Gate) join(key string) *network {
 	defer g.mu.Unlock()
 	n := g.networks[key]
 	if n == nil {
-		n = &network{places: make(chan struct{}, g.perNetwork)}
+		n = &network{slots: make(chan struct{}, g.perNetwork)}
 		g.networks[key] = n
 	}
 	n.users++
 	return n
 }
 
-func (g *Gate) part(key string, n *network) {
+func (g *Gate) leave(key string, n *network) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	n.users--

@@ -13,27 +13,27 @@ import (
 )
 
 // Learned is what a controller has learned of machines, for those who only look.
-type Learned struct{ book *memory.Machines }
+type Learned struct{ known *memory.Machines }
 
 // ReadLearned reads it from the API server. With an error comes one that knows nothing.
 func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 	l := Learned{memory.NewMachines()}
 	all, err := kube.NewMachineClient(d).List(ctx)
 	for _, fm := range all {
-		l.book.Add(fm)
+		l.known.Add(fm)
 	}
 	return l, err
 }
 
 // Of gives what the node's machine has told by a provider, as the controller counts it.
 func (l Learned) Of(n *corev1.Node, w fleet.Way) fencing.Identity {
-	return l.book.Learned(n.Name, string(n.UID), l.book.StoredAs(n.Name, w.Source))
+	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source))
 }
 
 // With gives the way with all that the controller would know of the machine.
 func (l Learned) With(n *corev1.Node, w fleet.Way) fleet.Way {
-	known, _ := l.book.Get(n.Name)
-	w.Expected.Learned, w.Strangers = l.Of(n, w), l.book.Strangers(n.Name, string(n.UID), l.book.StoredAs(n.Name, w.Source), w.Address)
+	known, _ := l.known.Get(n.Name)
+	w.Expected.Learned, w.Strangers = l.Of(n, w), l.known.Strangers(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source), w.Address)
 	w.ChassisOn = known.NodeUID == string(n.UID) && known.ForSource(w.Source).ChassisOnSince != nil
 	return w
 }

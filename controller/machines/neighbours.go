@@ -14,19 +14,19 @@ import (
 // Neighbours knows which machines are reached the same way, and what such a way says of those that are
 // known to run (S6).
 type Neighbours struct {
-	c     *Asker
-	gate  *Gate
-	mu    sync.Mutex
-	ways  map[string][]wayTo // by node
-	users map[string]int     // of each endpoint
-	named map[string]int     // how many nodes name each machine
+	prober *Prober
+	gate   *Gate
+	mu     sync.Mutex
+	routes map[string][]route // by node
+	users  map[string]int     // of each endpoint
+	named  map[string]int     // how many nodes name each machine
 	// reached are the nodes that are reached the same way, counted anew each second while somebody is silent.
-	reached map[string]*sameWay
-	rounds  map[string]*round
+	groups map[string]*routeGroup
+	rounds map[string]*round
 }
 
 // wayTo is how a machine is reached, as far as others may be reached the same way.
-type wayTo struct {
+type route struct {
 	provider, path string
 	// endpoint is who answers, and network where that is.
 	endpoint, network string
@@ -37,70 +37,70 @@ type wayTo struct {
 }
 
 // sameWay are the nodes whose machines are reached one way.
-type sameWay struct {
+type routeGroup struct {
 	// off are silent and called off, or fenced.
 	off    int
 	living map[string][]string // by failure domain
 	alive  int
 }
 
-func newNeighbours(c *Asker, most, perNetwork int) *Neighbours {
-	return &Neighbours{c: c, gate: NewGate(most/2, perNetwork/2), ways: map[string][]wayTo{}, users: map[string]int{}, named: map[string]int{}, reached: map[string]*sameWay{}, rounds: map[string]*round{}}
+func newNeighbours(c *Prober, limit, perNetwork int) *Neighbours {
+	return &Neighbours{prober: c, gate: NewGate(limit/2, perNetwork/2), routes: map[string][]route{}, users: map[string]int{}, named: map[string]int{}, groups: map[string]*routeGroup{}, rounds: map[string]*round{}}
 }
 
 // Set takes in how a node's machine is reached; without any way it is forgotten.
 func (h *Neighbours) Set(node string, a fleet.Assignment) {
-	var ways []wayTo
+	var routes []route
 	for _, w := range a.Ways {
 		if !w.Usable() || w.Supply {
 			continue
 		}
-		to := wayTo{provider: w.Provider, path: w.Path, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
+		to := route{provider: w.Provider, path: w.Path, endpoint: w.Provider + " " + w.Endpoint, network: networkOf(w.Address), machine: w.Provider + " " + config.SameAddress(w.Address)}
 		if m, managed := w.Driver.(providers.Managed); managed {
 			to.server = m.ManagedBy()
 		}
-		ways = append(ways, to)
+		routes = append(routes, to)
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if slices.Equal(h.ways[node], ways) {
+	if slices.Equal(h.routes[node], routes) {
 		return
 	}
-	for _, to := range h.ways[node] {
+	for _, to := range h.routes[node] {
 		memory.Tally(h.users, to.endpoint, -1)
 		memory.Tally(h.named, to.machine, -1)
 	}
-	for _, to := range ways {
+	for _, to := range routes {
 		memory.Tally(h.users, to.endpoint, 1)
 		memory.Tally(h.named, to.machine, 1)
 	}
-	h.ways[node] = ways
-	if len(ways) == 0 {
-		delete(h.ways, node)
+	h.routes[node] = routes
+	if len(routes) == 0 {
+		delete(h.routes, node)
 	}
 }
 
 // way finds how a provider reaches a node's machine, for the one who holds the lock.
-func (h *Neighbours) way(node, provider string) (to wayTo, known bool) {
-	for _, to := range h.ways[node] {
+func (h *Neighbours) routeOf(node, provider string) (to route, known bool) {
+	for _, to := range h.routes[node] {
 		if to.provider == provider {
 			return to, true
 		}
 	}
-	return wayTo{}, false
+	return route{}, false
 }
 
 // twice tells whether another Node names the same machine at the same address, however it is spelled.
-func (h *Neighbours) twice(node, provider string) bool {
+func (h *Neighbours) sharesAddress(node, provider string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	to, known := h.way(node, provider)
+	to, known := h.routeOf(node, provider)
 	return known && h.named[to.machine] > 1
 }
 
 // shared gives what a way shares with others: its key, its name for people, and whether one server speaks
 // for all.
-func (h *Neighbours) shared(provider string, to wayTo) (key, name string, server bool) {
+func (h *Neighbours) groupOf(provider string, to route) (key, name string, server bool) {
 	switch {
 	case to.server != "":
 		return provider, provider + ", " + to.server, true
@@ -117,21 +117,21 @@ func (h *Neighbours) shared(provider string, to wayTo) (key, name string, server
 func (h *Neighbours) Count(states map[string]memory.Standing) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	clear(h.reached)
+	clear(h.groups)
 	if len(states) == 0 {
 		return
 	}
-	for node, ways := range h.ways {
+	for node, routes := range h.routes {
 		s, there := states[node]
 		if !there {
 			continue
 		}
-		for _, to := range ways {
-			key, _, _ := h.shared(to.provider, to)
-			c := h.reached[key]
+		for _, to := range routes {
+			key, _, _ := h.groupOf(to.provider, to)
+			c := h.groups[key]
 			if c == nil {
-				c = &sameWay{living: map[string][]string{}}
-				h.reached[key] = c
+				c = &routeGroup{living: map[string][]string{}}
+				h.groups[key] = c
 			}
 			if s.Off {
 				c.off++
@@ -147,7 +147,7 @@ func (h *Neighbours) Count(states map[string]memory.Standing) {
 
 // witnesses gives the living neighbours of a node that can bear witness: those of its own failure domain,
 // or all, where none is left there; and by which name their round goes.
-func (c *sameWay) witnesses(key, domain string) (nodes []string, name string) {
+func (c *routeGroup) references(key, domain string) (nodes []string, name string) {
 	if near := c.living[domain]; domain != "" && len(near) > 0 {
 		return near, key + " " + domain
 	}
@@ -161,7 +161,7 @@ func (c *sameWay) witnesses(key, domain string) (nodes []string, name string) {
 func (h *Neighbours) Show(o *fencing.Observation) {
 	for i := range o.Sources {
 		s := &o.Sources[i]
-		heard := h.c.Memory.Statements.Of(o.Node.Name, *s)
+		heard := h.prober.Memory.Statements.Of(o.Node.Name, *s)
 		s.Watched = fencing.Watched{AskedAt: heard.AskedAt, Power: heard.Power, Refusals: heard.Refusals, RetryAfter: heard.RetryAfter}
 		s.WrongSince = heard.WrongSince(o.Node, o.Lease)
 		s.Starts = heard.Starts
@@ -172,17 +172,17 @@ func (h *Neighbours) Show(o *fencing.Observation) {
 
 func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 	h.mu.Lock()
-	to, known := h.way(node, provider)
-	key, name, server := h.shared(provider, to)
-	group := h.reached[key]
+	to, known := h.routeOf(node, provider)
+	key, name, server := h.groupOf(provider, to)
+	group := h.groups[key]
 	if !known || group == nil {
 		h.mu.Unlock()
 		return n
 	}
-	witnesses, called := group.witnesses(key, domain)
-	n = fencing.Neighbours{Way: name, Server: server, Off: group.off, Living: len(witnesses)}
-	self := h.c.Memory.Nodes.Standing(node)
-	if !self.Down && slices.Contains(witnesses, node) {
+	references, called := group.references(key, domain)
+	n = fencing.Neighbours{Way: name, Server: server, Off: group.off, Living: len(references)}
+	self := h.prober.Memory.Nodes.Standing(node)
+	if !self.Down && slices.Contains(references, node) {
 		n.Living--
 	}
 	if self.Off {
@@ -203,7 +203,7 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 		case heard.Power == fencing.On:
 			n.On++
 		case heard.OffSince.IsZero():
-		case h.c.lives(other, heard):
+		case h.prober.contradicted(other, heard):
 			n.Lying++
 		default:
 			n.Pending++
@@ -215,7 +215,7 @@ func (h *Neighbours) of(node, domain, provider string) (n fencing.Neighbours) {
 // record returns the record of the provider's path to a node's machine.
 func (h *Neighbours) record(node, provider string) memory.Statement {
 	h.mu.Lock()
-	to, _ := h.way(node, provider)
+	to, _ := h.routeOf(node, provider)
 	h.mu.Unlock()
-	return h.c.Memory.Statements.Of(node, fencing.Source{Provider: provider, Path: to.path})
+	return h.prober.Memory.Statements.Of(node, fencing.Source{Provider: provider, Path: to.path})
 }

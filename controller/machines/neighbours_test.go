@@ -31,9 +31,9 @@ func (cloud) ManagedBy() string { return "the API" }
 
 // fleetOf is one who asks, and knows n nodes: "node-0" and so on, reached as address says, each in the
 // domain that domain says. The first down of them are silent and called off.
-func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) string) *Asker {
+func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) string) *Prober {
 	cluster := &kube.Cluster{Dynamic: dynamic.NewForConfigOrDie(&rest.Config{}), Nodes: cache.NewSharedIndexInformer(&cache.ListWatch{}, &corev1.Node{}, 0, cache.Indexers{})}
-	c := New(Asker{Clock: clock.New(time.Now), Kube: cluster, Memory: memory.New(cluster.UID)}, 4, 4)
+	c := New(Prober{Clock: clock.New(time.Now), Kube: cluster, Memory: memory.New(cluster.UID)}, 4, 4)
 	for i := range n {
 		name, ready := fmt.Sprint("node-", i), fencing.ReadyTrue
 		if i < down {
@@ -135,10 +135,10 @@ func TestSomeOf(t *testing.T) {
 	for i := range names {
 		names[i] = fmt.Sprintf("node-%03d", i)
 	}
-	if got := someOf(names, 4); fmt.Sprint(got) != "[node-000 node-250 node-500 node-750]" {
+	if got := sample(names, 4); fmt.Sprint(got) != "[node-000 node-250 node-500 node-750]" {
 		t.Error(got)
 	}
-	if got := someOf(names[:3], 4); len(got) != 3 {
+	if got := sample(names[:3], 4); len(got) != 3 {
 		t.Error(got)
 	}
 }

@@ -15,7 +15,7 @@ import (
 const (
 	// neighboursAtMost bounds how many machines are asked to bear witness. What calls all machines off that
 	// run is found out by any two of them, and what calls a tenth of them off by 32 nearly for certain.
-	neighboursAtMost = 32
+	maxNeighbours = 32
 	// neighboursForOne is how many are asked first when only one machine reads Off. A management server limits the rate of
 	// requests, and a rejected reading would restart the proof.
 	neighboursForOne = 2
@@ -40,27 +40,27 @@ func (r *round) next(healthy []string, off int) []string {
 	switch {
 	case off > 1:
 	case r == nil:
-		return someOf(healthy, neighboursForOne)
+		return sample(healthy, neighboursForOne)
 	default:
 		if on := slices.DeleteFunc(slices.Clone(r.on), func(node string) bool { return !slices.Contains(healthy, node) }); len(on) > 0 {
-			return someOf(on, neighboursForOne)
+			return sample(on, neighboursForOne)
 		}
 	}
-	return someOf(healthy, neighboursAtMost)
+	return sample(healthy, maxNeighbours)
 }
 
 // Ask has the living neighbours of a node asked by a provider, each once, unless that is under way.
 func (h *Neighbours) Ask(node, provider string) {
-	domain := h.c.Memory.Nodes.Domain(node)
+	domain := h.prober.Memory.Nodes.Domain(node)
 	h.mu.Lock()
-	to, _ := h.way(node, provider)
-	key, _, _ := h.shared(provider, to)
-	group := h.reached[key]
+	to, _ := h.routeOf(node, provider)
+	key, _, _ := h.groupOf(provider, to)
+	group := h.groups[key]
 	if group == nil {
 		h.mu.Unlock()
 		return
 	}
-	witnesses, name := group.witnesses(key, domain)
+	references, name := group.references(key, domain)
 	last := h.rounds[name]
 	if last != nil && !last.over {
 		h.mu.Unlock()
@@ -69,16 +69,16 @@ func (h *Neighbours) Ask(node, provider string) {
 	if last != nil {
 		last.last = nil
 	}
-	witnesses = slices.DeleteFunc(slices.Clone(witnesses), func(other string) bool { return other == node })
-	r := &round{begun: h.c.Clock.Now(), asked: last.next(witnesses, group.off), last: last}
+	references = slices.DeleteFunc(slices.Clone(references), func(other string) bool { return other == node })
+	r := &round{begun: h.prober.Clock.Now(), asked: last.next(references, group.off), last: last}
 	h.rounds[name] = r
 	h.mu.Unlock()
-	h.c.Background(func(ctx context.Context) {
+	h.prober.Background(func(ctx context.Context) {
 		ctx, cancel := context.WithTimeout(ctx, roundDeadline)
 		defer cancel()
 		var asking sync.WaitGroup
 		for _, other := range r.asked {
-			if read := h.toRead(ctx, other, provider); read != nil {
+			if read := h.prepareRead(ctx, other, provider); read != nil {
 				asking.Go(read)
 			}
 		}
@@ -87,23 +87,23 @@ func (h *Neighbours) Ask(node, provider string) {
 		h.mu.Lock()
 		r.over, r.on = true, on
 		h.mu.Unlock()
-		h.c.Wake(node)
+		h.prober.Wake(node)
 	})
 }
 
 // toRead waits for a place, and gives what reads the machine then; nil where it is not to be read.
-func (h *Neighbours) toRead(ctx context.Context, node, provider string) func() {
-	n, ok := h.c.Kube.Node(node)
+func (h *Neighbours) prepareRead(ctx context.Context, node, provider string) func() {
+	n, ok := h.prober.Kube.Node(node)
 	if !ok {
 		return nil
 	}
-	a := h.c.Assign(n, fencing.Case{})
+	a := h.prober.Assign(n, fencing.Case{})
 	w, ok := a.Way(provider)
 	if !ok || !w.Usable() {
 		return nil
 	}
 	leave := h.gate.Enter(ctx, w.Address)
-	if ctx.Err() != nil || !h.c.Memory.Mailbox.BeginReading(node, provider) {
+	if ctx.Err() != nil || !h.prober.Memory.Mailbox.BeginReading(node, provider) {
 		leave()
 		return nil
 	}
@@ -117,25 +117,25 @@ func (h *Neighbours) read(ctx context.Context, n *corev1.Node, a fleet.Assignmen
 	node := n.Name
 	ctx, cancel := context.WithTimeout(ctx, a.Policy.ReadTimeout)
 	defer cancel()
-	begin := h.c.Clock.Now()
-	r := h.c.Ask(ctx, w, w.Driver.Read)
-	h.c.Metrics.ObserveReading(r, h.c.Clock.Now().Sub(begin))
-	h.c.Hear(n, a.Policy, w.Source, r)
-	h.c.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { kase, _ := h.c.Memory.Cases.Get(node); return kase.Open() })
-	if kase, _ := h.c.Memory.Cases.Get(node); kase.Open() {
-		h.c.Wake(node) // it has just died: the answer is one of its own proof
+	begin := h.prober.Clock.Now()
+	r := h.prober.Ask(ctx, w, w.Driver.Read)
+	h.prober.Metrics.ObserveReading(r, h.prober.Clock.Now().Sub(begin))
+	h.prober.Hear(n, a.Policy, w.Source, r)
+	h.prober.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { kase, _ := h.prober.Memory.Cases.Get(node); return kase.Open() })
+	if kase, _ := h.prober.Memory.Cases.Get(node); kase.Open() {
+		h.prober.Wake(node) // it has just died: the answer is one of its own proof
 	}
 }
 
 // someOf gives at most so many of the names, spread over all of them.
-func someOf(names []string, most int) []string {
+func sample(names []string, limit int) []string {
 	names = slices.Sorted(slices.Values(names))
-	if len(names) <= most {
+	if len(names) <= limit {
 		return names
 	}
-	some := make([]string, 0, most)
-	for i := range most {
-		some = append(some, names[i*len(names)/most])
+	some := make([]string, 0, limit)
+	for i := range limit {
+		some = append(some, names[i*len(names)/limit])
 	}
 	return some
 }

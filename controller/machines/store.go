@@ -31,7 +31,7 @@ const (
 	machineRetry = 10 * time.Minute
 	// machinesWithin is how long a new leader waits for what earlier ones have
 	// learned.
-	machinesWithin = 30 * time.Second
+	loadTimeout = 30 * time.Second
 )
 
 // Store keeps the machinebook in FencingMachines, so that the next leader
@@ -40,9 +40,9 @@ const (
 // An annotation of the Node would not do: a kubelet that was broken into could make us forget (S3). Only changes are
 // written, or it would be 5,000 writes every 15 minutes.
 type Store struct {
-	c      *Asker
-	client kube.MachineClient
-	pace   flowcontrol.RateLimiter
+	prober  *Prober
+	client  kube.MachineClient
+	limiter flowcontrol.RateLimiter
 
 	// gone are objects of whose deletion the watch has yet to tell.
 	gone sync.Map
@@ -50,19 +50,19 @@ type Store struct {
 	// one: the watch can overtake the answer.
 	writing sync.Map
 
-	mu          sync.Mutex
-	silentUntil time.Time
+	mu             sync.Mutex
+	suspendedUntil time.Time
 }
 
-func newStore(c *Asker) *Store {
-	return &Store{c: c, client: kube.NewMachineClient(c.Records), pace: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
+func newStore(c *Prober) *Store {
+	return &Store{prober: c, client: kube.NewMachineClient(c.Records), limiter: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
 }
 
 // Load takes in what earlier leaders have learned, and watches for objects that a
 // person deletes, until ctx ends.
 func (m *Store) Load(ctx context.Context) (wait func(), err error) {
-	watch := dynamicinformer.NewFilteredDynamicInformer(m.c.Records, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
-	synced, enough := context.WithTimeout(ctx, machinesWithin)
+	watch := dynamicinformer.NewFilteredDynamicInformer(m.prober.Records, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
+	synced, enough := context.WithTimeout(ctx, loadTimeout)
 	defer enough()
 	for _, step := range []func() error{
 		func() error { return watch.SetTransform(m.trim) },
@@ -84,7 +84,7 @@ func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	var done sync.WaitGroup
 	done.Go(func() { watch.RunWithContext(ctx) })
 	if !cache.WaitForCacheSync(synced.Done(), watch.HasSynced) {
-		m.c.Log.Warn("recorded machine identities are not loaded yet; using only the Nodes' own identifiers until they are")
+		m.prober.Log.Warn("recorded machine identities are not loaded yet; using only the Nodes' own identifiers until they are")
 	}
 	return done.Wait, nil
 }
@@ -96,17 +96,17 @@ func (m *Store) trim(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
-	if m.c.Memory.Machines.Knows(u.GetName()) { // mostly our own write
+	if m.prober.Memory.Machines.Knows(u.GetName()) { // mostly our own write
 		return &machineStub{u.GetName(), u.GetResourceVersion(), u.GetUID()}, nil
 	}
 	fm, err := m.client.Typed(u, nil)
 	if err != nil {
-		m.c.Log.Warn("a FencingMachine is unreadable; nodefence will record the machine again", zap.String("node", u.GetName()), zap.Error(err))
+		m.prober.Log.Warn("a FencingMachine is unreadable; nodefence will record the machine again", zap.String("node", u.GetName()), zap.Error(err))
 		fm = &v1alpha1.FencingMachine{}
 	}
 	fm.ObjectMeta = metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion(), OwnerReferences: u.GetOwnerReferences()}
 	if _, gone := m.gone.Load(fm.UID); !gone {
-		m.c.Memory.Machines.Add(fm)
+		m.prober.Memory.Machines.Add(fm)
 	}
 	return stubOf(fm), nil
 }
@@ -131,36 +131,36 @@ func (s *machineStub) GetObjectMeta() metav1.Object {
 func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
-	if m.c.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
-		m.c.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
-		m.c.Memory.Statements.BelieveChassis(fm.Name)
-		m.c.Sooner(fm.Name, 0)
-		m.c.Wake(fm.Name)
+	if m.prober.Memory.Machines.Forget(fm.Name, string(fm.UID)) {
+		m.prober.Log.Info("a FencingMachine was deleted; discarding what was recorded about the machine", zap.String("node", fm.Name))
+		m.prober.Memory.Statements.BelieveChassis(fm.Name)
+		m.prober.Sooner(fm.Name, 0)
+		m.prober.Wake(fm.Name)
 	}
 }
 
 // Note keeps what a survey has found out, and stores it if it differs from what is
 // stored.
 func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
-	_, stored := m.c.Memory.Machines.Get(n.Name)
-	m.c.Memory.Machines.Put(n.Name, status, stored)
-	if stored != nil && (sameMachine(stored.Status, status) || ownedByAnother(stored, n)) || m.silenced() {
+	_, stored := m.prober.Memory.Machines.Get(n.Name)
+	m.prober.Memory.Machines.Put(n.Name, status, stored)
+	if stored != nil && (sameMachine(stored.Status, status) || ownedByAnother(stored, n)) || m.suspended() {
 		return
 	}
-	if m.pace.Wait(ctx) != nil {
+	if m.limiter.Wait(ctx) != nil {
 		return // the term has ended
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
 	m.writing.Store(n.Name, types.UID(""))
 	defer m.writing.Delete(n.Name)
-	newly, err := m.store(ctx, n, stored, status)
+	updated, err := m.store(ctx, n, stored, status)
 	switch {
 	case err == nil:
-		newly.ManagedFields = nil // the API server keeps its own where none are sent
-		m.c.Memory.Machines.Put(n.Name, newly.Status, newly)
-		if deleted, _ := m.writing.Load(n.Name); deleted == newly.UID && newly.UID != "" {
-			m.deleted(stubOf(newly))
+		updated.ManagedFields = nil // the API server keeps its own where none are sent
+		m.prober.Memory.Machines.Put(n.Name, updated.Status, updated)
+		if deleted, _ := m.writing.Load(n.Name); deleted == updated.UID && updated.UID != "" {
+			m.deleted(stubOf(updated))
 		}
 		return
 	case stored != nil && apierrors.IsNotFound(err):
@@ -168,9 +168,9 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 		m.gone.Store(stored.UID, true) // the watch will say so, too, and what it gives then is not to be learned again
 		return
 	}
-	m.c.Metrics.Unlearned.Inc()
+	m.prober.Metrics.Unlearned.Inc()
 	if !m.refused(err) {
-		m.c.Again.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
+		m.prober.Again.Warn("failed to store a FencingMachine; retrying at its next reading", zap.String("node", n.Name), zap.Error(err))
 	}
 }
 
@@ -193,11 +193,11 @@ func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.Fenc
 	}
 	next := stored.DeepCopy()
 	next.Status = status
-	newly, err := m.client.UpdateStatus(ctx, next)
+	updated, err := m.client.UpdateStatus(ctx, next)
 	if apierrors.IsConflict(err) {
 		return m.client.Get(ctx, n.Name)
 	}
-	return newly, err
+	return updated, err
 }
 
 // refused tells whether the API server has no FencingMachines, or none for us. Then
@@ -208,18 +208,18 @@ func (m *Store) refused(err error) bool {
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.silentUntil.IsZero() {
-		m.c.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; apply config/crd and config/rbac", zap.Error(err))
+	if m.suspendedUntil.IsZero() {
+		m.prober.Log.Warn("ALERT: cannot store FencingMachines, so recorded machine identities will be lost when the leader changes; apply config/crd and config/rbac", zap.Error(err))
 	}
-	m.silentUntil = m.c.Clock.Now().Add(machineRetry)
+	m.suspendedUntil = m.prober.Clock.Now().Add(machineRetry)
 	return true
 }
 
 // silenced tells whether the API server has refused FencingMachines lately.
-func (m *Store) silenced() bool {
+func (m *Store) suspended() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.c.Clock.Now().Before(m.silentUntil)
+	return m.prober.Clock.Now().Before(m.suspendedUntil)
 }
 
 // sameMachine tells whether nothing has changed but times and words.

@@ -38,7 +38,7 @@ func TestDeletedBeforeTheAnswer(t *testing.T) {
 					}
 					return deletes, a.(clienttesting.UpdateAction).GetObject(), err
 				})
-				asker := New(Asker{Clock: clock.New(time.Now), Records: api, Memory: memory.New(func(string) (string, bool) { return "node", true }),
+				asker := New(Prober{Clock: clock.New(time.Now), Records: api, Memory: memory.New(func(string) (string, bool) { return "node", true }),
 					Log: zap.NewNop(), Wake: func(string) {}, Sooner: func(string, time.Duration) {}}, 1, 1)
 				ctx, cancel := context.WithCancel(t.Context())
 				defer cancel()

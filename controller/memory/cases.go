@@ -24,11 +24,11 @@ type Cases struct {
 	blocked map[string]string
 	// doubtful are the decisions whose storing failed, by node: perhaps only the answer
 	// was lost, of one of them.
-	doubtful map[string][]doubt
+	unconfirmed map[string][]unconfirmedWrite
 }
 
 // doubt is a decision whose storing failed at that time.
-type doubt struct {
+type unconfirmedWrite struct {
 	fencing.Decision
 	at time.Time
 }
@@ -55,7 +55,7 @@ func NewOpenCase(kase fencing.Case, stored *v1alpha1.FencingCase) *OpenCase {
 
 // setPage puts a page into the book in the place of the node's last one; nil for none. It is called, too,
 // when a page has changed.
-func (b *Cases) setPage(node string, p *OpenCase) {
+func (b *Cases) set(node string, p *OpenCase) {
 	if p == nil {
 		delete(b.byNode, node)
 	} else {
@@ -74,7 +74,7 @@ func (b *Cases) setPage(node string, p *OpenCase) {
 const evidenceEvery = 2 * time.Minute
 
 func newCases() *Cases {
-	return &Cases{byNode: map[string]*OpenCase{}, acting: map[string]bool{}, blocked: map[string]string{}, doubtful: map[string][]doubt{}}
+	return &Cases{byNode: map[string]*OpenCase{}, acting: map[string]bool{}, blocked: map[string]string{}, unconfirmed: map[string][]unconfirmedWrite{}}
 }
 
 // Get gives the node's open case, or the zero values.
@@ -99,7 +99,7 @@ func (b *Cases) Decide(node string, now time.Time, decide func(inAction []string
 	}
 	if p != nil {
 		p.reserved = dec.Case.InAction()
-		b.setPage(node, p)
+		b.set(node, p)
 	}
 	return dec
 }
@@ -120,8 +120,8 @@ func (b *Cases) othersInAction(node string, now time.Time) []string {
 	}
 	// What was perhaps stored counts, also where the object itself is not known: another
 	// may not take its place (S6).
-	for n, doubts := range b.doubtful {
-		if n != node && perhapsInAction(doubts, now) && !slices.Contains(nodes, n) {
+	for n, writes := range b.unconfirmed {
+		if n != node && perhapsInAction(writes, now) && !slices.Contains(nodes, n) {
 			nodes = append(nodes, n)
 		}
 	}
@@ -132,15 +132,15 @@ func (b *Cases) othersInAction(node string, now time.Time) []string {
 func (b *Cases) Put(kase fencing.Case, stored *v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.doubtful, kase.Node)
+	delete(b.unconfirmed, kase.Node)
 	if !kase.Open() {
-		b.setPage(kase.Node, nil)
+		b.set(kase.Node, nil)
 		return
 	}
 	newest, _ := kase.Newest()
 	p := NewOpenCase(kase, stored)
 	p.saved = newest.AskedAt
-	b.setPage(kase.Node, p)
+	b.set(kase.Node, p)
 }
 
 // Created records the object of a new case whose first decision could not be stored with it.
@@ -155,7 +155,7 @@ func (b *Cases) Created(begun fencing.Case, stored *v1alpha1.FencingCase) {
 		}
 		p.reserved = before.reserved
 	}
-	b.setPage(begun.Node, p)
+	b.set(begun.Node, p)
 }
 
 // Keep takes in a case of which nothing has changed but its readings, and the words for
@@ -165,7 +165,7 @@ func (b *Cases) Keep(kase fencing.Case) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p := b.byNode[kase.Node]
-	if _, doubted := b.doubtful[kase.Node]; doubted || p == nil || p.Stored == nil {
+	if _, doubted := b.unconfirmed[kase.Node]; doubted || p == nil || p.Stored == nil {
 		return false
 	}
 	newest, _ := kase.Newest()
@@ -198,19 +198,19 @@ func (b *Cases) Provisional(dec fencing.Decision, now time.Time) bool {
 	defer b.mu.Unlock()
 	node := dec.Case.Node
 	p := b.byNode[dec.Case.Node]
-	if _, doubted := b.doubtful[node]; doubted || p != nil && p.Stored != nil || !dec.Provisional(now) {
+	if _, doubted := b.unconfirmed[node]; doubted || p != nil && p.Stored != nil || !dec.Provisional(now) {
 		return false
 	}
 	if dec.Case.Open() {
-		b.setPage(node, NewOpenCase(dec.Case, nil))
+		b.set(node, NewOpenCase(dec.Case, nil))
 	} else {
-		b.setPage(node, nil)
+		b.set(node, nil)
 	}
 	return true
 }
 
 // watchTellsWithin is how long the watch is given to tell of our own taint.
-const watchTellsWithin = 2 * time.Second
+const maxWatchLag = 2 * time.Second
 
 // Tainted takes in that the API server has taken the taint of the node's case.
 func (b *Cases) Tainted(node string, now time.Time) {
@@ -226,12 +226,12 @@ func (b *Cases) JustTainted(node string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p := b.byNode[node]
-	return p != nil && now.Sub(p.tainted) < watchTellsWithin
+	return p != nil && now.Sub(p.tainted) < maxWatchLag
 }
 
 // maxDoubts is how many decisions are kept of which it is not known whether they were
 // stored.
-const maxDoubts = 30
+const maxUnconfirmed = 30
 
 // NotStored ends a decision whose storing failed: what decide reserved for it is given back.
 // With perhaps set it is not known whether only the answer was lost, and the decision is
@@ -239,8 +239,8 @@ const maxDoubts = 30
 func (b *Cases) NotStored(node string, dec fencing.Decision, perhaps bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if all := b.doubtful[node]; perhaps {
-		b.doubtful[node] = append(all[:min(len(all), maxDoubts-1)], doubt{dec, now})
+	if all := b.unconfirmed[node]; perhaps {
+		b.unconfirmed[node] = append(all[:min(len(all), maxUnconfirmed-1)], unconfirmedWrite{dec, now})
 	}
 	p := b.byNode[node]
 	if p == nil {
@@ -250,7 +250,7 @@ func (b *Cases) NotStored(node string, dec fencing.Decision, perhaps bool, now t
 	if p.Stored == nil && !p.Case.Open() {
 		p = nil
 	}
-	b.setPage(node, p)
+	b.set(node, p)
 }
 
 // Doubted finds the decision that has made a node's case what it is, among those of
@@ -258,7 +258,7 @@ func (b *Cases) NotStored(node string, dec fencing.Decision, perhaps bool, now t
 func (b *Cases) Doubted(kase fencing.Case) (fencing.Decision, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	for _, d := range b.doubtful[kase.Node] {
+	for _, d := range b.unconfirmed[kase.Node] {
 		if reflect.DeepEqual(d.Case, kase) {
 			return d.Decision, true
 		}
@@ -269,9 +269,9 @@ func (b *Cases) Doubted(kase fencing.Case) (fencing.Decision, bool) {
 // perhapsInAction tells whether a case may be in action although its storing failed: for as long as
 // what was given up may arrive yet. One whose intent has not been stored for longer, again and again,
 // keeps no place from others.
-func perhapsInAction(doubts []doubt, now time.Time) bool {
-	first := slices.IndexFunc(doubts, func(d doubt) bool { return d.Case.InAction() })
-	return first >= 0 && now.Sub(doubts[first].at) <= fencing.ArrivesWithin
+func perhapsInAction(writes []unconfirmedWrite, now time.Time) bool {
+	first := slices.IndexFunc(writes, func(d unconfirmedWrite) bool { return d.Case.InAction() })
+	return first >= 0 && now.Sub(writes[first].at) <= fencing.ArrivesWithin
 }
 
 // Forget drops the node's case when the object with that UID was deleted, and
@@ -287,8 +287,8 @@ func (b *Cases) Forget(node, uid string) bool {
 	if p == nil || p.Stored == nil || string(p.Stored.UID) != uid {
 		return false
 	}
-	b.setPage(node, nil)
-	delete(b.doubtful, node)
+	b.set(node, nil)
+	delete(b.unconfirmed, node)
 	return true
 }
 
@@ -324,13 +324,13 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 }
 
 // Reset replaces everything.
-func (b *Cases) Reset(pages map[string]*OpenCase) {
+func (b *Cases) Reset(open map[string]*OpenCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.byNode = pages
+	b.byNode = open
 	b.acting = map[string]bool{}
-	for node, p := range pages {
-		b.setPage(node, p)
+	for node, p := range open {
+		b.set(node, p)
 	}
 }
 
@@ -338,7 +338,7 @@ func (b *Cases) Reset(pages map[string]*OpenCase) {
 func (b *Cases) Block(node, uid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.setPage(node, nil)
+	b.set(node, nil)
 	b.blocked[node] = uid
 }
 

@@ -46,3 +46,8 @@ func (b *Watched) Forget(node string) {
 	defer b.mu.Unlock()
 	delete(b.byNode, node)
 }
+
+// Line is the former name of WaitList.
+//
+// Deprecated: use WaitList.
+type Line = WaitList

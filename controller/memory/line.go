@@ -10,7 +10,7 @@ import (
 
 // Line is who waits for a place in the budget. It is changed under the casebook's lock,
 // with the decision, so that two cases never see different lines.
-type Line struct {
+type WaitList struct {
 	mu      sync.Mutex
 	waiting map[string]waiter
 }
@@ -25,10 +25,10 @@ type waiter struct {
 // place in the line: one that is not decided any more must not keep others back.
 const waiterMargin = 5 * time.Second
 
-func newLine() *Line { return &Line{waiting: map[string]waiter{}} }
+func newWaitList() *WaitList { return &WaitList{waiting: map[string]waiter{}} }
 
 // Others gives those that wait beside the node, in any order.
-func (l *Line) Others(node string, now time.Time) []fencing.Waiting {
+func (l *WaitList) Others(node string, now time.Time) []fencing.Waiting {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	var all []fencing.Waiting
@@ -43,7 +43,7 @@ func (l *Line) Others(node string, now time.Time) []fencing.Waiting {
 }
 
 // Set puts a node into the line as it was decided, or takes it out.
-func (l *Line) Set(node string, dec fencing.Decision) {
+func (l *WaitList) Set(node string, dec fencing.Decision) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if dec.Waiting == (fencing.Waiting{}) {
@@ -54,7 +54,7 @@ func (l *Line) Set(node string, dec fencing.Decision) {
 }
 
 // Nodes names all that wait.
-func (l *Line) Nodes() []string {
+func (l *WaitList) Nodes() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	names := make([]string, 0, len(l.waiting))

@@ -15,13 +15,13 @@ import (
 // is learned counts from here, also while it cannot be stored.
 type Machines struct {
 	mu     sync.Mutex
-	byNode map[string]*machinePage
+	byNode map[string]*machineEntry
 	// holders counts the nodes by each identifier that their machines have told.
 	holders map[string]int
 }
 
 // machinePage is what is known of one node's machine.
-type machinePage struct {
+type machineEntry struct {
 	status v1alpha1.FencingMachineStatus
 	// stored is the object as the API server has it, or nil.
 	stored *v1alpha1.FencingMachine
@@ -29,7 +29,7 @@ type machinePage struct {
 
 // NewMachines gives a book without anything in it.
 func NewMachines() *Machines {
-	return &Machines{byNode: map[string]*machinePage{}, holders: map[string]int{}}
+	return &Machines{byNode: map[string]*machineEntry{}, holders: map[string]int{}}
 }
 
 // Get gives what is known of a node's machine, and the object that says so.
@@ -131,10 +131,10 @@ func (b *Machines) Forget(node, uid string) bool {
 
 func (b *Machines) write(node string, status v1alpha1.FencingMachineStatus, stored *v1alpha1.FencingMachine) {
 	b.drop(node)
-	for key := range told(status) {
+	for key := range identifierKeys(status) {
 		b.holders[key]++
 	}
-	b.byNode[node] = &machinePage{status: status, stored: stored}
+	b.byNode[node] = &machineEntry{status: status, stored: stored}
 }
 
 func (b *Machines) drop(node string) {
@@ -143,7 +143,7 @@ func (b *Machines) drop(node string) {
 		return
 	}
 	delete(b.byNode, node)
-	for key := range told(p.status) {
+	for key := range identifierKeys(p.status) {
 		b.holders[key]--
 		if b.holders[key] == 0 {
 			delete(b.holders, key)
@@ -152,7 +152,7 @@ func (b *Machines) drop(node string) {
 }
 
 // told gives the keys of all that a machine has told, by whichever provider.
-func told(s v1alpha1.FencingMachineStatus) map[string]bool {
+func identifierKeys(s v1alpha1.FencingMachineStatus) map[string]bool {
 	keys := map[string]bool{}
 	for _, p := range s.Providers {
 		for _, key := range []string{uuidKey(p.UUID), serialKey(p.Serial), instanceKey(p.InstanceID)} {

@@ -16,7 +16,7 @@ type Mailbox struct {
 }
 
 type box struct {
-	ways     map[string]*letter // by provider
+	inboxes  map[string]*inbox // by provider
 	powerOff *fencing.PowerOffResult
 	powerOn  *fencing.PowerOnResult
 	// switching is set while a power-off or a power-on is under way.
@@ -24,43 +24,43 @@ type box struct {
 }
 
 // letter is what one provider has answered, oldest first, and whether it is being asked.
-type letter struct {
+type inbox struct {
 	readings []*fencing.Reading
-	asking   bool
+	inFlight bool
 }
 
 // mostUnread bounds how many answers of a provider are kept while a case waits for the API server: at the
 // usual interval as many as come in 40 s.
-const mostUnread = 8
+const maxUnread = 8
 
 func newMailbox() *Mailbox { return &Mailbox{boxes: map[string]*box{}} }
 
 func (m *Mailbox) box(node string) *box {
 	b := m.boxes[node]
 	if b == nil {
-		b = &box{ways: map[string]*letter{}}
+		b = &box{inboxes: map[string]*inbox{}}
 		m.boxes[node] = b
 	}
 	return b
 }
 
-func (b *box) letter(provider string) *letter {
-	l := b.ways[provider]
+func (b *box) inbox(provider string) *inbox {
+	l := b.inboxes[provider]
 	if l == nil {
-		l = &letter{}
-		b.ways[provider] = l
+		l = &inbox{}
+		b.inboxes[provider] = l
 	}
 	return l
 }
 
 // tidy drops what is empty.
-func (m *Mailbox) tidy(node string, b *box) {
-	for provider, l := range b.ways {
-		if !l.asking && len(l.readings) == 0 {
-			delete(b.ways, provider)
+func (m *Mailbox) dropEmpty(node string, b *box) {
+	for provider, l := range b.inboxes {
+		if !l.inFlight && len(l.readings) == 0 {
+			delete(b.inboxes, provider)
 		}
 	}
-	if len(b.ways) == 0 && b.powerOff == nil && b.powerOn == nil && !b.switching {
+	if len(b.inboxes) == 0 && b.powerOff == nil && b.powerOn == nil && !b.switching {
 		delete(m.boxes, node)
 	}
 }
@@ -72,12 +72,12 @@ func (m *Mailbox) BeginReading(node, provider string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.box(node)
-	l := b.letter(provider)
-	if l.asking || b.switching {
-		m.tidy(node, b)
+	l := b.inbox(provider)
+	if l.inFlight || b.switching {
+		m.dropEmpty(node, b)
 		return false
 	}
-	l.asking = true
+	l.inFlight = true
 	return true
 }
 
@@ -85,10 +85,10 @@ func (m *Mailbox) BeginReading(node, provider string) bool {
 func (m *Mailbox) EndReading(node, provider string, r fencing.Reading) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	l := m.box(node).letter(provider)
-	l.asking = false
+	l := m.box(node).inbox(provider)
+	l.inFlight = false
 	l.readings = append(l.readings, &r)
-	if len(l.readings) > mostUnread {
+	if len(l.readings) > maxUnread {
 		l.readings = slices.Clone(l.readings[1:])
 	}
 }
@@ -98,10 +98,10 @@ func (m *Mailbox) HasNewer(node, provider string, last time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.boxes[node]
-	if b == nil || b.ways[provider] == nil {
+	if b == nil || b.inboxes[provider] == nil {
 		return false
 	}
-	all := b.ways[provider].readings
+	all := b.inboxes[provider].readings
 	return len(all) > 0 && all[len(all)-1].AskedAt.After(last)
 }
 
@@ -115,8 +115,8 @@ func (m *Mailbox) EndSurvey(node, provider string, r fencing.Reading, open func(
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	b := m.box(node)
-	b.letter(provider).asking = false
-	m.tidy(node, b)
+	b.inbox(provider).inFlight = false
+	m.dropEmpty(node, b)
 }
 
 // BeginSwitching tells whether a power-off or power-on may begin: one at a time.
@@ -153,7 +153,7 @@ func (m *Mailbox) Peek(node string, o *fencing.Observation) {
 		return
 	}
 	for i := range o.Sources {
-		if l := b.ways[o.Sources[i].Provider]; l != nil && len(l.readings) > 0 {
+		if l := b.inboxes[o.Sources[i].Provider]; l != nil && len(l.readings) > 0 {
 			newest := len(l.readings) - 1
 			o.Sources[i].Reading, o.Sources[i].Earlier = l.readings[newest], slices.Clone(l.readings[:newest])
 		}
@@ -174,11 +174,11 @@ func (m *Mailbox) Take(node string, o *fencing.Observation) {
 	known := map[string]bool{}
 	for _, s := range o.Sources {
 		known[s.Provider] = true
-		if l := b.ways[s.Provider]; l != nil {
+		if l := b.inboxes[s.Provider]; l != nil {
 			l.readings = l.readings[slices.Index(l.readings, s.Reading)+1:]
 		}
 	}
-	for provider, l := range b.ways {
+	for provider, l := range b.inboxes {
 		if !known[provider] {
 			l.readings = nil
 		}
@@ -189,5 +189,5 @@ func (m *Mailbox) Take(node string, o *fencing.Observation) {
 	if b.powerOn == o.PowerOn {
 		b.powerOn = nil
 	}
-	m.tidy(node, b)
+	m.dropEmpty(node, b)
 }

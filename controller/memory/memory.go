@@ -19,7 +19,7 @@ type Memory struct {
 	Renewals *Renewals
 	// Planned are the nodes of which a later look is planned, and Line those that wait for a place in the budget.
 	Planned *Planned
-	Line    *Line
+	Line    *WaitList
 }
 
 // New gives a memory without anything in it. uidOf gives the UID of the Node of that name, if there is one.
@@ -34,6 +34,6 @@ func New(uidOf func(node string) (uid string, there bool)) *Memory {
 			}
 			return machines.statements(node, uid)
 		}),
-		Nodes: newNodeHealth(), Renewals: newRenewals(), Planned: newPlanned(), Line: newLine(),
+		Nodes: newNodeHealth(), Renewals: newRenewals(), Planned: newPlanned(), Line: newWaitList(),
 	}
 }

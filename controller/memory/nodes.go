@@ -32,7 +32,7 @@ type nodeState struct {
 	notReady, late, tainted bool
 	// says: its kubelet says itself that it is not Ready. explained: its case says why it is silent
 	// (fencing.Case.Explained).
-	says, explained bool
+	readyFalse, explained bool
 	// off: somebody calls its machine off (fencing.Case.CalledOff).
 	off bool
 	// poweredOff: nodefence may have powered its machine off (fencing.Case.PoweredOff).
@@ -55,7 +55,7 @@ func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now tim
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	s := h.nodes[n.Name]
-	s.notReady, s.tainted, s.says = n.NotReady(), n.Taint.Present, n.Ready == fencing.ReadyFalse
+	s.notReady, s.tainted, s.readyFalse = n.NotReady(), n.Taint.Present, n.Ready == fencing.ReadyFalse
 	s.domain, s.uuidKey, s.providerID = domain, fencing.UUIDKey(n.SystemUUID), providerID
 	if n.Ready != fencing.ReadyUnknown {
 		s.shuttingDown = n.ShuttingDown
@@ -129,10 +129,10 @@ func (h *NodeHealth) count(s nodeState, sign int) {
 		case s.tainted:
 			c.Fenced += sign
 		}
-		if s.noSign() {
+		if s.accountedFor() {
 			c.Explained += sign
 		}
-		if s.noSign() && s.poweredOff && s.explained {
+		if s.accountedFor() && s.poweredOff && s.explained {
 			c.PoweredOff += sign
 		}
 		return c
@@ -151,8 +151,8 @@ func (h *NodeHealth) count(s nodeState, sign int) {
 }
 
 // noSign tells whether a node that is not Ready, or late, is no sign of a broken network.
-func (s nodeState) noSign() bool {
-	return (s.notReady || s.late) && (s.explained || s.says && !s.late)
+func (s nodeState) accountedFor() bool {
+	return (s.notReady || s.late) && (s.explained || s.readyFalse && !s.late)
 }
 
 // Judge takes in what is known of a node's silence.
@@ -193,10 +193,10 @@ func (h *NodeHealth) Listen(now time.Time, renewals *Renewals) {
 	h.unnoticed = 0
 	for name, age := range ages {
 		s, ok := h.nodes[name]
-		if ok && !s.noSign() && age < fencing.HiddenFor {
+		if ok && !s.accountedFor() && age < fencing.HiddenFor {
 			h.lately++
 		}
-		if ok && !s.noSign() && !s.notReady {
+		if ok && !s.accountedFor() && !s.notReady {
 			h.unnoticed++
 		}
 	}

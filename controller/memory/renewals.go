@@ -29,7 +29,7 @@ type renewal struct {
 	// awaited is set while the node is to be decided about when the Lease is late, and least is
 	// the least time that this takes.
 	awaited bool
-	least   time.Duration
+	minAge  time.Duration
 }
 
 func newRenewals() *Renewals {
@@ -60,7 +60,7 @@ func (w *Renewals) expect(r renewal) {
 
 // plan has the next look made in time for a renewal.
 func (w *Renewals) plan(r renewal) {
-	due := r.LateAt(r.least)
+	due := r.LateAt(r.minAge)
 	if !r.awaited || !w.next.IsZero() && !due.Before(w.next) {
 		return
 	}
@@ -107,7 +107,7 @@ func (w *Renewals) Await(node string, least time.Duration) {
 		return
 	}
 	r.awaited = true
-	r.least = least
+	r.minAge = least
 	w.seen[node] = r
 	w.plan(r)
 }
@@ -122,7 +122,7 @@ func (w *Renewals) Overdue(now time.Time) (nodes []string, next time.Time) {
 		if !r.awaited {
 			continue
 		}
-		due := r.LateAt(r.least)
+		due := r.LateAt(r.minAge)
 		if !now.Before(due) {
 			nodes = append(nodes, node)
 			r.awaited = false

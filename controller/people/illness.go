@@ -10,7 +10,7 @@ import (
 )
 
 // Illness tells people how a node stands that is ill, or was.
-func (p *Teller) Illness(node string, uid types.UID, group string, e fencing.Entry) {
+func (p *Reporter) Illness(node string, uid types.UID, group string, e fencing.Entry) {
 	p.Notifier.Tell(message.OfIllness(node, group, e))
 	kind := corev1.EventTypeNormal
 	if e.Severity != fencing.Info {

@@ -43,13 +43,13 @@ const (
 )
 
 // toldRecord knows what is recorded.
-type toldRecord struct {
+type sentRecord struct {
 	text string
 	next time.Time
 }
 
 // Resume takes over what the last leader has told. Without that people are told twice, which is better than never.
-func (p *Teller) Resume(ctx context.Context) {
+func (p *Reporter) Resume(ctx context.Context) {
 	r, ok := p.Notifier.(recorder)
 	if !ok {
 		return
@@ -62,63 +62,63 @@ func (p *Teller) Resume(ctx context.Context) {
 	case err != nil:
 		p.Log.Warn("failed to read which notifications were sent; some may be repeated", zap.Error(err))
 	default:
-		p.told = toldRecord{text: l.Annotations[ToldAnnotation]}
-		r.Resume([]byte(p.told.text))
+		p.sent = sentRecord{text: l.Annotations[ToldAnnotation]}
+		r.Resume([]byte(p.sent.text))
 	}
 }
 
 // Settle ends what was told of cases and Nodes that are gone.
-func (p *Teller) Settle(isCase, isNode func(name string) bool) {
+func (p *Reporter) Settle(isCase, isNode func(name string) bool) {
 	if r, ok := p.Notifier.(recorder); ok {
 		r.Settle(isCase, isNode)
 	}
 }
 
 // Record writes down what people were told, if that has changed.
-func (p *Teller) Record(ctx context.Context) {
+func (p *Reporter) Record(ctx context.Context) {
 	r, ok := p.Notifier.(recorder)
-	if !ok || p.Clock.Now().Before(p.told.next) {
+	if !ok || p.Clock.Now().Before(p.sent.next) {
 		return
 	}
 	text := string(r.Record())
-	if text == p.told.text {
+	if text == p.sent.text {
 		return
 	}
-	p.told.next = p.Clock.Now().Add(recordEvery)
+	p.sent.next = p.Clock.Now().Add(recordEvery)
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
-	if err := p.writeTold(ctx, text); err != nil {
+	if err := p.writeSent(ctx, text); err != nil {
 		p.Again.Warn("failed to record which notifications were sent; a new leader may repeat them", zap.Error(err))
 		return
 	}
-	p.told.text = text
+	p.sent.text = text
 }
 
-func (p *Teller) writeTold(ctx context.Context, text string) error {
+func (p *Reporter) writeSent(ctx context.Context, text string) error {
 	return term.ChangeLease(ctx, p.Leases, types.NamespacedName{Namespace: p.Namespace, Name: kube.StormLease}, func(l *coordinationv1.Lease) {
 		metav1.SetMetaDataAnnotation(&l.ObjectMeta, ToldAnnotation, text)
 	})
 }
 
 // New completes it; without a notifier nobody is told in another way than by log, Events and metrics.
-func New(p Teller) *Teller {
+func New(p Reporter) *Reporter {
 	if p.Notifier == nil {
-		p.Notifier = silent{}
+		p.Notifier = nopNotifier{}
 	}
 	return &p
 }
 
 // silent tells nobody.
-type silent struct{}
+type nopNotifier struct{}
 
 // Begin does nothing.
-func (silent) Begin(context.Context) (wait func()) { return func() {} }
+func (nopNotifier) Begin(context.Context) (wait func()) { return func() {} }
 
 // Tell does nothing.
-func (silent) Tell(...message.Notice) {}
+func (nopNotifier) Tell(...message.Notice) {}
 
 // Begin has people told until the term ends, or the result is called.
-func (p *Teller) Begin(ctx context.Context) (end func()) {
+func (p *Reporter) Begin(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	wait := p.Notifier.Begin(ctx)
 	return func() {
@@ -129,6 +129,6 @@ func (p *Teller) Begin(ctx context.Context) (end func()) {
 
 // Resumed tells of a case that the last leader may not have come to tell of, its end
 // included.
-func (p *Teller) Resumed(kase fencing.Case) {
+func (p *Reporter) Resumed(kase fencing.Case) {
 	p.Notifier.Tell(message.OfResumed(kase, p.Clock.Now())...)
 }

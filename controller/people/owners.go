@@ -25,9 +25,9 @@ import (
 const (
 	// ownersEvery is how often it is looked what owners are to be told, and ownersAtOnce bounds how many Events are
 	// written then: in a storm those of StatefulSets go first, and what is outdated meanwhile is not told.
-	ownersEvery, ownersAtOnce = 5 * time.Second, 50
+	ownersEvery, maxOwnerEvents = 5 * time.Second, 50
 	// ownersDeadline bounds one of them, and all of one look.
-	ownersDeadline, ownersPatience = 5 * time.Second, 20 * time.Second
+	ownersDeadline, ownersPassDeadline = 5 * time.Second, 20 * time.Second
 	// forbiddenFor is how long no other Event is tried after one that was forbidden.
 	forbiddenFor = 10 * time.Minute
 )
@@ -48,16 +48,16 @@ type Owners struct {
 	Write EventWriter
 
 	// news is what was last said of each outage, and told which Events were written of it.
-	news      map[string]message.Notice
-	told      map[string]map[fencing.Reason]bool
-	forbidden time.Time
+	lastNotice map[string]message.Notice
+	written    map[string]map[fencing.Reason]bool
+	forbidden  time.Time
 	// began is when this leader's term did.
 	began time.Time
 }
 
 // Run tells them until ctx ends.
 func (o *Owners) Run(ctx context.Context) {
-	o.news, o.told, o.began = map[string]message.Notice{}, map[string]map[fencing.Reason]bool{}, o.Clock.Now()
+	o.lastNotice, o.written, o.began = map[string]message.Notice{}, map[string]map[fencing.Reason]bool{}, o.Clock.Now()
 	tick := time.NewTicker(ownersEvery)
 	defer tick.Stop()
 	for {
@@ -65,14 +65,14 @@ func (o *Owners) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			o.tell(ctx)
+			o.report(ctx)
 		}
 	}
 }
 
 // tell says what is new. What is so now is told, and not what was in between.
-func (o *Owners) tell(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, ownersPatience)
+func (o *Owners) report(ctx context.Context) {
+	ctx, cancel := context.WithTimeout(ctx, ownersPassDeadline)
 	defer cancel()
 	if term.Check(ctx) != nil {
 		return
@@ -81,7 +81,7 @@ func (o *Owners) tell(ctx context.Context) {
 	outages := message.Outages(o.Losses())
 	slices.SortStableFunc(outages, func(a, b []message.Loss) int { return rank(a[0].Kind) - rank(b[0].Kind) })
 	followed := map[string]bool{}
-	written := 0
+	count := 0
 	for _, outage := range outages {
 		key := outage[0].Case.Name + "/" + outage[0].Key()
 		followed[key] = true
@@ -89,36 +89,36 @@ func (o *Owners) tell(ctx context.Context) {
 		if !ok {
 			continue
 		}
-		short := n.Over && o.told[key] == nil && outage[0].ReleasedAt.IsZero() // a silence of which nobody has heard
+		short := n.Over && o.written[key] == nil && outage[0].ReleasedAt.IsZero() // a silence of which nobody has heard
 		n.Resumed = n.Entry.At.Before(o.began)
 		n.Quiet = short || n.Resumed && o.began.Sub(n.Entry.At) > message.ReplayFor
-		if last, known := o.news[key]; !known || last.Entry.Reason != n.Entry.Reason {
-			o.news[key] = n
+		if last, known := o.lastNotice[key]; !known || last.Entry.Reason != n.Entry.Reason {
+			o.lastNotice[key] = n
 			o.Notifier.Tell(n)
 		}
-		if o.told[key][n.Entry.Reason] || written >= ownersAtOnce || now.Before(o.forbidden) || ctx.Err() != nil {
+		if o.written[key][n.Entry.Reason] || count >= maxOwnerEvents || now.Before(o.forbidden) || ctx.Err() != nil {
 			continue
 		}
-		if o.told[key] == nil {
-			o.told[key] = map[fencing.Reason]bool{}
+		if o.written[key] == nil {
+			o.written[key] = map[fencing.Reason]bool{}
 		}
 		if o.Write != nil && !n.Quiet {
-			written++
+			count++
 			if !o.write(ctx, outage[0], n) {
 				continue
 			}
 		}
-		o.told[key][n.Entry.Reason] = true
+		o.written[key][n.Entry.Reason] = true
 	}
-	for _, key := range slices.Sorted(maps.Keys(o.news)) {
+	for _, key := range slices.Sorted(maps.Keys(o.lastNotice)) {
 		if followed[key] {
 			continue
 		}
-		if n := o.news[key]; !n.Over {
+		if n := o.lastNotice[key]; !n.Over {
 			o.Notifier.Tell(message.OfLostSight(n, now))
 		}
-		delete(o.news, key)
-		delete(o.told, key)
+		delete(o.lastNotice, key)
+		delete(o.written, key)
 	}
 }
 

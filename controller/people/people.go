@@ -22,7 +22,7 @@ import (
 
 // Teller tells those who run the cluster what was decided and why: by the log, by Events, by metrics, and by whatever the
 // notifier has.
-type Teller struct {
+type Reporter struct {
 	Clock    clock.Clock
 	Log      *zap.Logger
 	Again    *zap.Logger // for what is tried again
@@ -30,7 +30,7 @@ type Teller struct {
 	Metrics  *metrics.Metrics
 	Cases    *memory.Cases
 	Notifier Notifier
-	told     toldRecord
+	sent     sentRecord
 	// Namespace is our own, and Leases are its.
 	Namespace string
 	Leases    typedcoordinationv1.LeaseInterface
@@ -38,7 +38,7 @@ type Teller struct {
 
 // Decided writes what a stored decision added to the timeline to the log, to Events
 // and to the metrics: one line a decision's entry.
-func (p *Teller) Decided(dec fencing.Decision, fc *v1alpha1.FencingCase) {
+func (p *Reporter) Decided(dec fencing.Decision, fc *v1alpha1.FencingCase) {
 	kase := dec.Case
 	p.Notifier.Tell(message.OfDecision(dec)...)
 	for _, e := range dec.Entries {
@@ -63,7 +63,7 @@ func level(s fencing.Severity) zapcore.Level {
 }
 
 // Alert tells people of a held case, with what they can do (S14).
-func (p *Teller) Alert(kase fencing.Case, e fencing.Entry) {
+func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 	e.Message += ". " + e.Reason.Remedy(kase.Node)
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),
 		zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
@@ -73,7 +73,7 @@ func (p *Teller) Alert(kase fencing.Case, e fencing.Entry) {
 }
 
 // caseEvent records an Event on the Node and one on the case.
-func (p *Teller) caseEvent(kase fencing.Case, fc *v1alpha1.FencingCase, e fencing.Entry) {
+func (p *Reporter) caseEvent(kase fencing.Case, fc *v1alpha1.FencingCase, e fencing.Entry) {
 	kind := corev1.EventTypeNormal
 	if e.Severity != fencing.Info {
 		kind = corev1.EventTypeWarning
@@ -88,13 +88,13 @@ func (p *Teller) caseEvent(kase fencing.Case, fc *v1alpha1.FencingCase, e fencin
 }
 
 // Event records an Event.
-func (p *Teller) Event(about *corev1.ObjectReference, kind, reason, message string) {
+func (p *Reporter) Event(about *corev1.ObjectReference, kind, reason, message string) {
 	p.Events.Event(about, kind, reason, Cut(message))
 }
 
 // Storm tells people once what holds many cases (S14). It is about no one node:
 // the Event is on our namespace.
-func (p *Teller) Storm(e fencing.Entry) {
+func (p *Reporter) Storm(e fencing.Entry) {
 	kind := corev1.EventTypeNormal
 	if e.Severity != fencing.Info {
 		kind = corev1.EventTypeWarning
@@ -109,7 +109,7 @@ func (p *Teller) Storm(e fencing.Entry) {
 
 // Machine writes to the log and as an Event of the Node that its machine could not be
 // fenced, or could be again.
-func (p *Teller) Machine(n *corev1.Node, result fencing.Readiness) {
+func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}
 	log := p.Log.With(zap.String("node", n.Name))
 	if result.Reason == "" {
@@ -133,9 +133,14 @@ func (p *Teller) Machine(n *corev1.Node, result fencing.Readiness) {
 func Cut(s string) string { return Excerpt(s, 1000) }
 
 // Excerpt gives the beginning of a text that is longer than so many bytes.
-func Excerpt(s string, most int) string {
-	if len(s) <= most {
+func Excerpt(s string, maxBytes int) string {
+	if len(s) <= maxBytes {
 		return s
 	}
-	return strings.ToValidUTF8(s[:most], "") + "…"
+	return strings.ToValidUTF8(s[:maxBytes], "") + "…"
 }
+
+// Teller is the former name of Reporter.
+//
+// Deprecated: use Reporter.
+type Teller = Reporter

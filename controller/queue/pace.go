@@ -19,20 +19,20 @@ type Pacer struct {
 	// due is since when nodes wait for their turns.
 	due map[string]time.Time
 	// under are the taints under way, by node.
-	under map[string]*pace
+	active map[string]*measurement
 }
 
-type pace struct {
-	kase     string
-	begun    time.Time
-	answered time.Duration
+type measurement struct {
+	kase   string
+	begun  time.Time
+	waited time.Duration
 	// failed is when the API server last failed us, until the turn is due again.
 	failed time.Time
 }
 
 // NewPacer makes one that tells note of each taint, and answered of each answer of the API server.
 func NewPacer(now func() time.Time, note func(own time.Duration), answered func(took time.Duration)) *Pacer {
-	return &Pacer{now: now, note: note, answered: answered, due: map[string]time.Time{}, under: map[string]*pace{}}
+	return &Pacer{now: now, note: note, answered: answered, due: map[string]time.Time{}, active: map[string]*measurement{}}
 }
 
 // Due takes in that a node waits for its turn.
@@ -40,8 +40,8 @@ func (p *Pacer) Due(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.due[node] = p.now()
-	if u := p.under[node]; u != nil && !u.failed.IsZero() {
-		u.answered += p.due[node].Sub(u.failed)
+	if u := p.active[node]; u != nil && !u.failed.IsZero() {
+		u.waited += p.due[node].Sub(u.failed)
 		u.failed = time.Time{}
 	}
 }
@@ -50,7 +50,7 @@ func (p *Pacer) Due(node string) {
 func (p *Pacer) Refused(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if u := p.under[node]; u != nil {
+	if u := p.active[node]; u != nil {
 		u.failed = p.now()
 	}
 }
@@ -59,12 +59,12 @@ func (p *Pacer) Refused(node string) {
 func (p *Pacer) Decided(node string, dec fencing.Decision) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	u := p.under[node]
+	u := p.active[node]
 	switch taints := slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool { return a.Kind == fencing.ActionTaint }); {
 	case taints && (u == nil || u.kase != dec.Case.Name):
-		p.under[node] = &pace{kase: dec.Case.Name, begun: p.due[node]}
+		p.active[node] = &measurement{kase: dec.Case.Name, begun: p.due[node]}
 	case !taints && dec.Case.State != fencing.Tainting:
-		delete(p.under, node)
+		delete(p.active, node)
 	}
 }
 
@@ -72,7 +72,7 @@ func (p *Pacer) Decided(node string, dec fencing.Decision) {
 func (p *Pacer) Forbidden(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	delete(p.under, node)
+	delete(p.active, node)
 }
 
 // Turned ends the turn.
@@ -90,8 +90,8 @@ func (p *Pacer) Asks(node string) (answered func()) {
 		p.answered(took)
 		p.mu.Lock()
 		defer p.mu.Unlock()
-		if u := p.under[node]; u != nil {
-			u.answered += took
+		if u := p.active[node]; u != nil {
+			u.waited += took
 		}
 	}
 }
@@ -100,8 +100,8 @@ func (p *Pacer) Asks(node string) (answered func()) {
 func (p *Pacer) Tainted(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if u := p.under[node]; u != nil && !u.begun.IsZero() {
-		p.note(max(0, p.now().Sub(u.begun)-u.answered))
+	if u := p.active[node]; u != nil && !u.begun.IsZero() {
+		p.note(max(0, p.now().Sub(u.begun)-u.waited))
 	}
-	delete(p.under, node)
+	delete(p.active, node)
 }

@@ -43,7 +43,7 @@ func TestOwnShare(t *testing.T) {
 	if want := []time.Duration{10 * time.Millisecond}; !slices.Equal(noted, want) {
 		t.Errorf("measured %v, want %v", noted, want)
 	}
-	if len(p.due)+len(p.under) != 0 {
-		t.Errorf("left over: %v, %v", p.due, p.under)
+	if len(p.due)+len(p.active) != 0 {
+		t.Errorf("left over: %v, %v", p.due, p.active)
 	}
 }

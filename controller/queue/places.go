@@ -26,15 +26,15 @@ const othersEvery = 4
 // besideReleases is how many other turns may call the API server while nodes are being tainted. Kubernetes calls nodes
 // not Ready in waves, and what is only written down can wait until one is over. With fewer, proofs break that
 // wait to be stored.
-const besideReleases = fewestTurns
+const maxDuringTaints = minSlots
 
 // Places bound how many turns call the API server at once. In an outage it is slow, and most turns have only something
 // to write down. Releases have places of their own, which the rest cannot take.
 type Places struct {
-	wake           func(node string)
-	releases, rest *throttle
+	wake         func(node string)
+	taints, rest *throttle
 	// most is how many of the others may have a place.
-	most int
+	maxOthers int
 
 	mu sync.Mutex
 	// taken are the nodes that have a place, by their lane.
@@ -49,20 +49,20 @@ type Places struct {
 // others, which wait for the API server. wake has a node decided about anew whose place is free.
 func NewPlaces(others int, wake func(node string)) *Places {
 	return &Places{
-		wake: wake, most: others, taken: map[string]Lane{},
-		releases: newThrottle(releasesEach*others, slowForTaint, patienceForTaint), rest: newThrottle(restEach*others, slowAnswer, 0),
+		wake: wake, maxOthers: others, taken: map[string]Lane{},
+		taints: newThrottle(taintsEach*others, slowForTaint, patienceForTaint), rest: newThrottle(restEach*others, slowResponse, 0),
 	}
 }
 
 // For each place of the others there are so many for releases, and so many for all the rest together.
-const releasesEach, restEach = 4, 2
+const taintsEach, restEach = 4, 2
 
 // Workers is how many there have to be, so that each place is of use and a decision waits for nobody who has one.
 func (p *Places) Workers() int {
-	if p.most == 1 {
+	if p.maxOthers == 1 {
 		return 1 // one node after the other
 	}
-	return (releasesEach + restEach + 1) * p.most
+	return (taintsEach + restEach + 1) * p.maxOthers
 }
 
 // Enter gives the node a place. Where there is none it waits, is woken when there is one, and is to be decided about
@@ -74,7 +74,7 @@ func (p *Places) Enter(node string, in Lane) bool {
 		return true
 	}
 	p.wait(node, in)
-	for _, other := range p.give() {
+	for _, other := range p.assign() {
 		if other != node {
 			p.wake(other)
 		}
@@ -91,14 +91,14 @@ func (p *Places) Leave(node string) {
 		p.count[in]--
 		delete(p.taken, node)
 	}
-	for _, other := range p.give() {
+	for _, other := range p.assign() {
 		p.wake(other)
 	}
 }
 
 // Answered takes in how long the API server took for an answer.
 func (p *Places) Answered(took time.Duration) {
-	p.releases.answered(took)
+	p.taints.answered(took)
 	p.rest.answered(took)
 }
 
@@ -114,7 +114,7 @@ func (p *Places) wait(node string, in Lane) {
 }
 
 // give gives the free places away, and tells to whom.
-func (p *Places) give() (nodes []string) {
+func (p *Places) assign() (nodes []string) {
 	for next := p.next(); next != allLanes; next = p.next() {
 		node := p.waiting[next][0]
 		p.waiting[next] = p.waiting[next][1:]
@@ -148,11 +148,11 @@ func (p *Places) mayEnter(in Lane) bool {
 	case len(p.waiting[in]) == 0, len(p.taken) >= p.Workers():
 		return false
 	case in == Releases:
-		return p.count[Releases] < p.releases.allowed()
-	case in == Others && p.count[Others] >= p.most:
+		return p.count[Releases] < p.taints.allowed()
+	case in == Others && p.count[Others] >= p.maxOthers:
 		return false
 	case p.count[Releases] > 0:
-		return rest < besideReleases
+		return rest < maxDuringTaints
 	}
 	return rest < p.rest.allowed()
 }

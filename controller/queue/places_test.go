@@ -109,7 +109,7 @@ func slowServerHasFewer(t *testing.T) {
 			has++
 		}
 	}
-	if has != fewestTurns {
+	if has != minSlots {
 		t.Errorf("%d have a place while it hardly answers", has)
 	}
 	for range 1000 {
@@ -141,7 +141,7 @@ func TestReleasesWaitForNobodyElse(t *testing.T) {
 		p.Answered(time.Millisecond)
 		p.Leave(node)
 	}
-	if woken != besideReleases {
+	if woken != maxDuringTaints {
 		t.Errorf("%d of the rest go on beside the releases", woken)
 	}
 	for i := range 100 {

@@ -9,12 +9,12 @@ import (
 // answers, one after the other, and what was read of a machine is too old after some seconds. Where all turns wait
 // together, none of them ends in time, and each begins anew: fewer at a time are served sooner, all of them.
 type throttle struct {
-	mu   sync.Mutex
-	most float64
+	mu       sync.Mutex
+	maxSlots float64
 	// slow is from where on an answer is a sign that too many wait.
 	slow time.Duration
 	// turns is how many may be at once.
-	turns float64
+	slots float64
 	// patience is for how long after a slow answer further ones tell nothing new, and cutAt is when that came.
 	patience time.Duration
 	cutAt    time.Time
@@ -23,16 +23,16 @@ type throttle struct {
 const (
 	// slowAnswer is that for what can wait, which gives way early. slowForTaint is that for taints, which give way only
 	// before they would fail: the last look and the patch have 5 s together, and a reading counts for 10 s.
-	slowAnswer, slowForTaint = time.Second, 2500 * time.Millisecond
+	slowResponse, slowForTaint = time.Second, 2500 * time.Millisecond
 	// patienceForTaint tells a server that has stalled, and then gives all its answers late and together, from one that stays
 	// slow. Fewer turns would not have helped the first, and the next taints would wait for nothing.
 	patienceForTaint = 500 * time.Millisecond
 	// fewestTurns go on however slow it is.
-	fewestTurns = 4
+	minSlots = 4
 )
 
-func newThrottle(most int, slow, patience time.Duration) *throttle {
-	return &throttle{most: float64(most), slow: slow, patience: patience, turns: float64(most)}
+func newThrottle(limit int, slow, patience time.Duration) *throttle {
+	return &throttle{maxSlots: float64(limit), slow: slow, patience: patience, slots: float64(limit)}
 }
 
 // answered takes in how long an answer took. Many that are slow come at once, so that each takes off a little.
@@ -44,12 +44,12 @@ func (t *throttle) answered(took time.Duration) {
 	case took > t.slow:
 		if time.Since(t.cutAt) >= t.patience {
 			t.cutAt = time.Now()
-			t.turns = max(t.turns*0.9, min(fewestTurns, t.most))
+			t.slots = max(t.slots*0.9, min(minSlots, t.maxSlots))
 		}
 	case took < t.slow/4:
-		t.turns = min(t.turns+1, t.most)
+		t.slots = min(t.slots+1, t.maxSlots)
 	default:
-		t.turns = min(t.turns+1/t.turns, t.most)
+		t.slots = min(t.slots+1/t.slots, t.maxSlots)
 	}
 }
 
@@ -57,5 +57,5 @@ func (t *throttle) answered(took time.Duration) {
 func (t *throttle) allowed() int {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return int(t.turns)
+	return int(t.slots)
 }

@@ -77,7 +77,7 @@ func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingReques
 	pauses, err := kube.NewRequestClient(d).Select(ctx, "spec.action="+v1alpha1.Pause)
 	unreadable, err := kube.Tolerate(err)
 	for _, u := range unreadable {
-		pauses = append(pauses, readPart(u))
+		pauses = append(pauses, readPartial(u))
 	}
 	return pauses, err
 }
@@ -121,7 +121,7 @@ func (b *Book) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 
 // mostReason is how much of an annotation is repeated, in bytes: as much as a request's reason may have. It
 // becomes part of the case, and one that is too large cannot be stored.
-const mostReason = 500
+const maxReasonBytes = 500
 
 // annotatedPause reads the annotations. A time that cannot be read is no end.
 func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Time) Pause {
@@ -129,7 +129,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	if !paused {
 		return Pause{}
 	}
-	p := Pause{why: "the Node has the annotation " + kube.PausedAnnotation + ": " + people.Excerpt(value, mostReason)}
+	p := Pause{why: "the Node has the annotation " + kube.PausedAnnotation + ": " + people.Excerpt(value, maxReasonBytes)}
 	end, bounded := n.Annotations[kube.PausedUntilAnnotation]
 	if !bounded {
 		return p
@@ -137,7 +137,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	until, err := time.Parse(time.RFC3339, end)
 	switch {
 	case err != nil:
-		p.why += "; " + kube.PausedUntilAnnotation + " is not a time in the format 2006-01-02T15:04:05Z: " + people.Excerpt(end, mostReason)
+		p.why += "; " + kube.PausedUntilAnnotation + " is not a time in the format 2006-01-02T15:04:05Z: " + people.Excerpt(end, maxReasonBytes)
 	case !ours(until).After(now):
 		return Pause{}
 	default:

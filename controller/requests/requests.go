@@ -36,7 +36,7 @@ type Book struct {
 	Clock  clock.Clock
 	Kube   *kube.Cluster
 	Fleet  fleet.Fleet
-	People *people.Teller
+	People *people.Reporter
 	Log    *zap.Logger
 	Again  *zap.Logger // for what is tried again
 	// Wake has a node decided about anew; every node where the name is empty.
@@ -54,7 +54,7 @@ type Book struct {
 func New(b *Book) (*Book, error) {
 	b.answered = map[string]bool{}
 	b.refused = map[string]fencing.Answer{}
-	b.pauses.turn = make(chan struct{}, 1)
+	b.pauses.lock = make(chan struct{}, 1)
 	b.SharedIndexInformer = dynamicinformer.NewFilteredDynamicInformer(b.Kube.Dynamic, v1alpha1.FencingRequests, metav1.NamespaceAll, 0,
 		cache.Indexers{kube.NodeIndex: requestNode}, nil).Informer()
 	return b, errors.Join(b.SetTransform(b.decodeRequest), kube.Handle(b, b.requestChanged, b.requestDeleted), b.watchAnnotatedPauses())
@@ -79,8 +79,8 @@ func (b *Book) decodeRequest(o any) (any, error) {
 	r, err := kube.NewRequestClient(b.Kube.Dynamic).Typed(u, nil)
 	if broken, _ := kube.Tolerate(err); len(broken) > 0 {
 		// An error would end the watch of all requests.
-		b.unreadable(broken[0])
-		return readPart(broken[0]), nil
+		b.reportUnreadable(broken[0])
+		return readPartial(broken[0]), nil
 	}
 	r.ManagedFields = nil
 	return r, nil

@@ -13,7 +13,7 @@ import (
 // as a person may have paused the node since (S4).
 type sharedPauses struct {
 	// turn has a place for the one that reads, and guards the rest.
-	turn chan struct{}
+	lock chan struct{}
 	// askedAt is when the pauses were asked for; zero when they could not be read.
 	askedAt time.Time
 	pauses  []*v1alpha1.FencingRequest
@@ -24,8 +24,8 @@ func (b *Book) LivePauses(ctx context.Context) ([]*v1alpha1.FencingRequest, erro
 	began := time.Now()
 	s := &b.pauses
 	select {
-	case s.turn <- struct{}{}:
-		defer func() { <-s.turn }()
+	case s.lock <- struct{}{}:
+		defer func() { <-s.lock }()
 	case <-ctx.Done():
 		return nil, fmt.Errorf("read the pauses: %w", ctx.Err())
 	}

@@ -12,11 +12,11 @@ import (
 )
 
 // forGood is the end of a pause whose end cannot be read.
-var forGood = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
+var forever = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // readPart gives what can be read of a request. A pause is one for as long as the object is there, if it says which
 // nodes it means: somebody may be at work on them. Anything else asks nothing.
-func readPart(u kube.Unreadable) *v1alpha1.FencingRequest {
+func readPartial(u kube.Unreadable) *v1alpha1.FencingRequest {
 	r := &v1alpha1.FencingRequest{ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion(), CreationTimestamp: u.GetCreationTimestamp()}}
 	r.Status.Answer = v1alpha1.RequestRefused // there is nothing to answer
 	action, _ := u.Text("spec", "action")
@@ -28,13 +28,13 @@ func readPart(u kube.Unreadable) *v1alpha1.FencingRequest {
 	by, _ := u.Text("spec", "requestedBy")
 	r.Spec = v1alpha1.FencingRequestSpec{
 		Action: action, NodeName: node, Group: group, RequestedBy: by,
-		Reason: "the request is unreadable, so the pause applies until the request is deleted", Until: &metav1.Time{Time: forGood},
+		Reason: "the request is unreadable, so the pause applies until the request is deleted", Until: &metav1.Time{Time: forever},
 	}
 	return r
 }
 
 // unreadable tells people of a request that cannot be read.
-func (b *Book) unreadable(u kube.Unreadable) {
+func (b *Book) reportUnreadable(u kube.Unreadable) {
 	b.Again.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingRequest", Name: u.GetName(), UID: u.GetUID()}
 	b.People.Event(ref, corev1.EventTypeWarning, "RequestUnusable", "the request is unreadable: "+u.Err.Error())

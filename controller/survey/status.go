@@ -27,7 +27,7 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 	s.Group, s.Mode = groupAndMode(a)
 	for _, w := range a.Ways {
 		if w.Watchdog {
-			s.Watchdog = cover(f.byProvider[w.Provider])
+			s.Watchdog = watchdogCoverage(f.byProvider[w.Provider])
 		}
 		known := before.ForSource(w.Source)
 		if w.Usable() && known.Address != w.Address {
@@ -60,7 +60,7 @@ func groupAndMode(a fleet.Assignment) (group, mode string) {
 }
 
 // cover says whether a machine's watchdog could prove a failure now.
-func cover(f finding) string {
+func watchdogCoverage(f finding) string {
 	if !f.result.Ready() {
 		return fmt.Sprintf("not covered: %.*s", fencing.MaxRawLength, f.result.Message)
 	}
@@ -82,7 +82,7 @@ func learn(known v1alpha1.MachineProvider, x fencing.Expectation, f finding, now
 	at := metav1.NewTime(now.Truncate(time.Second))
 	r := f.reading
 	if r.Provider != "" {
-		f.heard.Store(&known)
+		f.record.Store(&known)
 	}
 	if r.Failed() || r.Provider == "" {
 		return known

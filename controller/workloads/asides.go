@@ -17,9 +17,9 @@ const (
 	// asideAtOnce is about how many nodes the API server is asked at once what only
 	// people need to know: a storm of failures must not be in the way of what a case
 	// does.
-	asideAtOnce = 2
+	maxQueries = 2
 	// asideDeadline bounds the questions about one node.
-	asideDeadline = 15 * time.Second
+	queryDeadline = 15 * time.Second
 )
 
 // Inquirer is what is asked of the API server beside the loop.
@@ -32,29 +32,29 @@ type Inquirer struct {
 	Wake       func(node string)
 	Background func(ask func(context.Context))
 
-	asideSlots   chan struct{}
-	volumeClaims *claimBook
+	querySlots   chan struct{}
+	volumeClaims *claimCache
 	inquiries    *inquiries
 	outages      *outages
 }
 
 // New completes one.
 func New(a *Inquirer) *Inquirer {
-	a.asideSlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, asideAtOnce), newClaimBook(), newInquiries(), newOutages()
+	a.querySlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newInquiries(), newOutages()
 	return a
 }
 
 // aside asks the API server beside the loop, so that no case waits for the answer, and
 // wakes the node's next turn.
-func (a *Inquirer) aside(node string, ask func(context.Context)) {
+func (a *Inquirer) query(node string, ask func(context.Context)) {
 	a.Background(func(ctx context.Context) {
 		defer a.Wake(node)
 		select {
-		case a.asideSlots <- struct{}{}:
-			defer func() { <-a.asideSlots }()
+		case a.querySlots <- struct{}{}:
+			defer func() { <-a.querySlots }()
 		case <-ctx.Done():
 		}
-		ctx, cancel := context.WithTimeout(ctx, asideDeadline)
+		ctx, cancel := context.WithTimeout(ctx, queryDeadline)
 		defer cancel()
 		ask(ctx)
 	})

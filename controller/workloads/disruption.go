@@ -77,10 +77,10 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	}
 	if r.RecordedAt.IsZero() {
 		// Where many nodes are silent for a moment, nobody is to wait for what concerns those.
-		found, begin := a.inquiries.get(node, stored != nil || len(a.asideSlots) < asideAtOnce)
+		found, begin := a.inquiries.get(node, stored != nil || len(a.querySlots) < maxQueries)
 		o.Inquiry = found
 		if begin {
-			a.aside(node, func(ctx context.Context) {
+			a.query(node, func(ctx context.Context) {
 				if !a.inquiries.wants(node) {
 					return
 				}
@@ -99,7 +99,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	within := kube.FreshBudgets(recorded)
 	all, fresh, err := a.Kube.Budgets.Get(o.Now, within)
 	if !fresh && a.Kube.Budgets.Begin(o.Now, within) {
-		a.aside(node, func(ctx context.Context) { _, _ = a.Kube.ReadBudgets(ctx, within) }) // what fails is tried again
+		a.query(node, func(ctx context.Context) { _, _ = a.Kube.ReadBudgets(ctx, within) }) // what fails is tried again
 	}
 	if err != nil {
 		return

@@ -19,12 +19,12 @@ import (
 
 const (
 	// lookEvery is how often it is looked whether workloads run again, if any pod has changed.
-	lookEvery = 2 * time.Second
+	scanEvery = 2 * time.Second
 	// lookShare is by how much longer than a look it is until the next: in a large cluster there are many pods.
-	lookShare = 50
+	scanPauseFactor = 50
 	// lookSeldom is how often that is once nothing was new for restlessFor: an outage may last for days.
-	lookSeldom  = 30 * time.Second
-	restlessFor = 10 * time.Minute
+	idleScanEvery = 30 * time.Second
+	activeFor     = 10 * time.Minute
 	// followClosed is for how long workloads are followed whose case is closed: until a node that is back has begun them.
 	followClosed = 10 * time.Minute
 	// writeEvery is how often a case is stored only for what became of its workloads.
@@ -40,7 +40,7 @@ type outages struct {
 	// cases are by their names.
 	cases map[string]*outage
 	// stirred is set when a pod has changed since the last look.
-	stirred atomic.Bool
+	changed atomic.Bool
 }
 
 // outage is that of one case.
@@ -52,8 +52,8 @@ type outage struct {
 	counted bool
 	// news is set while there is something that the stored case does not have, and due is when that is to be written,
 	// unless the case is stored before.
-	news bool
-	due  time.Time
+	dirty bool
+	due   time.Time
 	// closed is the case as it was closed, at which time pods of a node that is back have not begun yet.
 	closed   *v1alpha1.FencingCase
 	closedAt time.Time
@@ -69,7 +69,7 @@ func (b *outages) begin(kase, node string, lost []fencing.Outage) {
 	defer b.mu.Unlock()
 	if len(lost) > 0 {
 		b.cases[kase] = &outage{node: node, workloads: fencing.FirstOutages(lost), total: len(lost)}
-		b.stirred.Store(true)
+		b.changed.Store(true)
 	}
 }
 
@@ -82,7 +82,7 @@ func (b *outages) resume(stored *v1alpha1.FencingCase) {
 	defer b.mu.Unlock()
 	if b.cases[stored.Name] == nil {
 		b.cases[stored.Name] = &outage{node: stored.Spec.NodeName, workloads: stored.Status.ToOutages(), total: int(stored.Status.WorkloadsTotal), counted: true}
-		b.stirred.Store(true)
+		b.changed.Store(true)
 	}
 }
 
@@ -97,8 +97,8 @@ func (b *outages) down(kase string, since time.Time) {
 	for i := range o.workloads {
 		o.workloads[i].DownSince = since
 	}
-	o.news = true
-	b.stirred.Store(true)
+	o.dirty = true
+	b.changed.Store(true)
 }
 
 func (o *outage) isDown() bool { return !o.workloads[0].DownSince.IsZero() }
@@ -126,8 +126,8 @@ func (b *outages) completed(now time.Time, open func(kase, node string) bool) (a
 	defer b.mu.Unlock()
 	for kase, o := range b.cases {
 		last := o.closed != nil && (o.over() || now.Sub(o.closedAt) >= followClosed)
-		if o.closed != nil && o.news && (last || !now.Before(o.due)) {
-			o.news = false
+		if o.closed != nil && o.dirty && (last || !now.Before(o.due)) {
+			o.dirty = false
 			o.due = now.Add(completeEvery)
 			next := o.closed.DeepCopy()
 			next.Status.SetOutages(o.workloads, o.total)
@@ -142,7 +142,7 @@ func (b *outages) completed(now time.Time, open func(kase, node string) bool) (a
 
 // sought gives what is to be looked for: workloads that are down, and those of which it is not known how many pods
 // run elsewhere.
-func (b *outages) sought() (lost []kube.Lost) {
+func (b *outages) pending() (lost []kube.Lost) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for kase, o := range b.cases {
@@ -156,7 +156,7 @@ func (b *outages) sought() (lost []kube.Lost) {
 }
 
 // found takes in what was seen of them, and tells whether anything is new.
-func (b *outages) found(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (anew bool) {
+func (b *outages) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	counted := map[*outage]bool{}
@@ -174,15 +174,15 @@ func (b *outages) found(lost []kube.Lost, seen []fencing.Replicas, now time.Time
 		}
 		if o.isDown() {
 			after = after.Next(seen[i], now)
-			o.news = o.news || !reflect.DeepEqual(before, after)
-			anew = anew || o.news
+			o.dirty = o.dirty || !reflect.DeepEqual(before, after)
+			news = news || o.dirty
 		}
 		o.workloads[at] = after
 	}
 	for o := range counted {
 		o.counted = true
 	}
-	return anew
+	return news
 }
 
 // due gives the nodes whose cases are to be stored for the news of them.
@@ -199,7 +199,7 @@ func (b *outages) due(now time.Time) (nodes []string) {
 }
 
 func (o *outage) isDue(now time.Time) bool {
-	return o != nil && o.closed == nil && o.news && !now.Before(o.due)
+	return o != nil && o.closed == nil && o.dirty && !now.Before(o.due)
 }
 
 func (b *outages) isDue(kase string, now time.Time) bool {
@@ -213,26 +213,26 @@ func (b *outages) take(kase string, into *v1alpha1.FencingCaseStatus, now time.T
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if o := b.cases[kase]; o != nil && o.isDown() {
-		o.news = false
+		o.dirty = false
 		o.due = now.Add(writeEvery)
 		into.SetOutages(o.workloads, o.total)
 	}
 }
 
 // again has what was taken written once more.
-func (b *outages) again(kase string) {
+func (b *outages) markDirty(kase string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if o := b.cases[kase]; o != nil {
-		o.news = true
+		o.dirty = true
 	}
 }
 
 // Follow looks what becomes of the workloads of silent nodes until ctx ends.
 func (a *Inquirer) Follow(ctx context.Context) {
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(scanEvery)
 	defer tick.Stop()
-	var looked, anew time.Time
+	var scanned, news time.Time
 	var took time.Duration
 	for {
 		select {
@@ -242,26 +242,26 @@ func (a *Inquirer) Follow(ctx context.Context) {
 		}
 		now := a.Clock.Now()
 		if a.anyMoves() {
-			anew = now
+			news = now
 		}
-		wait := lookSeldom
-		if now.Sub(anew) < restlessFor {
-			wait = took * lookShare
+		wait := idleScanEvery
+		if now.Sub(news) < activeFor {
+			wait = took * scanPauseFactor
 		}
-		if lost := a.outages.sought(); len(lost) > 0 && now.Sub(looked) >= wait && a.outages.stirred.Swap(false) {
-			looked = now
+		if lost := a.outages.pending(); len(lost) > 0 && now.Sub(scanned) >= wait && a.outages.changed.Swap(false) {
+			scanned = now
 			seen := a.Kube.Replicas(lost)
-			if a.outages.found(lost, seen, now) {
-				anew = now
+			if a.outages.update(lost, seen, now) {
+				news = now
 			}
-			a.askWhy(lost, seen, now)
+			a.queryWaitReasons(lost, seen, now)
 			took = a.Clock.Now().Sub(now)
 		}
 		for _, node := range a.outages.due(now) {
 			a.Wake(node)
 		}
 		for _, fc := range a.outages.completed(now, a.isOpen) {
-			a.aside(fc.Spec.NodeName, func(ctx context.Context) { a.complete(ctx, fc) })
+			a.query(fc.Spec.NodeName, func(ctx context.Context) { a.complete(ctx, fc) })
 		}
 	}
 }
@@ -313,7 +313,7 @@ func (a *Inquirer) Losses() (all []message.Loss) {
 }
 
 // Stir takes in that a pod or a Node has changed, so that there may be something to see.
-func (a *Inquirer) Stir() { a.outages.stirred.Store(true) }
+func (a *Inquirer) Stir() { a.outages.changed.Store(true) }
 
 // HasNews tells whether the case is to be stored for what became of its workloads.
 func (a *Inquirer) HasNews(kase string) bool { return a.outages.isDue(kase, a.Clock.Now()) }
@@ -325,4 +325,4 @@ func (a *Inquirer) Record(kase string, s, before *v1alpha1.FencingCaseStatus) {
 }
 
 // NotRecorded takes in that it was not stored.
-func (a *Inquirer) NotRecorded(kase string) { a.outages.again(kase) }
+func (a *Inquirer) NotRecorded(kase string) { a.outages.markDirty(kase) }

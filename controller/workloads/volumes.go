@@ -15,29 +15,29 @@ import (
 )
 
 // claimsAgain is when what could not be read is asked again.
-const claimsAgain = time.Minute
+const claimRetryAfter = time.Minute
 
 // claimBook knows which claims the volumes are bound to that are attached to the
 // nodes of open cases. The caches have no such thing: it is asked once for each case,
 // beside the loop, and forgotten with the case.
-type claimBook struct {
+type claimCache struct {
 	mu    sync.Mutex
 	nodes map[string]*boundVolumes
 }
 
 // boundVolumes are the volumes of one node.
 type boundVolumes struct {
-	asking bool
-	asked  time.Time
+	inFlight bool
+	asked    time.Time
 	// claims are by volume, as namespace/name; an empty one could not be found out.
 	claims map[string]string
 }
 
-func newClaimBook() *claimBook { return &claimBook{nodes: map[string]*boundVolumes{}} }
+func newClaimCache() *claimCache { return &claimCache{nodes: map[string]*boundVolumes{}} }
 
 // get gives the claims of a node's volumes, tells whether all were asked for, and
 // names those that the caller is to ask for now.
-func (b *claimBook) get(node string, volumes []string, now time.Time) (bound map[string]string, known bool, ask []string) {
+func (b *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]string, known bool, ask []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	n := b.nodes[node]
@@ -51,22 +51,22 @@ func (b *claimBook) get(node string, volumes []string, now time.Time) (bound map
 		claim, asked := n.claims[v]
 		bound[v] = claim
 		known = known && asked
-		if !asked || claim == "" && now.Sub(n.asked) >= claimsAgain {
+		if !asked || claim == "" && now.Sub(n.asked) >= claimRetryAfter {
 			ask = append(ask, v)
 		}
 	}
-	if n.asking {
+	if n.inFlight {
 		return bound, known, nil
 	}
-	n.asking = len(ask) > 0
+	n.inFlight = len(ask) > 0
 	return bound, known, ask
 }
 
-func (b *claimBook) put(node string, found map[string]string, now time.Time) {
+func (b *claimCache) put(node string, found map[string]string, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if n := b.nodes[node]; n != nil {
-		n.asking = false
+		n.inFlight = false
 		n.asked = now
 		for v, claim := range found {
 			n.claims[v] = claim
@@ -74,7 +74,7 @@ func (b *claimBook) put(node string, found map[string]string, now time.Time) {
 	}
 }
 
-func (b *claimBook) forget(node string) {
+func (b *claimCache) forget(node string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	delete(b.nodes, node)
@@ -100,7 +100,7 @@ func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 	slices.Sort(names)
 	bound, known, ask := a.volumeClaims.get(node, names, o.Now)
 	if len(ask) > 0 {
-		a.aside(node, func(ctx context.Context) { a.volumeClaims.put(node, a.askClaims(ctx, node, ask), a.Clock.Now()) })
+		a.query(node, func(ctx context.Context) { a.volumeClaims.put(node, a.readClaims(ctx, node, ask), a.Clock.Now()) })
 	}
 	if known {
 		o.Workloads.VolumesKnown, o.Workloads.Volumes = true, kube.VolumesOf(names, bound, pods, kube.SilenceTaint(o.Node.Ready))
@@ -109,7 +109,7 @@ func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 
 // askClaims reads which claims the volumes are bound to. What fails is an answer too:
 // it is not known then who uses the volume, and the case says so.
-func (a *Inquirer) askClaims(ctx context.Context, node string, volumes []string) map[string]string {
+func (a *Inquirer) readClaims(ctx context.Context, node string, volumes []string) map[string]string {
 	found := map[string]string{}
 	for _, v := range volumes {
 		claim, err := a.Kube.ClaimOf(ctx, v)

@@ -13,8 +13,8 @@ import (
 
 const (
 	// whyEvery is how often it is asked what one workload waits for, and whyAtOnce bounds how many that are with one look.
-	whyEvery  = time.Minute
-	whyAtOnce = 5
+	waitReasonEvery = time.Minute
+	maxWaitReasons  = 5
 )
 
 // unexplained gives those workloads whose pods could run elsewhere and do not, as far as they are to be asked about now.
@@ -26,13 +26,13 @@ func (b *outages) unexplained(lost []kube.Lost, seen []fencing.Replicas, now tim
 		if o == nil || seen[i].Waiting == "" {
 			continue
 		}
-		b.stirred.Store(true) // what it waits for may change without it
-		if len(ask) == whyAtOnce {
+		b.changed.Store(true) // what it waits for may change without it
+		if len(ask) == maxWaitReasons {
 			continue
 		}
 		at := slices.IndexFunc(o.workloads, l.Same)
 		w := o.workloads[at]
-		if !w.ReleasedAt.IsZero() && w.RunsSince.IsZero() && now.Sub(o.asked[w.Key()]) >= whyEvery {
+		if !w.ReleasedAt.IsZero() && w.RunsSince.IsZero() && now.Sub(o.asked[w.Key()]) >= waitReasonEvery {
 			if o.asked == nil {
 				o.asked = map[string]time.Time{}
 			}
@@ -54,17 +54,17 @@ func (b *outages) explain(l kube.Lost, why string) {
 	w := &o.workloads[slices.IndexFunc(o.workloads, l.Same)]
 	if w.RunsSince.IsZero() && w.WaitsFor != why {
 		w.WaitsFor = why
-		o.news = true
+		o.dirty = true
 	}
 }
 
 // askWhy finds out what pods wait for that could run elsewhere: the caches do not keep it.
-func (a *Inquirer) askWhy(lost []kube.Lost, seen []fencing.Replicas, now time.Time) {
+func (a *Inquirer) queryWaitReasons(lost []kube.Lost, seen []fencing.Replicas, now time.Time) {
 	ask := a.outages.unexplained(lost, seen, now)
 	if len(ask) == 0 {
 		return
 	}
-	a.aside(lost[ask[0]].Node, func(ctx context.Context) {
+	a.query(lost[ask[0]].Node, func(ctx context.Context) {
 		for _, i := range ask {
 			l := lost[i]
 			why, err := a.Kube.WaitsFor(ctx, l.Namespace, seen[i].Waiting, l.Node)
