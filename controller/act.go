@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// act carries out what was decided and stored, and tells when to look again.
+// act carries out a stored decision and returns when to reconcile the node again.
 func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decision) (next time.Time, err error) {
 	node := seen.Node.Name
 	c.remember(seen, dec)
@@ -32,7 +32,7 @@ func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decisi
 	return dec.NextAt, err
 }
 
-// learn remembers what the decision says of the node and of its machine.
+// remember records what the decision established about the node and its machine.
 func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 	node := seen.Node.Name
 	c.memory.Nodes.Judge(&seen.Observation, dec.Case)
@@ -40,7 +40,7 @@ func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 	for _, s := range seen.Sources {
 		if slices.Contains(dec.ChassisOn, s.Provider) {
 			c.memory.Statements.KnowChassis(node, []string{s.PathKey()}, seen.Now)
-			c.survey.Within(node, 0) // which stores it for the next leader
+			c.survey.Within(node, 0) // The periodic check stores it for the next leader.
 		}
 	}
 	if seen.kase.State == fencing.Distrusted && dec.Case.State != fencing.Distrusted {
@@ -49,7 +49,8 @@ func (c *Controller) remember(seen *observed, dec fencing.Decision) {
 	c.memory.Mailbox.Take(node, &seen.Observation)
 }
 
-// whenUrgent has calls wait for no limit of our own that are part of what changes the cluster or a machine.
+// withUrgency returns a context that bypasses client-side rate limiting if the decision is part of
+// changing a node or a machine.
 func withUrgency(ctx context.Context, dec fencing.Decision) context.Context {
 	if dec.Case.InAction() || dec.Case.Moving() || slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool {
 		return a.Kind != fencing.ActionRead && a.Kind != fencing.ActionAlert
@@ -59,7 +60,7 @@ func withUrgency(ctx context.Context, dec fencing.Decision) context.Context {
 	return ctx
 }
 
-// changesNode tells whether the decision asks for something that the API server is to do.
+// changesNode reports whether the decision changes the Node or its pods.
 func changesNode(dec fencing.Decision) bool {
 	return slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool {
 		switch a.Kind {
@@ -70,7 +71,7 @@ func changesNode(dec fencing.Decision) bool {
 	})
 }
 
-// laneOf tells how urgent it is that a decision is stored and carried out.
+// laneOf returns the priority with which a decision is stored and carried out.
 func laneOf(dec fencing.Decision) queue.Lane {
 	taints := slices.ContainsFunc(dec.Actions, func(a fencing.Action) bool { return a.Kind == fencing.ActionTaint })
 	switch {
@@ -82,7 +83,8 @@ func laneOf(dec fencing.Decision) queue.Lane {
 	return queue.Others
 }
 
-// carryOut does it. Alerts go first: people learn of a doubt even when what follows fails.
+// runActions performs the actions in order. Alerts come first, so that they are raised even if a
+// later action fails.
 func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assignment, dec fencing.Decision) error {
 	var errs []error
 	done := 0
@@ -115,12 +117,12 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 	return errors.Join(errs...)
 }
 
-// looksAtOnce is how often in a row a Node is looked at that changes meanwhile: Kubernetes' own
-// controllers write to one that has just become not Ready, several times within a few milliseconds.
+// maxPrechecks bounds the retries when the Node changes after the check. Kubernetes writes to a
+// newly NotReady node several times within milliseconds.
 const maxPrechecks = 5
 
-// afterLastLook does something irrevocable within the leader's lease, if the last look
-// permits it (S4, S8).
+// withPrecheck performs an irreversible action within the leader's lease, if the final safety check
+// allows it (S4, S8).
 func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
 	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
 		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
@@ -134,8 +136,7 @@ func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action
 			return nil
 		}
 		if errors.Is(err, errForbidden) {
-			// Often only a change that the caches have not seen yet, or a reading that has become too old: the case
-			// is decided anew from what is so now.
+			// Often a cache is behind, or a reading has expired. The case is decided again.
 			c.latency.Forbidden(kase.Node)
 			c.retryLog.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
 			return nil
@@ -151,10 +152,10 @@ func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action
 	return fmt.Errorf("%s failed %d times in a row: %w", action, maxPrechecks, changed)
 }
 
-// mark taints or untaints the Node (S10).
+// patchTaint applies or removes the out-of-service taint (S10).
 func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
 	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
-		return nil // a last look would only find it there, while other taints wait for the API server
+		return nil // The cache is behind. Another check would only delay other taints.
 	}
 	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
 		ops := kube.TaintPatch(n, kase)

@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// noteWorkloads stores what became of the node's workloads, when all else is done. Otherwise it is stored with the next
-// decision: a case in which something is to happen soon does not wait for the answer.
+// storeWorkloads stores the workloads' progress at the end of a reconcile. A case that is about to
+// act does not wait for this write, and stores it with its next decision.
 func (c *Controller) storeWorkloads(ctx context.Context, node string) {
 	kase, stored := c.memory.Cases.Get(node)
 	busy := kase.InAction() || kase.Moving() || kase.NearProof()
@@ -21,7 +21,7 @@ func (c *Controller) storeWorkloads(ctx context.Context, node string) {
 	if err != nil {
 		c.memory.Cases.NotStored(node, fencing.Decision{Case: kase}, !rejected(err), c.clock.Now())
 		if !rejected(err) {
-			c.reload(ctx, node, kase.Name) // or the next decision would find a version that it does not know
+			c.reload(ctx, node, kase.Name) // The write may have changed the resource version.
 		}
 		c.retryLog.Warn("failed to store the outcome for the node's workloads; retrying", zap.String("node", node), zap.Error(err))
 		return

@@ -14,21 +14,20 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// caseStub is what the watch of cases keeps of each: enough to see that one was
-// deleted, however many are kept as a record.
+// caseStub is the part of a FencingCase that the watch caches. It is small because many closed
+// cases are retained.
 type caseStub struct {
 	metav1.TypeMeta
 	metav1.ObjectMeta
-	node string
-	// begun: it has no status yet.
+	node       string
 	statusless bool
-	// closed is when it was closed; zero while it is open.
+	// closed is zero while the case is open.
 	closed time.Time
-	// summary: it was cut to one.
+	// summary is set if the case has been reduced to a summary.
 	summary bool
 }
 
-// DeepCopyObject copies the stub.
+// DeepCopyObject implements runtime.Object.
 func (s *caseStub) DeepCopyObject() runtime.Object {
 	out := *s
 	s.DeepCopyInto(&out.ObjectMeta)
@@ -52,7 +51,7 @@ func trimCase(o any) (any, error) {
 	return &caseStub{closed: closed, summary: summary, ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion()}, node: node, statusless: u.Object["status"] == nil}, nil
 }
 
-// begunOn is the index of the cases without a status by their nodes.
+// statuslessByNode indexes the cases that have no status by node.
 func statuslessByNode(o any) ([]string, error) {
 	if s, ok := o.(*caseStub); ok && s.statusless {
 		return []string{s.node}, nil
@@ -60,15 +59,15 @@ func statuslessByNode(o any) ([]string, error) {
 	return nil, nil
 }
 
-// caseSeen looks at a node again whose case has just been created.
+// caseSeen schedules a reconcile for the node of a newly created case.
 func (c *Controller) caseSeen(s *caseStub) {
 	if s.statusless {
 		c.queue.AddAfter(s.node, kube.StoreDeadline)
 	}
 }
 
-// findBegun takes over a case that was created although the answer to that was lost,
-// of a node that came back meanwhile: nobody else would ever close it.
+// adoptStatusless loads a case whose creation succeeded although the response was lost. If the node
+// has recovered since, nothing else would close that case.
 func (c *Controller) adoptStatusless(ctx context.Context, node string) {
 	stubs, err := kube.ByNode[*caseStub](c.caseWatch.GetIndexer(), node)
 	if err == nil && len(stubs) > 0 {
@@ -76,8 +75,8 @@ func (c *Controller) adoptStatusless(ctx context.Context, node string) {
 	}
 }
 
-// caseDeleted forgets a case that somebody deleted: how a person says that a
-// provider may be believed again (S11).
+// caseDeleted forgets a deleted case. Deleting a case also restores trust in the node's providers
+// (S11).
 func (c *Controller) caseDeleted(s *caseStub) {
 	kase, _ := c.memory.Cases.Get(s.node)
 	if c.memory.Cases.Forget(s.node, string(s.UID)) {

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// checkAPI makes sure that the custom resources are there, and says how to mend it.
+// checkCRDs returns an error if cases or requests cannot be listed.
 func (c *Controller) checkCRDs(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -39,54 +39,53 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Settings are what a controller is made from.
+// Settings configure a Controller.
 type Settings struct {
 	Client  kube.API
 	Dynamic dynamic.Interface
-	// Renewals is the client for Leases: the nodes', which are watched, and the leader's own. Both are
-	// to go by the same connection, so that who does not see the nodes any more does not lead, either
-	// (S6). Nil for Client.
+	// Renewals is the client for the node Leases and the leader's Lease. They must share a
+	// connection, so that a leader that cannot see heartbeats loses leadership (S6). It defaults to
+	// Client.
 	Renewals typedcoordinationv1.CoordinationV1Interface
-	// Machines is the client for FencingMachines, whose answers may take their time. Nil for Dynamic.
+	// Machines is the client for FencingMachines, which may be slow. It defaults to Dynamic.
 	Machines dynamic.Interface
-	// Management is where Cluster API's MachineHealthChecks ask; nil when they are not heard.
+	// Management is the Cluster API management cluster, or nil.
 	Management *detectors.Management
-	// Fleet says how each node is to be handled.
+	// Fleet assigns each node its policy and providers.
 	Fleet fleet.Fleet
-	// Illness says what makes each node ill; nil when nobody looks for that.
+	// Illness returns the rules for a degraded node. Nil disables that feature.
 	Illness func(*corev1.Node) fencing.Illness
 	// Events records Events.
 	Events record.EventRecorder
-	// OwnerEvents writes those for the owners of workloads, in their namespaces; nil for none.
+	// OwnerEvents writes Events to the namespaces of workloads. It may be nil.
 	OwnerEvents people.EventWriter
-	// Metrics takes the counts; never nil.
+	// Metrics must not be nil.
 	Metrics *metrics.Metrics
 	Log     *zap.Logger
-	// Workers is how many nodes are decided at once. At least 1.
+	// Workers scales how many nodes are reconciled concurrently. The minimum is 1.
 	Workers int
-	// MaxReadings bounds how many machines are asked at once, and MaxPerNetwork how many of them
-	// in one network. At least 1. One that takes long to answer does not count for long.
+	// MaxReadings and MaxPerNetwork bound concurrent queries of machines, in total and per network.
+	// The minimum is 1. A slow query soon stops counting.
 	MaxReadings, MaxPerNetwork int
 	Election                   election.Settings
-	// Node is the name of the Node that the controller runs on; empty outside the cluster.
+	// Node is the controller's own node. It is empty outside the cluster.
 	Node string
-	// TaintGateMayBeOff: see fencing.Observation.
+	// TaintGateMayBeOff is copied into each fencing.Observation.
 	TaintGateMayBeOff bool
-	// Notifier tells people by other ways than log, Events and metrics; nil for none.
+	// Notifier sends notifications. It may be nil.
 	Notifier people.Notifier
-	// Dumps knows which machines write a crash dump; nil when nobody listens.
+	// Dumps tracks the machines that are writing a crash dump. It may be nil.
 	Dumps *machines.Dumps
-	// Tracer tells what becomes of each case; nil when nobody wants to know.
+	// Tracer traces cases. It may be nil.
 	Tracer *tracing.Tracer
-	// Beside runs while the controller leads, beside all else; nil for nothing.
+	// Beside is an optional task that runs while the controller is the leader.
 	Beside func(context.Context)
-	// Now is the clock; nil for the real one.
+	// Now defaults to time.Now.
 	Now func() time.Time
 }
 
-// Controller watches nodes and carries decisions out.
+// Controller watches nodes and carries out the decisions of package fencing.
 type Controller struct {
-	// kube is the API server, memory what is known, machines asks them, and people are told.
 	kube     *kube.Cluster
 	memory   *memory.Memory
 	prober   *machines.Prober
@@ -99,41 +98,39 @@ type Controller struct {
 	metrics  *metrics.Metrics
 	tracer   *tracing.Tracer
 	log      *zap.Logger
-	retryLog *zap.Logger // for what is tried again
+	retryLog *zap.Logger // sampled; see Repeated
 	clock    clock.Clock
 
 	extraTask  func(context.Context)
 	caseClient kube.CaseClient
-	// leases are those of our own namespace.
+	// leases is the client for the controller's own namespace.
 	leases typedcoordinationv1.LeaseInterface
-	// host is the node that the controller runs on, and leads from: how long it stays the
-	// leader although that node is silent.
+	// ownNode is the controller's node. Before keepLeadUntil, the controller remains the leader
+	// even if that node is unresponsive.
 	ownNode       string
 	keepLeadUntil time.Time
-	// gateMayBeOff is Settings.TaintGateMayBeOff.
-	gateMayBeOff bool
-	running      sync.WaitGroup
-	queue        queue.Nodes
-	slots        *queue.Places
-	latency      *queue.Pacer
-	workloads    *workloads.Inquirer
-	storms       *stormWatch
-	dumps        *machines.Dumps
-	leaseFeed    *leaseFeed
-	caseWatch    cache.SharedIndexInformer
-	requests     *requests.Book
-	detectors    *detectors.Book
-	drainer      *illness.Drainer
+	gateMayBeOff  bool
+	running       sync.WaitGroup
+	queue         queue.Nodes
+	slots         *queue.Places
+	latency       *queue.Pacer
+	workloads     *workloads.Inquirer
+	storms        *stormWatch
+	dumps         *machines.Dumps
+	leaseFeed     *leaseFeed
+	caseWatch     cache.SharedIndexInformer
+	requests      *requests.Book
+	detectors     *detectors.Book
+	drainer       *illness.Drainer
 	// pendingTaints holds the names of the nodes for which a taint's patch may still be in flight.
 	pendingTaints sync.Map
 
-	// term ends with the leader's lease: nothing that was begun under it goes on
-	// (S8).
+	// term is cancelled when leadership ends, which stops all work of the leader (S8).
 	term  context.Context //nolint:containedctx // it is the term's, not a call's
 	ready atomic.Bool
 }
 
-// New makes a controller that has not begun.
+// New returns a controller. Call Run to start it.
 func New(s Settings) (*Controller, error) {
 	if s.Now == nil {
 		s.Now = time.Now
@@ -182,17 +179,17 @@ func New(s Settings) (*Controller, error) {
 	return c, nil
 }
 
-// ErrNotSynced is the cause when the caches could not be filled.
+// ErrNotSynced means that the caches could not be filled.
 var ErrNotSynced = errors.New("the caches did not sync")
 
-// Run watches at once and acts while it leads, until ctx ends (then nil) or the
-// leader's lease is lost (then an error: the process is to start anew).
+// Run starts the watches, and acts while it is the leader. It returns nil when ctx ends. It returns
+// an error if leadership is lost, and the process must then restart.
 func (c *Controller) Run(ctx context.Context) error {
 	defer c.queue.ShutDown()
 	if err := c.checkCRDs(ctx); err != nil {
 		return err
 	}
-	watching, stop := context.WithCancel(context.WithoutCancel(ctx)) // what is begun ends with what is known
+	watching, stop := context.WithCancel(context.WithoutCancel(ctx)) // The caches must outlive the actions in progress.
 	ended := c.runWatches(watching)
 	defer func() { stop(); ended() }()
 	if !cache.WaitForCacheSync(ctx.Done(), c.kube.HasSynced, c.leaseFeed.HasSynced, c.requests.HasSynced) {
@@ -211,8 +208,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	return nil
 }
 
-// lead loads the open cases, so that what another controller has begun goes on
-// (S9), and works until ctx ends.
+// lead resumes the previous leader's open cases (S9), then works until ctx ends.
 func (c *Controller) lead(ctx context.Context) {
 	ctx = c.guard.Context(ctx)
 	c.term = ctx
@@ -244,7 +240,7 @@ func (c *Controller) lead(ctx context.Context) {
 	}
 	defer c.detectors.Begin(ctx)()
 	c.Requeue()
-	c.checkStorm(ctx) // before the first decision
+	c.checkStorm(ctx) // The first decision must know about a storm.
 	c.metrics.Leading.Set(1)
 	defer c.metrics.Leading.Set(0)
 	var workers sync.WaitGroup
@@ -267,7 +263,7 @@ func (c *Controller) lead(ctx context.Context) {
 	c.running.Wait()
 }
 
-// loadCases reads all cases from the API server itself.
+// loadCases lists all cases from the API server and resumes the open ones.
 func (c *Controller) loadCases(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -280,7 +276,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	known := map[string]bool{}
 	for _, u := range unreadable {
 		known[u.GetName()] = true
-		if state, _ := u.Text("status", "state"); state != fencing.Closed.String() { // nothing is left of a closed one
+		if state, _ := u.Text("status", "state"); state != fencing.Closed.String() { // A closed case needs no action.
 			c.blockUnreadable(u)
 		}
 	}
@@ -288,10 +284,10 @@ func (c *Controller) loadCases(ctx context.Context) error {
 		known[fc.Name] = true
 		kase, err := readCase(fc)
 		if err != nil && fc.Status.State == fencing.Closed.String() {
-			continue // nothing is left of it, whatever a later version has written there
+			continue // A closed case needs no action, even if a later version wrote it.
 		}
 		if err != nil {
-			// One that cannot be read blocks its node, not the others.
+			// An unreadable case blocks only its own node.
 			c.block(fc, err)
 			continue
 		}
@@ -302,7 +298,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 		if !kase.Open() || c.memory.Cases.IsBlocked(kase.Node) {
 			continue
 		}
-		// One without a status has only been created, and perhaps late.
+		// The newest case wins, but one without a status may be a delayed create.
 		if other := open[kase.Node]; other != nil && (fc.Status.State == "" || other.Stored.Status.State != "" && other.Case.OpenedAt.After(kase.OpenedAt)) {
 			continue
 		}
@@ -321,9 +317,8 @@ func (c *Controller) loadCases(ctx context.Context) error {
 	return nil
 }
 
-// readCase reads a case. One without any status was created by a controller that
-// ended before it could say more: it has just begun, and goes on, so that it is
-// also closed.
+// readCase converts a stored case. A case without a status was created by a leader that then
+// stopped. It is resumed as Suspected, so that it is eventually closed.
 func readCase(fc *v1alpha1.FencingCase) (fencing.Case, error) {
 	kase, err := fc.ToCase()
 	if err != nil || kase.State != fencing.NoCase {
@@ -336,8 +331,8 @@ func readCase(fc *v1alpha1.FencingCase) (fencing.Case, error) {
 	return kase, nil
 }
 
-// block leaves a node alone whose case cannot be read: what was begun is not
-// known, so that nothing may be begun.
+// block stops all action on a node whose case is unreadable, because it is unknown what the case
+// has already done.
 func (c *Controller) block(fc *v1alpha1.FencingCase, err error) {
 	c.memory.Cases.Block(fc.Spec.NodeName, string(fc.UID))
 	c.log.Error("case is unusable; its node will not be fenced until the case is deleted",
@@ -346,14 +341,14 @@ func (c *Controller) block(fc *v1alpha1.FencingCase, err error) {
 	c.reporter.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nodefence will not act on node "+fc.Spec.NodeName+" until you delete this unusable case: "+err.Error())
 }
 
-// blockUnreadable does so for one that is not even a FencingCase as this version knows them.
+// blockUnreadable calls block for an object that does not decode as a FencingCase.
 func (c *Controller) blockUnreadable(u kube.Unreadable) {
 	fc := &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID()}}
 	fc.Spec.NodeName, _ = u.Text("spec", "nodeName")
 	c.block(fc, u.Err)
 }
 
-// watchCases learns of cases that a person deletes.
+// watchCases starts the watch of cases. stop waits for it to end after ctx does.
 func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
 	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: statuslessByNode}, nil).Informer()
 	if err := c.caseWatch.SetTransform(trimCase); err != nil {
@@ -367,13 +362,13 @@ func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
 	return done.Wait, nil
 }
 
-// background runs what asks a machine beside the loop, until the term ends; lead
-// waits for all of it. The turn's own deadline is not the question's.
+// background runs a task under the term's context instead of the reconcile's deadline. lead waits
+// for all such tasks.
 func (c *Controller) background(task func(context.Context)) {
 	c.running.Go(func() { task(c.term) })
 }
 
-// wake decides anew about a node; about every one where the name is empty.
+// enqueue queues a node, or every node if the name is empty.
 func (c *Controller) enqueue(node string) {
 	if node == "" {
 		c.Requeue()
@@ -382,8 +377,8 @@ func (c *Controller) enqueue(node string) {
 	c.queue.Add(node)
 }
 
-// Requeue decides anew about every node, after a change of the configuration, which
-// may have put it into another failure domain.
+// Requeue reconciles every node. Call it after a configuration change, which may move nodes to
+// other failure domains.
 func (c *Controller) Requeue() {
 	names := c.kube.Nodes.GetStore().ListKeys()
 	slices.Sort(names)

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// listen has the caches tell of changes.
+// addHandlers registers the transforms and event handlers of the caches.
 func (c *Controller) addHandlers() error {
 	for _, step := range []func() error{
 		c.kube.Trim,
@@ -28,7 +28,7 @@ func (c *Controller) addHandlers() error {
 	return nil
 }
 
-// watch keeps the caches up to date until ctx ends, and gives what waits for their end.
+// runWatches keeps the caches up to date until ctx ends. ended waits for that.
 func (c *Controller) runWatches(ctx context.Context) (ended func()) {
 	var running sync.WaitGroup
 	for _, run := range []func(context.Context){c.kube.Run, c.leaseFeed.run, c.requests.RunWithContext, c.election.Watch} {
@@ -64,8 +64,8 @@ func (c *Controller) attachmentChanged(va *storagev1.VolumeAttachment) {
 	c.enqueueIfOpen(va.Spec.NodeName)
 }
 
-// wakeOpen decides anew about a node that has an open case; pods and volumes of
-// other nodes change all the time and mean nothing here.
+// enqueueIfOpen queues a node that has an open case. Changes to the pods and volumes of other nodes
+// are frequent and irrelevant.
 func (c *Controller) enqueueIfOpen(node string) {
 	if kase, _ := c.memory.Cases.Get(node); kase.Open() {
 		c.queue.Add(node)

@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// record gives the case's journal with what a decision was made from, if it said
-// something. One that cannot be written holds nothing up: the timeline has what happened.
+// appendJournal returns the case's journal, with the decision and its input added if they are worth
+// keeping. A failure does not block the case, because the timeline still records what happened.
 func (c *Controller) appendJournal(seen *observed, dec fencing.Decision) []byte {
 	var before []byte
 	if seen.stored != nil {

@@ -16,24 +16,23 @@ import (
 )
 
 const (
-	// tidyEvery is how often old records are looked for.
 	pruneEvery = time.Minute
-	// tidyAtOnce bounds how many of a kind are dealt with then.
+	// maxPruned bounds the records of one kind that are pruned in one pass.
 	maxPruned = 200
 )
 
-// past is a record of something that is over.
+// finishedRecord is a closed case or an answered request.
 type finishedRecord struct {
 	name string
 	uid  types.UID
 	end  time.Time
-	// summary: it is cut to one.
+	// summary is set if the case has been reduced to a summary.
 	summary bool
 }
 
-// keepRecords cuts the oldest closed cases to a summary, and deletes the oldest summaries and
-// answered requests, beyond what the configuration keeps, until ctx ends: a node that comes
-// and goes makes new ones all the time.
+// enforceRetention applies the configured retention until ctx ends. It reduces old cases to
+// summaries, and deletes old summaries and answered requests. A flapping node would otherwise
+// create them without limit.
 func (c *Controller) enforceRetention(ctx context.Context) {
 	tick := time.NewTicker(pruneEvery)
 	defer tick.Stop()
@@ -62,7 +61,7 @@ func (c *Controller) pruneCases(ctx context.Context) {
 	})
 }
 
-// tidy deals with the first records until one fails.
+// prune calls do for up to maxPruned records, and stops at the first failure.
 func (c *Controller) prune(ctx context.Context, failed, kind string, records []finishedRecord, do func(context.Context, finishedRecord) error) {
 	ctx, cancel := context.WithTimeout(ctx, pruneEvery/4)
 	defer cancel()
@@ -74,7 +73,7 @@ func (c *Controller) prune(ctx context.Context, failed, kind string, records []f
 	}
 }
 
-// outdated gives those that are not to be kept as they are, the oldest first.
+// expired returns the records that exceed the retention limits, oldest first.
 func (c *Controller) expired(records []finishedRecord) []finishedRecord {
 	slices.SortFunc(records, func(a, b finishedRecord) int { return a.end.Compare(b.end) })
 	bounds := c.fleet.Records()
@@ -95,18 +94,18 @@ func (c *Controller) closedCases() (closed []finishedRecord) {
 	return closed
 }
 
-// summarize cuts a closed case to what a list of past cases needs.
+// summarize reduces a closed case to what a list of past cases needs.
 func (c *Controller) summarize(ctx context.Context, name string) error {
 	fc, err := c.caseClient.Get(ctx, name)
 	if err != nil || fc.Status.State != fencing.Closed.String() {
-		return err // opened anew meanwhile: its taint was found again
+		return err // The case may have been reopened because its taint was found again.
 	}
 	fc.Status = summaryOf(&fc.Status, c.clock.Now())
 	_, err = c.caseClient.UpdateStatus(ctx, fc)
 	return err
 }
 
-// summaryOf leaves out the evidence and all but the end of the timeline. What it was for the workloads stays.
+// summaryOf drops the evidence and all but the last timeline entry.
 func summaryOf(s *v1alpha1.FencingCaseStatus, now time.Time) v1alpha1.FencingCaseStatus {
 	at := metav1.NewMicroTime(now)
 	summary := v1alpha1.FencingCaseStatus{
@@ -118,9 +117,10 @@ func summaryOf(s *v1alpha1.FencingCaseStatus, now time.Time) v1alpha1.FencingCas
 	return summary
 }
 
-// answeredRequests leaves out what an open case leans on: the last look reads it again. A
-// pause is not over with its answer, and no admission policy knows the time at which it is:
-// so nodefence may delete none, and whoever made it does.
+// answeredRequests returns the requests that may be deleted. It omits those that an open case
+// relies on, because the final safety check reads them again. It also omits pauses: they outlast
+// their answer, and an admission policy cannot tell when one has expired, so nodefence may not
+// delete any.
 func (c *Controller) answeredRequests() (answered []finishedRecord) {
 	needed := map[string]bool{}
 	for _, kase := range c.memory.Cases.Open() {

@@ -17,13 +17,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// errForbidden is the cause when the last look forbids an action.
+// errForbidden means that the final safety check rejected an action.
 var errForbidden = errors.New("blocked by the final safety check")
 
-// errDone is the cause when what is to be done was done: the caches have not seen it yet.
+// errAlreadyTainted means that the taint is applied, but the cache is behind.
 var errAlreadyTainted = errors.New("the Node is already tainted")
 
-// live is what the API server itself says of a node.
+// liveState is a node's state as read from the API server, bypassing the caches.
 type liveState struct {
 	node      *corev1.Node
 	lease     fencing.LeaseFacts
@@ -34,8 +34,8 @@ type liveState struct {
 	pauses    []*v1alpha1.FencingRequest
 }
 
-// readLive reads what an action hangs on, all at once: where the API server is slow, one answer
-// after the other would be old before the last one came.
+// readLive reads everything that an action depends on. It reads concurrently, because on a slow API
+// server the first response would be stale before the last arrived.
 func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (l liveState, err error) {
 	g, ctx := errgroup.WithContext(ctx)
 	g.Go(func() (err error) {
@@ -63,9 +63,8 @@ func (c *Controller) readLive(ctx context.Context, kase fencing.Case, action fen
 	return l, err
 }
 
-// lastLook reads Node and Lease from the API server itself and lets fencing.Check
-// judge the action (S4). It returns the Node as it was read: its resource version
-// is the precondition of what follows.
+// precheck is the final safety check (S4): it runs fencing.Check on the live state. It returns the
+// Node as read, whose resource version is the precondition of the action.
 func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind) (*corev1.Node, error) {
 	answered := c.latency.Asks(kase.Node)
 	l, err := c.readLive(ctx, kase, action)
@@ -92,7 +91,7 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 		}
 		c.countInAction(&o, c.memory.Cases.InAction(kase.Node, c.clock.Now()))
 	}
-	c.memory.Mailbox.Peek(kase.Node, &o) // what has been answered meanwhile counts
+	c.memory.Mailbox.Peek(kase.Node, &o) // Readings that arrived since the decision count too.
 	o.Now = c.clock.Now()
 	c.requests.SetPause(&o.Node, n, requests.Longest(l.pauses, kase.Node, a.Policy.Group, o.Now, c.clock.Ours))
 	o.Node.NotReadySeenAt = c.memory.Nodes.NotReadySince(kase.Node)
@@ -109,9 +108,9 @@ func (c *Controller) precheck(ctx context.Context, kase fencing.Case, action fen
 	return nil, errors.Join(errs...)
 }
 
-// stillIntended tells whether the case stands where it did when the power-off was
-// intended. The last look takes its time, and the node may have come back meanwhile: a
-// power-off has no resource version that would refuse it then (S5).
+// stillIntended returns an error if the case has changed since it intended the power command. The
+// node may recover during the final safety check, and a power command has no resource version to
+// reject it (S5).
 func (c *Controller) stillIntended(kase fencing.Case) error {
 	now, _ := c.memory.Cases.Get(kase.Node)
 	// On a slow API server, the case may already have recorded the attempt as lost.

@@ -15,28 +15,27 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// leaseFeed brings what the API server says of the nodes' Leases to the leaseWatch. It is what a
-// watch writes to, without an informer between: in a large cluster there are hundreds of renewals
-// a second, and of each only its time is of use.
+// leaseFeed is a reflector's store that passes node Lease renewals to memory.Renewals. It replaces
+// an informer, because a large cluster has hundreds of renewals per second and only their times
+// matter.
 type leaseFeed struct {
 	c      *Controller
 	from   typedcoordinationv1.LeasesGetter
 	synced atomic.Bool
 }
 
-// HasSynced tells whether all Leases have been listed.
+// HasSynced reports whether all Leases have been listed.
 func (f *leaseFeed) HasSynced() bool { return f.synced.Load() }
 
-// run watches until ctx ends.
 func (f *leaseFeed) run(ctx context.Context) {
 	leases := f.from.Leases(corev1.NamespaceNodeLease)
 	cache.NewReflectorWithOptions(kube.ListWatch(f.c.kube.Client, leases), &coordinationv1.Lease{}, f, cache.ReflectorOptions{}).RunWithContext(ctx)
 }
 
-// Add takes in a Lease that is new.
+// Add records a new Lease.
 func (f *leaseFeed) Add(o any) error { return f.Update(o) }
 
-// Update takes in a renewal.
+// Update records a renewal.
 func (f *leaseFeed) Update(o any) error {
 	l, ok := o.(*coordinationv1.Lease)
 	if !ok {
@@ -45,12 +44,12 @@ func (f *leaseFeed) Update(o any) error {
 	if facts := kube.LeaseFacts(l); facts.Exists {
 		f.c.leaseChanged(l.Name, facts)
 	} else {
-		f.c.leaseGone(l.Name) // one that was never renewed says nothing
+		f.c.leaseGone(l.Name) // A Lease that was never renewed counts as missing.
 	}
 	return nil
 }
 
-// Delete takes in that a Lease is gone.
+// Delete records a deleted Lease.
 func (f *leaseFeed) Delete(o any) error {
 	l, ok := o.(*coordinationv1.Lease)
 	if !ok {
@@ -60,7 +59,7 @@ func (f *leaseFeed) Delete(o any) error {
 	return nil
 }
 
-// Replace takes in a new list of all.
+// Replace records a complete list of Leases.
 func (f *leaseFeed) Replace(all []any, _ string) error {
 	there := make(map[string]bool, len(all))
 	for _, o := range all {
@@ -76,12 +75,11 @@ func (f *leaseFeed) Replace(all []any, _ string) error {
 	return nil
 }
 
-// Resync has nothing to do: nobody wants to be told again.
+// Resync does nothing.
 func (f *leaseFeed) Resync() error { return nil }
 
-// leaseChanged notes the renewal. It wakes the node's decision only when a case
-// is open or none was ever considered: a healthy node's next look is already
-// planned, and comes to nothing when the Lease was renewed in time.
+// leaseChanged records a renewal. It queues the node only if a case is open or no reconcile is
+// planned, so that healthy nodes cost nothing.
 func (c *Controller) leaseChanged(node string, l fencing.LeaseFacts) {
 	c.memory.Renewals.Observe(node, l, c.clock.Now())
 	if kase, _ := c.memory.Cases.Get(node); kase.Open() || !c.memory.Planned.Has(node) {
@@ -95,7 +93,7 @@ func (c *Controller) leaseGone(node string) {
 	c.queue.Add(node)
 }
 
-// watchLeases has the nodes decided about whose Lease is late, until ctx ends.
+// enqueueLateLeases queues each node whose Lease becomes late, until ctx ends.
 func (c *Controller) enqueueLateLeases(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

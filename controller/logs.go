@@ -8,13 +8,12 @@ import (
 )
 
 const (
-	// sameEach of one message are written in sameEvery, and then every sameAfter-th.
+	// In each window, a message is logged sampleFirst times, then once per sampleThereafter.
 	sampleWindow, sampleFirst, sampleThereafter = time.Minute, 20, 100
 )
 
-// Repeated gives a logger for what fails again and again while something is down, on any
-// number of nodes: it must not fill the disk. Decisions and alerts are no such thing. How
-// much was left out, the metrics tell.
+// Repeated returns a sampled logger for failures that recur during an outage and could fill the
+// disk. Metrics still count them. Do not use it for decisions or alerts.
 func Repeated(log *zap.Logger) *zap.Logger {
 	return log.WithOptions(zap.WrapCore(func(c zapcore.Core) zapcore.Core {
 		return zapcore.NewSamplerWithOptions(c, sampleWindow, sampleFirst, sampleThereafter)

@@ -12,7 +12,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// reconcile is one turn of the loop for one node. It returns when the node is to be looked at again.
+// reconcile observes, decides, stores and acts for one node. It returns when to reconcile the node
+// again, or the zero time.
 func (c *Controller) reconcile(ctx context.Context, node string) (next time.Time, err error) {
 	seen, skip := c.observe(ctx, node)
 	if skip != "" {
@@ -29,7 +30,8 @@ func (c *Controller) reconcile(ctx context.Context, node string) (next time.Time
 	return next, err
 }
 
-// decide has package fencing decide, and nobody else meanwhile: two nodes must not both take the budget's last place.
+// decide calls fencing.Decide for one node at a time, so that two nodes cannot both take the last
+// slot in the budget.
 func (c *Controller) decide(seen *observed) fencing.Decision {
 	node := seen.Node.Name
 	dec := c.memory.Cases.Decide(node, seen.Now, func(inAction []string) fencing.Decision {
@@ -43,14 +45,15 @@ func (c *Controller) decide(seen *observed) fencing.Decision {
 	return dec
 }
 
-// worker takes nodes from the queue until it is shut down.
+// worker processes nodes until the queue is shut down.
 func (c *Controller) worker(ctx context.Context) {
 	for {
 		node, shutdown := c.queue.Get()
 		if shutdown {
 			return
 		}
-		// A turn needs a large stack. That of its own goroutine goes with it; hundreds of workers would each keep one.
+		// A reconcile grows a large stack. Its own goroutine frees that; hundreds of workers would
+		// not.
 		var running sync.WaitGroup
 		running.Go(func() { c.process(ctx, node) })
 		running.Wait()
@@ -67,7 +70,7 @@ func (c *Controller) process(ctx context.Context, node string) {
 	defer cancel()
 	next, err := c.reconcile(ctx, node)
 	if errors.Is(err, errNoSlot) {
-		return // it is woken when there is one
+		return // The node is queued again when a slot is free.
 	}
 	c.slots.Leave(node)
 	if err != nil {
@@ -83,6 +86,5 @@ func (c *Controller) process(ctx context.Context, node string) {
 	}
 }
 
-// turnTimeout bounds one turn: a few calls to the API server. Machines are asked
-// beside it.
+// reconcileTimeout covers a few API calls. Machines are queried in the background.
 const reconcileTimeout = 20 * time.Second

@@ -23,8 +23,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// What has moved into packages of its own goes on working under its first name.
-
 // Names that nodefence writes.
 //
 // Deprecated: they are in package kube.
@@ -40,7 +38,7 @@ const (
 	StormLease            = kube.StormLease
 )
 
-// How the API server is asked.
+// Clients of the API server.
 //
 // Deprecated: they are in package kube.
 type (
@@ -59,7 +57,7 @@ type (
 	}] = kube.ResourceClient[T, P]
 )
 
-// What a controller is made from.
+// Parts of a controller.
 //
 // Deprecated: each is in a package of its own.
 type (
@@ -76,95 +74,95 @@ type (
 	Notifier         = people.Notifier
 )
 
-// NewCaseClient makes the client of the FencingCases.
+// NewCaseClient returns a client for FencingCases.
 //
 // Deprecated: use kube.NewCaseClient.
 func NewCaseClient(d dynamic.Interface) CaseClient { return kube.NewCaseClient(d) }
 
-// NewMachineClient makes the client of the FencingMachines.
+// NewMachineClient returns a client for FencingMachines.
 //
 // Deprecated: use kube.NewMachineClient.
 func NewMachineClient(d dynamic.Interface) MachineClient { return kube.NewMachineClient(d) }
 
-// NewRequestClient makes the client of the FencingRequests.
+// NewRequestClient returns a client for FencingRequests.
 //
 // Deprecated: use kube.NewRequestClient.
 func NewRequestClient(d dynamic.Interface) RequestClient { return kube.NewRequestClient(d) }
 
-// NewRateLimiter limits what is not urgent.
+// NewRateLimiter returns a limiter that lets urgent calls through.
 //
 // Deprecated: use kube.NewRateLimiter.
 func NewRateLimiter(qps float32, burst int) RateLimiter { return kube.NewRateLimiter(qps, burst) }
 
-// Urgent tells whether a call must not wait.
+// Urgent reports whether ctx bypasses rate limiting.
 //
 // Deprecated: use kube.Urgent.
 func Urgent(ctx context.Context) bool { return kube.Urgent(ctx) }
 
-// NewSharedSecrets shares what another getter reads.
+// NewSharedSecrets returns a getter that shares concurrent reads.
 //
 // Deprecated: use kube.NewSharedSecrets.
 func NewSharedSecrets(from config.SecretGetter) *SharedSecrets { return kube.NewSharedSecrets(from) }
 
-// ServerSuffices tells whether the API server does what nodefence relies on.
+// ServerSuffices returns an error if the Kubernetes version does not support maxMode.
 //
 // Deprecated: use kube.ServerSuffices.
 func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode) error {
 	return kube.ServerSuffices(info, maxMode, false)
 }
 
-// IsReady tells whether the node's Ready condition is True.
+// IsReady reports whether the node's Ready condition is True.
 //
 // Deprecated: use kube.IsReady.
 func IsReady(n *corev1.Node) bool { return kube.IsReady(n) }
 
-// View is the part of a Node that the configuration looks at.
+// View returns the Node fields that the configuration uses.
 //
 // Deprecated: use fleet.View.
 func View(n *corev1.Node) config.NodeView { return fleet.View(n) }
 
-// DefaultElection gives the times that are used unless told otherwise.
+// DefaultElection returns the default election settings.
 //
 // Deprecated: use election.DefaultSettings.
 func DefaultElection() ElectionSettings { return election.DefaultSettings() }
 
-// ReadLearned reads from the API server what was learned of machines.
+// ReadLearned reads the recorded machine identities.
 //
 // Deprecated: use machines.ReadLearned.
 func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 	return machines.ReadLearned(ctx, d)
 }
 
-// NewDumps makes one that has heard nothing yet.
+// NewDumps returns an empty Dumps.
 //
 // Deprecated: use machines.NewDumps.
 func NewDumps(m *Metrics, now func() time.Time) *Dumps { return machines.NewDumps(m, now) }
 
-// PausedBy says who has asked to leave a node alone.
+// PausedBy describes the node's pause, if any.
 //
 // Deprecated: use requests.PausedBy.
 func PausedBy(n *corev1.Node, all []*v1alpha1.FencingRequest, group string, now time.Time) string {
 	return requests.PausedBy(n, all, group, now)
 }
 
-// Pauses reads the requests that are pauses.
+// Pauses lists the pause requests.
 //
 // Deprecated: use requests.Pauses.
 func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingRequest, error) {
 	return requests.Pauses(ctx, d)
 }
 
-// NewMetrics makes the metrics and registers them.
+// NewMetrics creates and registers the metrics.
 //
 // Deprecated: use metrics.NewMetrics.
 func NewMetrics(r prometheus.Registerer) (*Metrics, error) { return metrics.NewMetrics(r) }
 
-// RegisterBuild registers the metric that tells which build runs.
+// RegisterBuild registers the build information metric.
 //
 // Deprecated: use metrics.RegisterBuild.
 func RegisterBuild(r prometheus.Registerer, b Build) error { return metrics.RegisterBuild(r, b) }
 
-// RegisterClientMetrics counts the calls to the API server.
+// RegisterClientMetrics registers the metrics of API calls.
 //
 // Deprecated: use metrics.RegisterClientMetrics.
 func RegisterClientMetrics(r prometheus.Registerer) error { return metrics.RegisterClientMetrics(r) }

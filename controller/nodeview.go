@@ -7,17 +7,17 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// NodeView is a Node as people look at it.
+// NodeView is a Node's state for display.
 type NodeView struct {
 	Name string
-	// Domain is the node's failure domain; empty when it is in none.
+	// Domain is the failure domain, or empty.
 	Domain string
-	// Ready is its Ready condition, and Late is set when its Lease is overdue all the same.
+	// Ready is the Ready condition. Late is set if the Lease is overdue.
 	Ready fencing.ReadyStatus
 	Late  bool
 }
 
-// Nodes gives the Nodes as the cache has them, whoever leads.
+// Nodes returns the cached Nodes. It also works on a standby replica.
 func (r *Runner) Nodes() []NodeView {
 	c := r.current.Load()
 	cached := c.kube.Nodes.GetStore().List()

@@ -10,19 +10,19 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// view is what a turn of the loop knows of its node.
+// observed is the input of one reconcile.
 type observed struct {
 	fencing.Observation
 	assignment fleet.Assignment
-	// kase is the case as it was decided last, and stored the object as the API server has it: nil while there is none.
+	// kase is the case as last decided. stored is its object, or nil if none is stored.
 	kase   fencing.Case
 	stored *v1alpha1.FencingCase
-	// asked are the requests of persons who wait for an answer.
+	// pending lists the unanswered requests.
 	pending []*v1alpha1.FencingRequest
 }
 
-// observe gathers what is known of a node. Machines are not asked here: their newest answers lie in the mailbox. leave
-// is set where nothing is to be done about the node, and says why.
+// observe gathers what is known about a node. It queries no machine: the latest readings are in the
+// mailbox. If the node must be skipped, skip says why.
 func (c *Controller) observe(ctx context.Context, node string) (seen *observed, skip string) {
 	seen = &observed{}
 	var requests []fencing.Request
@@ -37,7 +37,7 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *observed, 
 	}
 	seen.Observation, seen.assignment = c.observeCached(ctx, node, seen.kase)
 	if !seen.assignment.Managed && !seen.kase.Open() && seen.Node.Taint.Case == "" {
-		// Nothing to wait for: a change of the Node or of the configuration wakes it.
+		// A change to the Node or the configuration queues it again.
 		c.memory.Planned.Set(node, seen.Node.Exists)
 		c.memory.Mailbox.Take(node, &seen.Observation)
 		return seen, "no group in the configuration selects the node, or the node does not exist"
@@ -46,7 +46,7 @@ func (c *Controller) observe(ctx context.Context, node string) (seen *observed, 
 	return seen, ""
 }
 
-// look gives what the caches know of a node, and how it is to be handled.
+// observeCached returns a node's cached state and its assignment.
 func (c *Controller) observeCached(ctx context.Context, node string, kase fencing.Case) (fencing.Observation, fleet.Assignment) {
 	o := fencing.Observation{Now: c.clock.Now(), Node: fencing.NodeFacts{Name: node}, TaintGateMayBeOff: c.gateMayBeOff}
 	a := fleet.Assignment{Policy: machines.LastPolicy(kase)}

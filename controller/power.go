@@ -13,10 +13,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// switchPower powers the machine off, or on again, beside the loop, after a last look
-// (S4, S5, S8); how it ended wakes the node's next turn. It waits for no slot: the
-// budget bounds how many there are, and one that waited behind readings of BMCs that
-// hang would be called lost before it was sent.
+// switchPower powers a machine off or on in the background, after the final safety check (S4, S5,
+// S8), then queues the node. It waits for no slot: the budget already bounds power commands, and
+// one queued behind hung BMCs would time out before it was sent.
 func (c *Controller) switchPower(kase fencing.Case, a fleet.Assignment, action fencing.ActionKind) {
 	record := kase.PowerOff
 	if action == fencing.ActionPowerOn {

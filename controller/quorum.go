@@ -14,13 +14,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// well tells whether a node is Ready, heard of, and not being fenced.
+// healthy reports whether a node is Ready, sends heartbeats and is not tainted.
 func (c *Controller) healthy(n *corev1.Node) bool {
 	f := kube.NodeFacts(n)
 	return f.Ready == fencing.ReadyTrue && !f.Taint.Present && !c.memory.Renewals.Late(n.Name, c.clock.Now())
 }
 
-// seeControlPlane adds to an observation what the caches know of the control plane.
+// addCachedQuorum adds the cached state of the control plane to o.
 func (c *Controller) addCachedQuorum(o *fencing.Observation) {
 	p := c.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || p.Nodes[o.Node.Name]
@@ -33,8 +33,8 @@ func (c *Controller) addCachedQuorum(o *fencing.Observation) {
 	})
 }
 
-// askControlPlane does the same for the last look before a power-off: whether the other
-// nodes are well is read from the API server itself.
+// addLiveQuorum is addCachedQuorum for the final safety check before a power-off. It reads the
+// other Nodes from the API server.
 func (c *Controller) addLiveQuorum(ctx context.Context, o *fencing.Observation) error {
 	p := c.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || p.Nodes[o.Node.Name]
@@ -56,8 +56,8 @@ func (c *Controller) addLiveQuorum(ctx context.Context, o *fencing.Observation) 
 	return nil
 }
 
-// countInAction adds the other nodes in action to what they are part of: the cluster,
-// the node's failure domain (S6), and the control plane, where one is enough (S7).
+// countInAction counts the other nodes in action against the cluster, the failure domain (S6) and
+// the control plane, where one is the limit (S7).
 func (c *Controller) countInAction(o *fencing.Observation, others []string) {
 	o.Cluster.InAction = len(others)
 	domain := &o.Cluster.Domain

@@ -17,16 +17,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// NodeLabel on a FencingCase names its node, for kubectl -l. A name too long for
-// a label's value is left out.
+// NodeLabel on a FencingCase names its node. It is omitted if the name is too long for a label.
 const NodeLabel = "nodefence.io/node"
 
-// errNoPlace is the cause when the API server is slow and others are more urgent: nothing was stored, and nothing is
-// done. The node is woken when there is a place.
+// errNoSlot means that nothing was stored or done, because more urgent nodes are using the API
+// server. The node is queued again when a slot is free.
 var errNoSlot = errors.New("deferred in favour of more urgent cases")
 
-// store writes down what was decided, before anything is done (S9). A case of which nothing is new but its readings, or
-// on which nothing hangs yet, is only remembered.
+// store persists a decision before any of its actions run (S9). A case stays in memory only if it
+// is provisional, or if just its readings changed.
 func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Decision) error {
 	node := seen.Node.Name
 	created := seen.stored == nil
@@ -42,7 +41,7 @@ func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Dec
 		return errNoSlot
 	}
 	if created || len(seen.stored.Status.Timeline) == 0 {
-		dec.Entries = dec.Case.Timeline // what was said while the case was provisional is told now
+		dec.Entries = dec.Case.Timeline // Report the entries made while the case was provisional.
 	}
 	journal := c.appendJournal(seen, *dec)
 	answered := c.latency.Asks(node)
@@ -64,7 +63,7 @@ func (c *Controller) store(ctx context.Context, seen *observed, dec *fencing.Dec
 	return nil
 }
 
-// provisional tells whether the case need not be stored yet, and takes it in.
+// provisional keeps the case in memory if it need not be stored yet, and reports whether it did.
 func (c *Controller) provisional(dec fencing.Decision, now time.Time) bool {
 	if !c.memory.Cases.Provisional(dec, now) {
 		return false
@@ -76,22 +75,21 @@ func (c *Controller) provisional(dec fencing.Decision, now time.Time) bool {
 	return true
 }
 
-// refused tells whether an error says for certain that nothing was stored.
+// rejected reports whether err proves that nothing was written.
 func rejected(err error) bool {
 	return apierrors.IsConflict(err) || apierrors.IsNotFound(err) || apierrors.IsInvalid(err) || apierrors.IsForbidden(err) ||
 		apierrors.IsUnauthorized(err) || apierrors.IsBadRequest(err) || apierrors.IsRequestEntityTooLargeError(err) || apierrors.IsTooManyRequests(err)
 }
 
-// wakeLine decides anew about all that wait for the place that has become free.
+// enqueueWaitList queues the nodes that are waiting for a slot in the budget.
 func (c *Controller) enqueueWaitList() {
 	for _, n := range c.memory.Line.Nodes() {
 		c.queue.Add(n)
 	}
 }
 
-// write writes the case and gives the object as
-// stored. A conflict is an error: somebody else has written, and the decision was
-// made without knowing what. written is the journal with the decision in it.
+// write stores the case with its journal, written, and returns the stored object. A conflict is an
+// error, because the decision did not take the other write into account.
 func (c *Controller) write(ctx context.Context, stored *v1alpha1.FencingCase, kase fencing.Case, written []byte) (*v1alpha1.FencingCase, error) {
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
@@ -118,7 +116,7 @@ func (c *Controller) write(ctx context.Context, stored *v1alpha1.FencingCase, ka
 		c.workloads.NotRecorded(kase.Name)
 	}
 	if err != nil && created {
-		// It is there now, and has to come to an end like any other.
+		// The object exists now, so it must be tracked until it is closed.
 		if begun, readErr := readCase(stored); readErr == nil {
 			c.memory.Cases.Created(begun.TakenOver(), stored)
 		}
@@ -157,7 +155,8 @@ func (c *Controller) createCase(ctx context.Context, kase fencing.Case, spec v1a
 	return out, nil
 }
 
-// reload takes the case from the API server after somebody else has written it.
+// reload replaces the case in memory with the API server's, after a conflict or an unconfirmed
+// write.
 func (c *Controller) reload(ctx context.Context, node, name string) {
 	fc, err := c.caseClient.Get(ctx, name)
 	unreadable, err := kube.Tolerate(err)
@@ -205,9 +204,8 @@ func (c *Controller) repeatAlert(kase fencing.Case) {
 	}
 }
 
-// tellLate tells what a decision said that was stored after all: only the answer
-// had been lost. Its alerts count as given in the case, and would not be given
-// before they are due again (S14). Its other actions are decided anew.
+// reportLate reports a decision that was stored although the response was lost. The case counts its
+// alerts as raised, so they must be raised now (S14). Its other actions are decided again.
 func (c *Controller) reportLate(dec fencing.Decision, fc *v1alpha1.FencingCase) {
 	c.reporter.Decided(dec, fc)
 	for _, action := range dec.Actions {

@@ -13,31 +13,29 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// errYielded ends a controller that has given the lead away.
+// errYielded ends a controller that gave up leadership on purpose.
 var errYielded = errors.New("gave up leadership because this controller's own node is unresponsive")
 
 const (
-	// othersFirst is how long others may take a lead that was given away: they learn of it
-	// at once.
+	// yieldDelay is how long a controller that yielded waits before campaigning again.
 	yieldDelay = 10 * time.Second
-	// leadsAlone is how long the lead is kept when nobody took it.
+	// keepLeadFor is how long it then remains the leader if no other replica took over.
 	keepLeadFor = 5 * time.Minute
 )
 
-// Runner runs one controller after the other: one that has given the lead away waits for
-// it anew, with nothing left of its term.
+// Runner runs a Controller, and replaces it with a fresh one whenever it yields leadership.
 type Runner struct {
 	settings Settings
 	current  atomic.Pointer[Controller]
 }
 
-// NewRunner makes a runner that has not begun.
+// NewRunner returns a runner. Call Run to start it.
 func NewRunner(s Settings) (*Runner, error) {
 	r := &Runner{settings: s}
 	return r, r.newController(time.Time{})
 }
 
-// renew makes the next controller; it keeps the lead until then, if it gets it.
+// newController installs the next controller, which will not yield before keepLeadUntil.
 func (r *Runner) newController(keepLeadUntil time.Time) error {
 	c, err := New(r.settings)
 	if err != nil {
@@ -48,8 +46,7 @@ func (r *Runner) newController(keepLeadUntil time.Time) error {
 	return nil
 }
 
-// Run watches at once and acts while it leads, until ctx ends (then nil) or the leader's
-// lease is lost (then an error: the process is to start anew).
+// Run is like Controller.Run, but continues as a standby after yielding leadership.
 func (r *Runner) Run(ctx context.Context) error {
 	for {
 		err := r.current.Load().Run(ctx)
@@ -64,7 +61,7 @@ func (r *Runner) Run(ctx context.Context) error {
 	}
 }
 
-// Requeue decides anew about every node, after a change of the configuration.
+// Requeue reconciles every node. Call it after a configuration change.
 func (r *Runner) Requeue() { r.current.Load().Requeue() }
 
 // Handler serves /metrics, /healthz and /readyz.
@@ -72,8 +69,8 @@ func (r *Runner) Handler(g prometheus.Gatherer) http.Handler {
 	return handler(g, func() bool { return r.current.Load().ready.Load() })
 }
 
-// yieldFor gives the lead away when the node that we run on is silent, so that another
-// leader deals with it: one that fences its own node does not live to finish that (S8).
+// yieldIfOwnNodeDown yields leadership if the controller's own node is NotReady, because a leader
+// that fenced its own node could not finish the case (S8).
 func (c *Controller) yieldIfOwnNodeDown(o fencing.Observation) {
 	if o.Node.Host && o.Node.NotReady() && !o.Now.Before(c.keepLeadUntil) {
 		c.log.Warn("giving up leadership because this controller's own node is unresponsive", zap.String("node", o.Node.Name))

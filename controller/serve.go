@@ -8,9 +8,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 )
 
-// handler serves /metrics, /healthz and /readyz. A controller that waits for the lead is
-// healthy and ready: it watches and can take over. The last two tell nothing else,
-// because everybody may ask for them.
+// handler serves /metrics, /healthz and /readyz. A standby is healthy and ready, because it can
+// take over. The probes are public, so they reveal nothing else.
 func handler(g prometheus.Gatherer, ready func() bool) http.Handler {
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(g, promhttp.HandlerOpts{}))

@@ -17,14 +17,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// lookEvery is how often the leader looks at the whole cluster.
 const stormCheckEvery = time.Second
 
-// stormWatch knows whether there is a storm.
+// stormWatch holds the current storm state.
 type stormWatch struct {
 	mu    sync.Mutex
 	storm fencing.Storm
-	// recorded tells whether the Lease says so, too.
+	// recorded is whether the storm Lease says that there is a storm.
 	recorded bool
 }
 
@@ -34,7 +33,7 @@ func (w *stormWatch) get() fencing.Storm {
 	return w.storm
 }
 
-// change puts the storm into its next state, and tells whether that is to be recorded.
+// change advances the state, and reports whether the storm Lease is now out of date.
 func (w *stormWatch) change(next func(fencing.Storm) fencing.Storm) (s fencing.Storm, unrecorded bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -48,7 +47,7 @@ func (w *stormWatch) setRecorded(on bool) {
 	w.recorded = on
 }
 
-// cluster gives what is known of the cluster for a decision about a node (S6).
+// clusterFacts returns the cluster-wide input for a decision about a node (S6).
 func (c *Controller) clusterFacts(node string) fencing.ClusterFacts {
 	cl := c.memory.Nodes.Cluster(node)
 	cl.StormSeenAt = c.storms.get().SeenFor(cl.Domain.Name)
@@ -56,7 +55,7 @@ func (c *Controller) clusterFacts(node string) fencing.ClusterFacts {
 	return cl
 }
 
-// resumeStorm takes over a storm that was not over when the last leader ended.
+// resumeStorm continues a storm that the previous leader recorded.
 func (c *Controller) resumeStorm(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
@@ -78,7 +77,7 @@ func (c *Controller) resumeStorm(ctx context.Context) error {
 	return nil
 }
 
-// watchStorms looks at the whole cluster until ctx ends.
+// watchStorms checks for storms, answers pauses and records sent notifications, until ctx ends.
 func (c *Controller) watchStorms(ctx context.Context) {
 	tick := time.NewTicker(stormCheckEvery)
 	defer tick.Stop()
@@ -94,7 +93,7 @@ func (c *Controller) watchStorms(ctx context.Context) {
 	}
 }
 
-// lookUp sees how many nodes are silent, tells people of a storm, and records it.
+// checkStorm counts the unresponsive nodes, then reports and records any storm.
 func (c *Controller) checkStorm(ctx context.Context) {
 	seen := fencing.ClusterView{Now: c.clock.Now(), RegainedAt: c.clock.At(c.election.Regained())}
 	c.memory.Cases.AddHeld(&seen)
@@ -114,14 +113,13 @@ func (c *Controller) checkStorm(ctx context.Context) {
 		return
 	}
 	if err := c.recordStorm(ctx, storm); err != nil {
-		// It is tried again at the next look.
 		c.retryLog.Warn("failed to record the storm state", zap.Error(err))
 		return
 	}
 	c.storms.setRecorded(storm.On())
 }
 
-// recordStorm writes the Lease that says whether there is a storm.
+// recordStorm writes the storm state to kube.StormLease.
 func (c *Controller) recordStorm(ctx context.Context, s fencing.Storm) error {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()

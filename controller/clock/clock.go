@@ -1,28 +1,26 @@
-// Package clock tells the time, and does not care who sets the time of day.
+// Package clock provides a clock that ignores changes to the system time.
 package clock
 
 import "time"
 
-// Clock begins with the time of day and goes on evenly from there, whatever somebody
-// does to the time of day: set forwards, each node would seem to have been silent for
-// long, and set back, none would until that time comes again.
+// Clock starts at the wall time and advances monotonically. Otherwise a step forwards would make
+// every node look unresponsive, and a step back would hide failures.
 //
-// It stands still while the machine is suspended. What was read before seems fresh
-// then, but the leader's lease does not (S8).
+// It stops while the machine is suspended. Old readings then look fresh, but the leader's lease
+// still expires (S8).
 type Clock struct {
 	read  func() time.Time
 	begin time.Time
 }
 
-// New gives a clock that begins now. read gives the time of day, with the monotonic one.
+// New returns a clock that starts now. Like time.Now, read must include a monotonic reading.
 func New(read func() time.Time) Clock { return Clock{read: read, begin: read()} }
 
-// Now is the time.
+// Now returns the current time.
 func (c Clock) Now() time.Time { return c.At(c.read()) }
 
-// Ours gives the clock's time of a moment that somebody else has written down by the time
-// of day: a person, or another controller. The clock may have begun with a wrong one that
-// was set right since.
+// Ours converts a wall time from a user or another controller to this clock. The two differ if the
+// system time was corrected after the clock started.
 func (c Clock) Ours(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
@@ -31,8 +29,8 @@ func (c Clock) Ours(t time.Time) time.Time {
 	return c.At(read).Add(t.Round(0).Sub(read.Round(0)))
 }
 
-// At gives the clock's time of a moment of this process, as cases keep it: to the
-// microsecond. Of no time it gives none.
+// At converts a time read in this process to this clock, in the microsecond precision that cases
+// store. The zero time stays zero.
 func (c Clock) At(t time.Time) time.Time {
 	if t.IsZero() {
 		return t

@@ -1,7 +1,5 @@
-// Package detectors is what detectors outside nodefence ask by a resource that nodefence brings for them
-// (FencingRemediation), as Medik8s' NodeHealthCheck and Cluster API's MachineHealthCheck do, and what they are told.
-//
-// What lives here: the resource, as detectors write and read it. What must not: judgement, which is package fencing's.
+// Package detectors reads and updates FencingRemediations, through which Medik8s' NodeHealthCheck
+// and Cluster API's MachineHealthCheck request fencing. Package fencing decides on the requests.
 package detectors
 
 import (
@@ -27,37 +25,37 @@ import (
 )
 
 const (
-	// lookEvery is how often an installation without the resource is looked at for it.
+	// crdCheckEvery is how often to retry if the CRD is missing or forbidden.
 	crdCheckEvery = 5 * time.Minute
-	// firstLook bounds how long a new leader waits until it knows what detectors ask.
+	// syncTimeout bounds how long a new leader waits for the detectors' requests.
 	syncTimeout = 10 * time.Second
-	// tellEvery is how often words are renewed where nothing else has changed.
+	// messageEvery is how often conditions are updated if only their messages changed.
 	messageEvery = 30 * time.Second
 )
 
-// Book knows what detectors ask, while the controller leads.
+// Book tracks the detectors' requests while the controller is the leader.
 type Book struct {
 	Clock   clock.Clock
 	Dynamic dynamic.Interface
-	// Namespace is where the resources are heard: nodefence's own.
+	// Namespace is nodefence's own. Only its resources are watched.
 	Namespace string
-	Again     *zap.Logger // for what is tried again
-	// Wake has a node decided about anew.
+	Again     *zap.Logger // logs retried failures
+	// Wake queues a node.
 	Wake func(node string)
-	// Management is nil where Cluster API is not heard. Node gives the Node that a Machine names, or nil.
+	// Management is nil without Cluster API. Node looks up the Node that a Machine names.
 	Management *Management
 	Node       func(name string) (*corev1.Node, bool)
 
 	informer cache.SharedIndexInformer
 	dirty    chan struct{}
 	mu       sync.Mutex
-	// outcomes are the newest, by node.
+	// outcomes holds the latest outcome for each node.
 	outcomes map[string]Outcome
-	// asked is what was last read in the management cluster. It is replaced, and never changed.
+	// machineRequests was last read from the management cluster. It is replaced, never modified.
 	machineRequests []machineRequest
 }
 
-// New completes one.
+// New initialises and returns b.
 func New(b *Book) (*Book, error) {
 	b.outcomes = map[string]Outcome{}
 	b.dirty = make(chan struct{}, 1)
@@ -88,7 +86,7 @@ func (b *Book) changed(o any) {
 	}
 }
 
-// updated wakes nobody for what nodefence itself has written.
+// updated ignores nodefence's own writes.
 func (b *Book) updated(was, is any) {
 	before, ok := was.(*unstructured.Unstructured)
 	after, too := is.(*unstructured.Unstructured)
@@ -99,8 +97,8 @@ func (b *Book) updated(was, is any) {
 	b.changed(is)
 }
 
-// Begin hears detectors until ctx ends. It returns once it is known what they ask, or after a while, and gives what
-// waits for its end.
+// Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
+// ended waits for the watches to stop.
 func (b *Book) Begin(ctx context.Context) (ended func()) {
 	known := make(chan struct{})
 	var running sync.WaitGroup
@@ -116,7 +114,7 @@ func (b *Book) Begin(ctx context.Context) (ended func()) {
 	return running.Wait
 }
 
-// run waits until the resource is there and may be read: few installations have it.
+// run starts the watch once the CRD exists and is readable. Few installations have it.
 func (b *Book) run(ctx context.Context, known func()) {
 	for {
 		_, err := b.remediations().List(ctx, metav1.ListOptions{Limit: 1})
@@ -153,7 +151,7 @@ func (b *Book) remediations() dynamic.ResourceInterface {
 func (b *Book) forNode(node string) []remediation {
 	all, err := kube.ByNode[*unstructured.Unstructured](b.informer.GetIndexer(), node)
 	if err != nil {
-		return nil // the index is there since New
+		return nil // New always adds the index.
 	}
 	rs := make([]remediation, 0, len(all))
 	for _, u := range all {
@@ -163,7 +161,7 @@ func (b *Book) forNode(node string) []remediation {
 	return rs
 }
 
-// Orders are what detectors ask about a node, as the cache has it.
+// Orders returns the cached requests for a node.
 func (b *Book) Orders(node string) (orders []fencing.Order) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
@@ -173,8 +171,8 @@ func (b *Book) Orders(node string) (orders []fencing.Order) {
 	return append(orders, b.managementOrders(node)...)
 }
 
-// Live are those that the API server has, too. One that cannot be read asks for nothing (S4). Cluster API's are not
-// read again: see countsFor.
+// Live returns the cached requests that the API server confirms. An unreadable one is dropped (S4).
+// Cluster API's are not read again; see validFor.
 func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 	for _, r := range b.forNode(node) {
 		if !r.active() {
@@ -192,7 +190,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 	return append(orders, b.managementOrders(node)...)
 }
 
-// Tell has detectors told what becomes of a node that they ask for. It does not wait for that.
+// Tell schedules a status update for the node's requests, if it has any. It does not block.
 func (b *Book) Tell(node string, outcome func() Outcome) {
 	wanted := len(b.forNode(node))+len(b.managementOrders(node)) > 0
 	b.mu.Lock()
@@ -204,7 +202,7 @@ func (b *Book) Tell(node string, outcome func() Outcome) {
 	b.outcomes[node] = outcome()
 	select {
 	case b.dirty <- struct{}{}:
-	default: // it is told already
+	default: // already signalled
 	}
 }
 

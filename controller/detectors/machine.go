@@ -9,14 +9,14 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// What Cluster API puts on a resource that it makes from a template (sigs.k8s.io/cluster-api v1.14.2,
-// controllers/external).
+// Cluster API sets these on a resource that it creates from a template (sigs.k8s.io/cluster-api
+// v1.14.2, controllers/external).
 const (
 	clusterGroup = "cluster.x-k8s.io"
 	clusterLabel = clusterGroup + "/cluster-name"
 )
 
-// machineOwner is the Machine of Cluster API that the resource belongs to, or nil.
+// machineOwner returns the Cluster API Machine that owns the resource, or nil.
 func (r remediation) machineOwner() *metav1.OwnerReference {
 	for _, owner := range r.GetOwnerReferences() {
 		if owner.Kind == "Machine" && strings.HasPrefix(owner.APIVersion, clusterGroup+"/") {
@@ -26,12 +26,13 @@ func (r remediation) machineOwner() *metav1.OwnerReference {
 	return nil
 }
 
-// machine is what a Machine of Cluster API says of its node. The fields are the same in v1beta1 and v1beta2.
+// machine holds the Machine fields that identify its node. They are the same in v1beta1 and
+// v1beta2.
 type machine struct{ cluster, node, providerID, systemUUID string }
 
 func readMachine(u *unstructured.Unstructured) machine {
 	text := func(path ...string) string {
-		s, _, _ := unstructured.NestedString(u.Object, path...) // what is no text matches no Node
+		s, _, _ := unstructured.NestedString(u.Object, path...) // A value of another type matches no Node.
 		return s
 	}
 	return machine{
@@ -40,8 +41,8 @@ func readMachine(u *unstructured.Unstructured) machine {
 	}
 }
 
-// stranger says why the Machine is not that of the Node, which may be nil, or nothing. Names of nodes repeat from
-// cluster to cluster, and so do the provider IDs that are made from them (S3).
+// mismatch returns why the Machine does not belong to n, which may be nil, or "" if it does. Node
+// names, and provider IDs derived from them, repeat across clusters (S3).
 func (m machine) mismatch(cluster string, n *corev1.Node) string {
 	switch {
 	case m.cluster != cluster:

@@ -20,27 +20,26 @@ import (
 )
 
 const (
-	// askEvery is how often the management cluster is asked, and how long it may take to answer. It is not watched: a
-	// watch that has died looks like one that has nothing to say.
+	// pollEvery is the interval and timeout for polling the management cluster. A watch is not
+	// used, because a dead watch looks like an idle one.
 	pollEvery = 5 * time.Second
-	// countsFor is how long what was read there counts. No last look reads it again, so that no action waits for
-	// another cluster.
+	// validFor is how long a polled request counts. The final safety check does not read it again,
+	// so that no action waits for another cluster.
 	validFor = 3 * pollEvery
-	// warnEvery is how often the log says that it is away, which may last for days.
-	warnEvery = time.Minute
-	// mostAsked is how many resources are read, and mostAnswer how long an answer may be, in bytes.
+	// warnEvery limits the warnings about an outage, which may last for days.
+	warnEvery                     = time.Minute
 	maxRequests, maxResponseBytes = 500, 8 << 20
 )
 
-// Management is where Cluster API keeps the Machines of the cluster that nodefence looks after: in that cluster
-// itself, or in another.
+// Management is the cluster that holds this cluster's Cluster API Machines. It may be the same one.
 type Management struct {
 	Dynamic dynamic.Interface
 	// Namespace and Cluster name the Cluster object.
 	Namespace, Cluster string
 }
 
-// NewManagement makes a client with limits of its own. It asks nothing: the cluster may be away.
+// NewManagement returns a client with its own rate limit. It sends no request, because the cluster
+// may be unreachable.
 func NewManagement(cfg *rest.Config, namespace, cluster string) (*Management, error) {
 	cfg = rest.CopyConfig(cfg)
 	cfg.RateLimiter = nil
@@ -56,7 +55,7 @@ func NewManagement(cfg *rest.Config, namespace, cluster string) (*Management, er
 
 type boundedTransport struct{ next http.RoundTripper }
 
-// RoundTrip ends an answer after mostAnswer.
+// RoundTrip limits the response body to maxResponseBytes.
 func (b boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	answer, err := b.next.RoundTrip(r)
 	if err == nil {
@@ -69,7 +68,7 @@ func (m *Management) remediations() dynamic.ResourceInterface {
 	return m.Dynamic.Resource(v1alpha1.FencingRemediations).Namespace(m.Namespace)
 }
 
-// machine reads the owner of a resource, in the version in which Cluster API has named it.
+// machine reads a resource's owner, in the API version of the owner reference.
 func (m *Management) machine(ctx context.Context, owner *metav1.OwnerReference) (machine, error) {
 	machines := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind).GroupVersion().WithResource("machines")
 	u, err := m.Dynamic.Resource(machines).Namespace(m.Namespace).Get(ctx, owner.Name, metav1.GetOptions{})
@@ -82,15 +81,15 @@ func (m *Management) machine(ctx context.Context, owner *metav1.OwnerReference) 
 	return readMachine(u), nil
 }
 
-// asked is what a MachineHealthCheck asks about one Machine.
+// machineRequest is a MachineHealthCheck's request for one Machine.
 type machineRequest struct {
 	remediation
 	machine machine
-	// firstRead and lastRead are by our clock.
+	// firstRead and lastRead use the controller's clock.
 	firstRead, lastRead time.Time
 }
 
-// hearManagement reads what is asked there and answers it, until ctx ends.
+// pollManagement reads and updates the management cluster's requests until ctx ends.
 func (b *Book) pollManagement(ctx context.Context) {
 	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
@@ -121,14 +120,15 @@ func (b *Book) pollManagement(ctx context.Context) {
 	}
 }
 
-// readManagement gives what could be read, and the first error. Only hearManagement calls it, which alone writes b.asked.
+// readManagement returns the requests that it could read, and the first error. It needs no lock,
+// because its only caller is the only writer of b.machineRequests.
 func (b *Book) readManagement(ctx context.Context) (all []machineRequest, failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
 	m := b.Management
 	list, err := m.remediations().List(ctx, metav1.ListOptions{LabelSelector: clusterLabel + "=" + m.Cluster, Limit: maxRequests})
 	if err != nil {
-		return b.machineRequests, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // they grow old
+		return b.machineRequests, fmt.Errorf("list the FencingRemediations of namespace %s: %w", m.Namespace, err) // They expire after validFor.
 	}
 	now := b.Clock.Now()
 	known := map[string]machineRequest{}
@@ -143,7 +143,7 @@ func (b *Book) readManagement(ctx context.Context) (all []machineRequest, failed
 		}
 		was := known[string(r.GetUID())]
 		a := machineRequest{remediation: r, machine: was.machine, firstRead: cmp.Or(was.firstRead, now), lastRead: now}
-		if b.mismatch(a) != "" { // a Machine that has its Node keeps it
+		if b.mismatch(a) != "" { // A Machine that has matched its Node is not read again.
 			a.machine, err = m.machine(ctx, owner)
 			if err != nil {
 				failed = cmp.Or(failed, err)
@@ -162,8 +162,8 @@ func (b *Book) mismatch(a machineRequest) string {
 
 func (b *Book) fresh(a machineRequest) bool { return b.Clock.Now().Sub(a.lastRead) < validFor }
 
-// answerManagement writes the conditions. It sets no finalizer: that would outlive a cluster that is deleted with
-// nodefence in it.
+// updateManagement writes the conditions. It sets no finalizer, which would be stuck if the cluster
+// were deleted with nodefence in it.
 func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withMessages bool) (failed error) {
 	ctx, cancel := context.WithTimeout(ctx, pollEvery)
 	defer cancel()
@@ -171,7 +171,7 @@ func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withM
 		to, update := b.outcome(a.machine.node)
 		if why := b.mismatch(a); why != "" {
 			to = Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: why}
-			update = len(a.conditions()) == 0 // the nodefence of the Machine's own cluster has the last word
+			update = len(a.conditions()) == 0 // Do not overwrite the nodefence of the Machine's own cluster.
 		}
 		if !update || !b.fresh(a) {
 			continue
@@ -184,7 +184,7 @@ func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withM
 	return failed
 }
 
-// managementOrders are what Cluster API asks about a node. It waits for nothing.
+// managementOrders returns Cluster API's last polled requests for a node.
 func (b *Book) managementOrders(node string) (orders []fencing.Order) {
 	b.mu.Lock()
 	all := b.machineRequests
@@ -194,7 +194,7 @@ func (b *Book) managementOrders(node string) (orders []fencing.Order) {
 			continue
 		}
 		at := a.order(b.Clock.Ours).At
-		if at.After(a.firstRead) { // a clock that is ahead must not carry an order into the next outage
+		if at.After(a.firstRead) { // A fast clock must not carry a request into the next outage.
 			at = a.firstRead
 		}
 		orders = append(orders, fencing.Order{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})

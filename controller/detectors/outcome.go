@@ -10,29 +10,28 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// The conditions that detectors read.
+// Condition types that detectors read.
 const (
 	processing = "Processing"
 	succeeded  = "Succeeded"
-	// deletion tells whether the Node is to be deleted for good.
-	deletion = "PermanentNodeDeletionExpected"
+	deletion   = "PermanentNodeDeletionExpected"
 )
 
-// Outcome is what becomes of what is asked about a node.
+// Outcome is the status of a detector's request.
 type Outcome struct {
-	// Succeeded is Unknown while nodefence works on it, and False when it will not.
+	// Succeeded is Unknown while nodefence is working, and False if it will not fence the node.
 	Succeeded metav1.ConditionStatus
-	// Reason is one word for machines, Message says it to people.
+	// Reason and Message are copied to the conditions.
 	Reason, Message string
-	// Deletes is set where the Node is to be deleted.
+	// Deletes is set if the Node may be deleted.
 	Deletes bool
-	// lasts: what has succeeded before stays so.
+	// keepsSuccess leaves an earlier success in place.
 	keepsSuccess bool
-	// keeps: the node is back, and our taint is still to be taken off.
+	// keepsFinalizer is set while the node is Ready but still has nodefence's taint.
 	keepsFinalizer bool
 }
 
-// Refused is the outcome for a node that nodefence does not look after.
+// Refused returns the outcome for a node that nodefence does not manage.
 func Refused(exists bool, why string) Outcome {
 	if !exists {
 		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name", keepsSuccess: true}
@@ -40,8 +39,8 @@ func Refused(exists bool, why string) Outcome {
 	return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NotLookedAfter", Message: why}
 }
 
-// Of is the outcome as the case stands. Success is what the detector is after: the node is fenced, and the
-// workloads are free to run elsewhere.
+// Of returns the outcome of a case. Success means that the node is fenced and its workloads have
+// left.
 func Of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
 	if !o.Node.Exists {
 		return Refused(false, "")
@@ -65,7 +64,7 @@ func of(p fencing.Policy, c fencing.Case) Outcome {
 		return inProgress(c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase "+c.Name)
 	case c.Open():
 		n := len(c.Timeline)
-		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // until when it is waited
+		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // That entry says when the wait ends.
 			return inProgress(c.State.String(), c.Timeline[n-1].Message)
 		}
 		text, _ := c.Verdict.Reason.Text()
@@ -80,10 +79,10 @@ func inProgress(reason, message string) Outcome {
 	return Outcome{Succeeded: metav1.ConditionUnknown, Reason: reason, Message: message}
 }
 
-// gaveUp is what the detector is told that does not wait any more.
+// timedOutOutcome is reported to a detector that has stopped waiting.
 var timedOutOutcome = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it", keepsSuccess: true}
 
-// conditions gives them as they are to be, with those that the resource has now.
+// conditions returns a copy of has, updated with the outcome.
 func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.Condition {
 	next := append([]metav1.Condition(nil), has...)
 	if to.keepsSuccess && apimeta.IsStatusConditionTrue(has, succeeded) {

@@ -13,22 +13,22 @@ import (
 )
 
 const (
-	// nodeAnnotation names the Node; without it the resource has the node's name.
+	// nodeAnnotation names the Node. Without it, the resource's name does.
 	nodeAnnotation = "remediation.medik8s.io/node-name"
-	// timedOut is the annotation by which the detector gives up waiting.
+	// timedOutAnnotation is set by a detector that has stopped waiting.
 	timedOutAnnotation = "remediation.medik8s.io/nhc-timed-out"
-	// finalizer keeps a resource until nodefence's taint is off its node.
+	// finalizer keeps a resource until nodefence has removed its taint.
 	finalizer = "nodefence.io/fencing-remediation"
 )
 
-// holders are the kinds of owners that take the Lease of a node before they ask, by the name KIND-NAME.
+// leaseHolderKinds are the owners that take the node's Lease, as KIND-NAME, before a request.
 var leaseHolderKinds = []string{"NodeHealthCheck", "MachineHealthCheck"}
 
 // remediation is a FencingRemediation.
 type remediation struct{ *unstructured.Unstructured }
 
-// node is the name of the Node that it is about. Cluster API's name none: they are called as a Machine, which may be any
-// cluster's.
+// node returns the name of the Node. Cluster API names its resources after a Machine, which may
+// belong to any cluster, so their names are not used.
 func (r remediation) node() string {
 	named := r.GetAnnotations()[nodeAnnotation]
 	if r.machineOwner() != nil || r.GetLabels()[clusterLabel] != "" {
@@ -37,16 +37,16 @@ func (r remediation) node() string {
 	return cmp.Or(named, r.GetName())
 }
 
-// asks tells whether the detector still wants something to be done.
+// active reports whether the detector still wants the node fenced.
 func (r remediation) active() bool { return r.GetDeletionTimestamp() == nil && !r.timedOut() }
 
 func (r remediation) timedOut() bool { return r.GetAnnotations()[timedOutAnnotation] != "" }
 
 func (r remediation) hasFinalizer() bool { return slices.Contains(r.GetFinalizers(), finalizer) }
 
-// order is what it asks. ours gives our clock's time of the API server's.
+// order converts the request. ours maps API server time to the controller's clock.
 func (r remediation) order(ours func(time.Time) time.Time) fencing.Order {
-	at := ours(r.GetCreationTimestamp().Add(time.Second)) // the API server leaves out what is beyond the second
+	at := ours(r.GetCreationTimestamp().Add(time.Second)) // The API server truncates to seconds.
 	for _, owner := range r.GetOwnerReferences() {
 		if slices.Contains(leaseHolderKinds, owner.Kind) {
 			return fencing.Order{By: owner.Kind + " " + owner.Name, Holder: owner.Kind + "-" + owner.Name, At: at}
@@ -55,7 +55,7 @@ func (r remediation) order(ours func(time.Time) time.Time) fencing.Order {
 	return fencing.Order{By: "FencingRemediation " + r.GetName(), At: at}
 }
 
-// conditions are what it was told. What somebody else has written there so that it cannot be read counts as nothing.
+// conditions returns the status conditions, or nil if they are malformed.
 func (r remediation) conditions() []metav1.Condition {
 	status, _, _ := unstructured.NestedMap(r.Object, "status")
 	var decoded struct {

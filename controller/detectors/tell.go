@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// tellAll writes outcomes into the resources until ctx ends, beside the loop that decides.
+// updateAll writes outcomes to the resources until ctx ends.
 func (b *Book) updateAll(ctx context.Context) {
 	tick := time.NewTicker(messageEvery)
 	defer tick.Stop()
@@ -39,11 +39,11 @@ func (b *Book) updateAll(ctx context.Context) {
 	}
 }
 
-// tell brings one resource up to date. words has it written, too, when only the words are others.
+// updateOne updates one resource. It skips a change of messages alone unless withMessages is set.
 func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) {
 	to, known := b.outcome(r.node())
 	if !known {
-		return // its node is decided about first
+		return // The node has not been reconciled yet.
 	}
 	var err error
 	switch {
@@ -60,13 +60,13 @@ func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) 
 		}
 		err = b.setConditions(ctx, b.remediations(), r, to, withMessages)
 	}
-	// A conflict or a resource that is gone: the cache is behind, and its news come at once.
+	// A conflict or a missing resource only means that the cache is behind.
 	if err != nil && !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) {
 		b.Again.Warn("failed to report a node's status to its detector; retrying", zap.String("node", r.node()), zap.String("fencingremediation", r.GetName()), zap.Error(err))
 	}
 }
 
-// setFinalizers replaces them, unless somebody has changed the resource meanwhile.
+// setFinalizers replaces the finalizers, unless the resource has changed.
 func (b *Book) setFinalizers(ctx context.Context, r remediation, finalizers []string) error {
 	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
@@ -80,7 +80,6 @@ func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, 
 	return patch(ctx, in, r, map[string]any{"status": map[string]any{"conditions": next}}, "status")
 }
 
-// sameButWords tells whether only messages differ.
 func equalExceptMessages(has, next []metav1.Condition) bool {
 	return slices.EqualFunc(has, next, func(a, b metav1.Condition) bool {
 		return a.Type == b.Type && a.Status == b.Status && a.Reason == b.Reason

@@ -1,6 +1,6 @@
-// Package election makes sure that one controller acts, and knows how long it surely does (S8).
-//
-// Who loses the lead ends: its platform starts it anew. Who runs on a node that is silent gives it away.
+// Package election elects the one controller that may act, and tracks how long its lease is certain
+// to last (S8). A leader that loses the lease exits and is restarted. A leader whose own node is
+// unresponsive yields.
 package election
 
 import (
@@ -22,43 +22,41 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// leaseMargin is how much of the leader's lease must be left beyond an
-// action's deadline (S8): for clocks that run at different speeds and for the
-// action's last packet.
+// leaseMargin is how long the lease must outlast an action's deadline (S8). It allows for clock
+// drift and for the action's last packet.
 const leaseMargin = 2 * time.Second
 
-// Settings say how the leader is elected. The times are longer than
-// client-go's defaults, so that a power-off fits into what is left of the lease.
+// Settings configure the election. The durations exceed client-go's defaults, so that a power-off
+// fits into the rest of the lease.
 type Settings struct {
-	// Namespace and Name are those of the Lease.
+	// Namespace and Name identify the Lease.
 	Namespace, Name string
-	// Identity tells this process from all others.
+	// Identity must be unique to this process.
 	Identity string
-	// LeaseDuration is how long others wait before they take over. Longer than
-	// RenewDeadline, which is longer than RetryPeriod.
+	// LeaseDuration is how long other replicas wait before taking over. It must exceed
+	// RenewDeadline, which must exceed RetryPeriod.
 	LeaseDuration, RenewDeadline, RetryPeriod time.Duration
-	// After is how long others may take the lead first.
+	// After delays the first campaign.
 	After time.Duration
 }
 
-// Leadership tells whether this controller is the one that acts (S8).
+// Leadership reports whether this controller may act (S8).
 type Leadership interface {
-	// Remaining is how long the leader's lease is certain to last if it is not
-	// renewed again; zero or less for one that does not lead.
+	// Remaining returns how long the lease is certain to last without a renewal. It is zero or
+	// negative on a standby.
 	Remaining() time.Duration
-	// Regained is when the connection to the API server came back for the last time:
-	// the present while it is lost, and zero when it never was (S6).
+	// Regained returns when the API server last became reachable again (S6). It returns the current
+	// time during an outage, and zero if there was none.
 	Regained() time.Time
 }
 
-// DefaultSettings gives the times that are used unless told otherwise.
+// DefaultSettings returns the default Lease name and durations.
 func DefaultSettings() Settings {
 	return Settings{Name: "nodefence", LeaseDuration: 30 * time.Second, RenewDeadline: 20 * time.Second, RetryPeriod: 3 * time.Second}
 }
 
-// LongestAction is the longest deadline of an action that a leader can be sure to
-// outlast at any time: between two renewals, one of which may fail, with the
-// margin of S8.
+// LongestAction returns the longest action deadline that the lease always outlasts. It allows for
+// one failed renewal and the margin of S8.
 func (s Settings) LongestAction() time.Duration {
 	return s.LeaseDuration - 2*s.RetryPeriod - leaseMargin
 }
@@ -71,33 +69,31 @@ func (s Settings) validate() error {
 	return nil
 }
 
-// Election holds the leader's lease and knows how long it surely lasts.
+// Election acquires and renews the leader's lease.
 type Election struct {
 	Settings Settings
 	now      func() time.Time
-	// renewed is when the last successful renewal was sent; nil while not leading.
-	// Sent, not answered: others count from when the API server stored it, which
-	// is later.
+	// renewed is when the last successful renewal was sent, or nil on a standby. Other replicas
+	// count from when it was stored, which is later.
 	renewed atomic.Pointer[time.Time]
-	// regained is when a renewal succeeded after several had not.
+	// regained is when a renewal last succeeded after an outage.
 	regained atomic.Pointer[time.Time]
 	lock     *timedLock
 	client   typedcoordinationv1.LeaseInterface
-	// leases tell when the lease is free.
+	// leases detects that the lease was released.
 	leases cache.SharedIndexInformer
 	mu     sync.Mutex
-	// campaign ends the present campaign; nil before the first one.
+	// campaign cancels the current campaign. It is nil before the first.
 	campaign context.CancelFunc
-	// writing: the lease is being written, and only the answer will tell whether we lead.
-	// freed: meanwhile it was seen to be free.
+	// writing is set during a write of the lease, whose result decides leadership. freed is set if
+	// the lease was seen to be released meanwhile.
 	writing, freed bool
-	// yielded: the lead was given away on purpose.
-	yielded atomic.Bool
+	yielded        atomic.Bool
 	// deposed is set for good once another process was seen to hold the lease during our term.
 	deposed atomic.Bool
 }
 
-// New makes one that has not begun. leases is the client for the leader's own Lease.
+// New returns an election. leases is the client for the leader's Lease.
 func New(client kube.API, leases typedcoordinationv1.CoordinationV1Interface, s Settings, now func() time.Time) (*Election, error) {
 	if err := s.validate(); err != nil {
 		return nil, err
@@ -123,10 +119,10 @@ func New(client kube.API, leases typedcoordinationv1.CoordinationV1Interface, s 
 	return e, nil
 }
 
-// Watch learns at once that the lease is free, until ctx ends.
+// Watch watches for a release of the lease until ctx ends.
 func (e *Election) Watch(ctx context.Context) { e.leases.RunWithContext(ctx) }
 
-// Remaining is how long the lease surely lasts without another renewal.
+// Remaining implements Leadership.
 func (e *Election) Remaining() time.Duration {
 	at := e.renewed.Load()
 	if at == nil || e.deposed.Load() {
@@ -135,7 +131,7 @@ func (e *Election) Remaining() time.Duration {
 	return e.Settings.LeaseDuration - elapsed(*at, e.now())
 }
 
-// errDeposed is the cause when the API server does not have this process as the leader.
+// errDeposed means that this process does not hold the lease on the API server.
 var errDeposed = errors.New("this process is no longer the leader")
 
 // Confirm reads the leader's lease from the API server, and returns nil if this process holds it. Unlike Remaining, it does
@@ -169,11 +165,9 @@ func (e *Election) noteHolder(holder string) {
 	}
 }
 
-// errNotLeader is the cause when the leader's lease does not last (S8).
 var errNotLeader = errors.New("the leader's lease expires before the action's deadline")
 
-// MayAct tells whether an irrevocable action may begin: only while the leader's
-// lease outlasts its deadline (S8).
+// MayAct returns an error unless the lease outlasts the deadline of an irreversible action (S8).
 func (e *Election) MayAct(deadline time.Duration) error {
 	if left := e.Remaining(); left < deadline+leaseMargin {
 		return fmt.Errorf("%w: %s left, %s required", errNotLeader, left.Round(time.Millisecond), deadline+leaseMargin)
@@ -181,8 +175,7 @@ func (e *Election) MayAct(deadline time.Duration) error {
 	return nil
 }
 
-// Regained is when the connection to the API server came back for the last time. Who
-// renews every few seconds notices first that it is gone.
+// Regained implements Leadership. The frequent renewals are the first calls to notice an outage.
 func (e *Election) Regained() time.Time {
 	now := e.now()
 	if at := e.renewed.Load(); at != nil && e.lost(*at, now) {
@@ -194,8 +187,8 @@ func (e *Election) Regained() time.Time {
 	return time.Time{}
 }
 
-// lost tells whether so much time has passed since a renewal that the next three have
-// not succeeded, and every kubelet has meanwhile renewed its Lease without our seeing it.
+// lost reports whether three renewals have been missed, and every kubelet may have renewed its
+// Lease unobserved.
 func (e *Election) lost(renewed, now time.Time) bool {
 	return elapsed(renewed, now) > max(3*e.Settings.RetryPeriod+e.Settings.RetryPeriod/2, kubeletPeriod)
 }
@@ -203,15 +196,14 @@ func (e *Election) lost(renewed, now time.Time) bool {
 // kubeletPeriod is how often a kubelet renews its Lease.
 const kubeletPeriod = 10 * time.Second
 
-// elapsed is the time from a to b by the clock that has gone further: the monotonic
-// one stands still while the machine is suspended, and the other one may be set
-// back.
+// elapsed returns the greater of the monotonic and the wall time from a to b. The first stops
+// during a suspend, and the second can be set back.
 func elapsed(a, b time.Time) time.Duration {
 	return max(b.Sub(a), b.Round(0).Sub(a.Round(0)))
 }
 
-// seen takes in a change of the lease: one that its holder has released is free now, and
-// client-go would look again only after a while.
+// leaseUpdated campaigns immediately when the lease is released, instead of waiting for client-go's
+// next retry.
 func (e *Election) leaseUpdated(before, now *coordinationv1.Lease) {
 	held := func(l *coordinationv1.Lease) bool {
 		return l.Spec.HolderIdentity != nil && *l.Spec.HolderIdentity != ""
@@ -225,7 +217,8 @@ func (e *Election) leaseUpdated(before, now *coordinationv1.Lease) {
 	e.restartCampaign()
 }
 
-// tryAtOnce ends a campaign that would wait, so that a new one begins. mu is held.
+// restartCampaign cancels a waiting campaign if the lease was released, so that Run starts a new
+// one. The caller holds mu.
 func (e *Election) restartCampaign() {
 	if e.writing {
 		return
@@ -236,7 +229,7 @@ func (e *Election) restartCampaign() {
 	e.freed = false
 }
 
-// Yield gives the lead away. What was begun ends first, as at a stop.
+// Yield ends the term. The lease is released after the work in progress has ended.
 func (e *Election) Yield() {
 	e.mu.Lock()
 	defer e.mu.Unlock()
@@ -245,11 +238,11 @@ func (e *Election) Yield() {
 	}
 }
 
-// GaveAway tells whether the lead was given away on purpose.
+// GaveAway reports whether Yield ended the term.
 func (e *Election) GaveAway() bool { return e.yielded.Load() }
 
-// Run campaigns until ctx ends or the lease is lost or given away. lead runs while
-// leading, with a context that ends with the lease.
+// Run campaigns until ctx ends or leadership is lost or yielded. It calls lead with a context that
+// ends with the term.
 func (e *Election) Run(ctx context.Context, log *zap.Logger, lead func(context.Context)) error {
 	select {
 	case <-ctx.Done():
@@ -263,8 +256,7 @@ func (e *Election) Run(ctx context.Context, log *zap.Logger, lead func(context.C
 	}
 }
 
-// runOnce is one campaign. One that ends without having led was ended by seen, and is
-// begun anew at once.
+// runOnce runs one campaign. If restartCampaign cancels it, led is false.
 func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(context.Context)) (led bool, err error) {
 	ctx, cancel := context.WithCancel(kube.Urgently(ctx))
 	defer cancel()
@@ -275,8 +267,7 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 	elector, err := leaderelection.NewLeaderElector(leaderelection.LeaderElectionConfig{
 		Lock: e.lock, Name: e.Settings.Name,
 		LeaseDuration: e.Settings.LeaseDuration, RenewDeadline: e.Settings.RenewDeadline, RetryPeriod: e.Settings.RetryPeriod,
-		// It is released below, after everything that acts has ended: client-go
-		// would release it while lead still winds up.
+		// client-go would release the lease while lead is still stopping.
 		ReleaseOnCancel: false,
 		Callbacks: leaderelection.LeaderCallbacks{
 			OnStartedLeading: func(ctx context.Context) {
@@ -285,7 +276,7 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 				lead(kube.AtLeisure(ctx))
 				cancel()
 			},
-			// Called also by one that never led.
+			// client-go also calls this if the campaign never succeeded.
 			OnStoppedLeading: func() { led = e.renewed.Swap(nil) != nil },
 			OnNewLeader:      func(identity string) { log.Info("leader", zap.String("identity", identity)) },
 		},
@@ -301,13 +292,13 @@ func (e *Election) runOnce(ctx context.Context, log *zap.Logger, lead func(conte
 	case <-done:
 		e.release(log)
 	case <-time.After(e.Settings.RetryPeriod):
-		// A driver whose library takes no context may still be at it (S8).
+		// A driver whose library takes no context may still be acting (S8).
 		log.Warn("an action is still in progress, so the leader's lease is kept; other replicas must wait until it expires")
 	}
 	return true, nil
 }
 
-// release gives the lease up once everything that acted has ended.
+// release frees the lease. All actions must have ended.
 func (e *Election) release(log *zap.Logger) {
 	ctx, cancel := context.WithTimeout(kube.Urgently(context.Background()), e.Settings.RetryPeriod)
 	defer cancel()
@@ -324,14 +315,14 @@ func (e *Election) release(log *zap.Logger) {
 	}
 }
 
-// timedLock notes when each successful renewal was sent.
+// timedLock records when each successful renewal was sent.
 type timedLock struct {
 	resourcelock.Interface
 	e *Election
 }
 
-// longestLease is for how long a lease of others is believed to last, unless our own lasts longer: one that somebody
-// has broken would keep everybody from leading.
+// maxLeaseDuration caps another holder's lease, unless the configured duration is longer. A corrupt
+// value would otherwise block every replica.
 const maxLeaseDuration = time.Hour
 
 // Get reads the lease.
@@ -344,7 +335,7 @@ func (l *timedLock) Get(ctx context.Context) (*resourcelock.LeaderElectionRecord
 	return r, raw, err
 }
 
-// Create acquires a lease that nobody had.
+// Create creates and acquires the lease.
 func (l *timedLock) Create(ctx context.Context, r resourcelock.LeaderElectionRecord) error {
 	return l.timed(r, func() error { return l.Interface.Create(ctx, r) })
 }

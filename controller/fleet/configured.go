@@ -12,25 +12,25 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Configured is the Fleet that the configuration in force describes.
+// Configured is the Fleet of the current configuration.
 type Configured struct {
-	// Store holds the configuration in force.
+	// Store holds the current configuration.
 	Store *config.Store
-	// Secrets reads Secrets on demand, so that a rotated one counts at once.
+	// Secrets is read on demand, so that a rotation applies immediately.
 	Secrets config.SecretGetter
 }
 
-// View is the part of a Node that the configuration looks at.
+// View returns the Node fields that the configuration uses.
 func View(n *corev1.Node) config.NodeView {
 	return config.NodeView{Name: n.Name, Labels: n.Labels, Annotations: n.Annotations, ProviderID: n.Spec.ProviderID, SystemUUID: n.Status.NodeInfo.SystemUUID}
 }
 
-// Assign says how the node is to be handled.
+// Assign returns the node's policy and management paths.
 func (f Configured) Assign(n *corev1.Node) Assignment {
 	view := View(n)
 	group, err := f.Store.Load().Group(view)
 	if err != nil {
-		// Two groups claim it: neither's policy is taken, and people are told.
+		// Two groups select the node. Use neither policy, and report the problem.
 		p := fencing.DefaultPolicy()
 		p.Mode = fencing.Observe
 		return Assignment{Managed: true, Policy: p, Problem: err.Error()}
@@ -50,8 +50,8 @@ func (f Configured) Assign(n *corev1.Node) Assignment {
 	return a
 }
 
-// Illness gives what the node's group says of it. Nothing is changed on a node of two groups; one that is in none has no
-// signs, so that a cordon of ours ends.
+// Illness returns the group's rules for a degraded node. A node in two groups is left unchanged. A
+// node in none has no signs, so nodefence's cordon is removed.
 func (f Configured) Illness(n *corev1.Node) fencing.Illness {
 	group, err := f.Store.Load().Group(View(n))
 	switch {
@@ -63,13 +63,13 @@ func (f Configured) Illness(n *corev1.Node) fencing.Illness {
 	return group.IllnessRules()
 }
 
-// Budget gives the limits of the configuration in force.
+// Budget returns the configured budget.
 func (f Configured) Budget() fencing.Budget { return f.Store.Load().Budget.Limits() }
 
-// Records gives those of the configuration in force.
+// Records returns the configured retention.
 func (f Configured) Records() config.Records { return f.Store.Load().Records }
 
-// HasGroup looks into the configuration in force.
+// HasGroup reports whether the group is configured.
 func (f Configured) HasGroup(name string) bool {
 	return slices.ContainsFunc(f.Store.Load().Groups, func(g config.Group) bool { return g.Name == name })
 }

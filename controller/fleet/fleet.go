@@ -1,4 +1,4 @@
-// Package fleet says how each node is to be handled, and how its machine is reached.
+// Package fleet assigns each node its policy and the management paths to its machine.
 package fleet
 
 import (
@@ -11,53 +11,49 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Fleet says how each node is to be handled. It is asked anew at each decision,
-// so that a changed configuration is in force at once.
+// Fleet is consulted for each decision, so that configuration changes apply immediately.
 type Fleet interface {
 	Assign(node *corev1.Node) Assignment
-	// Budget bounds how many machines are powered off at once in the whole cluster.
+	// Budget returns the limits on power-offs.
 	Budget() fencing.Budget
-	// Records bounds how many closed cases are kept.
+	// Records returns the retention of closed cases.
 	Records() config.Records
-	// HasGroup tells whether there is a group of that name.
+	// HasGroup reports whether the group exists.
 	HasGroup(name string) bool
 }
 
-// Assignment is how one node is to be handled.
+// Assignment is one node's policy and management paths.
 type Assignment struct {
 	// Managed is false for a node that no group selects.
 	Managed bool
-	// Policy is in force for the node, also when Problem is set.
+	// Policy applies even if Problem is set.
 	Policy fencing.Policy
-	// Problem, when not empty, says why the node's machine cannot be asked in any
-	// way.
+	// Problem, if set, says why the machine cannot be queried at all.
 	Problem string
-	// Ways are the ways to the machine, in the order of the configuration.
+	// Ways lists the management paths in configuration order.
 	Ways []Way
 }
 
-// Way is one provider's way to a node's machine.
+// Way is one provider's management path to a machine.
 type Way struct {
-	// Source is what decisions need to know of it, without a reading.
+	// Source describes the path for decisions. It has no reading.
 	fencing.Source
-	// Address is where the machine is asked, with the name of its system where the
-	// configuration has one.
+	// Address locates the machine, including its system name if configured.
 	Address string
-	// Endpoint is who answers there, without the system.
+	// Endpoint is Address without the system name.
 	Endpoint string
-	// Strangers are those of providers.Machine.
+	// Strangers is copied to providers.Machine.
 	Strangers string
-	// Driver asks the machine; nil when Unaddressed is set.
+	// Driver is nil if Unaddressed is set.
 	Driver providers.Driver
-	// Machine resolves the address and the credentials, which are read on demand.
+	// Machine resolves the address and reads the credentials.
 	Machine func(context.Context) (providers.Machine, error)
 }
 
-// Usable tells whether the machine can be asked this way.
+// Usable reports whether the path can be queried.
 func (w Way) Usable() bool { return w.Unaddressed == "" && w.Driver != nil && w.Machine != nil }
 
-// Resolve gives the machine as the driver needs it. What identifies it is what is
-// known of it now.
+// Resolve returns the driver's input, with the currently expected identity.
 func (w Way) Resolve(ctx context.Context) (providers.Machine, error) {
 	m, err := w.Machine(ctx)
 	m.Expected = w.Expected
@@ -65,7 +61,7 @@ func (w Way) Resolve(ctx context.Context) (providers.Machine, error) {
 	return m, err
 }
 
-// Way finds the way by a provider.
+// Way returns the provider's path.
 func (a Assignment) Way(provider string) (Way, bool) {
 	for _, w := range a.Ways {
 		if w.Provider == provider {
@@ -75,7 +71,7 @@ func (a Assignment) Way(provider string) (Way, bool) {
 	return Way{}, false
 }
 
-// Sources gives what decisions need to know of the ways.
+// Sources returns the Source of each path.
 func (a Assignment) Sources() []fencing.Source {
 	sources := make([]fencing.Source, 0, len(a.Ways))
 	for _, w := range a.Ways {

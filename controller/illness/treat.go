@@ -18,14 +18,16 @@ import (
 )
 
 const (
-	// evictAtOnce is how many evictions are under way: one that takes long must not keep the others.
+	// maxEvictions bounds concurrent evictions. Running several keeps a slow one from blocking the
+	// rest.
 	maxEvictions = 8
-	// quietFor is how long a reason is not told again, so that a sign that comes and goes floods nobody; remindEvery is
-	// when it is told although nothing has changed (S14).
+	// quietFor suppresses a repeated reason, so that a flapping condition does not flood operators.
+	// remindEvery is when an unchanged report is repeated (S14).
 	quietFor, remindEvery = 15 * time.Minute, 24 * time.Hour
 )
 
-// visit judges a node by the caches. The API server is asked only where something is to be done, or the cordon is ours.
+// reconcile decides from the caches. It calls the API server only if there is something to do, or
+// the cordon is nodefence's.
 func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing.Census) fencing.Care {
 	rules := d.Rules(n)
 	p := d.observe(n, rules)
@@ -46,7 +48,7 @@ func (d *Drainer) reconcile(ctx context.Context, n *corev1.Node, census *fencing
 	return fencing.Care{Reason: fencing.ReasonIll, Message: "nodefence failed to handle the degraded node, and is retrying: " + err.Error()}
 }
 
-// treat judges anew by what the API server itself has, and acts within the leader's lease (S4, S8).
+// act decides again from the API server's state, and acts within the leader's lease (S4, S8).
 func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Illness, census *fencing.Census) (fencing.Care, error) {
 	if err := d.Election.MayAct(kube.PatchDeadline); err != nil {
 		return fencing.Care{}, err
@@ -58,7 +60,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 		return fencing.Care{}, fmt.Errorf("read node %s: %w", cached.Name, err)
 	}
 	if n.ResourceVersion != cached.ResourceVersion {
-		return fencing.Care{}, nil // the cache is behind, and the census with it
+		return fencing.Care{}, nil // The cache, and therefore the census, is stale.
 	}
 	pauses, err := d.Requests.LivePauses(ctx)
 	if err != nil {
@@ -81,7 +83,7 @@ func (d *Drainer) act(ctx context.Context, cached *corev1.Node, rules fencing.Il
 	switch care.Do {
 	case fencing.EvictPods:
 		return d.evict(ctx, n, care)
-	case fencing.SetCordon: // it takes its place whatever the answer is
+	case fencing.SetCordon: // It counts against the budget even if the patch fails.
 		d.records[n.Name].sentFor = n.ResourceVersion
 		census.Cordons(n.Name)
 	}
@@ -109,7 +111,7 @@ func (d *Drainer) evict(ctx context.Context, n *corev1.Node, care fencing.Care) 
 	return care.Left(left, d.Clock.Now().Sub(cordonedAt)), evictions.Wait()
 }
 
-// tell has people told what is new, and closes the chart of a node that is well.
+// report sends a new or overdue report, and drops the record of a recovered node.
 func (d *Drainer) report(node string, care fencing.Care) {
 	c := d.records[node]
 	e := fencing.Entry{At: d.Clock.Now(), Severity: fencing.Warning, Reason: care.Reason, Message: care.Message}

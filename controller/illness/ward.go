@@ -1,7 +1,5 @@
-// Package illness looks after nodes that run and show a sign of illness: it tells people, cordons and drains. It works
-// beside the loop of the cases, which never waits for it.
-//
-// What lives here: ward.go observes, treat.go acts and tells. What must not: judgement, which is fencing.Illness.Treat's.
+// Package illness reports, cordons and drains degraded nodes, as fencing.Illness.Treat decides. The
+// reconcile loop never waits for it.
 package illness
 
 import (
@@ -21,49 +19,51 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// roundEvery is how often all nodes are looked at, in the cache.
 const checkEvery = 10 * time.Second
 
-// Ward makes its rounds while the controller leads.
+// Drainer handles degraded nodes while the controller is the leader.
 type Drainer struct {
 	Clock    clock.Clock
 	Kube     *kube.Cluster
 	Election *election.Election
 	Requests *requests.Book
 	People   *people.Reporter
-	// Rules and Budget are those in force. Without Rules no round is made.
+	// Rules and Budget return the current configuration. Run does nothing if Rules is nil.
 	Rules  func(*corev1.Node) fencing.Illness
 	Budget func() fencing.Budget
-	// Storm, Lease and Orders are what the controller knows.
+	// Storm, Lease and Orders return the controller's state.
 	Storm  func() bool
 	Lease  func(node string) fencing.LeaseFacts
 	Orders func(node string) []fencing.Order
 
-	// charts are by node, from its first symptom until it is well.
+	// records tracks each node from its first symptom until it recovers.
 	records map[string]*nodeRecord
-	// watching is set after the first round.
+	// watching is set after the first check.
 	watching bool
 }
 
-// chart is what this leader has seen of a node, and said of it.
+// nodeRecord is what this leader has observed and reported about a node.
 type nodeRecord struct {
 	uid         types.UID
 	group       string
 	onsets      map[onset]time.Time
 	unhealthyAt time.Time
-	// sentFor is the resource version for which a cordon was sent. It can only arrive while the Node has that.
+	// sentFor is the resource version for which a cordon was sent. The patch can apply only while
+	// the Node has that version.
 	sentFor    string
 	reported   fencing.Entry
 	reportedAt map[fencing.Reason]time.Time
 }
 
-// onset is one change of a condition: with another time of its transition it was gone between two rounds.
+// onset identifies one occurrence of a condition. A new transition time means that the condition
+// cleared between two checks.
 type onset struct {
 	condition, status string
 	transition        int64
 }
 
-// Run makes rounds until ctx ends; none before it can be known who is silent (S6).
+// Run checks all nodes periodically until ctx ends. After a start or an API server outage, it first
+// waits until unresponsive nodes can be detected (S6).
 func (d *Drainer) Run(ctx context.Context) {
 	if d.Rules == nil {
 		return
@@ -113,20 +113,21 @@ func (d *Drainer) checkNodes(ctx context.Context) {
 	for _, n := range tracked {
 		care := d.reconcile(ctx, n, &census)
 		if ctx.Err() != nil {
-			return // the end of the term is no news of the node
+			return // Do not report the end of the term as a problem of the node.
 		}
 		d.report(n.Name, care)
 	}
 }
 
-// admit tells whether the node has a chart, and begins one at a symptom or a mark of ours.
+// track reports whether the node has a record. It creates one for a symptom or for nodefence's
+// cordon annotation.
 func (d *Drainer) track(n *corev1.Node) bool {
 	if d.records[n.Name] != nil {
 		return true
 	}
 	cordon, _ := kube.CordonOf(n)
 	if !cordon.Marked() && len(n.Status.Conditions) == 1 && n.Status.Conditions[0].Type == corev1.NodeReady {
-		return false // Ready is no sign, and to find the group of thousands of nodes takes time
+		return false // Ready is never a sign, and matching thousands of nodes to groups is slow.
 	}
 	rules := d.Rules(n)
 	if !cordon.Marked() && !slices.ContainsFunc(rules.Signs, func(s fencing.Sign) bool { return matchingCondition(n, s) != nil }) {
@@ -136,7 +137,7 @@ func (d *Drainer) track(n *corev1.Node) bool {
 	return true
 }
 
-// showing gives the condition by which the node shows the sign, or nil.
+// matchingCondition returns the node's condition that matches the sign, or nil.
 func matchingCondition(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
 	for i := range n.Status.Conditions {
 		if c := &n.Status.Conditions[i]; string(c.Type) == s.Condition && string(c.Status) == s.Status {
@@ -146,7 +147,7 @@ func matchingCondition(n *corev1.Node, s fencing.Sign) *corev1.NodeCondition {
 	return nil
 }
 
-// examine gives what the Node says of its health, and brings its chart up to date.
+// observe returns the node's health and updates its record.
 func (d *Drainer) observe(n *corev1.Node, rules fencing.Illness) fencing.Patient {
 	p := fencing.Patient{Node: kube.NodeFacts(n), Lease: d.Lease(n.Name)}
 	p.Cordon, _ = kube.CordonOf(n)
@@ -179,8 +180,8 @@ func (d *Drainer) observe(n *corev1.Node, rules fencing.Illness) fencing.Patient
 	return p
 }
 
-// began is since when a symptom counts that is seen for the first time. The node's own clock is believed only of what
-// a new leader finds.
+// symptomSince returns when a newly seen symptom began. The node's own timestamp is trusted only in
+// a new leader's first check.
 func (d *Drainer) symptomSince(transition, now time.Time) time.Time {
 	if d.watching || transition.IsZero() || d.Clock.Ours(transition).After(now) {
 		return now

@@ -13,15 +13,14 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// budgetsFresh is how long a list of the PodDisruptionBudgets serves all cases. None is
-// read, watched or kept while no case needs it: their status changes with every pod.
-// While a node has just been lost, the list is as old as budgetsNews at most.
+// PodDisruptionBudgets change with every pod, so they are listed only while a case needs them.
+// These are the maximum ages of that list, normally and just after a node is lost.
 const (
 	budgetsFresh          = time.Minute
 	budgetsFreshAfterLoss = 10 * time.Second
 )
 
-// FreshBudgets is how old the list may be for a case that was recorded so long ago.
+// FreshBudgets returns the maximum age of the list for a case that was recorded that long ago.
 func FreshBudgets(recorded time.Duration) time.Duration {
 	if recorded < budgetsFresh {
 		return budgetsFreshAfterLoss
@@ -29,15 +28,14 @@ func FreshBudgets(recorded time.Duration) time.Duration {
 	return budgetsFresh
 }
 
-// BudgetList is what was last read of the PodDisruptionBudgets, for all cases together.
+// BudgetList caches the PodDisruptionBudgets for all cases.
 type BudgetList struct {
-	// reading has a place for the one that reads the list, so that a storm reads it
-	// once.
+	// reading admits one reader at a time, so that a storm causes one list call.
 	reading chan struct{}
 
 	mu     sync.Mutex
 	readAt time.Time
-	// begunAt is when a case last asked for a newer list.
+	// begunAt is when a case last requested a refresh.
 	begunAt time.Time
 	all     []PodBudget
 	err     error
@@ -50,21 +48,21 @@ type PodBudget struct {
 	namespace, name string
 	selector        labels.Selector
 	Allowed         int
-	// Drains are the cordoned nodes that it keeps from being emptied, if it has no room.
+	// Drains lists the drains that the budget is blocking.
 	Drains []fencing.Drain
 }
 
-// Key is NAMESPACE/NAME.
+// Key returns NAMESPACE/NAME.
 func (b PodBudget) Key() string { return b.namespace + "/" + b.name }
 
-// Get gives the budgets as last read, and whether they are younger than that.
+// Get returns the cached budgets, and whether their age is below within.
 func (l *BudgetList) Get(now time.Time, within time.Duration) (all []PodBudget, fresh bool, err error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.all, !l.readAt.IsZero() && now.Sub(l.readAt) < within, l.err
 }
 
-// Begin tells whether the caller is to read the list anew: one of all cases does.
+// Begin reports whether the caller should refresh the list. It is true once per within.
 func (l *BudgetList) Begin(now time.Time, within time.Duration) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -75,7 +73,7 @@ func (l *BudgetList) Begin(now time.Time, within time.Duration) bool {
 	return true
 }
 
-// Drop forgets everything.
+// Drop empties the cache.
 func (l *BudgetList) Drop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -85,7 +83,8 @@ func (l *BudgetList) Drop() {
 	l.err = nil
 }
 
-// ReadBudgets gives the PodDisruptionBudgets, read anew unless they are younger than that.
+// ReadBudgets returns the PodDisruptionBudgets, listing them again unless their age is below
+// within.
 func (k *Cluster) ReadBudgets(ctx context.Context, within time.Duration) ([]PodBudget, error) {
 	l := k.Budgets
 	select {
@@ -97,7 +96,7 @@ func (k *Cluster) ReadBudgets(ctx context.Context, within time.Duration) ([]PodB
 	if all, fresh, err := l.Get(k.clock.Now(), within); fresh {
 		return all, err
 	}
-	// From the API server's cache: a moment's delay is no matter, and it costs little.
+	// The API server's cache is cheap, and fresh enough.
 	list, err := k.Client.PolicyV1().PodDisruptionBudgets(metav1.NamespaceAll).List(ctx, metav1.ListOptions{ResourceVersion: "0"})
 	var all []PodBudget
 	if err != nil {
@@ -120,7 +119,7 @@ func slimBudgets(items []policyv1.PodDisruptionBudget) []PodBudget {
 		p := &items[i]
 		selector, err := metav1.LabelSelectorAsSelector(p.Spec.Selector)
 		if err != nil {
-			continue // it covers nothing: Kubernetes cannot read it either
+			continue // An invalid selector matches nothing in Kubernetes either.
 		}
 		all = append(all, PodBudget{namespace: p.Namespace, name: p.Name, selector: selector, Allowed: int(p.Status.DisruptionsAllowed)})
 	}

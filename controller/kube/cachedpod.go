@@ -10,23 +10,23 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// cachedPod is what the cache keeps of a pod. A corev1.Pod takes more than a kilobyte when it is empty, and of nothing
-// there are so many. What most pods have in common is kept once.
+// cachedPod is the compact form of a pod in the cache. Pods are the most numerous objects, and even
+// an empty corev1.Pod exceeds a kilobyte. Common values are interned.
 type cachedPod struct {
 	namespace, name, version, node string
 	uid                            types.UID
 	deleted                        *metav1.Time
 	graceSeconds                   *int64
-	// claims are the names of its claims, those made for its ephemeral volumes included.
+	// claims names the PersistentVolumeClaims, including those of ephemeral volumes.
 	claims      []string
 	tolerations []unique.Handle[toleration]
 	phase       unique.Handle[corev1.PodPhase]
-	// owner is the kind of who runs it, and role the part of the control plane that it is; empty for none.
+	// owner is the owner's kind, and role the control plane component. Both may be empty.
 	owner, role    unique.Handle[string]
 	ready, running bool
 }
 
-// toleration is one that can be compared: its seconds stand beside it, and count where it is bounded.
+// toleration is a corev1.Toleration that compares by value. seconds applies if bounded is set.
 type toleration struct {
 	of      corev1.Toleration
 	bounded bool
@@ -69,12 +69,12 @@ func ownerKind(p *corev1.Pod) string {
 	return ""
 }
 
-// GetObjectMeta tells the cache which pod it is, and which version of it.
+// GetObjectMeta returns the pod's identity and version for the cache.
 func (c *cachedPod) GetObjectMeta() metav1.Object {
 	return &metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, ResourceVersion: c.version}
 }
 
-// pod gives one that is judged as the whole one would be.
+// pod returns a Pod with all the fields that decisions use.
 func (c *cachedPod) pod() *corev1.Pod {
 	p := &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Namespace: c.namespace, Name: c.name, UID: c.uid, DeletionTimestamp: c.deleted, DeletionGracePeriodSeconds: c.graceSeconds},
@@ -103,7 +103,7 @@ func (c *cachedPod) pod() *corev1.Pod {
 	return p
 }
 
-// What says that a pod is Ready, and that a container of it runs, shared by all.
+// These statuses are shared by all Ready and all running pods.
 var (
 	readyMark   = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	runningMark = []corev1.ContainerStatus{{State: corev1.ContainerState{Running: &corev1.ContainerStateRunning{}}}}

@@ -15,14 +15,14 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// An ordinary installation may read Medik8s' Leases and not watch them: a right to list and watch in a namespace cannot
-// be given before the namespace is there, and one for all namespaces shows more than is needed. So the last look before
-// an action reads the node's Lease, and what it finds is remembered here and read again, until the node is free.
+// By default nodefence may get Medik8s' Leases but not watch them: a Role cannot precede its
+// namespace, and a ClusterRole would grant too much. So a claim found by the final safety check is
+// remembered and polled until it ends.
 
-// claimReadLasts is how long what was read counts. It is read again well before.
+// claimReadValidFor is how long a polled claim counts. It is polled well before that.
 const claimReadValidFor = 3 * time.Minute
 
-// claimReads are the claims that were read one by one. The zero value has none.
+// claimReads holds the polled claims. The zero value is ready to use.
 type claimReads struct {
 	mu      sync.Mutex
 	claimed map[string]claimRead // by node
@@ -46,7 +46,7 @@ func (r *claimReads) set(node string, claims []fencing.Claim, now time.Time) {
 	r.claimed[node] = claimRead{claims: claims, at: now}
 }
 
-// of gives the claims on a node that still count.
+// of returns the node's unexpired claims.
 func (r *claimReads) of(node string, now time.Time) (valid []fencing.Claim) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,8 +68,8 @@ func (r *claimReads) nodes() []string {
 	return slices.Sorted(maps.Keys(r.claimed))
 }
 
-// claimsFailed hears why the Leases cannot be watched: once at the beginning, and then again within a minute, for as
-// long as that is so.
+// claimsFailed handles errors of the Lease watch. While the watch is forbidden it is called at
+// least once a minute, and polls the known claims.
 func (k *Cluster) claimsFailed(ctx context.Context, r *cache.Reflector, err error) {
 	if !apierrors.IsForbidden(err) {
 		cache.DefaultWatchErrorHandler(ctx, r, err)
@@ -77,7 +77,7 @@ func (k *Cluster) claimsFailed(ctx context.Context, r *cache.Reflector, err erro
 	}
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
-	// Whether there is a Lease of that name does not matter, only whether it may be asked for.
+	// This tests the permission. The Lease need not exist.
 	_, err = k.Client.CoordinationV1().Leases(ClaimNamespace).Get(ctx, claimLease("any"), metav1.GetOptions{})
 	unreadable := apierrors.IsForbidden(err)
 	if unreadable {

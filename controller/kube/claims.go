@@ -17,13 +17,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ClaimNamespace is where Medik8s keeps a Lease for each node that it deals with.
+// ClaimNamespace is where Medik8s keeps a Lease for each node that it is handling.
 const ClaimNamespace = "medik8s-leases"
 
-// claimLease is the name of a node's Lease there.
+// claimLease returns the name of a node's Medik8s Lease.
 func claimLease(node string) string { return strings.ToLower("node-" + node) }
 
-// nodeClaims are the claims that a Node itself bears.
+// nodeClaims returns the claims in a Node's taints and annotations.
 func nodeClaims(n *corev1.Node) []fencing.Claim {
 	if len(n.Spec.Taints) == 0 && len(n.Annotations) == 0 {
 		return nil
@@ -35,7 +35,7 @@ func nodeClaims(n *corev1.Node) []fencing.Claim {
 	return fencing.Recognise(taints, n.Annotations)
 }
 
-// leaseClaim is the claim that a Lease makes, if it is valid.
+// leaseClaim returns the claim of a valid Lease, or nil.
 func (k *Cluster) leaseClaim(l *coordinationv1.Lease, now time.Time) []fencing.Claim {
 	if l == nil || l.Spec.RenewTime == nil || l.Spec.LeaseDurationSeconds == nil || l.Spec.HolderIdentity == nil {
 		return nil
@@ -50,22 +50,20 @@ func (k *Cluster) leaseClaim(l *coordinationv1.Lease, now time.Time) []fencing.C
 	return nil
 }
 
-// claimWatch follows Medik8s' Leases, which few clusters have.
+// claimWatch watches Medik8s' Leases, which few clusters have.
 type claimWatch struct {
 	cache.SharedIndexInformer
-	// absent: there is no namespace for them. hidden: there is, and they may not be watched. blind: nor may they be
-	// read one by one.
+	// absent means that the namespace does not exist. unwatchable and unreadable mean that watching
+	// and getting the Leases are forbidden.
 	absent, unwatchable, unreadable atomic.Bool
-	// read is what was read of them one by one.
-	read claimReads
-	// changed is called with a node whose claim has come or gone.
-	changed func(node string)
+	read                            claimReads
+	changed                         func(node string)
 }
 
-// settled tells whether it is known what is to be known.
+// settled reports whether the watch has synced, or cannot sync.
 func (w *claimWatch) settled() bool { return w.HasSynced() || w.absent.Load() || w.unwatchable.Load() }
 
-// OnClaim has changed called with the node whose claim comes, is renewed or goes.
+// OnClaim registers changed to be called when a node's claim is made, renewed or removed.
 func (k *Cluster) OnClaim(changed func(node string)) error {
 	k.claims.changed = changed
 	notify := func(l *coordinationv1.Lease) {
@@ -76,10 +74,9 @@ func (k *Cluster) OnClaim(changed func(node string)) error {
 	return Handle(k.claims, notify, notify)
 }
 
-// mayReadClaims says how to permit it.
 const claimsRemedy = "apply config/rbac to grant the permission"
 
-// followClaims watches the Leases as soon as there is a namespace for them.
+// watchClaims watches the Leases once their namespace exists.
 func (k *Cluster) watchClaims(ctx context.Context) {
 	for {
 		there, err := k.claimNamespaceExists(ctx)
@@ -101,21 +98,20 @@ func (k *Cluster) watchClaims(ctx context.Context) {
 	}
 }
 
-// claimsThere tells whether the cluster has a namespace for the Leases.
 func (k *Cluster) claimNamespaceExists(ctx context.Context) (bool, error) {
 	_, err := k.Client.CoreV1().Namespaces().Get(ctx, ClaimNamespace, metav1.GetOptions{})
 	switch {
 	case apierrors.IsNotFound(err):
 		return false, nil
 	case apierrors.IsForbidden(err):
-		return true, nil // the Leases themselves will tell
+		return true, nil // Reading the Leases will show.
 	case err != nil:
 		return false, fmt.Errorf("read the namespace %s: %w", ClaimNamespace, err)
 	}
 	return true, nil
 }
 
-// Claims are the Lease's claims on a node, as far as they are known without asking.
+// Claims returns the cached Lease claims on a node.
 func (k *Cluster) Claims(node string, now time.Time) []fencing.Claim {
 	if k.claims.unreadable.Load() && !k.claims.HasSynced() {
 		return []fencing.Claim{fencing.HiddenClaim(ClaimNamespace, claimsRemedy)}
@@ -127,10 +123,9 @@ func (k *Cluster) Claims(node string, now time.Time) []fencing.Claim {
 	return k.claims.read.of(node, now)
 }
 
-// LiveClaims are those of the API server itself. One that cannot be read may be
-// there.
+// LiveClaims reads a node's Lease claims from the API server. A forbidden Lease counts as a claim.
 func (k *Cluster) LiveClaims(ctx context.Context, node string) ([]fencing.Claim, error) {
-	if k.claims.absent.Load() { // else that would be one more answer to wait for
+	if k.claims.absent.Load() { // Otherwise skip the extra round trip.
 		if there, err := k.claimNamespaceExists(ctx); err != nil || !there {
 			return nil, err
 		}

@@ -7,8 +7,8 @@ import (
 	typedstoragev1 "k8s.io/client-go/kubernetes/typed/storage/v1"
 )
 
-// API is what the controller asks of the API server: four of its groups. A
-// clientset has it, too; but a program that holds one holds the code of all groups.
+// API is the four API groups that the controller uses. A clientset implements it, but would link
+// the code of every group.
 type API interface {
 	CoreV1() typedcorev1.CoreV1Interface
 	CoordinationV1() typedcoordinationv1.CoordinationV1Interface

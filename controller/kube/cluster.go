@@ -1,5 +1,5 @@
-// Package kube is the API server: what it knows of nodes, pods, volumes and budgets, read from caches and anew, and the
-// changes that nodefence makes there. It judges nothing.
+// Package kube reads nodes, pods, volumes and budgets from caches or the API server, and makes
+// nodefence's changes to them. It makes no decisions.
 package kube
 
 import (
@@ -18,20 +18,19 @@ import (
 	"github.com/nodefence/nodefence/controller/clock"
 )
 
-// Cluster is what the API server knows of nodes and of what runs on them: as the caches have it, which is good for
-// watching, and as it says itself when it is asked, which an action hangs on (S4).
+// Cluster provides cached reads for observation, and live reads for the final safety check (S4).
 type Cluster struct {
 	clock                    clock.Clock
 	Client                   API
 	Dynamic                  dynamic.Interface
 	log                      *zap.Logger
-	retryLog                 *zap.Logger // for what is tried again
+	retryLog                 *zap.Logger // logs retried failures
 	Nodes, Pods, Attachments cache.SharedIndexInformer
 	claims                   *claimWatch
 	Budgets                  *BudgetList
 }
 
-// NewCluster gives one whose caches are empty until it runs.
+// NewCluster returns a Cluster whose caches are empty until Run is called.
 func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *zap.Logger) *Cluster {
 	k := &Cluster{clock: now, Client: client, Dynamic: d, log: log, retryLog: retry, Budgets: newBudgetList()}
 	k.Nodes = NewInformer(client, client.CoreV1().Nodes(), &corev1.Node{}, cache.Indexers{roleIndex: nodeRoles})
@@ -41,13 +40,13 @@ func NewCluster(client API, d dynamic.Interface, now clock.Clock, log, retry *za
 	return k
 }
 
-// Trim has the caches keep only what is used: the memory of a controller is that of its caches.
+// Trim makes the caches drop unused fields, because they dominate memory use. Call it before Run.
 func (k *Cluster) Trim() error {
 	return errors.Join(k.Nodes.SetTransform(trimNode), k.Pods.SetTransform(trimPod), k.Attachments.SetTransform(trimAttachment),
 		k.claims.SetTransform(trimClaim), k.claims.SetWatchErrorHandlerWithContext(k.claimsFailed))
 }
 
-// HasSynced tells whether the caches are filled.
+// HasSynced reports whether the caches are filled.
 func (k *Cluster) HasSynced() bool {
 	return k.Nodes.HasSynced() && k.Pods.HasSynced() && k.Attachments.HasSynced() && k.claims.settled()
 }
@@ -62,18 +61,18 @@ func (k *Cluster) Run(ctx context.Context) {
 	running.Wait()
 }
 
-// Node gives a Node as the cache has it.
+// Node returns a cached Node.
 func (k *Cluster) Node(name string) (*corev1.Node, bool) {
 	return Lookup[*corev1.Node](k.Nodes.GetStore(), name)
 }
 
-// Exists tells whether the cache has a Node of that name.
+// Exists reports whether the Node is in the cache.
 func (k *Cluster) Exists(node string) bool {
 	_, there := k.Node(node)
 	return there
 }
 
-// UID gives that of the Node of a name, if there is one.
+// UID returns a cached Node's UID.
 func (k *Cluster) UID(node string) (uid string, there bool) {
 	n, there := k.Node(node)
 	if !there {
@@ -82,7 +81,7 @@ func (k *Cluster) UID(node string) (uid string, there bool) {
 	return string(n.UID), true
 }
 
-// PodsOn gives the pods of a node as the cache has them.
+// PodsOn returns a node's cached pods.
 func (k *Cluster) PodsOn(node string) ([]*corev1.Pod, error) {
 	cached, err := ByNode[*cachedPod](k.Pods.GetIndexer(), node)
 	pods := make([]*corev1.Pod, len(cached))
@@ -92,13 +91,14 @@ func (k *Cluster) PodsOn(node string) ([]*corev1.Pod, error) {
 	return pods, err
 }
 
-// OnPod has changed called with the node of a pod that comes, changes or goes; with nothing for one that has none.
+// OnPod registers changed to be called with the node of each added, updated or deleted pod. The
+// name is empty for an unscheduled pod.
 func (k *Cluster) OnPod(changed func(node string)) error {
 	notify := func(p *cachedPod) { changed(p.node) }
 	return Handle(k.Pods, notify, notify)
 }
 
-// AttachmentsOn gives the volumes that are attached to a node as the cache has them.
+// AttachmentsOn returns a node's cached VolumeAttachments.
 func (k *Cluster) AttachmentsOn(node string) ([]*storagev1.VolumeAttachment, error) {
 	return ByNode[*storagev1.VolumeAttachment](k.Attachments.GetIndexer(), node)
 }

@@ -12,26 +12,25 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// roleIndex is the index of nodes by their role's label, and of pods by the part of the
-// control plane that they are.
+// roleIndex indexes nodes and pods by control plane component.
 const roleIndex = "role"
 
-// The parts of the control plane that a power-off must not endanger (S7). Static pods
-// are named after them, as kubeadm and RKE2 do.
+// A power-off must not endanger these components (S7). kubeadm and RKE2 name their static pods
+// after them.
 const (
 	etcd      = "etcd"
 	apiServer = "kube-apiserver"
 )
 
-// roleLabels are the labels of nodes of the control plane, and what runs there.
+// roleLabels maps a node label to the component that runs on the node.
 var roleLabels = map[string]string{
 	"node-role.kubernetes.io/control-plane": apiServer,
 	"node-role.kubernetes.io/master":        apiServer, // until Kubernetes 1.24
 	"node-role.kubernetes.io/controlplane":  apiServer, // RKE
-	"node-role.kubernetes.io/etcd":          etcd,      // K3s, RKE and RKE2, which can have etcd apart
+	"node-role.kubernetes.io/etcd":          etcd,      // K3s, RKE and RKE2, which can have dedicated etcd nodes
 }
 
-// rolesOf gives what of the control plane runs on a node, as its labels say.
+// rolesOf returns the components that a node's labels name.
 func rolesOf(n *corev1.Node) (roles []string) {
 	for label, role := range roleLabels {
 		if _, has := n.Labels[label]; has && !slices.Contains(roles, role) {
@@ -48,8 +47,8 @@ func nodeRoles(o any) ([]string, error) {
 	return nil, nil
 }
 
-// podRole gives the part of the control plane that a static pod is, or nothing. The
-// kubelet shows a static pod as one with an annotation, named after the node, too.
+// podRole returns the component that a static pod runs, or "". The kubelet annotates a mirror pod
+// and appends the node's name to its name.
 func podRole(p *corev1.Pod) string {
 	if _, static := p.Annotations[corev1.MirrorPodAnnotationKey]; !static || p.Namespace != metav1.NamespaceSystem {
 		return ""
@@ -75,16 +74,14 @@ func podReady(p *corev1.Pod) bool {
 	})
 }
 
-// ControlPlane is the control plane, by the names of its nodes.
+// ControlPlane lists the control plane's nodes by name.
 type ControlPlane struct {
 	Nodes map[string]bool
-	// etcd and apiServers are where these run, and whether they are well as far as they
-	// say themselves.
+	// etcd and apiServers map each node that runs the component to the component's readiness.
 	etcd, apiServers map[string]bool
 }
 
-// ControlPlane finds the control plane. Where static pods are seen they say what runs
-// where; otherwise the nodes' labels do.
+// ControlPlane finds the control plane from its static pods, or else from node labels.
 func (k *Cluster) ControlPlane() ControlPlane {
 	nodes := k.Nodes.GetIndexer()
 	pods := k.Pods.GetIndexer()
@@ -108,12 +105,11 @@ func (k *Cluster) ControlPlane() ControlPlane {
 	return p
 }
 
-// Quorum gives what a power-off of the node's machine needs to know of the others; well
-// tells whether another node is.
+// Quorum returns the state of the control plane without node. healthy reports on another node.
 func (p ControlPlane) Quorum(node string, healthy func(node string) bool) fencing.QuorumFacts {
 	q := fencing.QuorumFacts{Members: len(p.etcd)}
 	if _, member := p.etcd[node]; !member {
-		q.Members++ // its static pod may be gone with its kubelet
+		q.Members++ // Its static pod may have disappeared with its kubelet.
 	}
 	for _, n := range slices.Sorted(maps.Keys(p.Nodes)) {
 		switch {
@@ -137,7 +133,7 @@ func namesByRole(indexer cache.Indexer, role string) map[string]bool {
 	names := map[string]bool{}
 	objs, err := indexer.ByIndex(roleIndex, role)
 	if err != nil {
-		return names // there is no such index: nothing is known, which forbids
+		return names // An empty result blocks the power-off.
 	}
 	for _, o := range objs {
 		switch o := o.(type) {

@@ -16,14 +16,14 @@ import (
 )
 
 const (
-	// CordonAnnotation marks a cordon as ours: it says when it was set (RFC 3339), or overruled once somebody has taken
-	// it off (S10).
+	// CordonAnnotation marks nodefence's cordon (S10). Its value is the time of the cordon (RFC
+	// 3339), or "overruled" after someone else has uncordoned the node.
 	CordonAnnotation = "nodefence.io/cordoned"
 	overruled        = "overruled"
 )
 
-// CordonOf tells whose cordon the Node has, and since when if it is ours. That somebody has taken ours off and set
-// their own is seen in the managed fields, which the cache does not keep.
+// CordonOf returns who cordoned the Node, and when if it was nodefence. Only managed fields, which
+// the cache drops, show that someone has replaced nodefence's cordon with their own.
 func CordonOf(n *corev1.Node) (fencing.Cordon, time.Time) {
 	mark, marked := n.Annotations[CordonAnnotation]
 	switch {
@@ -46,13 +46,15 @@ func cordonsToo(e metav1.ManagedFieldsEntry) bool {
 	return e.Manager != "nodefence" && e.FieldsV1 != nil && bytes.Contains(e.FieldsV1.GetRawBytes(), []byte(`"f:unschedulable"`))
 }
 
-// cordonedByOthers leaves our own cordon out: that must not keep an ill node from being fenced when it falls silent.
+// cordonedByOthers ignores nodefence's own cordon, which must not prevent fencing if a degraded
+// node becomes unresponsive.
 func cordonedByOthers(n *corev1.Node) bool {
 	cordon, _ := CordonOf(n)
 	return n.Spec.Unschedulable && cordon != fencing.OurCordon
 }
 
-// CordonPatch sets, yields or ends our cordon, provided that the Node is still the one that was looked at.
+// CordonPatch returns a patch that sets, yields or removes nodefence's cordon. The patch fails if
+// the Node has changed.
 func CordonPatch(n *corev1.Node, do fencing.Treatment, now time.Time) []PatchOp {
 	ops := preconditions(n)
 	mark := annotationPath(CordonAnnotation)
@@ -73,7 +75,8 @@ func CordonPatch(n *corev1.Node, do fencing.Treatment, now time.Time) []PatchOp 
 	return ops
 }
 
-// Residents reads the pods of a node that could run elsewhere. The cache keeps no owners, so the API server is asked.
+// Residents lists the node's pods that could run elsewhere. It calls the API server, because the
+// cache keeps no owners.
 func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, error) {
 	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
 	if err != nil {
@@ -84,7 +87,8 @@ func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, err
 	}), nil
 }
 
-// Evict asks this very pod to leave, with its own grace period. That its disruption budget says no is no error.
+// Evict requests the eviction of this exact pod, with its own grace period. A refusal by a
+// PodDisruptionBudget is not an error.
 func (k *Cluster) Evict(ctx context.Context, p *corev1.Pod) error {
 	err := k.Client.CoreV1().Pods(p.Namespace).EvictV1(ctx, &policyv1.Eviction{
 		ObjectMeta:    metav1.ObjectMeta{Namespace: p.Namespace, Name: p.Name},

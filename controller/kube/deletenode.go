@@ -10,8 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// DeleteNode deletes the Node of a machine that is off for good (S15). It must still be the
-// object that was looked at.
+// DeleteNode deletes the Node of a retired machine (S15). It fails if the Node has changed.
 func (k *Cluster) DeleteNode(ctx context.Context, n *corev1.Node) error {
 	err := k.Client.CoreV1().Nodes().Delete(ctx, n.Name, metav1.DeleteOptions{Preconditions: &metav1.Preconditions{UID: &n.UID, ResourceVersion: &n.ResourceVersion}})
 	switch {

@@ -13,12 +13,12 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// mostDrained is how many cordoned nodes are looked at: a few are drained at a time, and
-// those that stay cordoned for good may be many.
+// maxDrainedNodes bounds the cordoned nodes that are inspected. Few are drained at a time, but many
+// may stay cordoned.
 const maxDrainedNodes = 10
 
-// findDrains adds to the budgets without room which cordoned nodes still run pods that they
-// cover. The caches keep no labels, so the API server is asked.
+// findDrains adds to each exhausted budget the cordoned nodes that still run its pods. It calls the
+// API server, because the cache keeps no pod labels.
 func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 	if !slices.ContainsFunc(budgets, func(b PodBudget) bool { return b.Allowed <= 0 }) {
 		return nil
@@ -37,7 +37,7 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 	return nil
 }
 
-// keeps gives how many of the pods the budget keeps from being evicted.
+// blockedPods returns how many of the pods the budget protects from eviction.
 func (b PodBudget) blockedPods(pods []corev1.Pod) (kept int) {
 	if b.Allowed > 0 {
 		return 0
@@ -51,8 +51,8 @@ func (b PodBudget) blockedPods(pods []corev1.Pod) (kept int) {
 	return kept
 }
 
-// cordonedLately names the nodes that are cordoned and Ready, the latest first. One that is
-// not Ready has a case of its own.
+// recentlyCordoned returns the cordoned, Ready nodes, newest cordon first. A NotReady node has its
+// own case.
 func (k *Cluster) recentlyCordoned() []string {
 	var nodes []*corev1.Node
 	for _, o := range k.Nodes.GetStore().List() {
@@ -70,7 +70,7 @@ func (k *Cluster) recentlyCordoned() []string {
 	return names
 }
 
-// cordonedAt is when the node lifecycle controller has added the taint of a cordoned node.
+// cordonedAt returns when the node lifecycle controller added the unschedulable taint.
 func cordonedAt(n *corev1.Node) metav1.Time {
 	for i := range n.Spec.Taints {
 		if t := &n.Spec.Taints[i]; t.Key == corev1.TaintNodeUnschedulable && t.TimeAdded != nil {

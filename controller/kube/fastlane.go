@@ -11,13 +11,13 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// What the fast lane does in the place of Kubernetes' own controllers (fencing/fast.go).
+// With taint.fast, nodefence takes these two steps instead of waiting for Kubernetes.
 
-// notReadyReason is the reason of a Ready condition that we have set.
+// notReadyReason is the reason of a Ready condition that nodefence has set.
 const notReadyReason = "MachineOff"
 
-// CallNotReady sets the Ready condition as the node lifecycle controller would, provided
-// that the Node is still the one that was looked at. A kubelet that lives sets it back.
+// CallNotReady sets Ready to Unknown, as the node lifecycle controller would. It fails if the Node
+// has changed. A running kubelet reverts it.
 func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
 	for i := range n.Status.Conditions {
 		ready := n.Status.Conditions[i]
@@ -37,7 +37,7 @@ func (k *Cluster) CallNotReady(ctx context.Context, n *corev1.Node) error {
 	return nil
 }
 
-// ForceDelete deletes the node's pods without a grace period that are being deleted already.
+// ForceDelete deletes the node's terminating pods without a grace period.
 func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 	pods, err := k.PodsOn(n.Name)
 	if err != nil {
@@ -54,7 +54,7 @@ func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			errs = append(errs, fmt.Errorf("delete pod %s/%s of node %s: %w", pod.Namespace, pod.Name, n.Name, err))
 			if ctx.Err() != nil || apierrors.IsForbidden(err) {
-				break // the others would end as this one did
+				break // The remaining calls would fail too.
 			}
 			continue
 		}
@@ -63,7 +63,7 @@ func (k *Cluster) ForceDelete(ctx context.Context, n *corev1.Node) error {
 	return withRBACHint(errors.Join(errs...))
 }
 
-// permitted says what to do where the right is missing.
+// withRBACHint adds the remedy to a Forbidden error.
 func withRBACHint(err error) error {
 	if apierrors.IsForbidden(err) {
 		return fmt.Errorf("permission denied; apply config/rbac/fast: %w", err)

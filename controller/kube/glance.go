@@ -17,8 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 )
 
-// Glance fills the caches once with what is known of one node, for somebody who looks and goes: all nodes, the pods of that
-// one and of the control plane, and what is attached.
+// Glance fills the caches once, for a command that inspects one node. It loads all Nodes and
+// VolumeAttachments, and the pods of that node and of the control plane.
 func (k *Cluster) Glance(ctx context.Context, node string) error {
 	var one sync.Mutex
 	err := eachPage(ctx, "nodes", k.Client.CoreV1().Nodes(), &one, func(l *corev1.NodeList) {
@@ -55,20 +55,20 @@ func (k *Cluster) Glance(ctx context.Context, node string) error {
 	return nil
 }
 
-// keep puts an object into a cache as a watch would.
+// addToCache trims and adds an object, as a watch would.
 func (k *Cluster) addToCache(trim func(any) (any, error), add func(any) error, o any) {
 	if slim, err := trim(o); err == nil {
-		_ = add(slim) // its indexes know objects of that kind
+		_ = add(slim) // The indexers never fail.
 	}
 }
 
-// staticPods reads a part of the control plane: one pod on each of its nodes, where it runs as such. Those that decisions are
-// made from are kept.
+// staticPods reads a component's static pods from the control plane nodes. It caches those that
+// decisions use.
 func (k *Cluster) staticPods(ctx context.Context, part string) (found []corev1.Pod, err error) {
 	for _, node := range slices.Sorted(maps.Keys(namesByRole(k.Nodes.GetIndexer(), apiServer))) {
 		p, err := k.Client.CoreV1().Pods(metav1.NamespaceSystem).Get(ctx, part+"-"+node, metav1.GetOptions{})
 		switch {
-		case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // the nodes' labels say what runs there
+		case apierrors.IsNotFound(err), apierrors.IsForbidden(err): // Node labels are the fallback.
 			continue
 		case err != nil:
 			return nil, fmt.Errorf("read pod %s-%s of the control plane: %w", part, node, err)
@@ -89,8 +89,8 @@ const (
 
 var longerGrace = version.MustParseGeneric("1.32")
 
-// GracePeriod is after how long without a sign of life Kubernetes calls a node not Ready. It is known where
-// kube-controller-manager can be seen; elsewhere it is the default of that version.
+// GracePeriod returns how long Kubernetes waits for a heartbeat before it marks a node NotReady. If
+// kube-controller-manager's pod is not visible, known is false and grace is the version's default.
 func (k *Cluster) GracePeriod(ctx context.Context, server string) (grace time.Duration, known bool) {
 	managers, err := k.staticPods(ctx, "kube-controller-manager")
 	for i := range managers {

@@ -14,10 +14,13 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 )
 
-// pageSize is how many objects are read at once: some megabytes, which are dropped before the next ones come.
+// pageSize keeps a page to a few megabytes.
 const pageSize = 500
 
-// ReadSnapshot reads what the judgement of a loss needs. Of each page no more is kept than that.
+// ReadSnapshot reads the objects that an impact analysis needs, one page at a time.
+//
+// The reconcile loop never calls it. It is the loop's only import of a view, and stays here because
+// its signature is released API. No other file in this package may import impact.
 func ReadSnapshot(ctx context.Context, client API) (*impact.Snapshot, error) {
 	s := impact.NewSnapshot()
 	var mu sync.Mutex
@@ -64,8 +67,8 @@ func ReadSnapshot(ctx context.Context, client API) (*impact.Snapshot, error) {
 	return s, nil
 }
 
-// eachPage has a collection's pages taken in, one after the other. An API server serves them from its cache, as it does a whole
-// list with resource version 0; but that one would come in a piece, whatever its limit says.
+// eachPage lists a collection and calls take for each page, holding mu. It avoids resource version
+// 0, for which the API server ignores the limit. Pages come from the server's cache too.
 func eachPage[L interface {
 	runtime.Object
 	metav1.ListInterface

@@ -10,7 +10,7 @@ import (
 	"k8s.io/client-go/tools/cache"
 )
 
-// Lookup gives an object of a cache by its key.
+// Lookup returns the cached object with the given key.
 func Lookup[T any](store interface {
 	GetByKey(string) (any, bool, error)
 }, key string) (t T, ok bool) {
@@ -22,16 +22,15 @@ func Lookup[T any](store interface {
 	return t, ok
 }
 
-// NodeIndex is the index of pods and attachments by the node that they are on.
+// NodeIndex names the index of cached objects by node.
 const NodeIndex = "node"
 
-// collection is a kind of object that can be listed and watched.
 type collection[L runtime.Object] interface {
 	List(ctx context.Context, opts metav1.ListOptions) (L, error)
 	Watch(ctx context.Context, opts metav1.ListOptions) (watch.Interface, error)
 }
 
-// ListWatch lists and watches a collection, as one stream where the API server can do that.
+// ListWatch returns a ListerWatcher that uses a streaming list where the API server supports it.
 func ListWatch[L runtime.Object](client API, of collection[L]) cache.ListerWatcher {
 	return cache.ToListWatcherWithWatchListSemantics(&cache.ListWatch{
 		ListWithContextFunc:  func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) { return of.List(ctx, opts) },
@@ -39,7 +38,7 @@ func ListWatch[L runtime.Object](client API, of collection[L]) cache.ListerWatch
 	}, client)
 }
 
-// NewInformer makes a cache of a collection.
+// NewInformer returns an informer for a collection.
 func NewInformer[L runtime.Object](client API, of collection[L], example runtime.Object, indexers cache.Indexers) cache.SharedIndexInformer {
 	if indexers == nil {
 		indexers = cache.Indexers{}
@@ -47,7 +46,7 @@ func NewInformer[L runtime.Object](client API, of collection[L], example runtime
 	return cache.NewSharedIndexInformer(ListWatch(client, of), example, 0, indexers)
 }
 
-// Handle has functions called for what a cache learns: of new and changed objects, and of deleted ones.
+// Handle registers changed for added and updated objects, and deleted for deleted ones.
 func Handle[T any](informer cache.SharedIndexInformer, changed, deleted func(T)) error {
 	_, err := informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
 		AddFunc: func(o any) {
@@ -72,7 +71,7 @@ func Handle[T any](informer cache.SharedIndexInformer, changed, deleted func(T))
 	return err
 }
 
-// ByNode gives the objects of a cache that are on a node.
+// ByNode returns a node's cached objects.
 func ByNode[T any](indexer cache.Indexer, node string) ([]T, error) {
 	objs, err := indexer.ByIndex(NodeIndex, node)
 	if err != nil {

@@ -2,9 +2,9 @@ package kube
 
 import apierrors "k8s.io/apimachinery/pkg/api/errors"
 
-// Narrowed asks for the custom resources that a field selector chooses, and for all where the API server cannot select by
-// that field: Kubernetes 1.30 by none, a later one by none that the installed definition lacks. So the caller has to
-// expect others, too.
+// Narrowed calls list with a field selector, and again without it if the API server rejects it.
+// Kubernetes 1.30 has no selectable fields for custom resources, and an older CRD may lack one. The
+// caller must therefore filter the result.
 func Narrowed[T any](fields string, list func(fields string) (T, error)) (T, error) {
 	found, err := list(fields)
 	if fields != "" && apierrors.IsBadRequest(err) {

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// NodeFacts reads from a Node what decisions need.
+// NodeFacts extracts the input for decisions from a Node.
 func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 	return fencing.NodeFacts{
 		Name: n.Name, Exists: true, UID: string(n.UID),
@@ -23,10 +23,10 @@ func NodeFacts(n *corev1.Node) fencing.NodeFacts {
 	}
 }
 
-// IsReady tells whether the node's Ready condition is True.
+// IsReady reports whether the node's Ready condition is True.
 func IsReady(n *corev1.Node) bool { return ReadyStatus(n) == fencing.ReadyTrue }
 
-// ReadyStatus reads a node's Ready condition.
+// ReadyStatus returns the status of a node's Ready condition.
 func ReadyStatus(n *corev1.Node) fencing.ReadyStatus {
 	for i := range n.Status.Conditions {
 		if c := &n.Status.Conditions[i]; c.Type == corev1.NodeReady {
@@ -43,8 +43,8 @@ func ReadyStatus(n *corev1.Node) fencing.ReadyStatus {
 	return fencing.ReadyMissing
 }
 
-// taintFacts finds the out-of-service taint, whatever its effect: podgc and the
-// attach-detach controller look at the key alone.
+// taintFacts finds the out-of-service taint with any effect, because podgc and the attach-detach
+// controller check only its key.
 func taintFacts(n *corev1.Node) (f fencing.TaintFacts) {
 	for i := range n.Spec.Taints {
 		t := &n.Spec.Taints[i]
@@ -65,13 +65,13 @@ func taintFacts(n *corev1.Node) (f fencing.TaintFacts) {
 	return f
 }
 
-// ours tells whether an out-of-service taint is the one that the Node's marks are
-// about (S10). A person who sets one gives no time.
+// ours reports whether the Node's annotations refer to this taint (S10). A taint applied manually
+// has no timeAdded.
 func ours(n *corev1.Node, t *corev1.Taint) bool {
 	return t.TimeAdded != nil && t.TimeAdded.UTC().Format(time.RFC3339) == n.Annotations[SinceAnnotation]
 }
 
-// LeaseFacts reads from a Lease what decisions need; SeenAt is the caller's.
+// LeaseFacts extracts the input for decisions from a Lease. The caller sets SeenAt.
 func LeaseFacts(l *coordinationv1.Lease) fencing.LeaseFacts {
 	if l == nil || l.Spec.RenewTime == nil {
 		return fencing.LeaseFacts{}

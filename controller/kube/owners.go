@@ -12,8 +12,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Inquire asks who runs the pods that would have to leave the node, and which budgets
-// cover them. What cannot be read is said. lost are the workloads that are down with the node.
+// Inquire finds the owners and PodDisruptionBudgets of the pods that would leave the node. Errors
+// are returned in found.Problem. lost lists the workloads that are down with the node.
 func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inquiry, lost []fencing.Outage) {
 	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
 	if err != nil {
@@ -52,9 +52,9 @@ func (k *Cluster) Inquire(ctx context.Context, node string) (found *fencing.Inqu
 	return found, lostWorkloads(list.Items)
 }
 
-// ownerOf names what runs a pod. A Deployment does so by a ReplicaSet that is named
-// after it and after the hash that the pods bear (k8s.io/kubernetes v1.37.2,
-// pkg/controller/deployment/sync.go, generateReplicaSetName).
+// ownerOf returns a pod's workload. A Deployment is derived from its ReplicaSet's name, which ends
+// in the pod template hash (k8s.io/kubernetes v1.37.2, pkg/controller/deployment/sync.go,
+// generateReplicaSetName).
 func ownerOf(pod *corev1.Pod) fencing.Owner {
 	owner := metav1.GetControllerOf(pod)
 	if owner == nil {

@@ -13,13 +13,13 @@ func ownedByDaemonSet(p *corev1.Pod) bool {
 	return slices.ContainsFunc(p.OwnerReferences, func(o metav1.OwnerReference) bool { return o.Kind == daemonSet })
 }
 
-// renames are the controllers that give the next pod another name, so that they do not wait until the last
-// one is gone. All others may, as a StatefulSet does.
+// renamingOwners give a replacement pod a new name, so they do not wait for the old pod's deletion.
+// Any other owner may wait, as a StatefulSet does.
 var renamingOwners = []string{"ReplicaSet", "ReplicationController", "Job", "Node"}
 
-// idle tells whether a pod gains nothing by leaving its node: a DaemonSet owns it, which runs it nowhere
-// else; or it has finished, and nobody waits for its name. On a silent node a pod that is being deleted
-// keeps it for ever.
+// idle reports whether failing a pod over gains nothing: it belongs to a DaemonSet, or it has
+// finished and no owner is waiting for its name. A terminating pod on an unresponsive node keeps
+// its name indefinitely.
 func idle(p *corev1.Pod) bool {
 	if ownedByDaemonSet(p) {
 		return true

@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// lostWith gives the workloads whose pods these are. What runs on each node, or has finished, is not missed.
+// lostWorkloads groups pods by workload. It skips static, DaemonSet and finished pods.
 func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 	all := map[fencing.Owner]*fencing.Outage{}
 	names := map[fencing.Owner][]string{}
@@ -26,7 +26,7 @@ func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 				o.UID = string(by.UID)
 			}
 			if owner.Kind == deployment {
-				o.UID = "" // that was its ReplicaSet's
+				o.UID = "" // That was the ReplicaSet's UID.
 			}
 			o.Stays = stays(pod, fencing.NoExecute)
 			all[owner] = o
@@ -44,37 +44,37 @@ func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 
 const deployment = "Deployment"
 
-// family is what the names of a workload's pods have in common: cached pods do not say who runs them, which would take
-// much memory, and nothing but words for people hangs on it.
+// family is the name pattern of a workload's pods. It stands in for the owner, which is too large
+// to cache. Only reports depend on it.
 type family struct {
 	namespace, stem string
 	suffix          suffix
 }
 
-// suffix is what follows the stem.
+// suffix is the form of a pod's name after the stem.
 type suffix uint8
 
 const (
-	// none: there is one pod of that name.
+	// none means that the stem is the whole name.
 	none suffix = iota
-	// ordinal: the pods are numbered.
+	// ordinal is a number.
 	ordinal
-	// random: five letters, which the API server adds to metadata.generateName (k8s.io/apiserver v0.37.2,
+	// random is the five characters appended to metadata.generateName (k8s.io/apiserver v0.37.2,
 	// pkg/storage/names/generate.go).
 	random
-	// hashed: a Deployment's ReplicaSet has a hash before that.
+	// hashed is a ReplicaSet's hash, followed by random.
 	hashed
 )
 
 const (
-	// randomLength is how many letters those are, and longestName how long a name is that was cut for them.
+	// A generated name is truncated so that it fits maxNameLength with its random suffix.
 	randomLength, maxNameLength = 5, 63
-	// letters are those that they are chosen from, as those of the hash (k8s.io/apimachinery v0.37.2,
+	// letters is the alphabet of the random suffix and the hash (k8s.io/apimachinery v0.37.2,
 	// pkg/util/rand/rand.go).
 	letters = "bcdfghjklmnpqrstvwxz2456789"
 )
 
-// familiesOf gives the families that a pod of that name may be of.
+// familiesOf returns the families that a pod's name could belong to.
 func familiesOf(namespace, pod string) (all [3]family) {
 	all[0] = family{namespace, pod, none}
 	last := strings.LastIndexByte(pod, '-')
@@ -93,23 +93,23 @@ func familiesOf(namespace, pod string) (all [3]family) {
 	return all
 }
 
-// generated tells whether the API server has made up the name's end, after the dash that is its last.
+// generated reports whether the name ends in a random suffix. dash is the index of its last dash.
 func generated(pod string, dash int) bool {
 	at := len(pod) - randomLength
 	return at > 0 && (dash == at-1 || len(pod) == maxNameLength) && strings.Trim(pod[at:], letters) == ""
 }
 
-// familyOf gives the family of a pod that a workload of that kind runs.
+// familyOf returns the family of a pod whose workload has the given kind.
 func familyOf(kind, namespace, pod string) family {
 	all := familiesOf(namespace, pod)
 	depth := 1
 	switch kind {
-	case "Pod", "StatefulSet": // the next one has the same name
+	case "Pod", "StatefulSet": // The replacement has the same name.
 		depth = 0
 	case deployment:
 		depth = 2
 	}
-	for all[depth].stem == "" { // whoever runs it names its pods in a way of its own
+	for all[depth].stem == "" { // The owner names its pods differently.
 		depth--
 	}
 	return all[depth]
@@ -121,7 +121,7 @@ type Lost struct {
 	fencing.Outage
 }
 
-// Replicas counts the pods of workloads as the caches have them, in one pass for all.
+// Replicas counts the cached pods of each workload, in one pass.
 func (k *Cluster) Replicas(lost []Lost) []fencing.Replicas {
 	found := make([]fencing.Replicas, len(lost))
 	sought := map[family][]int{}

@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/controller/internal/term"
 )
 
-// StoreDeadline bounds the writing of a custom resource.
+// StoreDeadline bounds a write of a custom resource.
 const StoreDeadline = 10 * time.Second
 
 // custom is a pointer to a custom resource's type.
@@ -33,30 +33,30 @@ type ResourceClient[T any, P custom[T]] struct {
 }
 
 type (
-	// CaseClient is for the cases.
+	// CaseClient is the client for FencingCases.
 	CaseClient = ResourceClient[v1alpha1.FencingCase, *v1alpha1.FencingCase]
-	// MachineClient is for what is known of machines.
+	// MachineClient is the client for FencingMachines.
 	MachineClient = ResourceClient[v1alpha1.FencingMachine, *v1alpha1.FencingMachine]
-	// RequestClient is for what persons ask.
+	// RequestClient is the client for FencingRequests.
 	RequestClient = ResourceClient[v1alpha1.FencingRequest, *v1alpha1.FencingRequest]
 )
 
-// NewCaseClient makes the client of the FencingCases.
+// NewCaseClient returns a client for FencingCases.
 func NewCaseClient(d dynamic.Interface) CaseClient {
 	return CaseClient{d.Resource(v1alpha1.FencingCases), "FencingCase"}
 }
 
-// NewMachineClient makes the client of the FencingMachines.
+// NewMachineClient returns a client for FencingMachines.
 func NewMachineClient(d dynamic.Interface) MachineClient {
 	return MachineClient{d.Resource(v1alpha1.FencingMachines), "FencingMachine"}
 }
 
-// NewRequestClient makes the client of the FencingRequests.
+// NewRequestClient returns a client for FencingRequests.
 func NewRequestClient(d dynamic.Interface) RequestClient {
 	return RequestClient{d.Resource(v1alpha1.FencingRequests), "FencingRequest"}
 }
 
-// Create makes an object, and gives it as it was stored.
+// Create creates an object and returns it as stored.
 func (c ResourceClient[T, P]) Create(ctx context.Context, o P) (P, error) {
 	u, err := c.encode(o)
 	if err != nil {
@@ -68,9 +68,8 @@ func (c ResourceClient[T, P]) Create(ctx context.Context, o P) (P, error) {
 	return c.Typed(c.resource.Create(ctx, u, metav1.CreateOptions{}))
 }
 
-// UpdateStatus writes the status and gives the object as it is then: what was sent,
-// with its new version. The answer is not decoded, because cases are written often
-// and are large.
+// UpdateStatus writes the status and returns a copy of o with its new resource version. It does not
+// decode the response, because cases are large and written often.
 func (c ResourceClient[T, P]) UpdateStatus(ctx context.Context, o P) (P, error) {
 	u, err := c.encode(o)
 	if err != nil {
@@ -94,10 +93,11 @@ func (c ResourceClient[T, P]) Get(ctx context.Context, name string) (P, error) {
 	return c.Typed(c.resource.Get(ctx, name, metav1.GetOptions{}))
 }
 
-// List gives all objects, read page by page from the API server itself.
+// List reads all objects from the API server, page by page.
 func (c ResourceClient[T, P]) List(ctx context.Context) ([]P, error) { return c.Select(ctx, "") }
 
-// Select gives those that a field selector chooses, or all (see Narrowed). With an *UnreadableError come all that can be read.
+// Select lists the objects that match a field selector, and possibly others (see Narrowed). With an
+// *UnreadableError, it still returns the readable objects.
 func (c ResourceClient[T, P]) Select(ctx context.Context, fields string) ([]P, error) {
 	return Narrowed(fields, func(fields string) ([]P, error) { return c.list(ctx, fields) })
 }
@@ -130,7 +130,7 @@ func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, err
 	return all, nil
 }
 
-// Delete deletes one object; with a UID only that one, and not another of its name.
+// Delete deletes an object. A non-empty uid is a precondition.
 func (c ResourceClient[T, P]) Delete(ctx context.Context, name string, uid types.UID) error {
 	if err := term.Check(ctx); err != nil {
 		return err
@@ -151,7 +151,7 @@ func (c ResourceClient[T, P]) encode(o P) (*unstructured.Unstructured, error) {
 	return &unstructured.Unstructured{Object: m}, nil
 }
 
-// Typed makes an object of its type of what the dynamic client gives; an error is passed on.
+// Typed decodes a result of the dynamic client, or passes on its error.
 func (c ResourceClient[T, P]) Typed(u *unstructured.Unstructured, err error) (P, error) {
 	if err != nil {
 		return nil, err

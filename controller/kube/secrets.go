@@ -13,17 +13,16 @@ import (
 )
 
 const (
-	// secretFresh is how long a Secret that was read serves other readings, too. Less than any time
-	// between two readings of a machine, so that each finds a rotated one.
+	// secretFresh is how long a read is shared. It is shorter than any reading interval, so the
+	// next reading sees a rotated Secret.
 	secretFresh = time.Second
-	// secretWait is how long a reading waits for a Secret that is known from before, and secretKept how long
-	// that one is used while the API server does not answer: when many machines die it is slow, and their
-	// proofs must not wait for it.
+	// If the API server does not respond within secretWait, a cached Secret is used, up to
+	// secretMaxAge. It is slow when many machines fail, and proofs must not wait for it.
 	secretWait, secretMaxAge = time.Second, 10 * time.Minute
 )
 
-// SharedSecrets reads a Secret once for all that need it at the same moment: many machines have
-// the same account, and one call for each of their readings is too many when many fail at once.
+// SharedSecrets shares one read of a Secret among concurrent callers, because many machines use the
+// same credentials and may fail together.
 type SharedSecrets struct {
 	from config.SecretGetter
 
@@ -32,19 +31,19 @@ type SharedSecrets struct {
 }
 
 type sharedSecret struct {
-	// turn has a place for the one that reads, and guards the rest.
+	// lock is a cancellable mutex for the other fields.
 	lock chan struct{}
-	// readAt is when it was last read, and triedAt when that was last tried.
+	// readAt is the last successful read, and triedAt the last attempt.
 	readAt, triedAt time.Time
 	data            map[string][]byte
 }
 
-// NewSharedSecrets shares what another getter reads.
+// NewSharedSecrets returns a SharedSecrets that reads from another getter.
 func NewSharedSecrets(from config.SecretGetter) *SharedSecrets {
 	return &SharedSecrets{from: from, byName: map[string]*sharedSecret{}}
 }
 
-// Secret gives the Secret's data, which nobody may change. A failure is nobody else's.
+// Secret returns the Secret's data, which must not be modified. Errors are not shared.
 func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
 	one := s.one(namespace + "/" + name)
 	select {
@@ -61,7 +60,7 @@ func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map
 		ctx, cancel = context.WithTimeout(ctx, secretWait)
 		defer cancel()
 	}
-	// It comes once a second at most, and many readings wait for it.
+	// The call is urgent, because many readings wait for it. It is made at most once a second.
 	data, err := s.from.Secret(Urgently(ctx), namespace, name)
 	one.triedAt = time.Now()
 	switch {
@@ -75,7 +74,6 @@ func (s *SharedSecrets) Secret(ctx context.Context, namespace, name string) (map
 	return one.data, nil
 }
 
-// saysNo tells whether the API server has answered that there is no such Secret, or none for us.
 func deniedOrMissing(err error) bool {
 	return apierrors.IsNotFound(err) || apierrors.IsForbidden(err) || apierrors.IsUnauthorized(err)
 }
@@ -92,7 +90,7 @@ func (s *SharedSecrets) one(key string) *sharedSecret {
 // SecretReader reads Secrets from the API server, on demand.
 type SecretReader struct{ Client API }
 
-// Secret gives the Secret's data.
+// Secret returns the Secret's data.
 func (s SecretReader) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
 	secret, err := s.Client.CoreV1().Secrets(namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// PatchDeadline bounds the look at the Node and the patch that follows.
+// PatchDeadline bounds the final safety check and the patch together.
 const PatchDeadline = 5 * time.Second
 
 // PatchOp is one operation of a JSON patch (RFC 6902).
@@ -26,9 +26,8 @@ type PatchOp struct {
 	Value any    `json:"value,omitempty"`
 }
 
-// TaintPatch puts our taint and its mark on the Node in one step, provided that
-// the Node is still the one that was looked at (S4, S10): the API server refuses
-// the patch when UID or resource version differ. It never touches other taints.
+// TaintPatch returns a patch that adds the taint and its annotations atomically. It fails if the
+// Node's UID or resource version has changed, and leaves other taints alone (S4, S10).
 func TaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
 	ops := preconditions(n)
 	taint := ourTaint(kase.Taint.Effect)
@@ -48,12 +47,12 @@ func TaintPatch(n *corev1.Node, kase fencing.Case) []PatchOp {
 		PatchOp{"add", annotationPath(SinceAnnotation), since.Format(time.RFC3339)})
 }
 
-// UntaintPatch removes our taint and its mark, and tests that what it removes is
-// what was looked at. ok is false when there is nothing to remove.
+// UntaintPatch returns a patch that removes nodefence's taint and annotations, with the same
+// preconditions. ok is false if there is no such taint.
 func UntaintPatch(n *corev1.Node) (ops []PatchOp, ok bool) {
 	ops = preconditions(n)
-	for i := len(n.Spec.Taints) - 1; i >= 0; i-- { // from the end, so that indexes hold
-		// Its effect is that of the configuration when it was set: its time tells.
+	for i := len(n.Spec.Taints) - 1; i >= 0; i-- { // backwards, so that the indexes stay valid
+		// Match by time, because the configured effect may have changed.
 		if t := n.Spec.Taints[i]; t.Key == OutOfServiceTaint && ours(n, &t) {
 			path := fmt.Sprintf("/spec/taints/%d", i)
 			ops = append(ops, PatchOp{"test", path + "/key", t.Key}, PatchOp{Op: "remove", Path: path})
@@ -79,8 +78,7 @@ func annotationPath(key string) string {
 	return "/metadata/annotations/" + strings.NewReplacer("~", "~0", "/", "~1").Replace(key)
 }
 
-// PatchNode patches a Node or its subresource. The error is errChanged when one of the
-// preconditions does not hold any more.
+// PatchNode patches a Node or its subresource. It returns ErrChanged if a precondition fails.
 func (k *Cluster) PatchNode(ctx context.Context, node string, ops []PatchOp, subresource ...string) error {
 	body, err := json.Marshal(ops)
 	if err != nil {
@@ -96,6 +94,6 @@ func (k *Cluster) PatchNode(ctx context.Context, node string, ops []PatchOp, sub
 	return nil
 }
 
-// ErrChanged is the cause when a Node has changed since the last look, so that nothing was done. An
-// admission policy that refuses the change looks the same.
+// ErrChanged means that a patch was not applied because the Node had changed. A denial by an
+// admission policy looks the same.
 var ErrChanged = errors.New("the Node has changed since the final safety check, or the change is not allowed")

@@ -16,12 +16,12 @@ func attachmentNode(o any) ([]string, error) {
 	return nil, nil
 }
 
-// TrimMeta keeps what tells one object from another, and one version of it from the next.
+// TrimMeta returns only an object's identity, version and deletion time.
 func TrimMeta(m metav1.ObjectMeta) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Name: m.Name, Namespace: m.Namespace, UID: m.UID, ResourceVersion: m.ResourceVersion, DeletionTimestamp: m.DeletionTimestamp}
 }
 
-// trimNode keeps all labels and annotations: besides those under nodefence.io/, a configuration may name any.
+// trimNode keeps all labels and annotations, because the configuration may refer to any of them.
 func trimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
 		n.ManagedFields = nil
@@ -34,11 +34,11 @@ func trimNode(o any) (any, error) {
 	return o, nil
 }
 
-// standardConditions are those that every node has, and that are False while it is well.
+// standardConditions exist on every node, and are False while it is healthy.
 var standardConditions = []corev1.NodeConditionType{corev1.NodeMemoryPressure, corev1.NodeDiskPressure, corev1.NodePIDPressure, corev1.NodeNetworkUnavailable}
 
-// trimConditions keeps Ready as it is, and of the others what they say and since when. A standard one that is False
-// is left out.
+// trimConditions keeps Ready whole, and the status and transition time of other conditions. It
+// drops standard conditions that are False.
 func trimConditions(all []corev1.NodeCondition) (kept []corev1.NodeCondition) {
 	for _, c := range all {
 		switch {
@@ -59,7 +59,6 @@ func trimAttachment(o any) (any, error) {
 	return &storagev1.VolumeAttachment{ObjectMeta: TrimMeta(va.ObjectMeta), Spec: va.Spec}, nil
 }
 
-// trimClaim keeps what a claim is made of.
 func trimClaim(o any) (any, error) {
 	l, ok := o.(*coordinationv1.Lease)
 	if !ok {

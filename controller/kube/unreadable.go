@@ -7,16 +7,16 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// Unreadable is an object that cannot be read: a later version has written it, or somebody has broken it.
+// Unreadable is an object that does not decode, because it is corrupt or from a later version.
 type Unreadable struct {
 	*unstructured.Unstructured
 	Err error
 }
 
-// UnreadableError comes with all objects of a list that can be read, and has the others.
+// UnreadableError lists the objects that did not decode. The others are returned with it.
 type UnreadableError struct{ Objects []Unreadable }
 
-// Error names the first one.
+// Error describes the first object's error.
 func (e *UnreadableError) Error() string {
 	if more := len(e.Objects) - 1; more > 0 {
 		return fmt.Sprintf("%v, and %d more cannot be read", e.Objects[0].Err, more)
@@ -24,10 +24,11 @@ func (e *UnreadableError) Error() string {
 	return e.Objects[0].Err.Error()
 }
 
-// Unwrap gives why the first one cannot be read.
+// Unwrap returns the first object's error.
 func (e *UnreadableError) Unwrap() error { return e.Objects[0].Err }
 
-// Tolerate takes the objects that cannot be read out of an error: they are to stop nobody else.
+// Tolerate returns the objects of an *UnreadableError and a nil error, so that they do not block
+// the readable ones. It passes other errors on.
 func Tolerate(err error) ([]Unreadable, error) {
 	if e, ok := errors.AsType[*UnreadableError](err); ok {
 		return e.Objects, nil
@@ -35,7 +36,8 @@ func Tolerate(err error) ([]Unreadable, error) {
 	return nil, err
 }
 
-// Text gives a text in the object, and whether it is one or absent.
+// Text returns the string at path. ok is false if the value has another type, but true if it is
+// absent.
 func (u Unreadable) Text(path ...string) (text string, ok bool) {
 	text, _, err := unstructured.NestedString(u.Object, path...)
 	return text, err == nil

@@ -8,29 +8,28 @@ import (
 
 type urgentKey struct{}
 
-// Urgently marks what may not wait behind other calls to the API server: the leader's
-// lease, and an action that is due with what has to be read and stored for it. The budget
-// bounds how many there are (S6).
+// Urgently returns a context that bypasses RateLimiter. Use it for the leader's lease, and for an
+// action with its reads and writes. The budget bounds the number of actions (S6).
 func Urgently(ctx context.Context) context.Context { return context.WithValue(ctx, urgentKey{}, true) }
 
-// AtLeisure takes the mark away.
+// AtLeisure returns a context that is rate limited again.
 func AtLeisure(ctx context.Context) context.Context {
 	return context.WithValue(ctx, urgentKey{}, false)
 }
 
-// Urgent tells whether a call must not wait.
+// Urgent reports whether ctx bypasses rate limiting.
 func Urgent(ctx context.Context) bool { return ctx.Value(urgentKey{}) == true }
 
-// RateLimiter limits the calls of a client to the API server, and lets urgent ones pass:
-// in a storm of failures there are many calls, and those that matter are among them.
+// RateLimiter limits calls to the API server but lets urgent ones through, so that they do not
+// queue during a storm.
 type RateLimiter struct{ flowcontrol.RateLimiter }
 
-// NewRateLimiter limits what is not urgent to so many calls a second, after a first burst.
+// NewRateLimiter returns a token bucket limiter for the calls that are not urgent.
 func NewRateLimiter(qps float32, burst int) RateLimiter {
 	return RateLimiter{flowcontrol.NewTokenBucketRateLimiter(qps, burst)}
 }
 
-// Wait waits for the call's turn. An error means that ctx ends before it comes.
+// Wait blocks until the call may proceed. It returns an error if ctx would end first.
 func (l RateLimiter) Wait(ctx context.Context) error {
 	if Urgent(ctx) {
 		return nil

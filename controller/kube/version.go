@@ -12,9 +12,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TaintGate is the feature gate of kube-controller-manager without which nothing leaves a node
-// with the out-of-service taint (KEP-2268): alpha, and off, from gateAppeared on; beta, and on,
-// from gateOn on; and always on from gateStable on.
+// TaintGate is the kube-controller-manager feature gate that makes the out-of-service taint work
+// (KEP-2268). It is alpha and off from gateAppeared, beta and on from gateOn, and always on from
+// gateStable.
 const TaintGate = "NodeOutOfServiceVolumeDetach"
 
 var (
@@ -23,11 +23,9 @@ var (
 	gateStable   = version.MustParseGeneric("1.28")
 )
 
-// ServerSuffices tells whether the API server's Kubernetes does what nodefence
-// relies on, for the most that any group may do. Where it does not, a taint would
-// be set and nothing would follow, and people would believe that it had: only mode
-// Observe may run there. A version that cannot be read suffices for no more either.
-// gateIsOn is what the configuration says of the TaintGate.
+// ServerSuffices returns an error if the Kubernetes version is invalid or does not support maxMode,
+// the highest mode of any group. Only Observe is allowed then, because a taint would appear to work
+// but do nothing. gateIsOn is the configured state of TaintGate.
 func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode, gateIsOn bool) error {
 	if maxMode == fencing.Observe {
 		return nil
@@ -45,17 +43,16 @@ func ServerSuffices(info *apiversion.Info, maxMode fencing.Mode, gateIsOn bool) 
 	return nil
 }
 
-// GateMayBeOff tells whether somebody can have the TaintGate off in that version.
+// GateMayBeOff reports whether TaintGate can be disabled in that version.
 func GateMayBeOff(info *apiversion.Info) bool {
 	have, err := version.ParseGeneric(info.GitVersion)
 	return err != nil || have.LessThan(gateStable)
 }
 
-// mostMetrics bounds what is read of the API server's metrics, in bytes.
 const maxMetricsBytes = 64 << 20
 
-// GateSaidOff looks in the API server's metrics whether it runs with the TaintGate off, as it tells from
-// Kubernetes 1.26 on. It is the controller manager's that counts, but both are mostly given the same.
+// GateSaidOff reports whether the API server's metrics show TaintGate as disabled (Kubernetes 1.26
+// and later). The controller manager's setting is what counts, but the two usually match.
 func GateSaidOff(metrics io.Reader) (off bool, err error) {
 	lines := bufio.NewScanner(io.LimitReader(metrics, maxMetricsBytes))
 	for lines.Scan() {

@@ -11,7 +11,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// VolumesOf joins what is attached with the pods that use it.
+// VolumesOf returns the named volumes with the pods that use them. bound maps a volume to its
+// claim.
 func VolumesOf(names []string, bound map[string]string, pods []*corev1.Pod, taint corev1.Taint) []fencing.Volume {
 	volumes := make([]fencing.Volume, 0, len(names))
 	for _, name := range names {
@@ -27,7 +28,7 @@ func VolumesOf(names []string, bound map[string]string, pods []*corev1.Pod, tain
 	return volumes
 }
 
-// volumeUser is what Kubernetes looks at before it lets go of a pod's volumes.
+// volumeUser returns what Kubernetes checks before it detaches a pod's volumes.
 func volumeUser(pod *corev1.Pod, taint corev1.Taint) fencing.VolumeUser {
 	u := fencing.VolumeUser{
 		Pod: pod.Namespace + "/" + pod.Name, Running: anyRuns(pod), Tolerates: toleratesFor(pod, taint),
@@ -43,7 +44,7 @@ func volumeUser(pod *corev1.Pod, taint corev1.Taint) fencing.VolumeUser {
 	return u
 }
 
-// SilenceTaint is the taint that Kubernetes evicts pods for when a node is not Ready.
+// SilenceTaint returns the taint with which Kubernetes evicts pods from a NotReady node.
 func SilenceTaint(r fencing.ReadyStatus) corev1.Taint {
 	if r == fencing.ReadyFalse {
 		return corev1.Taint{Key: corev1.TaintNodeNotReady, Effect: corev1.TaintEffectNoExecute}
@@ -51,8 +52,8 @@ func SilenceTaint(r fencing.ReadyStatus) corev1.Taint {
 	return corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 }
 
-// toleratesFor is how long a pod tolerates a taint; negative for good. The first
-// toleration that fits decides, as in Kubernetes.
+// toleratesFor returns how long a pod tolerates a taint, or a negative value for ever. As in
+// Kubernetes, the first matching toleration applies.
 func toleratesFor(pod *corev1.Pod, taint corev1.Taint) time.Duration {
 	for i := range pod.Spec.Tolerations {
 		t := &pod.Spec.Tolerations[i]
@@ -67,8 +68,8 @@ func toleratesFor(pod *corev1.Pod, taint corev1.Taint) time.Duration {
 	return 0
 }
 
-// anyRuns tells whether any container was reported to run: one that neither waits
-// nor has ended (k8s.io/kubernetes v1.37.2, pkg/volume/util, notRunning).
+// anyRuns reports whether any container is neither waiting nor terminated (k8s.io/kubernetes
+// v1.37.2, pkg/volume/util, notRunning).
 func anyRuns(p *corev1.Pod) bool {
 	for _, statuses := range [][]corev1.ContainerStatus{p.Status.InitContainerStatuses, p.Status.ContainerStatuses, p.Status.EphemeralContainerStatuses} {
 		for i := range statuses {

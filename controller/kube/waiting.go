@@ -9,11 +9,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// mostWords bounds what is kept of what a pod waits for, in bytes.
 const maxReasonBytes = 500
 
-// WaitsFor asks what a pod waits for that does not run: in the scheduler's words, or as its containers have it. It is
-// empty where the pod runs by now, or is gone. left is the node that the pod's volumes have to leave, if they claim any.
+// WaitsFor returns why a pod is not running, from its conditions or container states. It returns ""
+// if the pod is Ready or gone. left is the node that its volumes must detach from.
 func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (string, error) {
 	list, err := k.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + name, ResourceVersion: "0"})
 	if err != nil {

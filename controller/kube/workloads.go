@@ -13,15 +13,14 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ourTaint is the taint that nodefence sets. Kubernetes has the same names of effects.
+// ourTaint returns nodefence's taint. The names of the effects match Kubernetes'.
 func ourTaint(effect fencing.TaintEffect) corev1.Taint {
 	return corev1.Taint{Key: OutOfServiceTaint, Value: OutOfServiceValue, Effect: corev1.TaintEffect(effect.String())}
 }
 
-// stays tells whether a pod stays on the tainted node for good. One that is being
-// deleted leaves whatever it tolerates: podgc looks at the taint's key alone. Of the
-// others, only the effect NoExecute makes any leave: those that do not tolerate it, or
-// only for a time.
+// stays reports whether a pod remains on the tainted node indefinitely. A terminating pod always
+// leaves, because podgc checks only the taint's key. Other pods leave only under NoExecute, unless
+// they tolerate it for ever.
 func stays(pod *corev1.Pod, effect fencing.TaintEffect) bool {
 	if pod.DeletionTimestamp != nil {
 		return false
@@ -39,18 +38,17 @@ func stays(pod *corev1.Pod, effect fencing.TaintEffect) bool {
 	return false
 }
 
-// lingers tells whether a pod is being deleted and waits for a kubelet: one that was deleted
-// without a grace period is gone, or waits for its finalizers.
+// lingers reports whether a terminating pod is waiting for its kubelet. A force-deleted pod waits
+// only for finalizers.
 func lingers(pod *corev1.Pod) bool {
 	return !pod.DeletionTimestamp.IsZero() && (pod.DeletionGracePeriodSeconds == nil || *pod.DeletionGracePeriodSeconds > 0)
 }
 
-// workloadsOf sorts a node's pods and attachments into those that must leave and
-// those that stay (S10). claimOf gives the claim, as namespace/name, that a
-// PersistentVolume is bound to.
+// workloadsOf divides a node's pods and attachments into those that must leave and those that stay
+// (S10). claimOf returns a PersistentVolume's claim as namespace/name.
 func workloadsOf(effect fencing.TaintEffect, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment, claimOf func(pv string) (string, error)) fencing.Workloads {
 	w := fencing.Workloads{Known: true}
-	kept := map[string]string{} // who keeps a claim
+	kept := map[string]string{} // claim to the pod that keeps it
 	for _, pod := range pods {
 		name := pod.Namespace + "/" + pod.Name
 		if !stays(pod, effect) {
@@ -70,14 +68,14 @@ func workloadsOf(effect fencing.TaintEffect, pods []*corev1.Pod, attachments []*
 		for _, claim := range pvcNames(pod) {
 			kept[claim] = name
 			if effect == fencing.NoSchedule || idle(pod) {
-				kept[claim] = "" // it leaves once it is deleted, or would run nowhere else
+				kept[claim] = "" // The pod leaves once deleted, or would not run elsewhere.
 			}
 		}
 	}
 	for _, va := range attachments {
 		pv := va.Spec.Source.PersistentVolumeName
 		if len(kept) > 0 && pv != nil {
-			// A volume whose claim cannot be found counts as one that must go.
+			// A volume with an unknown claim must detach.
 			claim, err := claimOf(*pv)
 			if pod, keeps := kept[claim]; err == nil && keeps {
 				if pod != "" {
@@ -95,7 +93,7 @@ func workloadsOf(effect fencing.TaintEffect, pods []*corev1.Pod, attachments []*
 	return w
 }
 
-// VolumeName is what people call an attachment: its volume, where it has a name.
+// VolumeName returns an attachment's PersistentVolume name, or else its own name.
 func VolumeName(va *storagev1.VolumeAttachment) string {
 	if pv := va.Spec.Source.PersistentVolumeName; pv != nil {
 		return *pv
@@ -103,7 +101,7 @@ func VolumeName(va *storagev1.VolumeAttachment) string {
 	return va.Name
 }
 
-// claims lists the claims of a pod, as namespace/name.
+// pvcNames returns a pod's PersistentVolumeClaims as namespace/name.
 func pvcNames(pod *corev1.Pod) []string {
 	var names []string
 	for i := range pod.Spec.Volumes {
@@ -118,7 +116,7 @@ func pvcNames(pod *corev1.Pod) []string {
 	return names
 }
 
-// Workloads are those of the informers: good for watching, not for acting.
+// Workloads returns a node's cached workloads. Use LiveWorkloads before an action.
 func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.TaintEffect) fencing.Workloads {
 	pods, err := k.PodsOn(node)
 	if err != nil {
@@ -131,7 +129,7 @@ func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.Tai
 	return workloadsOf(effect, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) })
 }
 
-// LiveWorkloads are those of the API server itself.
+// LiveWorkloads reads a node's workloads from the API server.
 func (k *Cluster) LiveWorkloads(ctx context.Context, node string, effect fencing.TaintEffect) (fencing.Workloads, error) {
 	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
 	if err != nil {
@@ -155,8 +153,8 @@ func (k *Cluster) LiveWorkloads(ctx context.Context, node string, effect fencing
 	return workloadsOf(effect, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) }), nil
 }
 
-// ClaimOf reads a PersistentVolume's claim. It is asked only for volumes of
-// nodes that keep a pod with a claim, which are few.
+// ClaimOf reads a PersistentVolume's claim, as namespace/name. It is needed too rarely to be
+// cached.
 func (k *Cluster) ClaimOf(ctx context.Context, pv string) (string, error) {
 	v, err := k.Client.CoreV1().PersistentVolumes().Get(ctx, pv, metav1.GetOptions{})
 	if err != nil {

@@ -1,6 +1,5 @@
-// Package machines asks machines, beside the loop, and keeps what they say: for a case, as witnesses for their neighbours
-// (S6), and for the next leader. A question that is not answered at once gives its place to the next, so that machines
-// that hang delay no others.
+// Package machines queries machines in the background: for a case, as references for their
+// neighbours (S6), and for the periodic check. It stores what it learns for the next leader.
 package machines
 
 import (
@@ -22,8 +21,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Asker asks machines beside the loop: for a case, as witnesses for others, and while all is well. What they say is
-// remembered, whoever asked.
+// Prober queries machines through their drivers, and records every reading.
 type Prober struct {
 	Clock      clock.Clock
 	Kube       *kube.Cluster
@@ -35,22 +33,21 @@ type Prober struct {
 	gate       *Gate
 	Neighbours *Neighbours
 	Store      *Store
-	// Records is the client by which Store keeps FencingMachines; nil for that of Kube.
+	// Records is the client for FencingMachines. It defaults to Kube.Dynamic.
 	Records dynamic.Interface
-	// Wake has a node decided about anew.
+	// Wake queues a node.
 	Wake func(node string)
-	// Background runs what asks until the leader's term ends.
+	// Background runs a task within the leader's term.
 	Background func(task func(context.Context))
-	// Sooner has the machine of a healthy node looked at within that time.
+	// Sooner brings a node's periodic check forward.
 	Sooner func(node string, within time.Duration)
 }
 
-// SurveyAgain is when a machine that could not be fenced is asked again; people are told when it cannot be the second
-// time. One that is called off although its node is well is asked so often until it is called on: until then no Off of
-// it counts.
+// SurveyAgain is the delay before a failed periodic check is repeated. Only the second failure is
+// reported. A contradicted path is read at this interval until it reports On.
 const SurveyAgain = time.Minute
 
-// New completes one. At most so many machines are asked at once, and so many of them in one network.
+// New returns a Prober with the given limits on concurrent queries, in total and per network.
 func New(a Prober, limit, perNetwork int) *Prober {
 	a.gate = NewGate(limit, perNetwork)
 	a.Neighbours = newNeighbours(&a, limit, perNetwork)
@@ -61,7 +58,7 @@ func New(a Prober, limit, perNetwork int) *Prober {
 	return &a
 }
 
-// Read asks the machine beside the loop; the answer wakes the node's next turn.
+// Read queries a machine in the background, then queues its node.
 func (a *Prober) Read(node string, assignment fleet.Assignment, provider string) {
 	w, ok := assignment.Way(provider)
 	if !ok || !w.Usable() || !a.Memory.Mailbox.BeginReading(node, provider) {
@@ -80,9 +77,9 @@ func (a *Prober) Read(node string, assignment fleet.Assignment, provider string)
 	})
 }
 
-// readOn asks for the next answer of a proof that no turn has asked for in time, because the API server keeps the
-// case waiting: too long without one would break the proof, and it would begin anew (S1). Whom to ask is found out
-// anew: the Node or the configuration may name another machine by now.
+// continueProof takes a proof's next reading if a slow API server has delayed the reconcile,
+// because a long gap would restart the proof (S1). It resolves the path again, since the Node or
+// the configuration may now name another machine.
 func (a *Prober) continueProof(node, provider string, last time.Time) {
 	kase, _ := a.Memory.Cases.Get(node)
 	newest, taken := kase.Witness(provider).Newest()
@@ -93,7 +90,7 @@ func (a *Prober) continueProof(node, provider string, last time.Time) {
 	}
 }
 
-// readOnce asks the machine, and has the node decided anew with the answer.
+// readOnce takes one reading, puts it in the mailbox and queues the node.
 func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w fleet.Way) fencing.Reading {
 	defer a.gate.Enter(ctx, w.Address)()
 	ctx, cancel := context.WithTimeout(ctx, p.ReadTimeout)
@@ -111,8 +108,7 @@ func (a *Prober) readOnce(ctx context.Context, node string, p fencing.Policy, w 
 	return r
 }
 
-// Ask makes one reading. A panic in a driver, which parses what devices send, is
-// a failed reading and not the end of the controller.
+// Ask takes one reading. Drivers parse input from devices, so a panic becomes a failed reading.
 func (a *Prober) Ask(ctx context.Context, w fleet.Way, read func(context.Context, providers.Machine) fencing.Reading) (r fencing.Reading) {
 	asked := a.Clock.Now()
 	defer func() {
@@ -166,14 +162,12 @@ func (a *Prober) Hear(n *corev1.Node, p fencing.Policy, s fencing.Source, r fenc
 	}
 }
 
-// Assign asks the fleet, and adds what only the controller sees: whether the
-// node's UUID belongs to another node too, and what its machine has told while the
-// node was well (S3).
+// Assign returns the fleet's assignment, with what only the controller knows: identifiers shared
+// with other nodes, and the identity recorded while the node was healthy (S3).
 func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 	assignment := a.Fleet.Assign(n)
 	if !assignment.Managed && kase.Open() {
-		// The group went away while its case was open. Nothing more is begun, but
-		// what was begun is finished.
+		// The group was removed during the case. Start nothing new, but finish what was started.
 		assignment.Policy = LastPolicy(kase)
 		assignment.Problem = "no group in the configuration selects the node any more"
 	}
@@ -193,13 +187,13 @@ func (a *Prober) Assign(n *corev1.Node, kase fencing.Case) fleet.Assignment {
 	return assignment
 }
 
-// lives tells whether a machine that was called off is known to run on.
+// contradicted reports whether a machine that was reported as off is known to be running.
 func (a *Prober) contradicted(node string, heard memory.Statement) bool {
 	o, ok := a.Kube.Node(node)
 	return ok && !heard.WrongSince(kube.NodeFacts(o), a.Memory.Renewals.Get(node)).IsZero()
 }
 
-// LastPolicy is in force for a case whose node no group selects.
+// LastPolicy returns the policy for a case whose node is no longer in any group.
 func LastPolicy(kase fencing.Case) fencing.Policy {
 	p := fencing.DefaultPolicy()
 	p.Group = kase.Group

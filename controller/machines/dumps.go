@@ -15,16 +15,16 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-// A message of ClusterLabs' fence_kdump_send, which kdump's initramfs runs while it
-// writes a crash dump: two numbers of 32 bits in the sender's byte order.
+// ClusterLabs' fence_kdump_send runs in kdump's initramfs during a crash dump. Its message is two
+// 32-bit numbers in the sender's byte order.
 const (
 	dumpMagic   = 0x1B302A40
 	dumpVersion = 1
 	dumpLength  = 8
 )
 
-// Dumps knows which machines say that their kernel writes a crash dump. Anybody who can
-// send a packet can say so: it may delay a power-off, and proves nothing.
+// Dumps tracks the machines that report writing a crash dump. The packets are unauthenticated, so
+// they can delay a power-off but prove nothing.
 type Dumps struct {
 	now     func() time.Time
 	metrics *metrics.Metrics
@@ -34,14 +34,12 @@ type Dumps struct {
 }
 
 const (
-	// keepDumps is how long a message is remembered; package fencing says for how much
-	// of that it counts.
-	keepDumps = 5 * time.Minute
-	// mostDumps bounds how many senders are remembered, whatever is sent.
+	// keepDumps is how long a message is kept. Package fencing decides how long it counts.
+	keepDumps      = 5 * time.Minute
 	maxDumpSenders = 4096
 )
 
-// NewDumps makes one that has heard nothing yet. now is the clock, nil for the real one.
+// NewDumps returns an empty Dumps. now defaults to time.Now.
 func NewDumps(m *metrics.Metrics, now func() time.Time) *Dumps {
 	if now == nil {
 		now = time.Now
@@ -49,7 +47,7 @@ func NewDumps(m *metrics.Metrics, now func() time.Time) *Dumps {
 	return &Dumps{now: now, metrics: m, seen: map[netip.Addr]time.Time{}}
 }
 
-// parseDump tells whether a packet is such a message, and nothing else.
+// parseDump returns an error unless the packet is exactly one fence_kdump message.
 func parseDump(packet []byte) error {
 	if len(packet) != dumpLength {
 		return fmt.Errorf("a fence_kdump message has %d bytes, but this packet has %d", dumpLength, len(packet))
@@ -66,7 +64,7 @@ func parseDump(packet []byte) error {
 	return errors.New("not a fence_kdump message")
 }
 
-// Receive takes in one packet.
+// Receive handles one packet.
 func (d *Dumps) Receive(packet []byte, from netip.Addr) {
 	if err := parseDump(packet); err != nil {
 		d.metrics.Dumps.WithLabelValues("refused").Inc()
@@ -90,11 +88,11 @@ func (d *Dumps) Receive(packet []byte, from netip.Addr) {
 	d.seen[from] = now
 }
 
-// Listen takes in what comes by conn until ctx ends, and closes it.
+// Listen receives packets until ctx ends, then closes conn.
 func (d *Dumps) Listen(ctx context.Context, conn net.PacketConn) error {
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
 	defer func() { _ = conn.Close() }()
-	buf := make([]byte, dumpLength+1) // one more, so that a longer packet shows
+	buf := make([]byte, dumpLength+1) // The extra byte detects an oversized packet.
 	for {
 		n, from, err := conn.ReadFrom(buf)
 		switch {
@@ -109,8 +107,8 @@ func (d *Dumps) Listen(ctx context.Context, conn net.PacketConn) error {
 	}
 }
 
-// SeenFrom is when the newest message came from one of the node's internal addresses;
-// zero when none has, or nobody listens.
+// SeenFrom returns when a message last came from one of the node's internal addresses. It returns
+// zero if none did, or if d is nil.
 func (d *Dumps) SeenFrom(n *corev1.Node) (newest time.Time) {
 	if d == nil {
 		return newest

@@ -9,13 +9,12 @@ import (
 	"time"
 )
 
-// slowAfter is when a machine that is being asked gives its place to the next: what takes longer
-// only waits, and burdens neither us nor a network. So BMCs that hang delay no others: where the
-// machines of a whole network do, it still takes about a second to begin with each of them.
+// slowAfter is when a running query gives up its slot. By then it is only waiting, which loads
+// neither the controller nor the network. Hung BMCs therefore barely delay other queries.
 const slowAfter = 250 * time.Millisecond
 
-// Gate bounds how many machines are asked at once, in all and in each network: those of BMCs are
-// often slow, and behind one small router.
+// Gate bounds concurrent queries, in total and per network. BMC networks are often slow and behind
+// one small router.
 type Gate struct {
 	all        chan struct{}
 	perNetwork int
@@ -26,16 +25,16 @@ type Gate struct {
 
 type network struct {
 	slots chan struct{}
-	users int // who have a place or wait for one; gate.mu guards it
+	users int // holders and waiters; guarded by Gate.mu
 }
 
-// NewGate lets so many in at once, and so many to each network.
+// NewGate returns a gate with the given limits, each at least 1.
 func NewGate(limit, perNetwork int) *Gate {
 	return &Gate{all: make(chan struct{}, max(1, limit)), perNetwork: max(1, perNetwork), networks: map[string]*network{}}
 }
 
-// Enter waits for a place for a question to an address, and gives what gives it back. When
-// ctx ends first, there is nothing to give back. A question that takes long loses its place.
+// Enter blocks until a slot is free or ctx ends. The caller must call leave in both cases. A slow
+// query loses its slot early.
 func (g *Gate) Enter(ctx context.Context, address string) (leave func()) {
 	free := func() {}
 	if key := networkOf(address); key != "" {
@@ -84,14 +83,14 @@ func (g *Gate) leave(key string, n *network) {
 	}
 }
 
-// networkOf names the network that an address is in: the 256 addresses around an IPv4 address,
-// the /64 around an IPv6 address. Of names it is not known, and clouds have none.
+// networkOf returns the /24 or /64 of an IP address. It returns "" for a host name or a cloud
+// address.
 func networkOf(address string) string {
 	_, host, scheme := strings.Cut(address, "://")
 	if !scheme {
 		host = address
 	}
-	host, _, _ = strings.Cut(host, "/") // the path of a system
+	host, _, _ = strings.Cut(host, "/") // Drop the system's path.
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}

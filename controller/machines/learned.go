@@ -12,10 +12,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Learned is what a controller has learned of machines, for those who only look.
+// Learned is a read-only copy of the recorded machine identities.
 type Learned struct{ known *memory.Machines }
 
-// ReadLearned reads it from the API server. With an error comes one that knows nothing.
+// ReadLearned reads the FencingMachines. The result is usable even with an error.
 func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 	l := Learned{memory.NewMachines()}
 	all, err := kube.NewMachineClient(d).List(ctx)
@@ -25,12 +25,12 @@ func ReadLearned(ctx context.Context, d dynamic.Interface) (Learned, error) {
 	return l, err
 }
 
-// Of gives what the node's machine has told by a provider, as the controller counts it.
+// Of returns the identity recorded for a path, by the controller's rules.
 func (l Learned) Of(n *corev1.Node, w fleet.Way) fencing.Identity {
 	return l.known.Learned(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source))
 }
 
-// With gives the way with all that the controller would know of the machine.
+// With returns the path with everything recorded about its machine.
 func (l Learned) With(n *corev1.Node, w fleet.Way) fleet.Way {
 	known, _ := l.known.Get(n.Name)
 	w.Expected.Learned, w.Strangers = l.Of(n, w), l.known.Strangers(n.Name, string(n.UID), l.known.StoredAs(n.Name, w.Source), w.Address)

@@ -11,34 +11,33 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Neighbours knows which machines are reached the same way, and what such a way says of those that are
-// known to run (S6).
+// Neighbours groups machines by how they are reached, and tracks what each route reports about
+// machines that are known to be running (S6).
 type Neighbours struct {
 	prober *Prober
 	gate   *Gate
 	mu     sync.Mutex
 	routes map[string][]route // by node
-	users  map[string]int     // of each endpoint
-	named  map[string]int     // how many nodes name each machine
-	// reached are the nodes that are reached the same way, counted anew each second while somebody is silent.
+	users  map[string]int     // nodes per endpoint
+	named  map[string]int     // nodes per machine address
+	// groups is rebuilt every second while any node is unresponsive.
 	groups map[string]*routeGroup
 	rounds map[string]*round
 }
 
-// wayTo is how a machine is reached, as far as others may be reached the same way.
+// route holds the parts of a management path that machines may share.
 type route struct {
-	provider, path string
-	// endpoint is who answers, and network where that is.
+	provider, path    string
 	endpoint, network string
-	// machine is the whole address in its one spelling.
+	// machine is the normalised full address.
 	machine string
-	// server names what speaks for all machines of the provider, if something does.
+	// server names the management server of all the provider's machines, if any.
 	server string
 }
 
-// sameWay are the nodes whose machines are reached one way.
+// routeGroup counts the nodes that share a route.
 type routeGroup struct {
-	// off are silent and called off, or fenced.
+	// off counts the nodes that are reported as off, or tainted.
 	off    int
 	living map[string][]string // by failure domain
 	alive  int
@@ -48,7 +47,7 @@ func newNeighbours(c *Prober, limit, perNetwork int) *Neighbours {
 	return &Neighbours{prober: c, gate: NewGate(limit/2, perNetwork/2), routes: map[string][]route{}, users: map[string]int{}, named: map[string]int{}, groups: map[string]*routeGroup{}, rounds: map[string]*round{}}
 }
 
-// Set takes in how a node's machine is reached; without any way it is forgotten.
+// Set records a node's routes. An assignment without any removes the node.
 func (h *Neighbours) Set(node string, a fleet.Assignment) {
 	var routes []route
 	for _, w := range a.Ways {
@@ -80,7 +79,7 @@ func (h *Neighbours) Set(node string, a fleet.Assignment) {
 	}
 }
 
-// way finds how a provider reaches a node's machine, for the one who holds the lock.
+// routeOf returns a provider's route to a node's machine. The caller holds mu.
 func (h *Neighbours) routeOf(node, provider string) (to route, known bool) {
 	for _, to := range h.routes[node] {
 		if to.provider == provider {
@@ -90,7 +89,7 @@ func (h *Neighbours) routeOf(node, provider string) (to route, known bool) {
 	return route{}, false
 }
 
-// twice tells whether another Node names the same machine at the same address, however it is spelled.
+// sharesAddress reports whether another node has the same normalised machine address.
 func (h *Neighbours) sharesAddress(node, provider string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -98,8 +97,8 @@ func (h *Neighbours) sharesAddress(node, provider string) bool {
 	return known && h.named[to.machine] > 1
 }
 
-// shared gives what a way shares with others: its key, its name for people, and whether one server speaks
-// for all.
+// groupOf returns the key and display name of a route's group, and whether the group shares one
+// server.
 func (h *Neighbours) groupOf(provider string, to route) (key, name string, server bool) {
 	switch {
 	case to.server != "":
@@ -108,12 +107,12 @@ func (h *Neighbours) groupOf(provider string, to route) (key, name string, serve
 		return to.endpoint, to.endpoint, true
 	}
 	if to.network == "" {
-		return provider, provider + ", by names", false // where they lead to is not known, and may be the same
+		return provider, provider + ", by names", false // Any two host names may share a network.
 	}
 	return provider + " " + to.network, provider + " " + to.network, false
 }
 
-// Count finds out who is silent and who lives among those that are reached the same way.
+// Count rebuilds the groups from the nodes' states.
 func (h *Neighbours) Count(states map[string]memory.Standing) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -145,8 +144,8 @@ func (h *Neighbours) Count(states map[string]memory.Standing) {
 	}
 }
 
-// witnesses gives the living neighbours of a node that can bear witness: those of its own failure domain,
-// or all, where none is left there; and by which name their round goes.
+// references returns the healthy nodes in the failure domain, or all healthy nodes if it has none.
+// name is the key of their round.
 func (c *routeGroup) references(key, domain string) (nodes []string, name string) {
 	if near := c.living[domain]; domain != "" && len(near) > 0 {
 		return near, key + " " + domain

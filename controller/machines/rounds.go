@@ -13,24 +13,24 @@ import (
 )
 
 const (
-	// neighboursAtMost bounds how many machines are asked to bear witness. What calls all machines off that
-	// run is found out by any two of them, and what calls a tenth of them off by 32 nearly for certain.
+	// maxNeighbours bounds the reference machines of a round. Two expose a route that reports every
+	// machine as off, and 32 almost certainly expose one that misreports a tenth.
 	maxNeighbours = 32
 	// neighboursForOne is how many are asked first when only one machine reads Off. A management server limits the rate of
 	// requests, and a rejected reading would restart the proof.
 	neighboursForOne = 2
-	// roundDeadline bounds a round of questions: a proof needs no longer.
+	// roundDeadline bounds a round. A proof takes no longer.
 	roundDeadline = 20 * time.Second
 )
 
-// round is a round of questions to living neighbours.
+// round is one poll of healthy neighbours.
 type round struct {
 	begun time.Time
 	asked []string
 	// on lists those that read On, once the round is over.
 	on   []string
 	over bool
-	// last is the one before it, which counts until this one is over.
+	// last is the previous round, which counts until this one is over.
 	last *round
 }
 
@@ -49,7 +49,7 @@ func (r *round) next(healthy []string, off int) []string {
 	return sample(healthy, maxNeighbours)
 }
 
-// Ask has the living neighbours of a node asked by a provider, each once, unless that is under way.
+// Ask polls a node's healthy neighbours through a provider, unless a round is in progress.
 func (h *Neighbours) Ask(node, provider string) {
 	domain := h.prober.Memory.Nodes.Domain(node)
 	h.mu.Lock()
@@ -91,7 +91,7 @@ func (h *Neighbours) Ask(node, provider string) {
 	})
 }
 
-// toRead waits for a place, and gives what reads the machine then; nil where it is not to be read.
+// prepareRead waits for a slot and returns a function that reads the machine, or nil to skip it.
 func (h *Neighbours) prepareRead(ctx context.Context, node, provider string) func() {
 	n, ok := h.prober.Kube.Node(node)
 	if !ok {
@@ -123,11 +123,11 @@ func (h *Neighbours) read(ctx context.Context, n *corev1.Node, a fleet.Assignmen
 	h.prober.Hear(n, a.Policy, w.Source, r)
 	h.prober.Memory.Mailbox.EndSurvey(node, w.Provider, r, func() bool { kase, _ := h.prober.Memory.Cases.Get(node); return kase.Open() })
 	if kase, _ := h.prober.Memory.Cases.Get(node); kase.Open() {
-		h.prober.Wake(node) // it has just died: the answer is one of its own proof
+		h.prober.Wake(node) // The neighbour has just failed, so the reading is part of its own proof.
 	}
 }
 
-// someOf gives at most so many of the names, spread over all of them.
+// sample returns up to limit names, evenly spaced in sorted order.
 func sample(names []string, limit int) []string {
 	names = slices.Sorted(slices.Values(names))
 	if len(names) <= limit {

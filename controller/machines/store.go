@@ -23,31 +23,28 @@ import (
 )
 
 const (
-	// machineWrites bounds how many FencingMachines are written a second: with a
-	// network of BMCs all of them change. machineBurst lets those go together that a survey of 5,000 finds at one
-	// time: to wake up for each costs more than to write it.
+	// machineWrites limits FencingMachine writes per second, because a BMC network outage changes
+	// them all. machineBurst fits one tick of a 5,000-node periodic check, since waking for each
+	// write costs more than the write.
 	machineWrites, machineBurst = 8, 40
-	// machineRetry is when it is tried again after the API server has refused them.
+	// machineRetry is how long writes are suspended if the CRD is missing or forbidden.
 	machineRetry = 10 * time.Minute
-	// machinesWithin is how long a new leader waits for what earlier ones have
-	// learned.
+	// loadTimeout bounds how long a new leader waits for the stored machines.
 	loadTimeout = 30 * time.Second
 )
 
-// Store keeps the machinebook in FencingMachines, so that the next leader
-// knows it, too. Without that resource the controller works on and says so.
-//
-// An annotation of the Node would not do: a kubelet that was broken into could make us forget (S3). Only changes are
-// written, or it would be 5,000 writes every 15 minutes.
+// Store persists memory.Machines as FencingMachines for the next leader. It writes only changes.
+// Without the CRD, the controller warns and continues. Node annotations would be unsafe, because a
+// compromised kubelet could erase them (S3).
 type Store struct {
 	prober  *Prober
 	client  kube.MachineClient
 	limiter flowcontrol.RateLimiter
 
-	// gone are objects of whose deletion the watch has yet to tell.
+	// gone holds the UIDs of deleted objects that the watch has not yet reported.
 	gone sync.Map
-	// writing has, for each node whose object is being written, the UID of one that was deleted meanwhile, or an empty
-	// one: the watch can overtake the answer.
+	// writing has an entry for each node whose object is being written. The value is the UID of an
+	// object deleted meanwhile, if any, because the watch can overtake the response.
 	writing sync.Map
 
 	mu             sync.Mutex
@@ -58,8 +55,7 @@ func newStore(c *Prober) *Store {
 	return &Store{prober: c, client: kube.NewMachineClient(c.Records), limiter: flowcontrol.NewTokenBucketRateLimiter(machineWrites, machineBurst)}
 }
 
-// Load takes in what earlier leaders have learned, and watches for objects that a
-// person deletes, until ctx ends.
+// Load reads the stored machines, and watches for deletions until ctx ends.
 func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	watch := dynamicinformer.NewFilteredDynamicInformer(m.prober.Records, v1alpha1.FencingMachines, metav1.NamespaceAll, 0, cache.Indexers{}, nil).Informer()
 	synced, enough := context.WithTimeout(ctx, loadTimeout)
@@ -89,14 +85,14 @@ func (m *Store) Load(ctx context.Context) (wait func(), err error) {
 	return done.Wait, nil
 }
 
-// trim hands on what the watch gives, and leaves the cache no more than by what a deletion is known: nobody needs a second
-// copy. One that cannot be read has taught nothing.
+// trim adds a watched object to memory and returns a stub, so that the cache holds no second copy.
+// An unreadable object is treated as empty.
 func (m *Store) trim(o any) (any, error) {
 	u, ok := o.(*unstructured.Unstructured)
 	if !ok {
 		return o, nil
 	}
-	if m.prober.Memory.Machines.Knows(u.GetName()) { // mostly our own write
+	if m.prober.Memory.Machines.Knows(u.GetName()) { // usually this leader's own write
 		return &machineStub{u.GetName(), u.GetResourceVersion(), u.GetUID()}, nil
 	}
 	fm, err := m.client.Typed(u, nil)
@@ -111,7 +107,7 @@ func (m *Store) trim(o any) (any, error) {
 	return stubOf(fm), nil
 }
 
-// machineStub tells one FencingMachine from another.
+// machineStub identifies a FencingMachine.
 type machineStub struct {
 	Name, version string
 	UID           types.UID
@@ -121,13 +117,13 @@ func stubOf(fm *v1alpha1.FencingMachine) *machineStub {
 	return &machineStub{fm.Name, fm.ResourceVersion, fm.UID}
 }
 
-// GetObjectMeta tells it to the cache.
+// GetObjectMeta returns the identity and version for the cache.
 func (s *machineStub) GetObjectMeta() metav1.Object {
 	return &metav1.ObjectMeta{Name: s.Name, UID: s.UID, ResourceVersion: s.version}
 }
 
-// deleted forgets what was learned: how a person says that a machine, or a part of
-// it, was replaced. It is read anew at once.
+// deleted forgets a machine and reads it again immediately. Operators delete the object after
+// replacing hardware.
 func (m *Store) deleted(fm *machineStub) {
 	m.gone.Delete(fm.UID)
 	m.writing.CompareAndSwap(fm.Name, types.UID(""), fm.UID)
@@ -139,8 +135,7 @@ func (m *Store) deleted(fm *machineStub) {
 	}
 }
 
-// Note keeps what a survey has found out, and stores it if it differs from what is
-// stored.
+// Note records the result of a periodic check, and stores it if it has changed.
 func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.FencingMachineStatus) {
 	_, stored := m.prober.Memory.Machines.Get(n.Name)
 	m.prober.Memory.Machines.Put(n.Name, status, stored)
@@ -148,7 +143,7 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 		return
 	}
 	if m.limiter.Wait(ctx) != nil {
-		return // the term has ended
+		return // The term has ended.
 	}
 	ctx, cancel := context.WithTimeout(ctx, kube.StoreDeadline)
 	defer cancel()
@@ -157,7 +152,7 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	updated, err := m.store(ctx, n, stored, status)
 	switch {
 	case err == nil:
-		updated.ManagedFields = nil // the API server keeps its own where none are sent
+		updated.ManagedFields = nil // The API server keeps them if an update omits them.
 		m.prober.Memory.Machines.Put(n.Name, updated.Status, updated)
 		if deleted, _ := m.writing.Load(n.Name); deleted == updated.UID && updated.UID != "" {
 			m.deleted(stubOf(updated))
@@ -165,7 +160,7 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 		return
 	case stored != nil && apierrors.IsNotFound(err):
 		m.deleted(stubOf(stored))
-		m.gone.Store(stored.UID, true) // the watch will say so, too, and what it gives then is not to be learned again
+		m.gone.Store(stored.UID, true) // Do not learn it again from a late watch event.
 		return
 	}
 	m.prober.Metrics.Unlearned.Inc()
@@ -174,8 +169,8 @@ func (m *Store) Note(ctx context.Context, n *corev1.Node, status v1alpha1.Fencin
 	}
 }
 
-// store writes the object and gives it as stored. Where another leader has written
-// meanwhile, that one's word is taken, and the next reading is compared with it.
+// store writes the object and returns it as stored. If another leader wrote first, it returns that
+// leader's version.
 func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.FencingMachine, status v1alpha1.FencingMachineStatus) (*v1alpha1.FencingMachine, error) {
 	if stored == nil {
 		var err error
@@ -200,8 +195,8 @@ func (m *Store) store(ctx context.Context, n *corev1.Node, stored *v1alpha1.Fenc
 	return updated, err
 }
 
-// refused tells whether the API server has no FencingMachines, or none for us. Then
-// it is left alone for a while, and people are told once.
+// refused reports whether the CRD is missing or forbidden. If so, it suspends writes, and warns the
+// first time.
 func (m *Store) refused(err error) bool {
 	if !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 		return false
@@ -215,14 +210,13 @@ func (m *Store) refused(err error) bool {
 	return true
 }
 
-// silenced tells whether the API server has refused FencingMachines lately.
 func (m *Store) suspended() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.prober.Clock.Now().Before(m.suspendedUntil)
 }
 
-// sameMachine tells whether nothing has changed but times and words.
+// sameMachine reports whether two statuses differ only in timestamps and messages.
 func sameMachine(a, b v1alpha1.FencingMachineStatus) bool {
 	plain := func(s v1alpha1.FencingMachineStatus) v1alpha1.FencingMachineStatus {
 		s = *s.DeepCopy()
@@ -238,8 +232,8 @@ func sameMachine(a, b v1alpha1.FencingMachineStatus) bool {
 	return equality.Semantic.DeepEqual(plain(a), plain(b))
 }
 
-// ownedByAnother tells whether the object belongs to another Node of the same name,
-// with which it is deleted soon.
+// ownedByAnother reports whether the object belongs to an earlier Node of the same name, and so is
+// about to be garbage collected.
 func ownedByAnother(fm *v1alpha1.FencingMachine, n *corev1.Node) bool {
 	for _, o := range fm.OwnerReferences {
 		if o.Kind == "Node" && o.UID != n.UID {

@@ -11,23 +11,20 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Cases holds the open cases as they were last stored, and those that are provisional. The leader is the only
-// writer, so that its own copies are newer than any watch; what others do to the
-// objects (a person deletes one) comes in through forget.
+// Cases holds the open cases, stored or provisional. The leader is their only writer, so these
+// copies are newer than any watch. Deletions by others arrive through Forget.
 type Cases struct {
 	mu     sync.Mutex
 	byNode map[string]*OpenCase
-	// acting are the nodes of the cases in action: each decision asks for all others, and in an
-	// outage there are many cases.
+	// acting indexes the nodes whose case is in action, which every decision needs.
 	acting map[string]bool
-	// blocked are the nodes whose case cannot be read, with the object's UID.
+	// blocked maps a node to the UID of its unreadable case.
 	blocked map[string]string
-	// doubtful are the decisions whose storing failed, by node: perhaps only the answer
-	// was lost, of one of them.
+	// unconfirmed holds, by node, the failed writes of which one may have succeeded.
 	unconfirmed map[string][]unconfirmedWrite
 }
 
-// doubt is a decision whose storing failed at that time.
+// unconfirmedWrite is a decision and the time at which storing it failed.
 type unconfirmedWrite struct {
 	fencing.Decision
 	at time.Time
@@ -35,26 +32,26 @@ type unconfirmedWrite struct {
 
 // OpenCase is one open case.
 type OpenCase struct {
-	// Stored is the object as the API server has it; nil while the case is provisional.
+	// Stored is nil while the case is provisional.
 	Stored *v1alpha1.FencingCase
-	// Case is the same as a value for decisions.
+	// Case is the form that decisions use.
 	Case fencing.Case
-	// reserved is set from the decision to act until it is stored, so that two
-	// nodes decided at the same moment cannot both take the budget's last place.
+	// reserved is set between a decision to act and its write, so that two nodes cannot both take
+	// the last slot in the budget.
 	reserved bool
-	// saved is when the newest reading was asked for that has been stored.
+	// saved is the AskedAt of the newest stored reading.
 	saved time.Time
-	// tainted is when the API server has taken the taint that is intended, as long as nothing was stored since.
+	// tainted is when the taint's patch succeeded. The next write clears it.
 	tainted time.Time
 }
 
-// NewOpenCase gives a case as it is stored; without an object it is provisional.
+// NewOpenCase returns an open case, which is provisional if stored is nil.
 func NewOpenCase(kase fencing.Case, stored *v1alpha1.FencingCase) *OpenCase {
 	return &OpenCase{Stored: stored, Case: kase}
 }
 
-// setPage puts a page into the book in the place of the node's last one; nil for none. It is called, too,
-// when a page has changed.
+// set replaces a node's case, or removes it if p is nil. Call it after changing p too, to update
+// acting.
 func (b *Cases) set(node string, p *OpenCase) {
 	if p == nil {
 		delete(b.byNode, node)
@@ -68,16 +65,16 @@ func (b *Cases) set(node string, p *OpenCase) {
 	}
 }
 
-// evidenceEvery is how often readings are stored that change nothing: for people who look at the case, as a new
-// leader proves by its own readings. A case may be held for days and its machine read every few seconds, and in an
-// outage there are hundreds of them.
+// evidenceEvery is how often readings that change nothing else are stored. They are only
+// informational, because a new leader takes its own. Hundreds of cases may be read every few
+// seconds for days.
 const evidenceEvery = 2 * time.Minute
 
 func newCases() *Cases {
 	return &Cases{byNode: map[string]*OpenCase{}, acting: map[string]bool{}, blocked: map[string]string{}, unconfirmed: map[string][]unconfirmedWrite{}}
 }
 
-// Get gives the node's open case, or the zero values.
+// Get returns the node's open case, or zero values.
 func (b *Cases) Get(node string) (fencing.Case, *v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,8 +84,8 @@ func (b *Cases) Get(node string) (fencing.Case, *v1alpha1.FencingCase) {
 	return fencing.Case{}, nil
 }
 
-// Decide calls decide with the nodes of the other cases in action, and reserves the
-// node's place if the decision needs one.
+// Decide calls decide under the lock, with the other nodes in action. It reserves a slot in the
+// budget if the decision needs one.
 func (b *Cases) Decide(node string, now time.Time, decide func(inAction []string) fencing.Decision) fencing.Decision {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -104,7 +101,7 @@ func (b *Cases) Decide(node string, now time.Time, decide func(inAction []string
 	return dec
 }
 
-// InAction gives the nodes of the other cases in action.
+// InAction returns the other nodes whose case is in action.
 func (b *Cases) InAction(node string, now time.Time) []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -118,8 +115,7 @@ func (b *Cases) othersInAction(node string, now time.Time) []string {
 			nodes = append(nodes, n)
 		}
 	}
-	// What was perhaps stored counts, also where the object itself is not known: another
-	// may not take its place (S6).
+	// A write that may have succeeded keeps its slot in the budget (S6).
 	for n, writes := range b.unconfirmed {
 		if n != node && perhapsInAction(writes, now) && !slices.Contains(nodes, n) {
 			nodes = append(nodes, n)
@@ -128,7 +124,7 @@ func (b *Cases) othersInAction(node string, now time.Time) []string {
 	return nodes
 }
 
-// Put records what was stored. A closed case leaves the book.
+// Put records a stored case, and drops it if it is closed.
 func (b *Cases) Put(kase fencing.Case, stored *v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -143,24 +139,23 @@ func (b *Cases) Put(kase fencing.Case, stored *v1alpha1.FencingCase) {
 	b.set(kase.Node, p)
 }
 
-// Created records the object of a new case whose first decision could not be stored with it.
-// What was reserved for that decision stays so until notStored.
+// Created records a case whose object was created but whose first status write failed. Its
+// reservation lasts until NotStored.
 func (b *Cases) Created(begun fencing.Case, stored *v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	p := NewOpenCase(begun, stored)
 	if before := b.byNode[begun.Node]; before != nil {
 		if before.Case.Open() && before.Case.Name == begun.Name {
-			p = NewOpenCase(before.Case, stored) // it was provisional, and knows more
+			p = NewOpenCase(before.Case, stored) // The provisional case has more state.
 		}
 		p.reserved = before.reserved
 	}
 	b.set(begun.Node, p)
 }
 
-// Keep takes in a case of which nothing has changed but its readings, and the words for
-// them, without storing it, and tells whether it did. What is intended is stored always
-// (S9), with the readings that it rests on.
+// Keep updates a case in memory only, if just its readings and their messages changed, and reports
+// whether it did. An intent is always stored, with the readings that justify it (S9).
 func (b *Cases) Keep(kase fencing.Case) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -182,7 +177,7 @@ func (b *Cases) Keep(kase fencing.Case) bool {
 		before.Verdict = after.Verdict
 	}
 	if before.Hold.Reason == "" && after.Hold.Reason == "" {
-		before.Hold = after.Hold // since when the case waits for a verdict that lasts
+		before.Hold = after.Hold // Without a reason, it only times the wait for a stable verdict.
 	}
 	if !reflect.DeepEqual(before, after) {
 		return false
@@ -191,8 +186,8 @@ func (b *Cases) Keep(kase fencing.Case) bool {
 	return true
 }
 
-// Provisional takes in a case on which nothing hangs yet, without storing it, and tells whether it
-// did. One that ends so leaves nothing behind.
+// Provisional keeps a case in memory only, if nothing depends on it yet, and reports whether it
+// did. A case that closes while provisional leaves no record.
 func (b *Cases) Provisional(dec fencing.Decision, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -209,10 +204,10 @@ func (b *Cases) Provisional(dec fencing.Decision, now time.Time) bool {
 	return true
 }
 
-// watchTellsWithin is how long the watch is given to tell of our own taint.
+// maxWatchLag is how long the watch may take to show nodefence's own taint.
 const maxWatchLag = 2 * time.Second
 
-// Tainted takes in that the API server has taken the taint of the node's case.
+// Tainted records that the taint's patch succeeded.
 func (b *Cases) Tainted(node string, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -221,7 +216,7 @@ func (b *Cases) Tainted(node string, now time.Time) {
 	}
 }
 
-// JustTainted tells whether that was so short a time ago that the caches may not have it yet.
+// JustTainted reports whether the taint is so recent that the cache may not show it.
 func (b *Cases) JustTainted(node string, now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -229,13 +224,12 @@ func (b *Cases) JustTainted(node string, now time.Time) bool {
 	return p != nil && now.Sub(p.tainted) < maxWatchLag
 }
 
-// maxDoubts is how many decisions are kept of which it is not known whether they were
-// stored.
+// maxUnconfirmed bounds the unconfirmed writes kept per node.
 const maxUnconfirmed = 30
 
-// NotStored ends a decision whose storing failed: what decide reserved for it is given back.
-// With perhaps set it is not known whether only the answer was lost, and the decision is
-// kept. Both happen in one step: no other case may find the place free in between (S6).
+// NotStored cancels the reservation of a decision whose write failed. If perhaps is set, the write
+// may have succeeded, and the decision is kept. Both happen atomically, so that no other case sees
+// the slot as free (S6).
 func (b *Cases) NotStored(node string, dec fencing.Decision, perhaps bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -253,8 +247,7 @@ func (b *Cases) NotStored(node string, dec fencing.Decision, perhaps bool, now t
 	b.set(node, p)
 }
 
-// Doubted finds the decision that has made a node's case what it is, among those of
-// which it was not known whether they were stored.
+// Doubted returns the unconfirmed decision that produced kase, if there is one.
 func (b *Cases) Doubted(kase fencing.Case) (fencing.Decision, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -266,16 +259,14 @@ func (b *Cases) Doubted(kase fencing.Case) (fencing.Decision, bool) {
 	return fencing.Decision{}, false
 }
 
-// perhapsInAction tells whether a case may be in action although its storing failed: for as long as
-// what was given up may arrive yet. One whose intent has not been stored for longer, again and again,
-// keeps no place from others.
+// perhapsInAction reports whether an unconfirmed write could still put the case in action. The time
+// counts from the first such write, so that repeated failures do not block other nodes.
 func perhapsInAction(writes []unconfirmedWrite, now time.Time) bool {
 	first := slices.IndexFunc(writes, func(d unconfirmedWrite) bool { return d.Case.InAction() })
 	return first >= 0 && now.Sub(writes[first].at) <= fencing.ArrivesWithin
 }
 
-// Forget drops the node's case when the object with that UID was deleted, and
-// tells whether it did.
+// Forget drops the node's case if it has the given UID, and reports whether it did.
 func (b *Cases) Forget(node, uid string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -292,7 +283,7 @@ func (b *Cases) Forget(node, uid string) bool {
 	return true
 }
 
-// Open lists the open cases by the names of their nodes.
+// Open returns the stored open cases, sorted by node.
 func (b *Cases) Open() []fencing.Case {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -306,12 +297,12 @@ func (b *Cases) Open() []fencing.Case {
 	return cases
 }
 
-// AddHeld adds to what is seen of the cluster the cases of which people are told together.
+// AddHeld adds to seen the held cases that are reported collectively.
 func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	for node, p := range b.byNode {
-		switch h := p.Case.Hold; { // of the messages, the same one each time
+		switch h := p.Case.Hold; { // max picks the same message each time.
 		case h.Reason == fencing.ReasonStorm:
 			seen.Holding++
 			seen.Why = max(seen.Why, h.Message)
@@ -323,7 +314,7 @@ func (b *Cases) AddHeld(seen *fencing.ClusterView) {
 	slices.Sort(seen.Waiting)
 }
 
-// Reset replaces everything.
+// Reset replaces all open cases.
 func (b *Cases) Reset(open map[string]*OpenCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -334,7 +325,7 @@ func (b *Cases) Reset(open map[string]*OpenCase) {
 	}
 }
 
-// Block forbids everything about a node until its unreadable case is deleted.
+// Block prevents any action on a node until its unreadable case is deleted.
 func (b *Cases) Block(node, uid string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -342,7 +333,7 @@ func (b *Cases) Block(node, uid string) {
 	b.blocked[node] = uid
 }
 
-// All gives the open cases, and how many there are that cannot be read.
+// All returns the open cases and the number of unreadable ones.
 func (b *Cases) All() (open []fencing.Case, unusable int) {
 	open = b.Open()
 	b.mu.Lock()
@@ -350,7 +341,7 @@ func (b *Cases) All() (open []fencing.Case, unusable int) {
 	return open, len(b.blocked)
 }
 
-// IsBlocked tells whether the node's case cannot be read.
+// IsBlocked reports whether the node's case is unreadable.
 func (b *Cases) IsBlocked(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

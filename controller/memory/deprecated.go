@@ -16,7 +16,7 @@ type Watched struct {
 
 func newWatched() *Watched { return &Watched{byNode: map[string]map[string]fencing.Watched{}} }
 
-// Show adds to the sources what they said before.
+// Show adds the previous readings to the sources.
 func (b *Watched) Show(node string, sources []fencing.Source) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -25,7 +25,7 @@ func (b *Watched) Show(node string, sources []fencing.Source) {
 	}
 }
 
-// Note keeps what a decision has taken in.
+// Note records the sources' readings.
 func (b *Watched) Note(node string, sources []fencing.Source) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -8,26 +8,25 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Line is who waits for a place in the budget. It is changed under the casebook's lock,
-// with the decision, so that two cases never see different lines.
+// WaitList holds the nodes that are waiting for a slot in the budget. It changes only inside
+// Cases.Decide, so all decisions see a consistent list.
 type WaitList struct {
 	mu      sync.Mutex
 	waiting map[string]waiter
 }
 
-// waiter is a case in the line, for as long as it is certain to be decided again.
+// waiter is an entry that expires unless its case is decided again.
 type waiter struct {
 	fencing.Waiting
 	until time.Time
 }
 
-// waiterMargin is how late a waiting case's next decision may be before it loses its
-// place in the line: one that is not decided any more must not keep others back.
+// waiterMargin is how late that decision may be. A stalled case must not block others.
 const waiterMargin = 5 * time.Second
 
 func newWaitList() *WaitList { return &WaitList{waiting: map[string]waiter{}} }
 
-// Others gives those that wait beside the node, in any order.
+// Others returns the other waiting nodes, in no particular order.
 func (l *WaitList) Others(node string, now time.Time) []fencing.Waiting {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -42,7 +41,7 @@ func (l *WaitList) Others(node string, now time.Time) []fencing.Waiting {
 	return all
 }
 
-// Set puts a node into the line as it was decided, or takes it out.
+// Set adds or removes a node according to its decision.
 func (l *WaitList) Set(node string, dec fencing.Decision) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -53,7 +52,7 @@ func (l *WaitList) Set(node string, dec fencing.Decision) {
 	l.waiting[node] = waiter{dec.Waiting, dec.NextAt.Add(waiterMargin)}
 }
 
-// Nodes names all that wait.
+// Nodes returns the waiting nodes, sorted by name.
 func (l *WaitList) Nodes() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -11,28 +11,27 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Machines holds what is known of the machines of all nodes, by node (S3). What
-// is learned counts from here, also while it cannot be stored.
+// Machines holds the recorded identity of each node's machine (S3). A record applies even if it
+// could not be stored.
 type Machines struct {
 	mu     sync.Mutex
 	byNode map[string]*machineEntry
-	// holders counts the nodes by each identifier that their machines have told.
+	// holders counts the nodes whose machines have reported each identifier.
 	holders map[string]int
 }
 
-// machinePage is what is known of one node's machine.
 type machineEntry struct {
 	status v1alpha1.FencingMachineStatus
-	// stored is the object as the API server has it, or nil.
+	// stored is nil if the record has no object yet.
 	stored *v1alpha1.FencingMachine
 }
 
-// NewMachines gives a book without anything in it.
+// NewMachines returns an empty Machines.
 func NewMachines() *Machines {
 	return &Machines{byNode: map[string]*machineEntry{}, holders: map[string]int{}}
 }
 
-// Get gives what is known of a node's machine, and the object that says so.
+// Get returns a machine's record and its stored object.
 func (b *Machines) Get(node string) (v1alpha1.FencingMachineStatus, *v1alpha1.FencingMachine) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -42,24 +41,23 @@ func (b *Machines) Get(node string) (v1alpha1.FencingMachineStatus, *v1alpha1.Fe
 	return v1alpha1.FencingMachineStatus{}, nil
 }
 
-// Knows tells whether anything is known of a node's machine.
+// Knows reports whether the node's machine has a record.
 func (b *Machines) Knows(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.byNode[node] != nil
 }
 
-// Doubted tells whether the node's machine could not be fenced when it was last looked at, by
-// whoever led then.
+// Doubted reports whether the machine's last periodic check, under any leader, found it not
+// fenceable.
 func (b *Machines) Doubted(node string) bool {
 	known, _ := b.Get(node)
 	return apimeta.IsStatusConditionFalse(known.Conditions, Fenceable)
 }
 
-// Learned gives what the machine of that very Node has told, at whatever address: a
-// kubelet may write its own Node's annotations and system UUID, and could name another
-// node's machine in both. An identifier that another node's machine has told as well
-// counts for neither: the blades of one chassis may all give the chassis's serial number.
+// Learned returns the identity recorded for the Node with this UID. It ignores the address, because
+// a kubelet could point its annotations and system UUID at another machine. It omits identifiers
+// that several machines report, such as the serial number of a blade chassis.
 func (b *Machines) Learned(node, uid, provider string) fencing.Identity {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -87,7 +85,7 @@ func (b *Machines) StoredAs(node string, s fencing.Source) string {
 	return cmp.Or(known.ForSource(s).Provider, s.Provider)
 }
 
-// Strangers gives the systems at the machine's address that were other machines (fencing.Access).
+// Strangers returns the systems at the address that are other machines (see fencing.Access).
 func (b *Machines) Strangers(node, uid, provider, address string) string {
 	known, _ := b.Get(node)
 	if p := known.Provider(provider); known.NodeUID == uid && p.Address == address {
@@ -100,14 +98,14 @@ func uuidKey(s string) string     { return "uuid " + fencing.UUIDKey(s) }
 func serialKey(s string) string   { return "serial " + strings.ToLower(strings.TrimSpace(s)) }
 func instanceKey(s string) string { return "instance " + s }
 
-// Put replaces what is known of a node's machine.
+// Put replaces a machine's record.
 func (b *Machines) Put(node string, status v1alpha1.FencingMachineStatus, stored *v1alpha1.FencingMachine) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.write(node, status, stored)
 }
 
-// Add takes in an object of which the book knows nothing yet.
+// Add records an object, unless its node already has a record.
 func (b *Machines) Add(o *v1alpha1.FencingMachine) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -116,8 +114,7 @@ func (b *Machines) Add(o *v1alpha1.FencingMachine) {
 	}
 }
 
-// Forget drops what is known of a node's machine when the object with that UID was
-// deleted, and tells whether it did.
+// Forget drops a machine's record if its object has the given UID, and reports whether it did.
 func (b *Machines) Forget(node, uid string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -151,7 +148,7 @@ func (b *Machines) drop(node string) {
 	}
 }
 
-// told gives the keys of all that a machine has told, by whichever provider.
+// identifierKeys returns the keys of a machine's identifiers from all providers.
 func identifierKeys(s v1alpha1.FencingMachineStatus) map[string]bool {
 	keys := map[string]bool{}
 	for _, p := range s.Providers {
@@ -162,6 +159,5 @@ func identifierKeys(s v1alpha1.FencingMachineStatus) map[string]bool {
 	return keys
 }
 
-// Fenceable is the condition of a FencingMachine that tells whether it could be
-// fenced if its node failed now.
+// Fenceable is the FencingMachine condition that says whether the node could be fenced now.
 const Fenceable = "Fenceable"

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Mailbox keeps, for each node, what its machine has answered until a decision
-// that took it in has been stored, and knows which questions are under way.
+// Mailbox holds each node's readings and power command results until a stored decision has used
+// them. It also tracks the calls in progress.
 type Mailbox struct {
 	mu    sync.Mutex
 	boxes map[string]*box
@@ -19,18 +19,18 @@ type box struct {
 	inboxes  map[string]*inbox // by provider
 	powerOff *fencing.PowerOffResult
 	powerOn  *fencing.PowerOnResult
-	// switching is set while a power-off or a power-on is under way.
+	// switching is set during a power command.
 	switching bool
 }
 
-// letter is what one provider has answered, oldest first, and whether it is being asked.
+// inbox holds one provider's readings, oldest first.
 type inbox struct {
 	readings []*fencing.Reading
 	inFlight bool
 }
 
-// mostUnread bounds how many answers of a provider are kept while a case waits for the API server: at the
-// usual interval as many as come in 40 s.
+// maxUnread bounds an inbox while its case waits for the API server. It covers 40 seconds at the
+// default interval.
 const maxUnread = 8
 
 func newMailbox() *Mailbox { return &Mailbox{boxes: map[string]*box{}} }
@@ -53,7 +53,6 @@ func (b *box) inbox(provider string) *inbox {
 	return l
 }
 
-// tidy drops what is empty.
 func (m *Mailbox) dropEmpty(node string, b *box) {
 	for provider, l := range b.inboxes {
 		if !l.inFlight && len(l.readings) == 0 {
@@ -65,9 +64,8 @@ func (m *Mailbox) dropEmpty(node string, b *box) {
 	}
 }
 
-// BeginReading tells whether a reading may begin: one at a time for each machine
-// and provider, and none while a power-off or power-on is under way, whose outcome it
-// could mistake.
+// BeginReading reports whether a reading may start, and if so marks it as in progress. It allows
+// one per machine and provider, and none during a power command, whose result it could misread.
 func (m *Mailbox) BeginReading(node, provider string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -81,7 +79,7 @@ func (m *Mailbox) BeginReading(node, provider string) bool {
 	return true
 }
 
-// EndReading ends a reading, and keeps its answer.
+// EndReading ends a reading and keeps its result.
 func (m *Mailbox) EndReading(node, provider string, r fencing.Reading) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -93,7 +91,7 @@ func (m *Mailbox) EndReading(node, provider string, r fencing.Reading) {
 	}
 }
 
-// HasNewer tells whether an answer lies there that was asked for after the last one.
+// HasNewer reports whether the mailbox has a reading requested after last.
 func (m *Mailbox) HasNewer(node, provider string, last time.Time) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -105,8 +103,7 @@ func (m *Mailbox) HasNewer(node, provider string, last time.Time) bool {
 	return len(all) > 0 && all[len(all)-1].AskedAt.After(last)
 }
 
-// EndSurvey ends a reading that no case has asked for: it is kept only for a case
-// that was opened meanwhile.
+// EndSurvey ends a reading that no case requested. It keeps the result only if a case is now open.
 func (m *Mailbox) EndSurvey(node, provider string, r fencing.Reading, open func() bool) {
 	if open() {
 		m.EndReading(node, provider, r)
@@ -119,7 +116,7 @@ func (m *Mailbox) EndSurvey(node, provider string, r fencing.Reading, open func(
 	m.dropEmpty(node, b)
 }
 
-// BeginSwitching tells whether a power-off or power-on may begin: one at a time.
+// BeginSwitching reports whether a power command may start, and if so marks it as in progress.
 func (m *Mailbox) BeginSwitching(node string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -131,7 +128,7 @@ func (m *Mailbox) BeginSwitching(node string) bool {
 	return true
 }
 
-// EndSwitching ends a power-off or a power-on, and keeps how it ended.
+// EndSwitching ends a power command and keeps its result.
 func (m *Mailbox) EndSwitching(node string, action fencing.ActionKind, r fencing.PowerOffResult) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -144,7 +141,7 @@ func (m *Mailbox) EndSwitching(node string, action fencing.ActionKind, r fencing
 	}
 }
 
-// Peek puts into the observation what lies in the node's box, and leaves it there.
+// Peek copies the node's readings and results into o, without removing them.
 func (m *Mailbox) Peek(node string, o *fencing.Observation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -162,8 +159,8 @@ func (m *Mailbox) Peek(node string, o *fencing.Observation) {
 	o.PowerOn = b.powerOn
 }
 
-// Take removes what a stored decision took in, unless something newer has come,
-// and what has come by ways that the node has no more.
+// Take removes what o contains, and the readings of providers that the node no longer has. Newer
+// entries remain.
 func (m *Mailbox) Take(node string, o *fencing.Observation) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -1,28 +1,28 @@
-// Package memory is what the leader remembers of nodes and their machines, and what became of them. Nothing in it asks
-// anybody: decisions find here at once what is known.
+// Package memory holds the leader's state about nodes, machines and cases. It does no I/O, so
+// decisions never wait for it.
 package memory
 
-// Memory is all of it.
+// Memory groups the leader's state.
 type Memory struct {
-	// Cases are the open ones, as they were last stored.
+	// Cases holds the open cases.
 	Cases *Cases
-	// Machines are as they are stored for the next leader.
+	// Machines holds the records that are stored for the next leader.
 	Machines *Machines
 	// Statements has the record of each management path.
 	Statements *Statements
 	// Deprecated: use Statements.
 	Watched *Watched
-	// Mailbox has the answers of machines that no stored decision has taken in yet.
+	// Mailbox holds the readings that no stored decision has used yet.
 	Mailbox *Mailbox
-	// Nodes counts who is well, and Renewals knows when each kubelet last spoke.
+	// Nodes counts nodes by health. Renewals tracks their heartbeats.
 	Nodes    *NodeHealth
 	Renewals *Renewals
-	// Planned are the nodes of which a later look is planned, and Line those that wait for a place in the budget.
+	// Planned holds the nodes with a scheduled reconcile, and Line those waiting for the budget.
 	Planned *Planned
 	Line    *WaitList
 }
 
-// New gives a memory without anything in it. uidOf gives the UID of the Node of that name, if there is one.
+// New returns an empty Memory. uidOf looks up a Node's UID.
 func New(uidOf func(node string) (uid string, there bool)) *Memory {
 	machines := NewMachines()
 	return &Memory{

@@ -8,40 +8,39 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// NodeHealth counts nodes and those that are not Ready, in the cluster and in each
-// failure domain, and how many share a UUID or a machine, without a scan at each decision.
+// NodeHealth keeps running counts of nodes by health, failure domain and identifier, so that a
+// decision need not scan all nodes.
 type NodeHealth struct {
 	mu    sync.Mutex
 	nodes map[string]nodeState
-	// late are those whose Lease was late at the last look.
+	// late holds the nodes whose Lease was late at the last Listen.
 	late map[string]bool
-	// byUUID counts the nodes by their UUID, the same for all its byte orders.
+	// byUUID counts nodes by fencing.UUIDKey, which ignores byte order.
 	byUUID map[string]int
-	// byProvider counts them by their spec.providerID.
+	// byProvider counts nodes by spec.providerID.
 	byProvider map[string]int
 	all        fencing.Counts
 	byDomain   map[string]fencing.Counts
-	// lately and unnoticed are fencing.Counts.Lately and Unnoticed of the last look.
+	// lately and unnoticed are the fields of fencing.Counts, as of the last Listen.
 	lately, unnoticed int
-	// troubled counts the nodes that are down or called off.
+	// troubled counts the nodes that are down or reported as off.
 	troubled int
 }
 
 type nodeState struct {
-	// late: its Lease has not been renewed for fencing.LateAfter.
+	// late means that the Lease is older than fencing.LateAfter.
 	notReady, late, tainted bool
-	// says: its kubelet says itself that it is not Ready. explained: its case says why it is silent
-	// (fencing.Case.Explained).
+	// readyFalse means that the kubelet itself reports NotReady. explained is
+	// fencing.Case.Explained.
 	readyFalse, explained bool
-	// off: somebody calls its machine off (fencing.Case.CalledOff).
+	// off is fencing.Case.CalledOff.
 	off bool
-	// poweredOff: nodefence may have powered its machine off (fencing.Case.PoweredOff).
-	poweredOff bool
-	// shuttingDown: the kubelet's last status announced a shutdown.
+	// poweredOff is fencing.Case.PoweredOff.
+	poweredOff      bool
 	shuttingDown    bool
 	domain, uuidKey string
 	providerID      string
-	// since is when it was first seen not to be Ready; zero while it is.
+	// since is when the node was first seen NotReady, or zero while it is Ready.
 	since time.Time
 }
 
@@ -49,8 +48,7 @@ func newNodeHealth() *NodeHealth {
 	return &NodeHealth{nodes: map[string]nodeState{}, byUUID: map[string]int{}, byProvider: map[string]int{}, byDomain: map[string]fencing.Counts{}}
 }
 
-// Set takes in what a Node says. domain is empty for one that is in none, and providerID
-// where no cloud has named the machine.
+// Set records a Node's state. domain and providerID may be empty.
 func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now time.Time) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -72,8 +70,8 @@ func (h *NodeHealth) Set(n fencing.NodeFacts, domain, providerID string, now tim
 	Tally(h.byProvider, providerID, 1)
 }
 
-// NotReadySince is when the node was first seen not to be Ready, by our own clock: another
-// leader's may be another one (S5).
+// NotReadySince returns when this process first saw the node NotReady. Another leader's time is not
+// used, because its clock may differ (S5).
 func (h *NodeHealth) NotReadySince(name string) time.Time {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -106,7 +104,7 @@ func (h *NodeHealth) drop(name string) {
 	Tally(h.byProvider, s.providerID, -1)
 }
 
-// Tally counts who has an identifier; an empty one is none.
+// Tally adds sign to the count of id, and removes a count of zero. It ignores an empty id.
 func Tally(holders map[string]int, id string, sign int) {
 	if id == "" {
 		return
@@ -117,7 +115,7 @@ func Tally(holders map[string]int, id string, sign int) {
 	}
 }
 
-// count adds the node to the counts that it is part of, or takes it off them.
+// count adds the node to its counts (sign 1), or removes it (sign -1).
 func (h *NodeHealth) count(s nodeState, sign int) {
 	add := func(c fencing.Counts) fencing.Counts {
 		c.Nodes += sign
@@ -150,12 +148,13 @@ func (h *NodeHealth) count(s nodeState, sign int) {
 	}
 }
 
-// noSign tells whether a node that is not Ready, or late, is no sign of a broken network.
+// accountedFor reports whether the node is unresponsive for a known reason, and so is no evidence
+// of a network failure.
 func (s nodeState) accountedFor() bool {
 	return (s.notReady || s.late) && (s.explained || s.readyFalse && !s.late)
 }
 
-// Judge takes in what is known of a node's silence.
+// Judge records what the node's case has established about its failure.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	explained := c.Explained(o.Node) || o.Parked()
 	off, poweredOff := c.CalledOff(), c.PoweredOff()
@@ -169,7 +168,7 @@ func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
 	}
 }
 
-// Listen finds out whose Lease is late, and for how long. Time alone makes it so: nothing tells of it.
+// Listen updates which Leases are late. Call it periodically, because lateness causes no event.
 func (h *NodeHealth) Listen(now time.Time, renewals *Renewals) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -202,10 +201,10 @@ func (h *NodeHealth) Listen(now time.Time, renewals *Renewals) {
 	}
 }
 
-// Standing is what matters of a node to its neighbours.
+// Standing is a node's state for the check of neighbours.
 type Standing struct {
-	// Down: it is silent or fenced. off: its machine is called off by a case, which may be so before the
-	// node counts as silent.
+	// Down means unresponsive or tainted. Off means tainted or reported as off, which can precede
+	// Down.
 	Down, Off bool
 	Domain    string
 }
@@ -215,14 +214,14 @@ func (s nodeState) standing() Standing {
 	return Standing{down, s.off || s.tainted, s.domain}
 }
 
-// Standing gives that of one node.
+// Standing returns one node's state.
 func (h *NodeHealth) Standing(name string) Standing {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.nodes[name].standing()
 }
 
-// Standings gives all nodes; nothing while all are well.
+// Standings returns the state of every node, or nil if all are healthy.
 func (h *NodeHealth) Standings() map[string]Standing {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -236,14 +235,14 @@ func (h *NodeHealth) Standings() map[string]Standing {
 	return all
 }
 
-// Counts gives those of the cluster and of each domain.
+// Counts returns the counts for the cluster and for each failure domain.
 func (h *NodeHealth) Counts() (all fencing.Counts, byDomain map[string]fencing.Counts) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.all, maps.Clone(h.byDomain)
 }
 
-// Cluster gives what the budget needs to know for a decision about the node.
+// Cluster returns the counts that the budget needs for a decision about the node.
 func (h *NodeHealth) Cluster(node string) fencing.ClusterFacts {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -254,29 +253,29 @@ func (h *NodeHealth) Cluster(node string) fencing.ClusterFacts {
 	return cl
 }
 
-// Domain gives the failure domain of a node, or nothing.
+// Domain returns a node's failure domain, or "".
 func (h *NodeHealth) Domain(node string) string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.nodes[node].domain
 }
 
-// Shared tells whether more than one node has the UUID, in any byte order.
+// Shared reports whether several nodes have the UUID, in any byte order.
 func (h *NodeHealth) Shared(uuid string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.byUUID[fencing.UUIDKey(uuid)] > 1
 }
 
-// Claimed tells whether more than one node names the same machine in its spec.providerID. A
-// kubelet sets that itself when it registers, and could name another node's.
+// Claimed reports whether several nodes have the provider ID. A kubelet sets its own when it
+// registers, and could use another node's.
 func (h *NodeHealth) Claimed(providerID string) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.byProvider[providerID] > 1
 }
 
-// Elsewhere tells whether another node has the UUID, in any byte order.
+// Elsewhere reports whether another node has the UUID, in any byte order.
 func (h *NodeHealth) Elsewhere(node, uuid string) bool {
 	key := fencing.UUIDKey(uuid)
 	h.mu.Lock()

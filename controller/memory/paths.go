@@ -16,7 +16,7 @@ import (
 type Statements struct {
 	mu     sync.Mutex
 	byNode map[string]map[string]Statement // by fencing.Source.PathKey
-	// recall returns what earlier leaders have stored of a node's machine.
+	// recall returns the records that earlier leaders stored.
 	recall func(node string) map[string]Statement
 }
 
@@ -71,7 +71,7 @@ func (b *Statements) Resume(c fencing.Case) {
 	}
 }
 
-// of gives what is known of a node's machine, for the one who holds the lock.
+// of returns a node's records. The caller holds mu.
 func (b *Statements) of(node string) map[string]Statement {
 	if known := b.byNode[node]; known != nil {
 		return known
@@ -91,7 +91,7 @@ func (b *Statements) Doubted(node string) bool {
 	return false
 }
 
-// Change has what is known of a node's machine changed; nobody else reads it meanwhile.
+// Change calls change with a node's records, under the lock.
 func (b *Statements) Change(node string, change func(byProvider map[string]Statement)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -142,7 +142,7 @@ func (b *Statements) BelieveChassis(node string) {
 	b.updateAll(node, func(h *Statement) { h.ChassisOn = time.Time{} })
 }
 
-// Store adds to what is stored of a machine what the provider said of it.
+// Store copies the record's persistent fields to p.
 func (h Statement) Store(p *v1alpha1.MachineProvider) {
 	p.WrongSince = nil
 	p.Restarts = nil
@@ -155,7 +155,7 @@ func (h Statement) Store(p *v1alpha1.MachineProvider) {
 	}
 	k := h.Starts
 	r := v1alpha1.MachineRestarts{Unsteady: h.Starts.Unsteady}
-	if k.BootID != "" && !k.Unsteady { // else it would change with each reading
+	if k.BootID != "" && !k.Unsteady { // An unsteady value would cause a write for each reading.
 		r.BootID, r.LastReset, r.Told = k.BootID, &metav1.MicroTime{Time: k.Reset.UTC()}, k.Tells
 	}
 	if k.Took > 0 {
@@ -166,7 +166,7 @@ func (h Statement) Store(p *v1alpha1.MachineProvider) {
 	}
 }
 
-// statements gives what earlier leaders have stored of what providers said of the machine of that very Node.
+// statements returns the stored path records of the Node with this UID.
 func (b *Machines) statements(node, uid string) map[string]Statement {
 	known := map[string]Statement{}
 	s, _ := b.Get(node)

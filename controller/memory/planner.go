@@ -2,7 +2,7 @@ package memory
 
 import "sync"
 
-// Planned remembers for which nodes a later look is planned.
+// Planned is the set of nodes that have a scheduled reconcile.
 type Planned struct {
 	mu    sync.Mutex
 	nodes map[string]bool
@@ -10,7 +10,7 @@ type Planned struct {
 
 func newPlanned() *Planned { return &Planned{nodes: map[string]bool{}} }
 
-// Set notes whether a later look at the node is planned.
+// Set records whether the node has a scheduled reconcile.
 func (p *Planned) Set(node string, planned bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -21,7 +21,7 @@ func (p *Planned) Set(node string, planned bool) {
 	}
 }
 
-// Has tells whether one is.
+// Has reports whether the node has a scheduled reconcile.
 func (p *Planned) Has(node string) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

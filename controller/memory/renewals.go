@@ -8,17 +8,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Renewals remembers when each node's Lease renewal was first seen, by the
-// controller's own clock: kubelets' clocks differ and are not to be compared
-// with it. It also knows for which nodes there is nothing to do until their Lease
-// is late: nearly all, nearly always, so that these are in no queue.
+// Renewals records when each Lease renewal was first seen, by the controller's clock, because
+// kubelets' clocks cannot be compared with it. It also tracks the nodes that need nothing until
+// their Lease is late, which keeps healthy nodes out of the queue.
 type Renewals struct {
 	mu   sync.Mutex
 	seen map[string]renewal
-	// next is when the next Lease may be late, and sooner tells that this has changed.
+	// next is the earliest time at which an awaited Lease is late. Sooner signals that it moved up.
 	next   time.Time
 	Sooner chan struct{}
-	// noneLateBefore spares the look at thousands of Leases each second.
+	// noneLateBefore avoids scanning thousands of Leases every second.
 	noneLateBefore time.Time
 	// termBegan is when this process became the leader.
 	termBegan time.Time
@@ -26,8 +25,8 @@ type Renewals struct {
 
 type renewal struct {
 	fencing.LeaseFacts
-	// awaited is set while the node is to be decided about when the Lease is late, and least is
-	// the least time that this takes.
+	// awaited is set if Overdue should return the node when its Lease is late, which takes at least
+	// minAge.
 	awaited bool
 	minAge  time.Duration
 }
@@ -36,7 +35,7 @@ func newRenewals() *Renewals {
 	return &Renewals{seen: map[string]renewal{}, Sooner: make(chan struct{}, 1)}
 }
 
-// Observe notes a renewal and gives when it was first seen.
+// Observe records a renewal and returns when it was first seen.
 func (w *Renewals) Observe(node string, l fencing.LeaseFacts, now time.Time) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -51,14 +50,14 @@ func (w *Renewals) Observe(node string, l fencing.LeaseFacts, now time.Time) tim
 	return l.SeenAt
 }
 
-// expect takes in when the node would count as silent.
+// expect moves noneLateBefore up to when r becomes late.
 func (w *Renewals) expect(r renewal) {
 	if at := r.LateAt(fencing.LateAfter); at.Before(w.noneLateBefore) {
 		w.noneLateBefore = at
 	}
 }
 
-// plan has the next look made in time for a renewal.
+// plan moves next up to when r becomes late, if r is awaited.
 func (w *Renewals) plan(r renewal) {
 	due := r.LateAt(r.minAge)
 	if !r.awaited || !w.next.IsZero() && !due.Before(w.next) {
@@ -67,12 +66,12 @@ func (w *Renewals) plan(r renewal) {
 	w.next = due
 	select {
 	case w.Sooner <- struct{}{}:
-	default: // it is told already
+	default: // already signalled
 	}
 }
 
-// Late tells whether the node's last renewal was seen so long ago that the node counts
-// as silent. One that has no Lease is not late: it may have none for good.
+// Late reports whether the node's last renewal is overdue. A node that never had a Lease is not
+// late, because it may never have one.
 func (w *Renewals) Late(node string, now time.Time) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -80,7 +79,7 @@ func (w *Renewals) Late(node string, now time.Time) bool {
 	return ok && r.Late(now, fencing.LateAfter)
 }
 
-// allLate gives the nodes of which the same is true, and how long ago the renewal was seen.
+// allLate returns the age of each late node's last renewal.
 func (w *Renewals) allLate(now time.Time) map[string]time.Duration {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -98,7 +97,7 @@ func (w *Renewals) allLate(now time.Time) map[string]time.Duration {
 	return late
 }
 
-// Await has the node decided about when its Lease is late, after such a time at least.
+// Await makes Overdue return the node once its Lease is late, and no younger than least.
 func (w *Renewals) Await(node string, least time.Duration) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -112,8 +111,7 @@ func (w *Renewals) Await(node string, least time.Duration) {
 	w.plan(r)
 }
 
-// Overdue gives the nodes whose Lease has become late, and when the next one may be; zero when
-// nobody waits.
+// Overdue returns the awaited nodes that have become late, and when the next one will, or zero.
 func (w *Renewals) Overdue(now time.Time) (nodes []string, next time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -135,7 +133,7 @@ func (w *Renewals) Overdue(now time.Time) (nodes []string, next time.Time) {
 	return nodes, w.next
 }
 
-// Get gives what is known of a node's Lease.
+// Get returns the state of a node's Lease.
 func (w *Renewals) Get(node string) fencing.LeaseFacts {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -159,7 +157,7 @@ func (w *Renewals) BeginTerm(now time.Time) {
 	w.termBegan = now
 }
 
-// Gone notes that a Lease was deleted. While its node is there, that is silent, too.
+// Gone records a deleted Lease. If the Node still exists, it becomes late as usual.
 func (w *Renewals) Gone(node string, hasNode bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -172,7 +170,7 @@ func (w *Renewals) Gone(node string, hasNode bool) {
 	}
 }
 
-// Others names the nodes that have a Lease and are not among these.
+// Others returns the nodes that have a Lease and are not in these.
 func (w *Renewals) Others(these map[string]bool) (nodes []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -185,7 +183,8 @@ func (w *Renewals) Others(these map[string]bool) (nodes []string) {
 	return nodes
 }
 
-// Forget drops a deleted node. Its Lease goes after it, or finds another Node of that name.
+// Forget drops a deleted node. An existing Lease is kept, because a new Node of that name may use
+// it.
 func (w *Renewals) Forget(node string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()

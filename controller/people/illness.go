@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Illness tells people how a node stands that is ill, or was.
+// Illness reports a change in the state of a degraded node.
 func (p *Reporter) Illness(node string, uid types.UID, group string, e fencing.Entry) {
 	p.Notifier.Tell(message.OfIllness(node, group, e))
 	kind := corev1.EventTypeNormal

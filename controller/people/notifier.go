@@ -16,39 +16,41 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Notifier tells people what was decided, after it was stored.
+// Notifier sends notifications about stored decisions.
 type Notifier interface {
-	// Begin tells people until ctx ends; the result waits until nothing is sent any more.
+	// Begin sends until ctx ends. wait blocks until sending has stopped.
 	Begin(ctx context.Context) (wait func())
-	// Tell takes notices in. It must not wait for anything.
+	// Tell queues notices. It must not block.
 	Tell(notices ...message.Notice)
 }
 
-// recorder is a notifier that can say what it has sent, so that the next leader does not say it again, and ends what
-// was begun about cases that are gone.
+// recorder is a Notifier whose state survives a change of leader, so that notifications are not
+// repeated and alerts for deleted cases are resolved.
 type recorder interface {
-	// Record gives what was sent, in a form of the notifier's own.
+	// Record returns an opaque record of what was sent.
 	Record() []byte
-	// Resume takes in what the last leader has recorded, before any notice.
+	// Resume loads the previous leader's record. It is called before any notice.
 	Resume(record []byte)
-	// Settle is called when all cases that there are have been told of.
+	// Settle is called after all existing cases have been reported.
 	Settle(isCase, isNode func(name string) bool)
 }
 
 const (
-	// ToldAnnotation has the record, on kube.StormLease: the leader may write that, and it outlives each case.
+	// ToldAnnotation holds the record of sent notifications. It is on kube.StormLease, which the
+	// leader may write and which outlives cases.
 	ToldAnnotation = "nodefence.io/told"
-	// recordEvery is the least time between two writes of the record.
+	// recordEvery is the minimum interval between writes of the record.
 	recordEvery = 5 * time.Second
 )
 
-// toldRecord knows what is recorded.
+// sentRecord is the stored record, and the earliest time of the next write.
 type sentRecord struct {
 	text string
 	next time.Time
 }
 
-// Resume takes over what the last leader has told. Without that people are told twice, which is better than never.
+// Resume loads the previous leader's record. On failure, notifications are repeated rather than
+// lost.
 func (p *Reporter) Resume(ctx context.Context) {
 	r, ok := p.Notifier.(recorder)
 	if !ok {
@@ -67,14 +69,14 @@ func (p *Reporter) Resume(ctx context.Context) {
 	}
 }
 
-// Settle ends what was told of cases and Nodes that are gone.
+// Settle resolves the notifications about cases and Nodes that no longer exist.
 func (p *Reporter) Settle(isCase, isNode func(name string) bool) {
 	if r, ok := p.Notifier.(recorder); ok {
 		r.Settle(isCase, isNode)
 	}
 }
 
-// Record writes down what people were told, if that has changed.
+// Record stores the record of sent notifications if it has changed.
 func (p *Reporter) Record(ctx context.Context) {
 	r, ok := p.Notifier.(recorder)
 	if !ok || p.Clock.Now().Before(p.sent.next) {
@@ -100,7 +102,7 @@ func (p *Reporter) writeSent(ctx context.Context, text string) error {
 	})
 }
 
-// New completes it; without a notifier nobody is told in another way than by log, Events and metrics.
+// New returns a Reporter. Without a Notifier, it reports only to the log, Events and metrics.
 func New(p Reporter) *Reporter {
 	if p.Notifier == nil {
 		p.Notifier = nopNotifier{}
@@ -108,7 +110,6 @@ func New(p Reporter) *Reporter {
 	return &p
 }
 
-// silent tells nobody.
 type nopNotifier struct{}
 
 // Begin does nothing.
@@ -117,7 +118,7 @@ func (nopNotifier) Begin(context.Context) (wait func()) { return func() {} }
 // Tell does nothing.
 func (nopNotifier) Tell(...message.Notice) {}
 
-// Begin has people told until the term ends, or the result is called.
+// Begin sends notifications until ctx ends or end is called.
 func (p *Reporter) Begin(ctx context.Context) (end func()) {
 	ctx, cancel := context.WithCancel(ctx)
 	wait := p.Notifier.Begin(ctx)
@@ -127,8 +128,7 @@ func (p *Reporter) Begin(ctx context.Context) (end func()) {
 	}
 }
 
-// Resumed tells of a case that the last leader may not have come to tell of, its end
-// included.
+// Resumed reports a case, open or closed, that the previous leader may not have reported.
 func (p *Reporter) Resumed(kase fencing.Case) {
 	p.Notifier.Tell(message.OfResumed(kase, p.Clock.Now())...)
 }

@@ -23,12 +23,12 @@ import (
 )
 
 const (
-	// ownersEvery is how often it is looked what owners are to be told, and ownersAtOnce bounds how many Events are
-	// written then: in a storm those of StatefulSets go first, and what is outdated meanwhile is not told.
+	// Each pass writes at most maxOwnerEvents Events, StatefulSets first. An Event that becomes
+	// outdated while it waits is skipped.
 	ownersEvery, maxOwnerEvents = 5 * time.Second, 50
-	// ownersDeadline bounds one of them, and all of one look.
+	// ownersDeadline bounds one write, and ownersPassDeadline one pass.
 	ownersDeadline, ownersPassDeadline = 5 * time.Second, 20 * time.Second
-	// forbiddenFor is how long no other Event is tried after one that was forbidden.
+	// forbiddenFor is how long writes are suspended after a Forbidden error.
 	forbiddenFor = 10 * time.Minute
 )
 
@@ -37,25 +37,25 @@ type EventWriter interface {
 	CreateWithEventNamespaceWithContext(ctx context.Context, e *corev1.Event) (*corev1.Event, error)
 }
 
-// Owners tells those who own workloads what the loss of a node means for them: by Events on the workload, which they can
-// read with the rights that they have in their own namespace, and by the channels for it.
+// Owners reports the effect of a node's failure to the owners of its workloads. It uses
+// notifications, and Events on the workload, which need only namespace permissions to read.
 type Owners struct {
 	*Teller
 	Kube *kube.Cluster
-	// Losses gives what is known of all workloads that were lost.
+	// Losses returns the lost workloads.
 	Losses func() []message.Loss
-	// Write writes Events; nil where nobody is to be told so.
+	// Write may be nil, which disables the Events.
 	Write EventWriter
 
-	// news is what was last said of each outage, and told which Events were written of it.
+	// lastNotice and written hold each outage's latest notice and written Events.
 	lastNotice map[string]message.Notice
 	written    map[string]map[fencing.Reason]bool
 	forbidden  time.Time
-	// began is when this leader's term did.
+	// began is the start of this leader's term.
 	began time.Time
 }
 
-// Run tells them until ctx ends.
+// Run reports until ctx ends.
 func (o *Owners) Run(ctx context.Context) {
 	o.lastNotice, o.written, o.began = map[string]message.Notice{}, map[string]map[fencing.Reason]bool{}, o.Clock.Now()
 	tick := time.NewTicker(ownersEvery)
@@ -70,7 +70,7 @@ func (o *Owners) Run(ctx context.Context) {
 	}
 }
 
-// tell says what is new. What is so now is told, and not what was in between.
+// report sends the current state of each changed outage. It skips intermediate states.
 func (o *Owners) report(ctx context.Context) {
 	ctx, cancel := context.WithTimeout(ctx, ownersPassDeadline)
 	defer cancel()
@@ -89,7 +89,7 @@ func (o *Owners) report(ctx context.Context) {
 		if !ok {
 			continue
 		}
-		short := n.Over && o.written[key] == nil && outage[0].ReleasedAt.IsZero() // a silence of which nobody has heard
+		short := n.Over && o.written[key] == nil && outage[0].ReleasedAt.IsZero() // It ended before it was reported.
 		n.Resumed = n.Entry.At.Before(o.began)
 		n.Quiet = short || n.Resumed && o.began.Sub(n.Entry.At) > message.ReplayFor
 		if last, known := o.lastNotice[key]; !known || last.Entry.Reason != n.Entry.Reason {
@@ -129,8 +129,8 @@ func rank(kind string) int {
 	return 1
 }
 
-// write writes an Event, and tells whether that is done with. Its name follows from what it says, so that another
-// leader writes none a second time.
+// write creates an Event, and reports whether no retry is needed. The name is derived from the
+// content, so another leader cannot duplicate it.
 func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (done bool) {
 	ctx, cancel := context.WithTimeout(ctx, ownersDeadline)
 	defer cancel()
@@ -149,7 +149,7 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 	})
 	switch {
 	case err == nil, apierrors.IsAlreadyExists(err), apierrors.IsNotFound(err), apierrors.HasStatusCause(err, corev1.NamespaceTerminatingCause):
-		return true // or nobody is left to be told
+		return true // The Event exists, or its namespace is gone.
 	case apierrors.IsForbidden(err):
 		if o.forbidden.IsZero() {
 			o.Log.Warn("cannot send Events to workload owners, because nodefence may not create Events in all namespaces; apply config/rbac/owners.yaml to allow it", zap.Error(err))
@@ -161,18 +161,18 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 	return false
 }
 
-// versions are the API versions of what usually runs pods.
+// versions maps common workload kinds to their API versions.
 var versions = map[string]string{"Pod": "v1", "ReplicationController": "v1", "StatefulSet": "apps/v1", "Deployment": "apps/v1", "ReplicaSet": "apps/v1", "Job": "batch/v1"}
 
-// uid gives that of the workload, without which kubectl describe does not show the Event. The pods of a Deployment do
-// not tell it.
+// uid returns the workload's UID, which kubectl describe needs to show the Event. A Deployment's
+// must be read, because its pods do not have it.
 func (o *Owners) uid(ctx context.Context, l message.Loss) types.UID {
 	if l.UID != "" || l.Kind != "Deployment" {
 		return types.UID(l.UID)
 	}
 	d, err := o.Kube.Dynamic.Resource(schema.GroupVersionResource{Group: "apps", Version: "v1", Resource: "deployments"}).Namespace(l.Namespace).Get(ctx, l.Name, metav1.GetOptions{})
 	if err != nil {
-		return "" // kubectl get events shows it all the same
+		return "" // kubectl get events still shows the Event.
 	}
 	return d.GetUID()
 }

@@ -1,4 +1,4 @@
-// Package people tells those who run the cluster what was decided: log, Events, metrics and notifications.
+// Package people reports decisions to operators and workload owners.
 package people
 
 import (
@@ -20,24 +20,22 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Teller tells those who run the cluster what was decided and why: by the log, by Events, by metrics, and by whatever the
-// notifier has.
+// Reporter reports decisions through the log, Events, metrics and the Notifier.
 type Reporter struct {
 	Clock    clock.Clock
 	Log      *zap.Logger
-	Again    *zap.Logger // for what is tried again
+	Again    *zap.Logger // logs retried failures
 	Events   record.EventRecorder
 	Metrics  *metrics.Metrics
 	Cases    *memory.Cases
 	Notifier Notifier
 	sent     sentRecord
-	// Namespace is our own, and Leases are its.
+	// Namespace is nodefence's own, and Leases is the client for it.
 	Namespace string
 	Leases    typedcoordinationv1.LeaseInterface
 }
 
-// Decided writes what a stored decision added to the timeline to the log, to Events
-// and to the metrics: one line a decision's entry.
+// Decided reports each timeline entry of a stored decision.
 func (p *Reporter) Decided(dec fencing.Decision, fc *v1alpha1.FencingCase) {
 	kase := dec.Case
 	p.Notifier.Tell(message.OfDecision(dec)...)
@@ -62,7 +60,7 @@ func level(s fencing.Severity) zapcore.Level {
 	return zapcore.InfoLevel
 }
 
-// Alert tells people of a held case, with what they can do (S14).
+// Alert reports a held case and its remedy (S14).
 func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 	e.Message += ". " + e.Reason.Remedy(kase.Node)
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),
@@ -92,8 +90,8 @@ func (p *Reporter) Event(about *corev1.ObjectReference, kind, reason, message st
 	p.Events.Event(about, kind, reason, Cut(message))
 }
 
-// Storm tells people once what holds many cases (S14). It is about no one node:
-// the Event is on our namespace.
+// Storm raises one alert for a cause that holds many cases (S14). Its Event is on nodefence's
+// Namespace.
 func (p *Reporter) Storm(e fencing.Entry) {
 	kind := corev1.EventTypeNormal
 	if e.Severity != fencing.Info {
@@ -107,8 +105,7 @@ func (p *Reporter) Storm(e fencing.Entry) {
 	p.Event(ref, kind, string(e.Reason), e.Message)
 }
 
-// Machine writes to the log and as an Event of the Node that its machine could not be
-// fenced, or could be again.
+// Machine reports that a node's machine is not fenceable, or is fenceable again.
 func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: n.Name, UID: n.UID}
 	log := p.Log.With(zap.String("node", n.Name))
@@ -129,10 +126,10 @@ func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 	p.Event(ref, corev1.EventTypeWarning, event, message)
 }
 
-// Cut keeps an Event's message within the API's 1024 bytes.
+// Cut truncates an Event's message to fit the API's limit of 1024 bytes.
 func Cut(s string) string { return Excerpt(s, 1000) }
 
-// Excerpt gives the beginning of a text that is longer than so many bytes.
+// Excerpt returns s, or its first maxBytes bytes and an ellipsis.
 func Excerpt(s string, maxBytes int) string {
 	if len(s) <= maxBytes {
 		return s

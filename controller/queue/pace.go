@@ -8,17 +8,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Pacer measures how long nodefence itself takes for each taint, from when the node's turn was due in which
-// it was permitted, apart from the time in which it waits for the API server.
+// Pacer measures nodefence's own latency for each taint. It counts from when the reconcile that
+// allowed the taint was due, and excludes waits for the API server.
 type Pacer struct {
-	now  func() time.Time
-	note func(own time.Duration)
-	// answered is told how long each answer took.
+	now      func() time.Time
+	note     func(own time.Duration)
 	answered func(took time.Duration)
 	mu       sync.Mutex
-	// due is since when nodes wait for their turns.
+	// due is when each node entered the queue.
 	due map[string]time.Time
-	// under are the taints under way, by node.
+	// active holds the taints in progress, by node.
 	active map[string]*measurement
 }
 
@@ -26,16 +25,16 @@ type measurement struct {
 	kase   string
 	begun  time.Time
 	waited time.Duration
-	// failed is when the API server last failed us, until the turn is due again.
+	// failed is when a reconcile failed. It is cleared when the retry is due.
 	failed time.Time
 }
 
-// NewPacer makes one that tells note of each taint, and answered of each answer of the API server.
+// NewPacer returns a Pacer that calls note for each taint, and answered for each API response.
 func NewPacer(now func() time.Time, note func(own time.Duration), answered func(took time.Duration)) *Pacer {
 	return &Pacer{now: now, note: note, answered: answered, due: map[string]time.Time{}, active: map[string]*measurement{}}
 }
 
-// Due takes in that a node waits for its turn.
+// Due records that a node has entered the queue.
 func (p *Pacer) Due(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -46,7 +45,7 @@ func (p *Pacer) Due(node string) {
 	}
 }
 
-// Refused takes in that the API server has failed the node's turn. Until the next one we wait for it.
+// Refused records a failed reconcile. The back-off counts as a wait for the API server.
 func (p *Pacer) Refused(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -55,7 +54,8 @@ func (p *Pacer) Refused(node string) {
 	}
 }
 
-// Decided begins to measure when a decision asks for the taint, and ends where the case goes on without.
+// Decided starts a measurement if the decision taints the node, and drops it if the case no longer
+// intends to.
 func (p *Pacer) Decided(node string, dec fencing.Decision) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -68,21 +68,21 @@ func (p *Pacer) Decided(node string, dec fencing.Decision) {
 	}
 }
 
-// Forbidden takes in that the last look forbids the taint: it is measured from when it is permitted again.
+// Forbidden drops the measurement of a taint that the final safety check rejected.
 func (p *Pacer) Forbidden(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.active, node)
 }
 
-// Turned ends the turn.
+// Turned records the end of a reconcile.
 func (p *Pacer) Turned(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	delete(p.due, node)
 }
 
-// Asks begins to wait for the API server about a node; what it gives ends that.
+// Asks starts timing an API call for a node. Call answered when it returns.
 func (p *Pacer) Asks(node string) (answered func()) {
 	begin := p.now()
 	return func() {

@@ -6,47 +6,45 @@ import (
 	"time"
 )
 
-// Lane is how urgent it is that a node's case is written and the node changed.
+// Lane is the priority of a node's API calls.
 type Lane int
 
 const (
-	// Releases is for nodes that are being tainted: their workloads wait for nothing but us.
+	// Releases is for nodes that are being tainted. Their workloads are waiting only for nodefence.
 	Releases Lane = iota
-	// UnderWay is for the other cases in which something moves.
+	// UnderWay is for other cases that are making progress.
 	UnderWay
-	// Others is for all else.
+	// Others is for everything else.
 	Others
 	allLanes
 )
 
-// othersEvery: so many turns go by before one of the others has its own, however many are urgent. People have to learn
-// of these, too (S14).
+// othersEvery reserves every nth slot for Others, so that their alerts are never starved (S14).
 const othersEvery = 4
 
-// besideReleases is how many other turns may call the API server while nodes are being tainted. Kubernetes calls nodes
-// not Ready in waves, and what is only written down can wait until one is over. With fewer, proofs break that
-// wait to be stored.
+// maxDuringTaints bounds the other slots while nodes are being tainted. Nodes become NotReady in
+// waves, and status writes can wait for a wave to end. A lower limit would break proofs that are
+// waiting to be stored.
 const maxDuringTaints = minSlots
 
-// Places bound how many turns call the API server at once. In an outage it is slow, and most turns have only something
-// to write down. Releases have places of their own, which the rest cannot take.
+// Places hands out slots that bound how many reconciles call the API server concurrently, because
+// it is slow in an outage. Taints have reserved slots.
 type Places struct {
 	wake         func(node string)
 	taints, rest *throttle
-	// most is how many of the others may have a place.
-	maxOthers int
+	maxOthers    int
 
 	mu sync.Mutex
-	// taken are the nodes that have a place, by their lane.
+	// taken maps each node that has a slot to its lane.
 	taken   map[string]Lane
 	count   [allLanes]int
 	waiting [allLanes][]string
-	// since is how many places were given since one of the others had one.
+	// since counts the slots assigned since Others last got one.
 	since int
 }
 
-// NewPlaces gives places for so many turns of the others, and for more that are urgent: these wait for none of the
-// others, which wait for the API server. wake has a node decided about anew whose place is free.
+// NewPlaces returns the given number of slots for Others, and more for the urgent lanes. wake is
+// called for a waiting node that gets a slot.
 func NewPlaces(others int, wake func(node string)) *Places {
 	return &Places{
 		wake: wake, maxOthers: others, taken: map[string]Lane{},
@@ -54,19 +52,19 @@ func NewPlaces(others int, wake func(node string)) *Places {
 	}
 }
 
-// For each place of the others there are so many for releases, and so many for all the rest together.
+// For each slot of Others, Releases has taintsEach, and UnderWay and Others share restEach.
 const taintsEach, restEach = 4, 2
 
-// Workers is how many there have to be, so that each place is of use and a decision waits for nobody who has one.
+// Workers returns how many workers can fill every slot and still leave some to make decisions.
 func (p *Places) Workers() int {
 	if p.maxOthers == 1 {
-		return 1 // one node after the other
+		return 1 // strictly sequential
 	}
 	return (taintsEach + restEach + 1) * p.maxOthers
 }
 
-// Enter gives the node a place. Where there is none it waits, is woken when there is one, and is to be decided about
-// anew then: what was known is old by now.
+// Enter reports whether the node has a slot. If not, the node is woken when it gets one, and must
+// then be decided again from fresh state.
 func (p *Places) Enter(node string, in Lane) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -83,7 +81,7 @@ func (p *Places) Enter(node string, in Lane) bool {
 	return has
 }
 
-// Leave gives the node's place to the next. It ends each turn but one that found no place.
+// Leave frees the node's slot. Call it after every reconcile, unless Enter returned false.
 func (p *Places) Leave(node string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -96,13 +94,13 @@ func (p *Places) Leave(node string) {
 	}
 }
 
-// Answered takes in how long the API server took for an answer.
+// Answered records the latency of an API call.
 func (p *Places) Answered(took time.Duration) {
 	p.taints.answered(took)
 	p.rest.answered(took)
 }
 
-// wait has a node wait in a lane. One that is decided about again meanwhile keeps its place there.
+// wait adds a node to a lane. A node that is already in that lane keeps its position.
 func (p *Places) wait(node string, in Lane) {
 	if slices.Contains(p.waiting[in], node) {
 		return
@@ -113,7 +111,7 @@ func (p *Places) wait(node string, in Lane) {
 	p.waiting[in] = append(p.waiting[in], node)
 }
 
-// give gives the free places away, and tells to whom.
+// assign hands out the free slots and returns the nodes that got one.
 func (p *Places) assign() (nodes []string) {
 	for next := p.next(); next != allLanes; next = p.next() {
 		node := p.waiting[next][0]
@@ -125,7 +123,7 @@ func (p *Places) assign() (nodes []string) {
 	return nodes
 }
 
-// next is the lane whose turn it is; allLanes when nobody waits who may have a place.
+// next returns the lane to serve, or allLanes if none can be served.
 func (p *Places) next() Lane {
 	others := p.mayEnter(Others)
 	for l := Releases; l < Others; l++ {
@@ -141,7 +139,7 @@ func (p *Places) next() Lane {
 	return Others
 }
 
-// mayEnter tells whether somebody waits in a lane, and there is room.
+// mayEnter reports whether a lane has both a waiting node and a free slot.
 func (p *Places) mayEnter(in Lane) bool {
 	rest := p.count[UnderWay] + p.count[Others]
 	switch {

@@ -1,5 +1,5 @@
-// Package queue says whose turn is next: any number of nodes are decided about at once, and as many as the API server
-// can bear have their case written and their node changed, the most urgent first.
+// Package queue schedules reconciles. Decisions run concurrently, while writes are limited to what
+// the API server can handle, most urgent first.
 package queue
 
 import (
@@ -8,10 +8,10 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// Nodes are those that are to be decided about.
+// Nodes is the work queue of node names.
 type Nodes = workqueue.TypedRateLimitingInterface[string]
 
-// New makes the queue of nodes. due is told of each node whose turn is due.
+// New returns the work queue. It calls due whenever a node becomes ready to process.
 func New(due func(node string), metrics workqueue.MetricsProvider) Nodes {
 	const name = "nodes"
 	ready := workqueue.NewTypedWithConfig(workqueue.TypedQueueConfig[string]{Name: name, MetricsProvider: metrics, Queue: &inOrder{due: due}})
@@ -21,13 +21,13 @@ func New(due func(node string), metrics workqueue.MetricsProvider) Nodes {
 			DelayingQueue: workqueue.NewTypedDelayingQueueWithConfig(workqueue.TypedDelayingQueueConfig[string]{Name: name, MetricsProvider: metrics, Queue: ready})})
 }
 
-// inOrder is a queue that tells who joins it. The one who uses it holds a lock.
+// inOrder is a FIFO workqueue.Queue that calls due on each Push. The work queue locks it.
 type inOrder struct {
 	due   func(node string)
 	nodes []string
 }
 
-// Touch does nothing: a node that waits already keeps its place.
+// Touch does nothing, so a queued node keeps its position.
 func (*inOrder) Touch(string) {}
 
 // Push adds a node.
@@ -36,15 +36,15 @@ func (q *inOrder) Push(node string) {
 	q.nodes = append(q.nodes, node)
 }
 
-// Len tells how many there are.
+// Len returns the number of nodes.
 func (q *inOrder) Len() int { return len(q.nodes) }
 
-// Pop takes the first one.
+// Pop removes and returns the first node.
 func (q *inOrder) Pop() string {
 	node := q.nodes[0]
 	q.nodes = q.nodes[1:]
 	if len(q.nodes) == 0 {
-		q.nodes = nil // what was taken can be freed
+		q.nodes = nil // Free the backing array.
 	}
 	return node
 }

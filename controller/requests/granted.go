@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Withdrawn gives the IDs of the granted requests that somebody has deleted.
+// Withdrawn returns the IDs of the case's granted requests that have been deleted.
 func (b *Book) Withdrawn(kase fencing.Case) (ids []string) {
 	for _, w := range kase.Words() {
 		if r, there := kube.Lookup[*v1alpha1.FencingRequest](b.GetStore(), w.Name); !there || string(r.UID) != w.ID {
@@ -21,9 +21,9 @@ func (b *Book) Withdrawn(kase fencing.Case) (ids []string) {
 	return ids
 }
 
-// Granted reads from the API server itself what persons have asked who are named in the
-// case. The case alone is no evidence of it: its status can be written with nodefence's token,
-// and a request only in one's own name (S4).
+// Granted reads the case's granted requests from the API server (S4). The case alone is no
+// evidence: nodefence's token can write its status, but a user can make a request only in their own
+// name.
 func (b *Book) Granted(ctx context.Context, kase fencing.Case) (asked []fencing.Request, err error) {
 	for _, w := range kase.Words() {
 		r, err := kube.NewRequestClient(b.Kube.Dynamic).Get(ctx, w.Name)

@@ -17,13 +17,13 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Pause is a person's word to leave nodes alone until a time.
+// Pause is the reason and end of a pause. The zero value means not paused.
 type Pause struct {
 	why   string
 	until time.Time
 }
 
-// Longest gives the pause of a node that ends last, among those of requests.
+// Longest returns the node's active pause request that ends last.
 func Longest(requests []*v1alpha1.FencingRequest, node, group string, now time.Time, ours func(time.Time) time.Time) (p Pause) {
 	for _, r := range requests {
 		s := &r.Spec
@@ -51,14 +51,13 @@ func scope(s *v1alpha1.FencingRequestSpec) string {
 	return "every node"
 }
 
-// PausedBy says who has asked to leave a node alone, for those who look from outside;
-// empty when nobody has.
+// PausedBy describes the node's pause for display, or returns "" if it has none.
 func PausedBy(n *corev1.Node, requests []*v1alpha1.FencingRequest, group string, now time.Time) string {
 	same := func(t time.Time) time.Time { return t }
 	return cmp.Or(annotatedPause(n, now, same).why, Longest(requests, n.Name, group, now, same).why)
 }
 
-// Pause is the node's pause as far as the cache knows.
+// Pause returns the node's pause from the cached requests.
 func (b *Book) Pause(node, group string) Pause {
 	var all []*v1alpha1.FencingRequest
 	for _, key := range []string{node, everyNode} {
@@ -71,8 +70,8 @@ func (b *Book) Pause(node, group string) Pause {
 	return Longest(all, node, group, b.Clock.Now(), b.Clock.Ours)
 }
 
-// Pauses reads the requests that are pauses, also those that are over. Others are left out by
-// the API server, so that nobody can make a last look slow who may ask but not pause.
+// Pauses lists the pause requests, including expired ones. The API server filters them, so that
+// users who may only make other requests cannot slow the final safety check.
 func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingRequest, error) {
 	pauses, err := kube.NewRequestClient(d).Select(ctx, "spec.action="+v1alpha1.Pause)
 	unreadable, err := kube.Tolerate(err)
@@ -82,8 +81,8 @@ func Pauses(ctx context.Context, d dynamic.Interface) ([]*v1alpha1.FencingReques
 	return pauses, err
 }
 
-// AnswerPauses tells persons that their pauses are in force, or are for nothing that there
-// is. A pause holds with or without an answer.
+// AnswerPauses grants new pauses, or refuses those that match no node or group. A pause applies
+// even before it is answered.
 func (b *Book) AnswerPauses(ctx context.Context) {
 	for _, o := range b.GetStore().List() {
 		r, ok := o.(*v1alpha1.FencingRequest)
@@ -108,8 +107,7 @@ func (b *Book) judgePause(s *v1alpha1.FencingRequestSpec) fencing.Answer {
 	return fencing.Answer{Granted: true, Message: scope(s) + " is paused until " + s.Until.UTC().Format(time.RFC3339)}
 }
 
-// SetPause adds to a Node's facts that somebody wants it left alone: by an annotation
-// on it, or by a request.
+// SetPause adds a pause to f. The Node's annotation takes precedence over the request.
 func (b *Book) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 	f.Paused = asked.why
 	f.PausedUntil = asked.until
@@ -119,11 +117,11 @@ func (b *Book) SetPause(f *fencing.NodeFacts, n *corev1.Node, asked Pause) {
 	}
 }
 
-// mostReason is how much of an annotation is repeated, in bytes: as much as a request's reason may have. It
-// becomes part of the case, and one that is too large cannot be stored.
+// maxReasonBytes bounds a quoted annotation, like a request's reason. The text becomes part of the
+// case, which could not be stored if it were too large.
 const maxReasonBytes = 500
 
-// annotatedPause reads the annotations. A time that cannot be read is no end.
+// annotatedPause returns the pause in the Node's annotations. An invalid end time means no end.
 func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Time) Pause {
 	value, paused := n.Annotations[kube.PausedAnnotation]
 	if !paused {
@@ -146,8 +144,8 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	return p
 }
 
-// watchAnnotatedPauses tells whoever has just written that a Node is paused, and has left
-// an end there that has passed, that it is not: they may be on their way to the machine.
+// watchAnnotatedPauses alerts if a new pause annotation is void because of an expired end time. The
+// operator may be about to work on the machine.
 func (b *Book) watchAnnotatedPauses() error {
 	_, err := b.Kube.Nodes.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, after any) {
 		was, ok := before.(*corev1.Node)

@@ -1,5 +1,5 @@
-// Package requests is what persons ask: to confirm, to power off, to pause. It is judged by package fencing; pauses need no
-// judgement, and are looked up at each turn and at each last look.
+// Package requests reads and answers operators' FencingRequests. Package fencing decides on them,
+// except for pauses, which apply directly in each reconcile and final safety check.
 package requests
 
 import (
@@ -26,11 +26,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// everyNode is where pauses of a group or of all nodes stand in the index of requests
-// by node.
+// everyNode is the index key of the pauses for a group or for all nodes.
 const everyNode = "*"
 
-// Book knows what persons have asked.
+// Book caches the FencingRequests.
 type Book struct {
 	cache.SharedIndexInformer
 	Clock  clock.Clock
@@ -38,19 +37,19 @@ type Book struct {
 	Fleet  fleet.Fleet
 	People *people.Reporter
 	Log    *zap.Logger
-	Again  *zap.Logger // for what is tried again
-	// Wake has a node decided about anew; every node where the name is empty.
+	Again  *zap.Logger // logs retried failures
+	// Wake queues a node, or every node if the name is empty.
 	Wake func(node string)
 
 	mu sync.Mutex
-	// answered are requests, by UID, whose answer the cache does not show yet.
+	// answered holds the UIDs of requests whose answer is not in the cache yet.
 	answered map[string]bool
-	// refused are those whose refusal could not be written yet: they are not heard again.
+	// refused holds unwritten refusals, so that those requests are not decided again.
 	refused map[string]fencing.Answer
 	pauses  sharedPauses
 }
 
-// New completes one.
+// New initialises and returns b.
 func New(b *Book) (*Book, error) {
 	b.answered = map[string]bool{}
 	b.refused = map[string]fencing.Answer{}
@@ -116,12 +115,11 @@ func (b *Book) wasAnswered(r *v1alpha1.FencingRequest) bool {
 	return r.Status.Answer != "" || b.answered[string(r.UID)]
 }
 
-// Pending gives what persons have asked about a node and have no answer to, oldest
-// first, as objects and as values.
+// Pending returns a node's unanswered requests, oldest first. values omits those already refused.
 func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*v1alpha1.FencingRequest, values []fencing.Request) {
 	all, err := kube.ByNode[*v1alpha1.FencingRequest](b.GetIndexer(), node)
 	if err != nil {
-		return nil, nil // the index is there since buildRequests
+		return nil, nil // New always adds the index.
 	}
 	slices.SortFunc(all, func(x, y *v1alpha1.FencingRequest) int {
 		if d := x.CreationTimestamp.Compare(y.CreationTimestamp.Time); d != 0 {
@@ -135,7 +133,7 @@ func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*
 		}
 		q, err := r.ToRequest()
 		if err != nil {
-			continue // the schema lets none of these pass
+			continue // The CRD's schema rejects such requests.
 		}
 		objects = append(objects, r)
 		if _, again := b.refusal(r); again {
@@ -147,7 +145,7 @@ func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*
 	return objects, values
 }
 
-// refusal gives the answer that a request has been refused with already.
+// refusal returns the request's earlier refusal, if any.
 func (b *Book) refusal(r *v1alpha1.FencingRequest) (fencing.Answer, bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -155,7 +153,7 @@ func (b *Book) refusal(r *v1alpha1.FencingRequest) (fencing.Answer, bool) {
 	return a, refused
 }
 
-// remember keeps refusals until they are written: the case has noted them.
+// remember keeps refusals until they are written, because the case has already recorded them.
 func (b *Book) remember(answers []fencing.Answer) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -166,8 +164,8 @@ func (b *Book) remember(answers []fencing.Answer) {
 	}
 }
 
-// Answer tells persons what became of their requests, after the case is stored. An
-// answer that is lost is given again at the next turn.
+// Answer writes the answers to the requests. Call it after the case is stored. A failed write is
+// retried in the next reconcile.
 func (b *Book) Answer(ctx context.Context, asked []*v1alpha1.FencingRequest, answers []fencing.Answer) error {
 	b.remember(answers)
 	for _, r := range asked {
@@ -205,7 +203,7 @@ func (b *Book) answerOne(ctx context.Context, r *v1alpha1.FencingRequest, a fenc
 	return nil
 }
 
-// Refuse answers requests about a node that nodefence does not look after.
+// Refuse refuses requests for a node that nodefence does not manage.
 func (b *Book) Refuse(ctx context.Context, asked []*v1alpha1.FencingRequest, why string) error {
 	answers := make([]fencing.Answer, 0, len(asked))
 	for _, r := range asked {

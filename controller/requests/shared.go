@@ -8,18 +8,18 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// sharedPauses are the pauses as the API server has them, read once for all last looks that need them at the same moment:
-// when many machines fail it has few answers to give. What was asked for before a last look began does not count for it,
-// as a person may have paused the node since (S4).
+// sharedPauses shares one list call among concurrent final safety checks, to spare the API server
+// when many machines fail. A check uses only a call that started after it did, because the node may
+// have just been paused (S4).
 type sharedPauses struct {
-	// turn has a place for the one that reads, and guards the rest.
+	// lock is a cancellable mutex for the other fields.
 	lock chan struct{}
-	// askedAt is when the pauses were asked for; zero when they could not be read.
+	// askedAt is when the last call started, or zero if it failed.
 	askedAt time.Time
 	pauses  []*v1alpha1.FencingRequest
 }
 
-// LivePauses gives the pauses that the API server has now. Nobody may change them.
+// LivePauses reads the pauses from the API server. The result must not be modified.
 func (b *Book) LivePauses(ctx context.Context) ([]*v1alpha1.FencingRequest, error) {
 	began := time.Now()
 	s := &b.pauses

@@ -11,14 +11,14 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// forGood is the end of a pause whose end cannot be read.
+// forever is the end of an unreadable pause.
 var forever = time.Date(9999, 1, 1, 0, 0, 0, 0, time.UTC)
 
-// readPart gives what can be read of a request. A pause is one for as long as the object is there, if it says which
-// nodes it means: somebody may be at work on them. Anything else asks nothing.
+// readPartial salvages an unreadable request. A pause with a readable scope applies until it is
+// deleted, because someone may be working on those nodes. Any other request is ignored.
 func readPartial(u kube.Unreadable) *v1alpha1.FencingRequest {
 	r := &v1alpha1.FencingRequest{ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID(), ResourceVersion: u.GetResourceVersion(), CreationTimestamp: u.GetCreationTimestamp()}}
-	r.Status.Answer = v1alpha1.RequestRefused // there is nothing to answer
+	r.Status.Answer = v1alpha1.RequestRefused // This marks it as answered.
 	action, _ := u.Text("spec", "action")
 	node, saysNode := u.Text("spec", "nodeName")
 	group, saysGroup := u.Text("spec", "group")
@@ -33,7 +33,6 @@ func readPartial(u kube.Unreadable) *v1alpha1.FencingRequest {
 	return r
 }
 
-// unreadable tells people of a request that cannot be read.
 func (b *Book) reportUnreadable(u kube.Unreadable) {
 	b.Again.Warn("ALERT: a request is unreadable; if it is a pause, it applies until you delete it, and any other request is ignored", zap.String("request", u.GetName()), zap.Error(u.Err))
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingRequest", Name: u.GetName(), UID: u.GetUID()}

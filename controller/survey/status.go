@@ -17,11 +17,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// machineStatus is what a look at a healthy node's machine makes of what was known
-// of it.
+// machineStatus returns before, updated with the findings of a periodic check.
 func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alpha1.FencingMachineStatus, now time.Time) v1alpha1.FencingMachineStatus {
 	if before.NodeUID != string(n.UID) {
-		before = v1alpha1.FencingMachineStatus{} // another Node of the same name
+		before = v1alpha1.FencingMachineStatus{} // It belongs to an earlier Node of the same name.
 	}
 	s := v1alpha1.FencingMachineStatus{NodeUID: string(n.UID), Conditions: slices.Clone(before.Conditions)}
 	s.Group, s.Mode = groupAndMode(a)
@@ -31,7 +30,7 @@ func machineStatus(n *corev1.Node, a fleet.Assignment, f findings, before v1alph
 		}
 		known := before.ForSource(w.Source)
 		if w.Usable() && known.Address != w.Address {
-			// What identifies the machine holds wherever it is asked; the rest was seen there.
+			// The address changed. Only the identity still applies.
 			known = v1alpha1.MachineProvider{Provider: w.Provider, Address: w.Address,
 				UUID: known.UUID, Serial: known.Serial, InstanceID: known.InstanceID, LearnedAt: known.LearnedAt}
 		}
@@ -59,7 +58,7 @@ func groupAndMode(a fleet.Assignment) (group, mode string) {
 	return a.Policy.Group, a.Policy.Mode.String()
 }
 
-// cover says whether a machine's watchdog could prove a failure now.
+// watchdogCoverage describes whether the machine's watchdog could prove a failure now.
 func watchdogCoverage(f finding) string {
 	if !f.result.Ready() {
 		return fmt.Sprintf("not covered: %.*s", fencing.MaxRawLength, f.result.Message)
@@ -67,7 +66,7 @@ func watchdogCoverage(f finding) string {
 	return "covered, with a bound of " + f.reading.Watchdog.Bound.String()
 }
 
-// unsurveyed is what is known of a machine that is not read while its node is well.
+// unsurveyed returns the status of a machine whose periodic check is disabled.
 func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.FencingMachineStatus {
 	s.Group, s.Mode = groupAndMode(a)
 	s.Conditions = slices.Clone(s.Conditions)
@@ -77,7 +76,7 @@ func unsurveyed(s v1alpha1.FencingMachineStatus, a fleet.Assignment) v1alpha1.Fe
 	return s
 }
 
-// learn adds to what is known by a provider what it has told (S3).
+// learn adds a provider's finding to its record (S3).
 func learn(known v1alpha1.MachineProvider, x fencing.Expectation, f finding, now time.Time) v1alpha1.MachineProvider {
 	at := metav1.NewTime(now.Truncate(time.Second))
 	r := f.reading
@@ -97,8 +96,7 @@ func learn(known v1alpha1.MachineProvider, x fencing.Expectation, f finding, now
 	if r.Hints.RestorePolicy != fencing.RestoreUnknown {
 		known.RestorePolicy = r.Hints.RestorePolicy.String()
 	}
-	// What other nodes' machines tell as well is kept, too: by that it is known that
-	// it tells none of them apart.
+	// Identifiers shared with other machines are kept too, which is how sharing is detected.
 	before := known.Learned()
 	taught := x.Learn(r)
 	known.UUID = cmp.Or(taught.UUID, known.UUID)

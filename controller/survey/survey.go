@@ -1,5 +1,5 @@
-// Package survey looks at the machines of healthy nodes all the time, so that one that could not be fenced is known before
-// the night when it has to be (S14). It decides nothing, and no case waits for it.
+// Package survey runs the periodic check of healthy nodes' machines, so that operators learn about
+// an unfenceable node before it fails (S14). No case waits for it.
 package survey
 
 import (
@@ -28,63 +28,61 @@ import (
 )
 
 const (
-	// surveyAtOnce is how many machines a survey asks at once, apart from those that take long:
-	// it has time, and must not be in the way of a case.
+	// maxConcurrent bounds the checks, not counting slow ones. It is low so that they do not delay
+	// cases.
 	maxConcurrent = 4
-	// surveyAlertEvery is how often people are told of the same machine.
+	// surveyAlertEvery is how often an alert about a machine is repeated.
 	surveyAlertEvery = 24 * time.Hour
-	// surveyTick is how often it is looked for machines that are due. To ask them together costs less than to wake up for each.
+	// surveyTick batches the checks that are due, which costs less than waking for each.
 	surveyTick = 5 * time.Second
-	// surveyAside is when it is asked again whether a node is to be surveyed that is
-	// not.
+	// disabledRecheckEvery is how often to see whether a node's check is still disabled.
 	disabledRecheckEvery = 5 * time.Minute
 )
 
-// Survey reads the machines of healthy nodes, gently and all the time, so that one
-// that could not be fenced is known before it has to be (S14). It decides nothing
-// and touches nothing; what it learns is told, and kept in FencingMachines.
+// Survey schedules the periodic checks, reports their results and stores them in FencingMachines.
+// It changes no node or machine.
 type Survey struct {
 	prober   *machines.Prober
 	reporter *people.Reporter
 	mu       sync.Mutex
 	nodes    map[string]*surveyed
-	// changed are the Nodes that have since the last look; nil before the first, which is at all of them.
+	// changed holds the Nodes that changed since the last tick. It is nil before the first, which
+	// covers all Nodes.
 	changed map[string]bool
 }
 
-// surveyed is what is known of one node's machine.
+// surveyed is one node's schedule and last result.
 type surveyed struct {
 	due      time.Time
 	inFlight bool
-	// again is set when it has to be asked once more, whatever comes of the question
-	// under way.
+	// repeat requests another check right after the one in flight.
 	repeat   bool
 	result   fencing.Readiness
-	failures int // in a row
+	failures int // consecutive
 	alerted  time.Time
 }
 
-// findings are what one look at a node's machine has brought.
+// findings is the result of one check of a machine.
 type findings struct {
 	byProvider map[string]finding
 	result     fencing.Readiness
 }
 
-// finding is what one provider has told.
+// finding is one provider's part of it.
 type finding struct {
 	reading fencing.Reading
 	access  fencing.Access
 	result  fencing.Readiness
-	// heard is what is known with that of what the provider says.
+	// record is the path's record after this reading.
 	record memory.Statement
 }
 
-// New makes one that has asked nobody yet.
+// New returns a Survey. Call Run to start it.
 func New(c *machines.Prober, p *people.Reporter) *Survey {
 	return &Survey{prober: c, reporter: p, nodes: map[string]*surveyed{}}
 }
 
-// Run asks until ctx ends, and waits for the answers.
+// Run checks machines until ctx ends, then waits for the checks in flight.
 func (s *Survey) Run(ctx context.Context) {
 	defer s.prober.Metrics.Survey.Reset()
 	gate := machines.NewGate(maxConcurrent, maxConcurrent)
@@ -94,10 +92,10 @@ func (s *Survey) Run(ctx context.Context) {
 	defer tick.Stop()
 	for {
 		for _, node := range s.dueNodes() {
-			leave := gate.Enter(ctx, "") // waits: a large fleet is asked all the time
+			leave := gate.Enter(ctx, "") // In a large fleet, this blocks most of the time.
 			running.Go(func() {
 				status, store := s.check(ctx, node)
-				leave() // the next machine need not wait for the API server
+				leave() // The next check need not wait for the API server.
 				if store {
 					s.prober.Store.Note(ctx, node, status)
 				}
@@ -111,7 +109,7 @@ func (s *Survey) Run(ctx context.Context) {
 	}
 }
 
-// Changed takes in that a Node has come, changed or gone.
+// Changed records that a Node was added, updated or deleted.
 func (s *Survey) Changed(node string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -120,7 +118,7 @@ func (s *Survey) Changed(node string) {
 	}
 }
 
-// dueNodes marks the nodes whose machine is to be asked now.
+// dueNodes returns the nodes that are due, and marks them as in flight.
 func (s *Survey) dueNodes() []*corev1.Node {
 	now := s.prober.Clock.Now()
 	s.mu.Lock()
@@ -140,8 +138,8 @@ func (s *Survey) dueNodes() []*corev1.Node {
 	return due
 }
 
-// enrol takes in the nodes that have become well, and forgets those that are no longer. New ones are spread over the
-// period, so that a new leader does not ask all at once.
+// enrol adds and removes changed nodes. It spreads new ones over the period, so that a new leader
+// does not query all machines together.
 func (s *Survey) enrol(now time.Time) {
 	all := sync.OnceValue(s.prober.Kube.Nodes.GetStore().ListKeys)
 	names := slices.Sorted(maps.Keys(s.changed))
@@ -188,7 +186,7 @@ func (s *Survey) doubted(node string) bool {
 // recheckAfter is when a doubted path is due, so that it is read within machines.SurveyAgain.
 const recheckAfter = machines.SurveyAgain - surveyTick
 
-// firstEach is how much time the first look at each machine adds to that at all of them.
+// firstEach is the time allowed per node in the first pass.
 const firstEach = time.Second
 
 // first returns the period within which a node's machine is read. If its FencingMachine is missing or outdated, that is
@@ -215,7 +213,7 @@ func (s *Survey) outdated(n *corev1.Node) bool {
 	return known.Group != group || known.Mode != mode
 }
 
-// ask reads one machine, unless a case reads it already: then that is what counts. With news, the status is to be kept.
+// check checks one machine, unless it has an open case. store reports whether to persist status.
 func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.FencingMachineStatus, store bool) {
 	a := s.prober.Assign(n, fencing.Case{})
 	kase, _ := s.prober.Memory.Cases.Get(n.Name)
@@ -232,7 +230,7 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 		var complete bool
 		found, complete = s.readAll(ctx, n, a)
 		if !complete {
-			s.postpone(n.Name, surveyTick) // mostly the power watch asks at this moment
+			s.postpone(n.Name, surveyTick) // Usually the power watch is reading it.
 			return status, false
 		}
 	}
@@ -243,9 +241,8 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 	return machineStatus(n, a, found, known, s.prober.Clock.Now()), true
 }
 
-// askAll reads the machine in every way, and gives the first thing that stands
-// against it: a way that fails when it is needed is none. It is not complete when
-// a case asks already, or the term ended.
+// readAll reads every management path and keeps the worst result, because any of them may be
+// needed. complete is false if another reading is in flight, or the term has ended.
 func (s *Survey) readAll(ctx context.Context, n *corev1.Node, a fleet.Assignment) (f findings, complete bool) {
 	f.byProvider = map[string]finding{}
 	node := n.Name
@@ -280,18 +277,18 @@ func (s *Survey) readOne(ctx context.Context, n *corev1.Node, p fencing.Policy, 
 	s.prober.Hear(n, p, w.Source, f.reading)
 	f.record = s.prober.Memory.Statements.Of(node, w.Source)
 	f.record.Wrong = !f.record.WrongSince(kube.NodeFacts(n), s.prober.Memory.Renewals.Get(node)).IsZero()
-	// A case that was opened meanwhile has its first reading in this one.
+	// A case that opened meanwhile uses this as its first reading.
 	open := func() bool { kase, _ := s.prober.Memory.Cases.Get(node); return kase.Open() }
 	s.prober.Memory.Mailbox.EndSurvey(node, w.Provider, f.reading, open)
-	if open() || p.WatchEvery > 0 { // nobody else waits for their turn to ask
+	if open() || p.WatchEvery > 0 { // Only a case or the power watch can be waiting for this reading.
 		s.prober.Wake(node)
 	}
 	return f
 }
 
-// leave stops reporting on a machine whose periodic check is disabled. What was learned about it stays. A doubted path is
-// still read, and its contradiction is stored for the next leader until it ends (S11). It returns false if that reading
-// must be tried again.
+// checkDisabled stops reporting on a machine whose periodic check is disabled. Its recorded
+// identity stays. A doubted path is still read, and its contradiction is stored for the next leader
+// until it ends (S11). It returns false if that reading must be tried again.
 func (s *Survey) checkDisabled(ctx context.Context, n *corev1.Node, a fleet.Assignment, mayRead bool) (complete bool) {
 	s.forget(n.Name)
 	known, stored := s.prober.Memory.Machines.Get(n.Name)
@@ -311,13 +308,13 @@ func (s *Survey) checkDisabled(ctx context.Context, n *corev1.Node, a fleet.Assi
 	return true
 }
 
-// forget takes back what was said of a machine that is not looked at any more.
+// forget removes the metrics and resolves the alerts of a machine that is no longer checked.
 func (s *Survey) forget(node string) {
 	s.prober.Metrics.Survey.Forget(node)
 	s.reporter.Notifier.Tell(message.OfForgotten(node, s.prober.Clock.Now()))
 }
 
-// asked says when the machine is to be asked next.
+// reschedule ends the check in flight and schedules the next.
 func (k *surveyed) reschedule(now time.Time, wait time.Duration) {
 	k.due = now.Add(wait)
 	if k.repeat {
@@ -327,7 +324,7 @@ func (k *surveyed) reschedule(now time.Time, wait time.Duration) {
 	k.repeat = false
 }
 
-// Within has the machine asked before that time is over; once more where it is to be at once, and is being asked.
+// Within schedules a check within wait. With a wait of zero, a check in flight is repeated.
 func (s *Survey) Within(node string, wait time.Duration) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -341,7 +338,7 @@ func (s *Survey) Within(node string, wait time.Duration) {
 	}
 }
 
-// wait is the time until the machine is to be asked next.
+// interval returns the time until the machine's next check.
 func (s *Survey) interval(node string, now time.Time, p fencing.Policy) time.Duration {
 	every := period(p)
 	if s.doubted(node) {
@@ -350,7 +347,7 @@ func (s *Survey) interval(node string, now time.Time, p fencing.Policy) time.Dur
 	return jitter(node, now, every)
 }
 
-// next puts off what is not to be asked now.
+// skip postpones the check by one interval.
 func (s *Survey) skip(node string, p fencing.Policy) {
 	s.postpone(node, s.interval(node, s.prober.Clock.Now(), p))
 }
@@ -363,7 +360,7 @@ func (s *Survey) postpone(node string, wait time.Duration) {
 	}
 }
 
-// period is the time between two looks at a machine.
+// period returns the nominal time between checks.
 func period(p fencing.Policy) time.Duration {
 	if p.SurveyEvery == 0 {
 		return disabledRecheckEvery
@@ -371,22 +368,21 @@ func period(p fencing.Policy) time.Duration {
 	return p.SurveyEvery
 }
 
-// jitter spreads a period by a fifth to either side.
+// jitter varies a period by up to 20% in either direction.
 func jitter(node string, now time.Time, every time.Duration) time.Duration {
 	return every*4/5 + spread(node, now, every*2/5)
 }
 
-// spread gives a part of a span that differs from node to node and from time to
-// time. It is no chance, so that what happens can be played again.
+// spread returns a fraction of span that depends on the node and the time. It uses a hash, so that
+// runs are reproducible.
 func spread(node string, now time.Time, span time.Duration) time.Duration {
 	h := fnv.New64a()
 	fmt.Fprint(h, node, now.UnixNano())
 	return time.Duration(h.Sum64() % uint64(span+1)) //nolint:gosec // spans are not negative
 }
 
-// record keeps what was found out, and tells people of a change that lasts. It tells
-// whether it is worth to be stored: a first doubt is not, and neither is what was
-// seen of a node that is gone, or not well any more.
+// record saves a result, and reports a failure from its second occurrence on. It returns false if
+// the result should not be stored: for a first failure, or a node that is no longer enrolled.
 func (s *Survey) record(n *corev1.Node, p fencing.Policy, result fencing.Readiness) (store bool) {
 	s.mu.Lock()
 	k := s.nodes[n.Name]
@@ -422,7 +418,7 @@ func (s *Survey) record(n *corev1.Node, p fencing.Policy, result fencing.Readine
 		s.reporter.Notifier.Tell(message.OfMachine(n.Name, p.Group, result, now))
 		s.reporter.Machine(n, result)
 	} else if result.Reason == "" && s.prober.Memory.Machines.Doubted(n.Name) {
-		s.reporter.Notifier.Tell(message.OfMachine(n.Name, p.Group, result, now)) // the last leader has told of a doubt
+		s.reporter.Notifier.Tell(message.OfMachine(n.Name, p.Group, result, now)) // Resolve the previous leader's alert.
 	}
 	return store
 }

@@ -1,5 +1,5 @@
-// Package workloads finds out what ran on a silent node: which volumes hang there, who runs the pods, and which
-// PodDisruptionBudgets cover them. Only people need to know, so that no case waits for it.
+// Package workloads finds the volumes, pod owners and PodDisruptionBudgets of an unresponsive node,
+// and tracks their failover. Its queries run in the background, so no case waits for them.
 package workloads
 
 import (
@@ -14,21 +14,20 @@ import (
 )
 
 const (
-	// asideAtOnce is about how many nodes the API server is asked at once what only
-	// people need to know: a storm of failures must not be in the way of what a case
-	// does.
+	// maxQueries bounds the nodes queried concurrently, so that a storm's queries do not delay
+	// actions.
 	maxQueries = 2
-	// asideDeadline bounds the questions about one node.
+	// queryDeadline bounds the queries about one node.
 	queryDeadline = 15 * time.Second
 )
 
-// Inquirer is what is asked of the API server beside the loop.
+// Inquirer queries the API server about workloads in the background.
 type Inquirer struct {
 	Clock  clock.Clock
 	Kube   *kube.Cluster
 	Memory *memory.Memory
-	Again  *zap.Logger // for what is tried again
-	// Wake has a node decided about anew, and background runs what asks until the leader's term ends.
+	Again  *zap.Logger // logs retried failures
+	// Wake queues a node. Background runs a task within the leader's term.
 	Wake       func(node string)
 	Background func(ask func(context.Context))
 
@@ -38,14 +37,13 @@ type Inquirer struct {
 	outages      *outages
 }
 
-// New completes one.
+// New initialises and returns a.
 func New(a *Inquirer) *Inquirer {
 	a.querySlots, a.volumeClaims, a.inquiries, a.outages = make(chan struct{}, maxQueries), newClaimCache(), newInquiries(), newOutages()
 	return a
 }
 
-// aside asks the API server beside the loop, so that no case waits for the answer, and
-// wakes the node's next turn.
+// query runs ask in the background when a slot is free, then queues the node.
 func (a *Inquirer) query(node string, ask func(context.Context)) {
 	a.Background(func(ctx context.Context) {
 		defer a.Wake(node)

@@ -11,22 +11,21 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// countedAfter is when Kubernetes has noticed, after a node is no longer Ready, that its
-// pods are not either, and what their budgets allow then.
+// countedAfter is how long Kubernetes takes to update the budgets of a NotReady node's pods.
 const countedAfter = 2 * time.Second
 
-// inquiries are what was found out about the pods of nodes with an open case: who runs
-// them, and which PodDisruptionBudgets cover them. The caches keep neither. It is asked
-// once, when the case is opened, because budgets lose their room soon after that; or when it is stored,
-// where many nodes are silent at once.
+// inquiries holds the pod owners and PodDisruptionBudgets of nodes with an open case, which the
+// caches lack. They are queried once, when the case opens, because the budgets change soon
+// afterwards. If many nodes fail together, the query waits until the case is stored.
 type inquiries struct {
 	mu    sync.Mutex
-	nodes map[string]*fencing.Inquiry // nil while it is being asked
+	nodes map[string]*fencing.Inquiry // nil while the query is in flight
 }
 
 func newInquiries() *inquiries { return &inquiries{nodes: map[string]*fencing.Inquiry{}} }
 
-// get gives what was found out about a node; begin is set when the caller, who may, is to ask.
+// get returns a node's result. If may is set and no query has started, begin tells the caller to
+// start one.
 func (q *inquiries) get(node string, may bool) (found *fencing.Inquiry, begin bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -38,7 +37,7 @@ func (q *inquiries) get(node string, may bool) (found *fencing.Inquiry, begin bo
 	return found, begin
 }
 
-// wants tells whether an answer about a node is still waited for.
+// wants reports whether a node's result is still awaited.
 func (q *inquiries) wants(node string) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -46,7 +45,7 @@ func (q *inquiries) wants(node string) bool {
 	return begun && found == nil
 }
 
-// put keeps an answer, unless the case has come to its end meanwhile.
+// put saves a result, unless the case has ended.
 func (q *inquiries) put(node string, found *fencing.Inquiry) (kept bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -57,7 +56,7 @@ func (q *inquiries) put(node string, found *fencing.Inquiry) (kept bool) {
 	return wanted
 }
 
-// forget drops a node, and tells whether it was the last.
+// forget drops a node, and reports whether none remain.
 func (q *inquiries) forget(node string) (last bool) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -65,8 +64,8 @@ func (q *inquiries) forget(node string) (last bool) {
 	return len(q.nodes) == 0
 }
 
-// AddDisruption adds what was found out about the node's pods, and what the budgets of
-// the case's record allow now.
+// AddDisruption adds to o the node's pod owners, or the disruptions that its recorded budgets now
+// allow.
 func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	node := o.Node.Name
 	r := kase.Disruption
@@ -76,7 +75,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 		a.outages.down(kase.Name, o.SilentSince())
 	}
 	if r.RecordedAt.IsZero() {
-		// Where many nodes are silent for a moment, nobody is to wait for what concerns those.
+		// A brief outage of many nodes must not fill the queue of queries.
 		found, begin := a.inquiries.get(node, stored != nil || len(a.querySlots) < maxQueries)
 		o.Inquiry = found
 		if begin {
@@ -99,7 +98,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	within := kube.FreshBudgets(recorded)
 	all, fresh, err := a.Kube.Budgets.Get(o.Now, within)
 	if !fresh && a.Kube.Budgets.Begin(o.Now, within) {
-		a.query(node, func(ctx context.Context) { _, _ = a.Kube.ReadBudgets(ctx, within) }) // what fails is tried again
+		a.query(node, func(ctx context.Context) { _, _ = a.Kube.ReadBudgets(ctx, within) }) // A failure is retried later.
 	}
 	if err != nil {
 		return
@@ -118,7 +117,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 	}
 }
 
-// Forget drops what was asked for a case that has come to its end.
+// Forget drops the query results of a case that has ended.
 func (a *Inquirer) Forget(node string) {
 	a.volumeClaims.forget(node)
 	if a.inquiries.forget(node) {
@@ -126,13 +125,14 @@ func (a *Inquirer) Forget(node string) {
 	}
 }
 
-// Close does so for one that was stored as closed. What ran on its node may begin again only now.
+// Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
+// only now.
 func (a *Inquirer) Close(node string, closed *v1alpha1.FencingCase) {
 	a.Forget(node)
 	a.outages.close(closed, a.Clock.Now())
 }
 
-// Reopen goes on with one that another leader has closed lately.
+// Reopen resumes tracking the workloads of a case that another leader closed recently.
 func (a *Inquirer) Reopen(closed *v1alpha1.FencingCase) {
 	if at := closed.Status.ClosedAt; at != nil && a.Clock.Now().Sub(at.Time) < followClosed {
 		a.outages.resume(closed)

@@ -18,52 +18,53 @@ import (
 )
 
 const (
-	// lookEvery is how often it is looked whether workloads run again, if any pod has changed.
+	// scanEvery is the minimum interval between scans for recovered workloads.
 	scanEvery = 2 * time.Second
-	// lookShare is by how much longer than a look it is until the next: in a large cluster there are many pods.
+	// scanPauseFactor times a scan's duration passes before the next, which bounds the cost in a
+	// large cluster.
 	scanPauseFactor = 50
-	// lookSeldom is how often that is once nothing was new for restlessFor: an outage may last for days.
+	// idleScanEvery applies after activeFor without progress, because an outage may last for days.
 	idleScanEvery = 30 * time.Second
 	activeFor     = 10 * time.Minute
-	// followClosed is for how long workloads are followed whose case is closed: until a node that is back has begun them.
+	// followClosed is how long workloads are tracked after their case closes, while a recovered
+	// node starts them.
 	followClosed = 10 * time.Minute
-	// writeEvery is how often a case is stored only for what became of its workloads.
+	// writeEvery is how often an open case is written only for its workloads.
 	writeEvery = 10 * time.Second
 	// completeEvery is the same for a closed case.
 	completeEvery = time.Minute
 )
 
-// outages are the workloads that were lost with silent nodes, and what became of them. Only people need to know:
-// they are no part of what decisions are made from, and of no journal.
+// outages tracks the workloads lost with unresponsive nodes. It is informational, and is not part
+// of decisions or journals.
 type outages struct {
 	mu sync.Mutex
-	// cases are by their names.
+	// cases is keyed by case name.
 	cases map[string]*outage
-	// stirred is set when a pod has changed since the last look.
+	// changed is set if a pod or Node has changed since the last scan.
 	changed atomic.Bool
 }
 
-// outage is that of one case.
+// outage holds the workloads of one case.
 type outage struct {
 	node      string
 	workloads []fencing.Outage
 	total     int
-	// counted is set once it is known how many pods run elsewhere.
+	// counted is set once the replicas on other nodes have been counted.
 	counted bool
-	// news is set while there is something that the stored case does not have, and due is when that is to be written,
-	// unless the case is stored before.
+	// dirty is set while the stored case is out of date. due is when to write it for that alone.
 	dirty bool
 	due   time.Time
-	// closed is the case as it was closed, at which time pods of a node that is back have not begun yet.
+	// closed is the stored case after it closed.
 	closed   *v1alpha1.FencingCase
 	closedAt time.Time
-	// asked is when it was last asked what a workload waits for, by its key.
+	// asked is when each workload's wait reason was last queried.
 	asked map[string]time.Time
 }
 
 func newOutages() *outages { return &outages{cases: map[string]*outage{}} }
 
-// begin takes in what was lost with a node.
+// begin records the workloads lost with a node.
 func (b *outages) begin(kase, node string, lost []fencing.Outage) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -73,7 +74,7 @@ func (b *outages) begin(kase, node string, lost []fencing.Outage) {
 	}
 }
 
-// resume takes in what the last leader has stored.
+// resume loads the workloads that the previous leader stored.
 func (b *outages) resume(stored *v1alpha1.FencingCase) {
 	if stored == nil || len(stored.Status.Workloads) == 0 {
 		return
@@ -86,7 +87,7 @@ func (b *outages) resume(stored *v1alpha1.FencingCase) {
 	}
 }
 
-// down notes since when the workloads are: from then on it is looked whether they run again.
+// down records when the workloads went down, which starts the scans for their recovery.
 func (b *outages) down(kase string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -103,12 +104,12 @@ func (b *outages) down(kase string, since time.Time) {
 
 func (o *outage) isDown() bool { return !o.workloads[0].DownSince.IsZero() }
 
-// over tells whether all that is followed runs again.
+// over reports whether all tracked workloads are running again.
 func (o *outage) over() bool {
 	return !slices.ContainsFunc(o.workloads, func(w fencing.Outage) bool { return w.RunsSince.IsZero() })
 }
 
-// close has workloads followed for a while although their case is closed.
+// close records the closed case, which starts the followClosed period.
 func (b *outages) close(closed *v1alpha1.FencingCase, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -120,7 +121,7 @@ func (b *outages) close(closed *v1alpha1.FencingCase, now time.Time) {
 	}
 }
 
-// completed gives the closed cases that are to be stored once more, and drops those of which no more is to be found out.
+// completed returns the closed cases that need another write, and drops those that are finished.
 func (b *outages) completed(now time.Time, open func(kase, node string) bool) (all []*v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -140,8 +141,7 @@ func (b *outages) completed(now time.Time, open func(kase, node string) bool) (a
 	return all
 }
 
-// sought gives what is to be looked for: workloads that are down, and those of which it is not known how many pods
-// run elsewhere.
+// pending returns the workloads to scan for: those that are down or not yet counted.
 func (b *outages) pending() (lost []kube.Lost) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -155,7 +155,7 @@ func (b *outages) pending() (lost []kube.Lost) {
 	return lost
 }
 
-// found takes in what was seen of them, and tells whether anything is new.
+// update applies the result of a scan, and reports whether there is anything to store.
 func (b *outages) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -185,7 +185,7 @@ func (b *outages) update(lost []kube.Lost, seen []fencing.Replicas, now time.Tim
 	return news
 }
 
-// due gives the nodes whose cases are to be stored for the news of them.
+// due returns the nodes whose case should be written for its workloads.
 func (b *outages) due(now time.Time) (nodes []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -208,7 +208,7 @@ func (b *outages) isDue(kase string, now time.Time) bool {
 	return b.cases[kase].isDue(now)
 }
 
-// take puts what is known into what is to be stored.
+// take copies a case's workloads into the status that is about to be stored.
 func (b *outages) take(kase string, into *v1alpha1.FencingCaseStatus, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -219,7 +219,6 @@ func (b *outages) take(kase string, into *v1alpha1.FencingCaseStatus, now time.T
 	}
 }
 
-// again has what was taken written once more.
 func (b *outages) markDirty(kase string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -228,7 +227,7 @@ func (b *outages) markDirty(kase string) {
 	}
 }
 
-// Follow looks what becomes of the workloads of silent nodes until ctx ends.
+// Follow tracks the recovery of lost workloads until ctx ends.
 func (a *Inquirer) Follow(ctx context.Context) {
 	tick := time.NewTicker(scanEvery)
 	defer tick.Stop()
@@ -266,7 +265,7 @@ func (a *Inquirer) Follow(ctx context.Context) {
 	}
 }
 
-// anyMoves tells whether pods of any case are leaving their node now.
+// anyMoves reports whether pods are leaving the node of any case.
 func (a *Inquirer) anyMoves() bool {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
@@ -283,7 +282,7 @@ func (a *Inquirer) isOpen(kase, node string) bool {
 	return k.Open() && k.Name == kase
 }
 
-// complete stores a closed case. Nobody else writes to it, but to cut it to a summary later.
+// complete updates a closed case. Its only other writer reduces it to a summary later.
 func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
 	stored, err := kube.NewCaseClient(a.Kube.Dynamic).UpdateStatus(ctx, fc)
 	if err == nil {
@@ -293,7 +292,7 @@ func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
 	}
 }
 
-// Losses gives what is known of all workloads that are followed, with their cases.
+// Losses returns the tracked workloads that went down, with their cases.
 func (a *Inquirer) Losses() (all []message.Loss) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
@@ -312,17 +311,17 @@ func (a *Inquirer) Losses() (all []message.Loss) {
 	return all
 }
 
-// Stir takes in that a pod or a Node has changed, so that there may be something to see.
+// Stir records that a pod or Node has changed, which allows another scan.
 func (a *Inquirer) Stir() { a.outages.changed.Store(true) }
 
-// HasNews tells whether the case is to be stored for what became of its workloads.
+// HasNews reports whether the case should be written for its workloads.
 func (a *Inquirer) HasNews(kase string) bool { return a.outages.isDue(kase, a.Clock.Now()) }
 
-// Record puts what became of the workloads into what is to be stored of the case.
+// Record adds the workloads' progress to the status s, which is about to be stored.
 func (a *Inquirer) Record(kase string, s, before *v1alpha1.FencingCaseStatus) {
 	s.Workloads, s.WorkloadsTotal = before.Workloads, before.WorkloadsTotal
 	a.outages.take(kase, s, a.Clock.Now())
 }
 
-// NotRecorded takes in that it was not stored.
+// NotRecorded undoes Record after a failed write.
 func (a *Inquirer) NotRecorded(kase string) { a.outages.markDirty(kase) }

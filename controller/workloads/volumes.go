@@ -14,29 +14,27 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// claimsAgain is when what could not be read is asked again.
 const claimRetryAfter = time.Minute
 
-// claimBook knows which claims the volumes are bound to that are attached to the
-// nodes of open cases. The caches have no such thing: it is asked once for each case,
-// beside the loop, and forgotten with the case.
+// claimCache maps the attached volumes of nodes with an open case to their PersistentVolumeClaims,
+// which no informer has. Entries are read once per case, in the background.
 type claimCache struct {
 	mu    sync.Mutex
 	nodes map[string]*boundVolumes
 }
 
-// boundVolumes are the volumes of one node.
+// boundVolumes holds one node's entries.
 type boundVolumes struct {
 	inFlight bool
 	asked    time.Time
-	// claims are by volume, as namespace/name; an empty one could not be found out.
+	// claims maps a volume to namespace/name, or to "" if that is unknown.
 	claims map[string]string
 }
 
 func newClaimCache() *claimCache { return &claimCache{nodes: map[string]*boundVolumes{}} }
 
-// get gives the claims of a node's volumes, tells whether all were asked for, and
-// names those that the caller is to ask for now.
+// get returns the volumes' claims, whether all have been queried, and the volumes that the caller
+// must query now.
 func (b *claimCache) get(node string, volumes []string, now time.Time) (bound map[string]string, known bool, ask []string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -80,8 +78,8 @@ func (b *claimCache) forget(node string) {
 	delete(b.nodes, node)
 }
 
-// AddVolumes adds what is attached to a node that has not been Ready for a while, and
-// who needs it there (S16).
+// AddVolumes adds to o the attached volumes, and their users, of a node that has been NotReady for
+// a while (S16).
 func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 	silent := !kase.NotReadySince.IsZero() && o.Now.Sub(kase.NotReadySince) >= fencing.AskVolumesAfter
 	if !o.Workloads.Known || !o.Node.NotReady() || !silent {
@@ -107,8 +105,8 @@ func (a *Inquirer) AddVolumes(o *fencing.Observation, kase fencing.Case) {
 	}
 }
 
-// askClaims reads which claims the volumes are bound to. What fails is an answer too:
-// it is not known then who uses the volume, and the case says so.
+// readClaims reads the volumes' claims. A failure yields "", and the case reports the volume's
+// users as unknown.
 func (a *Inquirer) readClaims(ctx context.Context, node string, volumes []string) map[string]string {
 	found := map[string]string{}
 	for _, v := range volumes {

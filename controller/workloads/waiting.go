@@ -12,12 +12,14 @@ import (
 )
 
 const (
-	// whyEvery is how often it is asked what one workload waits for, and whyAtOnce bounds how many that are with one look.
+	// Each workload's wait reason is queried once per waitReasonEvery, and at most maxWaitReasons
+	// per scan.
 	waitReasonEvery = time.Minute
 	maxWaitReasons  = 5
 )
 
-// unexplained gives those workloads whose pods could run elsewhere and do not, as far as they are to be asked about now.
+// unexplained returns the indexes of the failed-over workloads that are not running and are due for
+// a query.
 func (b *outages) unexplained(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (ask []int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -26,7 +28,7 @@ func (b *outages) unexplained(lost []kube.Lost, seen []fencing.Replicas, now tim
 		if o == nil || seen[i].Waiting == "" {
 			continue
 		}
-		b.changed.Store(true) // what it waits for may change without it
+		b.changed.Store(true) // The reason can change without a change in the cache.
 		if len(ask) == maxWaitReasons {
 			continue
 		}
@@ -43,7 +45,7 @@ func (b *outages) unexplained(lost []kube.Lost, seen []fencing.Replicas, now tim
 	return ask
 }
 
-// explain takes in what a workload waits for.
+// explain records why a workload is waiting.
 func (b *outages) explain(l kube.Lost, why string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -58,7 +60,7 @@ func (b *outages) explain(l kube.Lost, why string) {
 	}
 }
 
-// askWhy finds out what pods wait for that could run elsewhere: the caches do not keep it.
+// queryWaitReasons reads why replacement pods are not running, which the cache omits.
 func (a *Inquirer) queryWaitReasons(lost []kube.Lost, seen []fencing.Replicas, now time.Time) {
 	ask := a.outages.unexplained(lost, seen, now)
 	if len(ask) == 0 {
