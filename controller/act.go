@@ -3,11 +3,9 @@ package controller
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"time"
 
-	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
 
 	"github.com/nodefence/nodefence/controller/fleet"
@@ -115,74 +113,6 @@ func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assign
 		}
 	}
 	return errors.Join(errs...)
-}
-
-// maxPrechecks bounds the retries when the Node changes after the check. Kubernetes writes to a
-// newly NotReady node several times within milliseconds.
-const maxPrechecks = 5
-
-// withPrecheck performs an irreversible action within the leader's lease, if the final safety check
-// allows it (S4, S8).
-func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
-	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
-		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
-	}
-	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
-	defer cancel()
-	var changed error
-	for range maxPrechecks {
-		n, err := c.precheck(ctx, kase, action)
-		if errors.Is(err, errAlreadyTainted) {
-			return nil
-		}
-		if errors.Is(err, errForbidden) {
-			// Often a cache is behind, or a reading has expired. The case is decided again.
-			c.latency.Forbidden(kase.Node)
-			c.retryLog.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
-			return nil
-		}
-		if err != nil {
-			return err
-		}
-		changed = do(ctx, n)
-		if !errors.Is(changed, kube.ErrChanged) {
-			return changed
-		}
-	}
-	return fmt.Errorf("%s failed %d times in a row: %w", action, maxPrechecks, changed)
-}
-
-// patchTaint applies or removes the out-of-service taint (S10).
-func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
-	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
-		return nil // The cache is behind. Another check would only delay other taints.
-	}
-	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
-		ops := kube.TaintPatch(n, kase)
-		ok := true
-		if action == fencing.ActionUntaint {
-			ops, ok = kube.UntaintPatch(n)
-		}
-		if !ok {
-			return nil
-		}
-		answered := c.latency.Asks(kase.Node)
-		err := c.kube.PatchNode(ctx, kase.Node, ops)
-		answered()
-		if err != nil {
-			if action == fencing.ActionTaint && !rejected(err) {
-				c.pendingTaints.Store(kase.Node, true)
-			}
-			return err
-		}
-		if action == fencing.ActionTaint {
-			c.pendingTaints.Delete(kase.Node)
-			c.latency.Tainted(kase.Node)
-			c.memory.Cases.Tainted(kase.Node, c.clock.Now())
-		}
-		c.log.Info("node patched", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action))
-		return nil
-	})
 }
 
 func (c *Controller) markNotReady(ctx context.Context, n *corev1.Node) error {

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 
+	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
@@ -12,6 +14,39 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
+
+// patchTaint applies or removes the out-of-service taint (S10).
+func (c *Controller) patchTaint(ctx context.Context, kase fencing.Case, action fencing.ActionKind) error {
+	if action == fencing.ActionTaint && c.memory.Cases.JustTainted(kase.Node, c.clock.Now()) {
+		return nil // The cache is behind. Another check would only delay other taints.
+	}
+	return c.withPrecheck(ctx, kase, action, func(ctx context.Context, n *corev1.Node) error {
+		ops := kube.TaintPatch(n, kase)
+		ok := true
+		if action == fencing.ActionUntaint {
+			ops, ok = kube.UntaintPatch(n)
+		}
+		if !ok {
+			return nil
+		}
+		answered := c.latency.Asks(kase.Node)
+		err := c.kube.PatchNode(ctx, kase.Node, ops)
+		answered()
+		if err != nil {
+			if action == fencing.ActionTaint && !rejected(err) {
+				c.pendingTaints.Store(kase.Node, true)
+			}
+			return err
+		}
+		if action == fencing.ActionTaint {
+			c.pendingTaints.Delete(kase.Node)
+			c.latency.Tainted(kase.Node)
+			c.memory.Cases.Tainted(kase.Node, c.clock.Now())
+		}
+		c.log.Info("node patched", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action))
+		return nil
+	})
+}
 
 // withdrawnAnnotation is set on a Node and removed again, only to change the Node's resource version.
 const withdrawnAnnotation = "nodefence.io/out-of-service-withdrawn"

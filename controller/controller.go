@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"reflect"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -12,14 +11,11 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/dynamic"
-	"k8s.io/client-go/dynamic/dynamicinformer"
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 	"k8s.io/client-go/tools/cache"
 	"k8s.io/client-go/tools/record"
 
-	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/clock"
 	"github.com/nodefence/nodefence/controller/detectors"
 	"github.com/nodefence/nodefence/controller/election"
@@ -261,105 +257,6 @@ func (c *Controller) lead(ctx context.Context) {
 	c.queue.ShutDown()
 	workers.Wait()
 	c.running.Wait()
-}
-
-// loadCases lists all cases from the API server and resumes the open ones.
-func (c *Controller) loadCases(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, time.Minute)
-	defer cancel()
-	all, err := c.caseClient.List(ctx)
-	unreadable, err := kube.Tolerate(err)
-	if err != nil {
-		return err
-	}
-	open := map[string]*memory.OpenCase{}
-	known := map[string]bool{}
-	for _, u := range unreadable {
-		known[u.GetName()] = true
-		if state, _ := u.Text("status", "state"); state != fencing.Closed.String() { // A closed case needs no action.
-			c.blockUnreadable(u)
-		}
-	}
-	for _, fc := range all {
-		known[fc.Name] = true
-		kase, err := readCase(fc)
-		if err != nil && fc.Status.State == fencing.Closed.String() {
-			continue // A closed case needs no action, even if a later version wrote it.
-		}
-		if err != nil {
-			// An unreadable case blocks only its own node.
-			c.block(fc, err)
-			continue
-		}
-		c.reporter.Resumed(kase)
-		if !kase.Open() {
-			c.workloads.Reopen(fc)
-		}
-		if !kase.Open() || c.memory.Cases.IsBlocked(kase.Node) {
-			continue
-		}
-		// The newest case wins, but one without a status may be a delayed create.
-		if other := open[kase.Node]; other != nil && (fc.Status.State == "" || other.Stored.Status.State != "" && other.Case.OpenedAt.After(kase.OpenedAt)) {
-			continue
-		}
-		open[kase.Node] = memory.NewOpenCase(kase.TakenOver(), fc)
-		if kase.State == fencing.Tainting || !kase.Taint.WithdrawnAt.IsZero() {
-			c.pendingTaints.Store(kase.Node, true)
-		}
-		c.queue.Add(kase.Node)
-	}
-	c.reporter.Settle(func(kase string) bool { return known[kase] }, c.kube.Exists)
-	c.memory.Cases.Reset(open)
-	for _, kase := range c.memory.Cases.Open() {
-		c.log.Info("case resumed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("state", kase.State))
-		c.repeatAlert(kase)
-	}
-	return nil
-}
-
-// readCase converts a stored case. A case without a status was created by a leader that then
-// stopped. It is resumed as Suspected, so that it is eventually closed.
-func readCase(fc *v1alpha1.FencingCase) (fencing.Case, error) {
-	kase, err := fc.ToCase()
-	if err != nil || kase.State != fencing.NoCase {
-		return kase, err
-	}
-	if !reflect.DeepEqual(fc.Status, v1alpha1.FencingCaseStatus{}) {
-		return fencing.Case{}, fmt.Errorf("fencing case %s: status.state is empty, but other status fields are set", fc.Name)
-	}
-	kase.State, kase.OpenedAt = fencing.Suspected, fc.CreationTimestamp.UTC()
-	return kase, nil
-}
-
-// block stops all action on a node whose case is unreadable, because it is unknown what the case
-// has already done.
-func (c *Controller) block(fc *v1alpha1.FencingCase, err error) {
-	c.memory.Cases.Block(fc.Spec.NodeName, string(fc.UID))
-	c.log.Error("case is unusable; its node will not be fenced until the case is deleted",
-		zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
-	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase", Name: fc.Name, UID: fc.UID}
-	c.reporter.Event(ref, corev1.EventTypeWarning, "CaseUnusable", "nodefence will not act on node "+fc.Spec.NodeName+" until you delete this unusable case: "+err.Error())
-}
-
-// blockUnreadable calls block for an object that does not decode as a FencingCase.
-func (c *Controller) blockUnreadable(u kube.Unreadable) {
-	fc := &v1alpha1.FencingCase{ObjectMeta: metav1.ObjectMeta{Name: u.GetName(), UID: u.GetUID()}}
-	fc.Spec.NodeName, _ = u.Text("spec", "nodeName")
-	c.block(fc, u.Err)
-}
-
-// watchCases starts the watch of cases. stop waits for it to end after ctx does.
-func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
-	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: statuslessByNode}, nil).Informer()
-	if err := c.caseWatch.SetTransform(trimCase); err != nil {
-		return nil, fmt.Errorf("watch cases: %w", err)
-	}
-	if err := kube.Handle(c.caseWatch, c.caseSeen, c.caseDeleted); err != nil {
-		return nil, fmt.Errorf("watch cases: %w", err)
-	}
-	var done sync.WaitGroup
-	done.Go(func() { c.caseWatch.RunWithContext(ctx) })
-	return done.Wait, nil
 }
 
 // background runs a task under the term's context instead of the reconcile's deadline. lead waits

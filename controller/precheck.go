@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"reflect"
 
+	"go.uber.org/zap"
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -22,6 +23,41 @@ var errForbidden = errors.New("blocked by the final safety check")
 
 // errAlreadyTainted means that the taint is applied, but the cache is behind.
 var errAlreadyTainted = errors.New("the Node is already tainted")
+
+// maxPrechecks bounds the retries when the Node changes after the check. Kubernetes writes to a
+// newly NotReady node several times within milliseconds.
+const maxPrechecks = 5
+
+// withPrecheck performs an irreversible action within the leader's lease, if the final safety check
+// allows it (S4, S8).
+func (c *Controller) withPrecheck(ctx context.Context, kase fencing.Case, action fencing.ActionKind, do func(context.Context, *corev1.Node) error) error {
+	if err := c.election.MayAct(kube.PatchDeadline); err != nil {
+		return fmt.Errorf("%s of node %s: %w", action, kase.Node, err)
+	}
+	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
+	defer cancel()
+	var changed error
+	for range maxPrechecks {
+		n, err := c.precheck(ctx, kase, action)
+		if errors.Is(err, errAlreadyTainted) {
+			return nil
+		}
+		if errors.Is(err, errForbidden) {
+			// Often a cache is behind, or a reading has expired. The case is decided again.
+			c.latency.Forbidden(kase.Node)
+			c.retryLog.Warn("action not performed", zap.String("node", kase.Node), zap.String("case", kase.Name), zap.Stringer("action", action), zap.Error(err))
+			return nil
+		}
+		if err != nil {
+			return err
+		}
+		changed = do(ctx, n)
+		if !errors.Is(changed, kube.ErrChanged) {
+			return changed
+		}
+	}
+	return fmt.Errorf("%s failed %d times in a row: %w", action, maxPrechecks, changed)
+}
 
 // liveState is a node's state as read from the API server, bypassing the caches.
 type liveState struct {

@@ -2,13 +2,18 @@ package controller
 
 import (
 	"context"
+	"fmt"
+	"sync"
 	"time"
 
 	"go.uber.org/zap"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/dynamic/dynamicinformer"
+	"k8s.io/client-go/tools/cache"
 
+	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
@@ -87,4 +92,18 @@ func (c *Controller) caseDeleted(s *caseStub) {
 		}
 		c.queue.Add(s.node)
 	}
+}
+
+// watchCases starts the watch of cases. stop waits for it to end after ctx does.
+func (c *Controller) watchCases(ctx context.Context) (stop func(), err error) {
+	c.caseWatch = dynamicinformer.NewFilteredDynamicInformer(c.kube.Dynamic, v1alpha1.FencingCases, metav1.NamespaceAll, 0, cache.Indexers{kube.NodeIndex: statuslessByNode}, nil).Informer()
+	if err := c.caseWatch.SetTransform(trimCase); err != nil {
+		return nil, fmt.Errorf("watch cases: %w", err)
+	}
+	if err := kube.Handle(c.caseWatch, c.caseSeen, c.caseDeleted); err != nil {
+		return nil, fmt.Errorf("watch cases: %w", err)
+	}
+	var done sync.WaitGroup
+	done.Go(func() { c.caseWatch.RunWithContext(ctx) })
+	return done.Wait, nil
 }

@@ -78,13 +78,10 @@ func CordonPatch(n *corev1.Node, do fencing.Treatment, now time.Time) []PatchOp 
 // Residents lists the node's pods that could run elsewhere. It calls the API server, because the
 // cache keeps no owners.
 func (k *Cluster) Residents(ctx context.Context, node string) ([]corev1.Pod, error) {
-	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
-	if err != nil {
-		return nil, fmt.Errorf("list the pods of node %s: %w", node, err)
-	}
-	return slices.DeleteFunc(list.Items, func(p corev1.Pod) bool {
+	pods, err := k.listPods(ctx, node, "0")
+	return slices.DeleteFunc(pods, func(p corev1.Pod) bool {
 		return idle(&p) || metav1.HasAnnotation(p.ObjectMeta, corev1.MirrorPodAnnotationKey)
-	}), nil
+	}), err
 }
 
 // Evict requests the eviction of this exact pod, with its own grace period. A refusal by a

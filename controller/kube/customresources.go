@@ -105,7 +105,7 @@ func (c ResourceClient[T, P]) Select(ctx context.Context, fields string) ([]P, e
 func (c ResourceClient[T, P]) list(ctx context.Context, fields string) ([]P, error) {
 	var all []P
 	var unreadable []Unreadable
-	opts := metav1.ListOptions{Limit: 500, FieldSelector: fields}
+	opts := metav1.ListOptions{Limit: pageSize, FieldSelector: fields}
 	for {
 		page, err := c.resource.List(ctx, opts)
 		if err != nil {

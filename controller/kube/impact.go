@@ -2,20 +2,15 @@ package kube
 
 import (
 	"context"
-	"fmt"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/runtime"
 
 	"github.com/nodefence/nodefence/controller/impact"
 )
-
-// pageSize keeps a page to a few megabytes.
-const pageSize = 500
 
 // ReadSnapshot reads the objects that an impact analysis needs, one page at a time.
 //
@@ -65,28 +60,4 @@ func ReadSnapshot(ctx context.Context, client API) (*impact.Snapshot, error) {
 		return nil, err
 	}
 	return s, nil
-}
-
-// eachPage lists a collection and calls take for each page, holding mu. It avoids resource version
-// 0, for which the API server ignores the limit. Pages come from the server's cache too.
-func eachPage[L interface {
-	runtime.Object
-	metav1.ListInterface
-}](ctx context.Context, what string, of interface {
-	List(context.Context, metav1.ListOptions) (L, error)
-}, mu *sync.Mutex, take func(L)) error {
-	opts := metav1.ListOptions{Limit: pageSize}
-	for {
-		page, err := of.List(ctx, opts)
-		if err != nil {
-			return fmt.Errorf("list %s: %w", what, err)
-		}
-		mu.Lock()
-		take(page)
-		mu.Unlock()
-		opts.Continue = page.GetContinue()
-		if opts.Continue == "" {
-			return nil
-		}
-	}
 }

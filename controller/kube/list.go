@@ -1,14 +1,61 @@
 package kube
 
-import apierrors "k8s.io/apimachinery/pkg/api/errors"
+import (
+	"context"
+	"fmt"
+	"sync"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/fields"
+	"k8s.io/apimachinery/pkg/runtime"
+)
 
 // Narrowed calls list with a field selector, and again without it if the API server rejects it.
 // Kubernetes 1.30 has no selectable fields for custom resources, and an older CRD may lack one. The
 // caller must therefore filter the result.
-func Narrowed[T any](fields string, list func(fields string) (T, error)) (T, error) {
-	found, err := list(fields)
-	if fields != "" && apierrors.IsBadRequest(err) {
+func Narrowed[T any](selector string, list func(selector string) (T, error)) (T, error) {
+	found, err := list(selector)
+	if selector != "" && apierrors.IsBadRequest(err) {
 		return list("")
 	}
 	return found, err
+}
+
+// pageSize keeps a page to a few megabytes.
+const pageSize = 500
+
+// eachPage lists a collection and calls take for each page, holding mu. It avoids resource version
+// 0, for which the API server ignores the limit. Pages come from the server's cache too.
+func eachPage[L interface {
+	runtime.Object
+	metav1.ListInterface
+}](ctx context.Context, what string, of interface {
+	List(context.Context, metav1.ListOptions) (L, error)
+}, mu *sync.Mutex, take func(L)) error {
+	opts := metav1.ListOptions{Limit: pageSize}
+	for {
+		page, err := of.List(ctx, opts)
+		if err != nil {
+			return fmt.Errorf("list %s: %w", what, err)
+		}
+		mu.Lock()
+		take(page)
+		mu.Unlock()
+		opts.Continue = page.GetContinue()
+		if opts.Continue == "" {
+			return nil
+		}
+	}
+}
+
+// listPods reads a node's pods from the API server. With version "0", its cache may serve them.
+func (k *Cluster) listPods(ctx context.Context, node, version string) ([]corev1.Pod, error) {
+	selector := fields.OneTermEqualSelector("spec.nodeName", node).String()
+	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: selector, ResourceVersion: version})
+	if err != nil {
+		return nil, fmt.Errorf("list the pods of node %s: %w", node, err)
+	}
+	return list.Items, nil
 }

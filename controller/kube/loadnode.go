@@ -13,7 +13,6 @@ import (
 	storagev1 "k8s.io/api/storage/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/fields"
 	"k8s.io/apimachinery/pkg/util/version"
 )
 
@@ -32,12 +31,12 @@ func (k *Cluster) Glance(ctx context.Context, node string) error {
 	if !k.Exists(node) {
 		return nil
 	}
-	pods, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: fields.OneTermEqualSelector("spec.nodeName", node).String()})
+	pods, err := k.listPods(ctx, node, "")
 	if err != nil {
-		return fmt.Errorf("list the pods of node %s: %w", node, err)
+		return err
 	}
-	for i := range pods.Items {
-		k.addToCache(trimPod, k.Pods.GetIndexer().Add, &pods.Items[i])
+	for i := range pods {
+		k.addToCache(trimPod, k.Pods.GetIndexer().Add, &pods[i])
 	}
 	err = eachPage(ctx, "volumeattachments", k.Client.StorageV1().VolumeAttachments(), &one, func(l *storagev1.VolumeAttachmentList) {
 		for i := range l.Items {

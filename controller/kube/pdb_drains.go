@@ -24,12 +24,12 @@ func (k *Cluster) findDrains(ctx context.Context, budgets []PodBudget) error {
 		return nil
 	}
 	for _, node := range k.recentlyCordoned() {
-		list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node, ResourceVersion: "0"})
+		list, err := k.listPods(ctx, node, "0")
 		if err != nil {
-			return fmt.Errorf("check for blocked drains: list the pods of node %s: %w", node, err)
+			return fmt.Errorf("check for blocked drains: %w", err)
 		}
 		for i := range budgets {
-			if pods := budgets[i].blockedPods(list.Items); pods > 0 {
+			if pods := budgets[i].blockedPods(list); pods > 0 {
 				budgets[i].Drains = append(budgets[i].Drains, fencing.Drain{Node: node, Budget: budgets[i].Key(), Pods: pods})
 			}
 		}

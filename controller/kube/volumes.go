@@ -32,7 +32,7 @@ func VolumesOf(names []string, bound map[string]string, pods []*corev1.Pod, tain
 func volumeUser(pod *corev1.Pod, taint corev1.Taint) fencing.VolumeUser {
 	u := fencing.VolumeUser{
 		Pod: pod.Namespace + "/" + pod.Name, Running: anyRuns(pod), Tolerates: toleratesFor(pod, taint),
-		Finished: pod.Status.Phase == corev1.PodFailed || pod.Status.Phase == corev1.PodSucceeded,
+		Finished: finished(pod),
 	}
 	if pod.DeletionTimestamp != nil {
 		// The timestamp is when the grace period ends.

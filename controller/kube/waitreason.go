@@ -7,6 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/nodefence/nodefence/fencing"
 )
 
 const maxReasonBytes = 500
@@ -39,9 +41,5 @@ func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (s
 }
 
 func oneLine(s string) string {
-	s = strings.Join(strings.Fields(s), " ")
-	if len(s) <= maxReasonBytes {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxReasonBytes], "") + "…"
+	return fencing.Truncate(strings.Join(strings.Fields(s), " "), maxReasonBytes)
 }

@@ -131,13 +131,13 @@ func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.Tai
 
 // LiveWorkloads reads a node's workloads from the API server.
 func (k *Cluster) LiveWorkloads(ctx context.Context, node string, effect fencing.TaintEffect) (fencing.Workloads, error) {
-	list, err := k.Client.CoreV1().Pods(metav1.NamespaceAll).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
+	list, err := k.listPods(ctx, node, "")
 	if err != nil {
-		return fencing.Workloads{}, fmt.Errorf("list the pods of node %s: %w", node, err)
+		return fencing.Workloads{}, err
 	}
-	pods := make([]*corev1.Pod, 0, len(list.Items))
-	for i := range list.Items {
-		pods = append(pods, &list.Items[i])
+	pods := make([]*corev1.Pod, 0, len(list))
+	for i := range list {
+		pods = append(pods, &list[i])
 	}
 	// The API offers no selector for attachments by node.
 	all, err := k.Client.StorageV1().VolumeAttachments().List(ctx, metav1.ListOptions{})

@@ -107,7 +107,7 @@ func (b *Statements) Forget(node string) {
 	delete(b.byNode, node)
 }
 
-// Believe clears the contradictions of all paths to a node's machine, because an operator has restored trust.
+// Believe clears the contradictions of all paths to a machine, after an operator restores trust.
 func (b *Statements) Believe(node string) {
 	b.updateAll(node, func(h *Statement) { h.OffSince, h.Wrong = time.Time{}, false })
 }

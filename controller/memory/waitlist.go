@@ -1,6 +1,7 @@
 package memory
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -56,10 +57,5 @@ func (l *WaitList) Set(node string, dec fencing.Decision) {
 func (l *WaitList) Nodes() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	names := make([]string, 0, len(l.waiting))
-	for n := range l.waiting {
-		names = append(names, n)
-	}
-	slices.Sort(names)
-	return names
+	return slices.Sorted(maps.Keys(l.waiting))
 }

@@ -12,12 +12,10 @@ import (
 // Illness reports a change in the state of a degraded node.
 func (p *Reporter) Illness(node string, uid types.UID, group string, e fencing.Entry) {
 	p.Notifier.Tell(message.OfIllness(node, group, e))
-	kind := corev1.EventTypeNormal
 	if e.Severity != fencing.Info {
-		kind = corev1.EventTypeWarning
 		e.Message += ". " + e.Reason.Remedy(node)
 		p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
 	}
 	p.Log.Log(level(e.Severity), e.Message, zap.String("node", node), zap.String("group", group), zap.String("reason", string(e.Reason)))
-	p.Event(&corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: node, UID: uid}, kind, string(e.Reason), e.Message)
+	p.Event(&corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: node, UID: uid}, eventType(e.Severity), string(e.Reason), e.Message)
 }

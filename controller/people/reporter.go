@@ -2,8 +2,6 @@
 package people
 
 import (
-	"strings"
-
 	"go.uber.org/zap"
 	"go.uber.org/zap/zapcore"
 	corev1 "k8s.io/api/core/v1"
@@ -60,6 +58,13 @@ func level(s fencing.Severity) zapcore.Level {
 	return zapcore.InfoLevel
 }
 
+func eventType(s fencing.Severity) string {
+	if s == fencing.Info {
+		return corev1.EventTypeNormal
+	}
+	return corev1.EventTypeWarning
+}
+
 // Alert reports a held case and its remedy (S14).
 func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 	e.Message += ". " + e.Reason.Remedy(kase.Node)
@@ -72,17 +77,13 @@ func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 
 // caseEvent records an Event on the Node and one on the case.
 func (p *Reporter) caseEvent(kase fencing.Case, fc *v1alpha1.FencingCase, e fencing.Entry) {
-	kind := corev1.EventTypeNormal
-	if e.Severity != fencing.Info {
-		kind = corev1.EventTypeWarning
-	}
 	node := &corev1.ObjectReference{APIVersion: "v1", Kind: "Node", Name: kase.Node, UID: types.UID(kase.NodeUID)}
-	p.Event(node, kind, string(e.Reason), e.Message)
+	p.Event(node, eventType(e.Severity), string(e.Reason), e.Message)
 	ref := &corev1.ObjectReference{APIVersion: v1alpha1.GroupVersion.String(), Kind: "FencingCase", Name: kase.Name}
 	if fc != nil {
 		ref.UID = fc.UID
 	}
-	p.Event(ref, kind, string(e.Reason), e.Message)
+	p.Event(ref, eventType(e.Severity), string(e.Reason), e.Message)
 }
 
 // Event records an Event.
@@ -93,16 +94,12 @@ func (p *Reporter) Event(about *corev1.ObjectReference, kind, reason, message st
 // Storm raises one alert for a cause that holds many cases (S14). Its Event is on nodefence's
 // Namespace.
 func (p *Reporter) Storm(e fencing.Entry) {
-	kind := corev1.EventTypeNormal
-	if e.Severity != fencing.Info {
-		kind = corev1.EventTypeWarning
-	}
 	p.Notifier.Tell(message.OfStorm(e))
 	e.Message += ". " + e.Reason.Remedy("")
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("reason", string(e.Reason)), zap.Stringer("severity", e.Severity))
 	p.Metrics.Alerts.WithLabelValues(string(e.Reason), e.Severity.String()).Inc()
 	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: p.Namespace, Namespace: metav1.NamespaceDefault}
-	p.Event(ref, kind, string(e.Reason), e.Message)
+	p.Event(ref, eventType(e.Severity), string(e.Reason), e.Message)
 }
 
 // Machine reports that a node's machine is not fenceable, or is fenceable again.
@@ -127,14 +124,16 @@ func (p *Reporter) Machine(n *corev1.Node, result fencing.Readiness) {
 }
 
 // Cut truncates an Event's message to fit the API's limit of 1024 bytes.
-func Cut(s string) string { return Excerpt(s, 1000) }
+func Cut(s string) string { return fencing.Truncate(s, 1000) }
 
 // Excerpt returns s, or its first maxBytes bytes and an ellipsis.
+//
+// Deprecated: use fencing.Truncate.
 func Excerpt(s string, maxBytes int) string {
 	if len(s) <= maxBytes {
 		return s
 	}
-	return strings.ToValidUTF8(s[:maxBytes], "") + "…"
+	return fencing.Truncate(s+"…", maxBytes+len("…")) // Truncate counts the ellipsis.
 }
 
 // Teller is the former name of Reporter.

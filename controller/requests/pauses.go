@@ -13,7 +13,6 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
-	"github.com/nodefence/nodefence/controller/people"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -127,7 +126,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	if !paused {
 		return Pause{}
 	}
-	p := Pause{why: "the Node has the annotation " + kube.PausedAnnotation + ": " + people.Excerpt(value, maxReasonBytes)}
+	p := Pause{why: "the Node has the annotation " + kube.PausedAnnotation + ": " + fencing.Truncate(value, maxReasonBytes)}
 	end, bounded := n.Annotations[kube.PausedUntilAnnotation]
 	if !bounded {
 		return p
@@ -135,7 +134,7 @@ func annotatedPause(n *corev1.Node, now time.Time, ours func(time.Time) time.Tim
 	until, err := time.Parse(time.RFC3339, end)
 	switch {
 	case err != nil:
-		p.why += "; " + kube.PausedUntilAnnotation + " is not a time in the format 2006-01-02T15:04:05Z: " + people.Excerpt(end, maxReasonBytes)
+		p.why += "; " + kube.PausedUntilAnnotation + " is not a time in the format 2006-01-02T15:04:05Z: " + fencing.Truncate(end, maxReasonBytes)
 	case !ours(until).After(now):
 		return Pause{}
 	default:

@@ -3,6 +3,7 @@
 package requests
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -90,17 +91,15 @@ func (b *Book) requestChanged(r *v1alpha1.FencingRequest) {
 		b.forget(r)
 		return
 	}
-	b.requestWakes(r)
+	b.Wake(r.Spec.NodeName)
 }
 
 func (b *Book) requestDeleted(r *v1alpha1.FencingRequest) {
 	b.forget(r)
 	if r.Spec.Action == v1alpha1.Pause {
-		b.requestWakes(r)
+		b.Wake(r.Spec.NodeName)
 	}
 }
-
-func (b *Book) requestWakes(r *v1alpha1.FencingRequest) { b.Wake(r.Spec.NodeName) }
 
 func (b *Book) forget(r *v1alpha1.FencingRequest) {
 	b.mu.Lock()
@@ -122,10 +121,7 @@ func (b *Book) Pending(node string, ours func(time.Time) time.Time) (objects []*
 		return nil, nil // New always adds the index.
 	}
 	slices.SortFunc(all, func(x, y *v1alpha1.FencingRequest) int {
-		if d := x.CreationTimestamp.Compare(y.CreationTimestamp.Time); d != 0 {
-			return d
-		}
-		return strings.Compare(x.Name, y.Name)
+		return cmp.Or(x.CreationTimestamp.Compare(y.CreationTimestamp.Time), strings.Compare(x.Name, y.Name))
 	})
 	for _, r := range all {
 		if r.Spec.Action == v1alpha1.Pause || b.wasAnswered(r) {

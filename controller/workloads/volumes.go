@@ -3,6 +3,7 @@ package workloads
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -66,9 +67,7 @@ func (b *claimCache) put(node string, found map[string]string, now time.Time) {
 	if n := b.nodes[node]; n != nil {
 		n.inFlight = false
 		n.asked = now
-		for v, claim := range found {
-			n.claims[v] = claim
-		}
+		maps.Copy(n.claims, found)
 	}
 }
 
