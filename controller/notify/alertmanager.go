@@ -45,12 +45,12 @@ type alert struct {
 }
 
 // keepAlerts keeps Alertmanager's alerts as the board is, until ctx ends.
-func (w *worker) keepAlerts(ctx context.Context) {
+func (w *worker) syncAlerts(ctx context.Context) {
 	backoff := retries()
 	for {
 		var err error
 		alerts := w.wantedAlerts(w.s.Now())
-		if fails, _ := w.standing.get(); len(alerts) > 0 || fails != nil {
+		if failing, _ := w.health.get(); len(alerts) > 0 || failing != nil {
 			err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
 				return true, postAlerts(ctx, w.s, &w.ch, c, alerts)
 			})
@@ -79,7 +79,7 @@ func (w *worker) keepAlerts(ctx context.Context) {
 func (w *worker) wantedAlerts(now time.Time) []alert {
 	var all []alert
 	at := map[string]int{}
-	for _, c := range w.board.all() {
+	for _, c := range w.conditions.all() {
 		if !w.ch.Wants(c.notice) {
 			continue
 		}

@@ -13,13 +13,13 @@ import (
 // Check looks whether a channel has its secrets, and whether its URL leads to a service that is
 // still there. It sends nothing.
 func Check(ctx context.Context, ch *config.Channel, secrets config.SecretGetter) error {
-	_, err := once(ctx, Settings{Secrets: secrets}, ch, func(_ context.Context, c providers.Credentials) (service, error) {
+	_, err := withSecrets(ctx, Settings{Secrets: secrets}, ch, func(_ context.Context, c providers.Credentials) (service, error) {
 		address := ch.URL
 		if ch.Kind == config.Shoutrrr {
 			address = c.Password
 		}
 		to := service{}
-		err := deadEnd(address)
+		err := checkURL(address)
 		if err == nil && ch.Kind == config.Shoutrrr {
 			to, err = open(Settings{}, ch, c, nil)
 		}
@@ -38,9 +38,9 @@ func Check(ctx context.Context, ch *config.Channel, secrets config.SecretGetter)
 // most urgent, and its end follows after Settings.Ring, or as soon as ctx ends. Settings.Answered hears what was said to each.
 func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 	n := New(s)
-	w := newWorker(n.s, *ch, n.board)
+	w := newWorker(n.s, *ch, n.conditions)
 	test := message.OfTest(n.s.Now())
-	_, err := once(ctx, n.s, ch, func(ctx context.Context, c providers.Credentials) (struct{}, error) {
+	_, err := withSecrets(ctx, n.s, ch, func(ctx context.Context, c providers.Credentials) (struct{}, error) {
 		if ch.Kind == config.Alertmanager {
 			test.Entry.Severity = fencing.Info
 			a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At}, n.s.Now())

@@ -14,17 +14,17 @@ import (
 func (w *worker) compose(items []item, to service) *outgoing {
 	switch {
 	case len(items) == 0:
-		return w.proof(to)
+		return w.probe(to)
 	case to.alerts:
 		return w.nextAlert(items)
 	}
 	var views []message.View
-	var numbers, moot []int
+	var numbers, obsolete []int
 	alone := false
 	now := w.s.Now()
 	for i := range items {
-		if items[i].silent || now.Sub(items[i].view.At) > maxAge || to.groups && overBy(items[i:]) {
-			moot = append(moot, items[i].number)
+		if items[i].silent || now.Sub(items[i].view.At) > maxAge || to.groups && superseded(items[i:]) {
+			obsolete = append(obsolete, items[i].number)
 			continue
 		}
 		views = append(views, items[i].view)
@@ -32,8 +32,8 @@ func (w *worker) compose(items []item, to service) *outgoing {
 		alone = alone || items[i].alone
 	}
 	switch {
-	case len(moot) > 0:
-		return &outgoing{numbers: moot}
+	case len(obsolete) > 0:
+		return &outgoing{numbers: obsolete}
 	case to.groups && len(views) > w.ch.GroupAbove && !alone:
 		views = message.ByUrgency(views)
 		return &outgoing{view: views[0], text: message.Grouped(views), grouped: true, numbers: numbers}
@@ -43,7 +43,7 @@ func (w *worker) compose(items []item, to service) *outgoing {
 
 // overBy tells whether the first notice warns of something whose end waits behind it: people then
 // hear of that alone.
-func overBy(items []item) bool {
+func superseded(items []item) bool {
 	v := items[0].view
 	if v.Over || v.Severity != fencing.Warning.String() {
 		return false

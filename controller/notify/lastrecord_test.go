@@ -8,7 +8,7 @@ func TestRecordIsPackedWhenItChanges(t *testing.T) {
 	if again := n.Record(); &again[0] != &first[0] {
 		t.Error("the same record was packed again")
 	}
-	changed := n.record.of(map[string]sent{"pager": {Open: map[string]string{"case": "node-1"}}})
+	changed := n.record.of(map[string]channelRecord{"pager": {Open: map[string]string{"case": "node-1"}}})
 	if got := unpack(changed); got["pager"].Open["case"] != "node-1" {
 		t.Errorf("what is new is not in the record: %v", got)
 	}

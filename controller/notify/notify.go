@@ -61,11 +61,11 @@ type Settings struct {
 
 // Notifier tells people while its controller leads.
 type Notifier struct {
-	s       Settings
-	mu      sync.Mutex
-	board   *board
-	workers map[string]*worker
-	record  lastRecord
+	s          Settings
+	mu         sync.Mutex
+	conditions *conditions
+	workers    map[string]*worker
+	record     recordCache
 	// term ends with the leader's; nil while another one leads.
 	term    context.Context //nolint:containedctx // it is the term's, not a call's
 	running sync.WaitGroup
@@ -80,14 +80,14 @@ func New(s Settings) *Notifier {
 	if s.Connect == nil {
 		s.Connect = func(cfg *tls.Config) Connection { return providers.NewHTTP(cfg, 0, s.Now) }
 	}
-	return &Notifier{s: s, board: newBoard(), workers: map[string]*worker{}}
+	return &Notifier{s: s, conditions: newConditions(), workers: map[string]*worker{}}
 }
 
 // Begin tells people until ctx ends. What is not sent by then is not: the next leader tells
 // it. The result waits until nothing is sent any more.
 func (n *Notifier) Begin(ctx context.Context) (wait func()) {
 	n.mu.Lock()
-	n.term, n.board, n.workers = ctx, newBoard(), map[string]*worker{}
+	n.term, n.conditions, n.workers = ctx, newConditions(), map[string]*worker{}
 	n.mu.Unlock()
 	n.Reload()
 	return func() {
@@ -99,29 +99,29 @@ func (n *Notifier) Begin(ctx context.Context) (wait func()) {
 }
 
 // Tell takes notices in. It never waits for a channel.
-func (n *Notifier) Tell(notices ...message.Notice) { n.tell("", notices...) }
+func (n *Notifier) Tell(notices ...message.Notice) { n.broadcast("", notices...) }
 
 // tell takes notices in for all channels but one.
-func (n *Notifier) tell(but string, notices ...message.Notice) {
+func (n *Notifier) broadcast(except string, notices ...message.Notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	n.spread(but, notices...)
+	n.broadcastLocked(except, notices...)
 }
 
 // forget ends what the others say of a channel that the configuration has no more. It is called under the lock.
-func (n *Notifier) forget(name string) { n.spread(name, message.OfRemoved(name, n.s.Now())) }
+func (n *Notifier) forget(name string) { n.broadcastLocked(name, message.OfRemoved(name, n.s.Now())) }
 
 // spread is tell under the lock.
-func (n *Notifier) spread(but string, notices ...message.Notice) {
+func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {
 	if n.term == nil {
 		return
 	}
 	now := n.s.Now()
 	for i := range notices {
-		n.board.take(notices[i], now)
+		n.conditions.take(notices[i], now)
 	}
 	for name, w := range n.workers {
-		if name == but {
+		if name == except {
 			continue
 		}
 		for i := range notices {
@@ -143,17 +143,17 @@ func (n *Notifier) Reload() {
 	for _, ch := range n.s.Channels() {
 		n.s.Metrics.begin(ch.Name)
 		old := n.workers[ch.Name]
-		if old != nil && same(old.ch, ch) {
+		if old != nil && sameChannel(old.ch, ch) {
 			workers[ch.Name] = old
 			continue
 		}
-		w := newWorker(n.s, ch, n.board)
-		w.others = func(notice message.Notice) { n.tell(ch.Name, notice) }
+		w := newWorker(n.s, ch, n.conditions)
+		w.notifyOthers = func(notice message.Notice) { n.broadcast(ch.Name, notice) }
 		switch {
 		case old == nil || old.ch.Kind != ch.Kind:
 			old = nil
 		case old.ch.Cluster == ch.Cluster:
-			w.memory = old.memory
+			w.channelState = old.channelState
 		default:
 			w.queue = old.queue // its alerts have the former name in their keys: it ends them
 		}
@@ -164,21 +164,21 @@ func (n *Notifier) Reload() {
 		term := n.term
 		n.running.Go(func() {
 			if old != nil {
-				<-old.left // two would send the same
+				<-old.stopped // two would send the same
 			}
 			w.run(ctx, term)
 		})
 	}
 	for name, w := range n.workers {
 		if next := workers[name]; next != w {
-			w.removed.Store(next == nil || next.memory != w.memory)
+			w.removed.Store(next == nil || next.channelState != w.channelState)
 			w.stop()
 		}
 	}
 	former := n.workers
 	n.workers = workers
 	for name, w := range former {
-		if fails, _ := w.standing.get(); workers[name] == nil && fails != nil && fails.Told {
+		if failing, _ := w.health.get(); workers[name] == nil && failing != nil && failing.Told {
 			n.forget(name)
 		}
 	}
@@ -186,7 +186,7 @@ func (n *Notifier) Reload() {
 
 // same tells whether two channels are alike in all that is written in the file, and in the CA
 // that it names.
-func same(a, b config.Channel) bool {
+func sameChannel(a, b config.Channel) bool {
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)
 	return errX == nil && errY == nil && string(x) == string(y) && reflect.DeepEqual(a.Trust(), b.Trust())

@@ -77,11 +77,11 @@ func pagerDuty(s *pagerduty.Service) func(context.Context, *outgoing) (string, e
 }
 
 // headlined is the whole text, which begins with what a lock screen is to show.
-func headlined(m *outgoing, most int) string {
+func headlined(m *outgoing, limit int) string {
 	if strings.HasPrefix(m.text, m.view.Title) && strings.HasPrefix(m.headline(lockScreen), m.view.Title) {
-		return message.Cut(m.text, most)
+		return message.Cut(m.text, limit)
 	}
-	return message.Cut(m.headline(lockScreen)+"\n"+m.rest(most), most)
+	return message.Cut(m.headline(lockScreen)+"\n"+m.rest(limit), limit)
 }
 
 // lockScreen is how many characters a phone shows of a message before it is unlocked.

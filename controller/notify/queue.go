@@ -15,7 +15,7 @@ const (
 	// maxAge is for how long a notice is worth to be told.
 	maxAge = time.Hour
 	// endAge is the same for the end of an alert, without which it would stay open for good.
-	endAge = 24 * time.Hour
+	maxEndAge = 24 * time.Hour
 )
 
 // item is a notice that waits for a channel.
@@ -55,11 +55,11 @@ func (q *queue) push(v message.View, silent bool) (dropped int) {
 	defer q.mu.Unlock()
 	q.last++
 	q.items = append(q.items, item{number: q.last, view: v, silent: silent})
-	most := maxQueued
+	limit := maxQueued
 	if silent {
-		most = maxEnds
+		limit = maxEnds
 	}
-	if len(q.items) <= most {
+	if len(q.items) <= limit {
 		return 0
 	}
 	alike := 0
@@ -77,7 +77,7 @@ func (q *queue) push(v message.View, silent bool) (dropped int) {
 			goesOn = i
 		}
 	}
-	if alike <= most {
+	if alike <= limit {
 		return 0
 	}
 	if goesOn >= 0 {
@@ -96,7 +96,7 @@ func (q *queue) waiting(now time.Time) (items []item, dropped int) {
 	defer q.mu.Unlock()
 	q.items = slices.DeleteFunc(q.items, func(i item) bool {
 		age := now.Sub(i.view.At)
-		old := age > endAge || age > maxAge && !i.view.Over
+		old := age > maxEndAge || age > maxAge && !i.view.Over
 		if old && !i.silent {
 			dropped++
 		}
@@ -128,7 +128,7 @@ func (q *queue) done(numbers []int) {
 		}
 		return arrived
 	})
-	q.delivered = q.delivered[max(0, len(q.delivered)-mostSent):]
+	q.delivered = q.delivered[max(0, len(q.delivered)-maxDeliveries):]
 }
 
 // arrived keeps what the next leader has to know.
@@ -136,7 +136,7 @@ func (q *queue) arrived(i item) {
 	v := i.view
 	switch {
 	case v.Case+v.Key != "" && !i.silent:
-		q.delivered = append(q.delivered, delivery{idOf(v.Case+v.Key, fencing.Reason(v.Reason), v.At), v.At})
+		q.delivered = append(q.delivered, delivery{deliveryID(v.Case+v.Key, fencing.Reason(v.Reason), v.At), v.At})
 	case v.Kind == message.Storm && v.Over:
 		q.storm = time.Time{}
 	case v.Kind == message.Storm:
@@ -163,7 +163,7 @@ func (q *queue) separate(numbers []int) {
 
 // aside puts all that is about the same as the one with this number behind the rest: what is
 // said of one thing stays in its order.
-func (q *queue) aside(number int) {
+func (q *queue) postpone(number int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	at := slices.IndexFunc(q.items, func(i item) bool { return i.number == number })

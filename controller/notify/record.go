@@ -16,18 +16,18 @@ import (
 const (
 	// mostRecord bounds a record, in bytes: it is kept in an annotation, and all of an object together may have
 	// 256 KiB.
-	mostRecord = 200 << 10
+	maxRecord = 200 << 10
 	// mostUnpacked bounds what is read of one.
-	mostUnpacked = 16 << 20
+	maxUnpacked = 16 << 20
 )
 
 // pack writes a record. When there is too much, names are left out until it fits: the alerts of those would stay open if
 // they ended while nobody leads.
-func pack(all map[string]sent) []byte {
-	for most := 1 << 20; ; most /= 2 {
+func pack(all map[string]channelRecord) []byte {
+	for limit := 1 << 20; ; limit /= 2 {
 		for name, s := range all {
-			s.Open, s.Machines = some(s.Open, most), some(s.Machines, most)
-			s.Ill = some(s.Ill, most)
+			s.Open, s.Machines = firstKeys(s.Open, limit), firstKeys(s.Machines, limit)
+			s.Ill = firstKeys(s.Ill, limit)
 			all[name] = s
 		}
 		var out bytes.Buffer
@@ -37,30 +37,30 @@ func pack(all map[string]sent) []byte {
 		_ = json.NewEncoder(zipped).Encode(all)
 		_ = zipped.Close()
 		_ = text.Close()
-		if out.Len() <= mostRecord || most == 0 {
+		if out.Len() <= maxRecord || limit == 0 {
 			return out.Bytes()
 		}
 	}
 }
 
 // some gives so many entries at most, the same each time.
-func some[V any](all map[string]V, most int) map[string]V {
-	if len(all) <= most {
+func firstKeys[V any](all map[string]V, limit int) map[string]V {
+	if len(all) <= limit {
 		return all
 	}
-	fewer := make(map[string]V, most)
-	for _, key := range slices.Sorted(maps.Keys(all))[:most] {
+	fewer := make(map[string]V, limit)
+	for _, key := range slices.Sorted(maps.Keys(all))[:limit] {
 		fewer[key] = all[key]
 	}
 	return fewer
 }
 
 // unpack reads a record. One that cannot be read is empty.
-func unpack(record []byte) map[string]sent {
-	all := map[string]sent{}
+func unpack(record []byte) map[string]channelRecord {
+	all := map[string]channelRecord{}
 	zipped, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(record)))
-	if err != nil || json.NewDecoder(io.LimitReader(zipped, mostUnpacked)).Decode(&all) != nil {
-		return map[string]sent{}
+	if err != nil || json.NewDecoder(io.LimitReader(zipped, maxUnpacked)).Decode(&all) != nil {
+		return map[string]channelRecord{}
 	}
 	return all
 }

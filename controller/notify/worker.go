@@ -19,7 +19,7 @@ const (
 	// AttemptTimeout bounds one attempt by HTTP, and the reading of the Secret.
 	AttemptTimeout = 15 * time.Second
 	// farewell bounds what a channel may still end that the configuration has no more.
-	farewell = time.Minute
+	resolveAllTimeout = time.Minute
 )
 
 // retries are the waits between attempts: from a second to two minutes, and never in step
@@ -30,37 +30,37 @@ func retries() wait.Backoff {
 
 // worker brings notices to one channel, one after the other.
 type worker struct {
-	s     Settings
-	ch    config.Channel
-	board *board
-	*memory
+	s          Settings
+	ch         config.Channel
+	conditions *conditions
+	*channelState
 	wakes chan struct{}
 	stop  context.CancelFunc
 	// left is closed when nothing of it runs any more.
-	left chan struct{}
+	stopped chan struct{}
 	// removed is set when the configuration has the channel no more.
 	removed atomic.Bool
 	// others tells the other channels.
-	others func(message.Notice)
+	notifyOthers func(message.Notice)
 }
 
 // memory is what a channel's next worker goes on with when its settings change.
-type memory struct {
+type channelState struct {
 	queue  *queue
 	alerts *openAlerts
 	// told is when people were last told of a hold, by case and reason.
-	told map[string]time.Time
+	lastNotified map[string]time.Time
 	// before is what the last leader has sent.
-	before   sent
+	previous channelRecord
 	hanging  chan struct{}
-	standing standing
+	health   health
 	// next is a message that some of its addressees have: it stays as it is until the rest have it.
 	next *outgoing
 }
 
-func newWorker(s Settings, ch config.Channel, b *board) *worker {
-	return &worker{s: s, ch: ch, board: b, wakes: make(chan struct{}, 1), left: make(chan struct{}), others: func(message.Notice) {}, memory: &memory{
-		queue: newQueue(), told: map[string]time.Time{}, alerts: &openAlerts{views: map[string]message.View{}}, hanging: make(chan struct{}, maxHanging),
+func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
+	return &worker{s: s, ch: ch, conditions: b, wakes: make(chan struct{}, 1), stopped: make(chan struct{}), notifyOthers: func(message.Notice) {}, channelState: &channelState{
+		queue: newQueue(), lastNotified: map[string]time.Time{}, alerts: &openAlerts{views: map[string]message.View{}}, hanging: make(chan struct{}, maxHanging),
 	}}
 }
 
@@ -74,17 +74,17 @@ func (w *worker) wake() {
 // run works until ctx ends, which does not outlive the term. A channel that was removed takes
 // its leave.
 func (w *worker) run(ctx, leading context.Context) {
-	defer close(w.left)
+	defer close(w.stopped)
 	defer w.stop()
 	w.serve(ctx)
 	if w.removed.Load() {
-		w.takeLeave(leading)
+		w.resolveAll(leading)
 	}
 }
 
 func (w *worker) serve(ctx context.Context) {
 	if w.ch.Kind == config.Alertmanager {
-		w.keepAlerts(ctx)
+		w.syncAlerts(ctx)
 		return
 	}
 	for {
@@ -96,7 +96,7 @@ func (w *worker) serve(ctx context.Context) {
 		if w.ch.Kind == config.Shoutrrr && !sleep(ctx, w.ch.GroupWait.Duration) {
 			return
 		}
-		if !w.empty(ctx) {
+		if !w.drain(ctx) {
 			return
 		}
 	}
@@ -104,14 +104,14 @@ func (w *worker) serve(ctx context.Context) {
 
 // empty sends all that waits, each until it has arrived or is too old. It tells whether ctx
 // has not ended.
-func (w *worker) empty(ctx context.Context) bool {
+func (w *worker) drain(ctx context.Context) bool {
 	backoff := retries()
 	for {
 		items, dropped := w.queue.waiting(w.s.Now())
 		if dropped > 0 {
 			w.drop(dropped, fmt.Sprintf("delivery failed for %s", maxAge))
 		}
-		if fails, _ := w.standing.get(); len(items) == 0 && fails == nil {
+		if failing, _ := w.health.get(); len(items) == 0 && failing == nil {
 			return true
 		}
 		m, err := w.sendOne(ctx, items)
@@ -136,7 +136,7 @@ func (w *worker) empty(ctx context.Context) bool {
 			w.refused(m, f)
 			continue
 		case m != nil && f.refused && len(m.reached) == 0:
-			w.queue.aside(m.numbers[0]) // it must not keep the others
+			w.queue.postpone(m.numbers[0]) // it must not keep the others
 		}
 		if !sleep(ctx, max(backoff.Step(), f.after)) {
 			return false
@@ -193,7 +193,7 @@ func (w *worker) settle(m *outgoing) {
 
 // attempt tries once, and counts and tells how it went, if anything was sent.
 func (w *worker) attempt(ctx context.Context, send func(context.Context, providers.Credentials) (bool, error)) error {
-	sent, err := once(ctx, w.s, &w.ch, send)
+	sent, err := withSecrets(ctx, w.s, &w.ch, send)
 	if ctx.Err() != nil {
 		return ctx.Err() // the term has ended
 	}
@@ -202,7 +202,7 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 	}
 	w.s.Metrics.count(w.ch.Name, err)
 	if err == nil || asFailure(err).final && w.ch.Kind != config.Alertmanager {
-		w.worked() // a refusal for good is about the message, not the channel
+		w.recovered() // a refusal for good is about the message, not the channel
 		return err
 	}
 	w.failed(err)
@@ -210,7 +210,7 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 }
 
 // once reads the channel's secrets and sends.
-func once[T any](ctx context.Context, s Settings, ch *config.Channel, send func(context.Context, providers.Credentials) (T, error)) (T, error) {
+func withSecrets[T any](ctx context.Context, s Settings, ch *config.Channel, send func(context.Context, providers.Credentials) (T, error)) (T, error) {
 	reading, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
 	c, err := ch.Secrets(reading, s.Secrets)
@@ -228,7 +228,7 @@ func once[T any](ctx context.Context, s Settings, ch *config.Channel, send func(
 // drop counts and tells what people will not learn by this channel.
 func (w *worker) drop(n int, why string) {
 	w.s.Metrics.dropped(w.ch.Name, n)
-	w.standing.lose(n)
+	w.health.lose(n)
 	w.s.Log.Error("dropped notifications", zap.String("channel", w.ch.Name), zap.Int("notifications", n), zap.String("why", why))
 }
 

@@ -16,7 +16,7 @@ import (
 
 // sent is what the next leader has to know of a channel: what was sent follows from no case, and a case
 // may be deleted while nobody leads.
-type sent struct {
+type channelRecord struct {
 	// Lately names what was sent in the last minutes.
 	Lately []string `json:"lately,omitempty"`
 	// Open are the cases of which the service keeps an alert, by name, with their nodes.
@@ -28,8 +28,8 @@ type sent struct {
 	// Storm is when people were last told of a storm that goes on.
 	Storm time.Time `json:"storm,omitzero"`
 	// Fails and Misses are how the channel stands.
-	Fails  *trouble `json:"fails,omitempty"`
-	Misses *trouble `json:"misses,omitempty"`
+	Fails  *outage `json:"fails,omitempty"`
+	Misses *outage `json:"misses,omitempty"`
 }
 
 // stormKey is that of a storm in what a channel was told.
@@ -39,9 +39,9 @@ const stormKey = "/" + string(fencing.ReasonStorm)
 func (n *Notifier) Record() []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	all := map[string]sent{}
+	all := map[string]channelRecord{}
 	for name, w := range n.workers {
-		all[name] = w.sent()
+		all[name] = w.record()
 	}
 	return n.record.of(all)
 }
@@ -74,18 +74,18 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	stormy := false
 	ill := false
 	for _, w := range n.workers {
-		for name, node := range w.before.Open {
+		for name, node := range w.previous.Open {
 			if !isCase(name) {
 				w.queue.push(w.view(message.OfDeleted(fencing.Case{Name: name, Node: node}, now)), true)
 			}
 		}
-		for node := range w.before.Machines {
+		for node := range w.previous.Machines {
 			if !isNode(node) {
 				w.queue.push(w.view(message.OfForgotten(node, now)), true)
 			}
 		}
-		stormy = stormy || !w.before.Storm.IsZero()
-		ill = ill || len(w.before.Ill) > 0
+		stormy = stormy || !w.previous.Storm.IsZero()
+		ill = ill || len(w.previous.Ill) > 0
 		w.wake()
 	}
 	if term := n.term; ill && term != nil {
@@ -95,9 +95,9 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 			}
 		})
 	}
-	if term, b := n.term, n.board; stormy && term != nil {
+	if term, b := n.term, n.conditions; stormy && term != nil {
 		n.running.Go(func() {
-			if sleep(term, activeFor) && !b.heardOfStorms() {
+			if sleep(term, activeFor) && !b.sawStorm() {
 				n.Tell(message.OfStorm(fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonStormOver, Message: "it ended while nodefence had no leader"}))
 			}
 		})
@@ -110,8 +110,8 @@ func (n *Notifier) settleIllness() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	for _, w := range n.workers {
-		for node := range w.before.Ill {
-			if !n.board.heardOfIllness(node) {
+		for node := range w.previous.Ill {
+			if !n.conditions.sawIllness(node) {
 				w.offer(message.OfIllness(node, "", over), over.At)
 			}
 		}
@@ -120,25 +120,25 @@ func (n *Notifier) settleIllness() {
 }
 
 // sent gives what the channel has sent, and how it stands.
-func (w *worker) sent() sent {
-	s := w.queue.sent(w.s.Now())
+func (w *worker) record() channelRecord {
+	s := w.queue.record(w.s.Now())
 	for _, v := range w.alerts.all() {
 		if v.Case != "" {
 			s.Open[v.Case] = v.Node
 		}
 	}
-	s.Fails, s.Misses = w.standing.get()
+	s.Fails, s.Misses = w.health.get()
 	return s
 }
 
 // resume goes on from where the last leader's channel was.
-func (w *worker) resume(before sent) {
-	w.before = before
-	w.before.Machines = maps.Clone(before.Machines) // it is used up
-	w.standing.set(before.Fails, before.Misses)
+func (w *worker) resume(before channelRecord) {
+	w.previous = before
+	w.previous.Machines = maps.Clone(before.Machines) // it is used up
+	w.health.set(before.Fails, before.Misses)
 	w.queue.resume(before)
 	if !before.Storm.IsZero() {
-		w.told[stormKey] = before.Storm
+		w.lastNotified[stormKey] = before.Storm
 		w.alerts.keep(w.view(message.OfStorm(fencing.Entry{Reason: fencing.ReasonStorm})))
 	}
 	for node, reason := range before.Machines {
@@ -147,7 +147,7 @@ func (w *worker) resume(before sent) {
 }
 
 // mostSent bounds how many messages a new leader can know to have been sent. Those beyond are sent twice.
-const mostSent = 200
+const maxDeliveries = 200
 
 // delivery is a notice that has arrived.
 type delivery struct {
@@ -156,24 +156,24 @@ type delivery struct {
 }
 
 // idOf is the same for what is said by one leader and found by the next.
-func idOf(kase string, reason fencing.Reason, at time.Time) string {
+func deliveryID(kase string, reason fencing.Reason, at time.Time) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", kase, reason, at.UnixMicro()))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 
 // sent gives what has arrived and follows from no case, or would be told again by a new leader.
-func (q *queue) sent(now time.Time) sent {
+func (q *queue) record(now time.Time) channelRecord {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
-	s := sent{Open: map[string]string{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
+	s := channelRecord{Open: map[string]string{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
 	for _, d := range q.delivered {
 		s.Lately = append(s.Lately, d.id)
 	}
 	return s
 }
 
-func (q *queue) resume(before sent) {
+func (q *queue) resume(before channelRecord) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	maps.Copy(q.machines, before.Machines)
@@ -183,18 +183,18 @@ func (q *queue) resume(before sent) {
 
 // sentBefore tells whether the last leader has sent what a new one finds: in a case, or of a machine.
 func (w *worker) sentBefore(n *message.Notice) bool {
-	if n.Kind == message.Machine && !n.Over && w.before.Machines[n.Node] == n.Entry.Reason && n.Entry.Reason != "" {
-		delete(w.before.Machines, n.Node) // it is told again when it is due again
+	if n.Kind == message.Machine && !n.Over && w.previous.Machines[n.Node] == n.Entry.Reason && n.Entry.Reason != "" {
+		delete(w.previous.Machines, n.Node) // it is told again when it is due again
 		return true
 	}
 	if n.Kind == message.Illness {
-		same := w.before.Ill[n.Node] == n.Entry.Reason
-		delete(w.before.Ill, n.Node)
+		same := w.previous.Ill[n.Node] == n.Entry.Reason
+		delete(w.previous.Ill, n.Node)
 		return same
 	}
 	about := n.Case.Name
 	if n.Kind == message.Workload {
 		about = n.View("").Key
 	}
-	return n.Resumed && slices.Contains(w.before.Lately, idOf(about, n.Entry.Reason, n.Entry.At))
+	return n.Resumed && slices.Contains(w.previous.Lately, deliveryID(about, n.Entry.Reason, n.Entry.At))
 }

@@ -35,7 +35,7 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 func (w *worker) due(n *message.Notice, now time.Time) bool {
 	switch n.Kind {
 	case message.Closed:
-		maps.DeleteFunc(w.told, func(key string, _ time.Time) bool { return strings.HasPrefix(key, n.Case.Name+"/") })
+		maps.DeleteFunc(w.lastNotified, func(key string, _ time.Time) bool { return strings.HasPrefix(key, n.Case.Name+"/") })
 		return true
 	case message.Held, message.Storm:
 	default:
@@ -43,21 +43,21 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 	}
 	key := n.Case.Name + "/" + string(n.Entry.Reason)
 	if n.Over {
-		delete(w.told, n.Case.Name+"/Storm")
+		delete(w.lastNotified, n.Case.Name+"/Storm")
 		return true
 	}
 	every := w.ch.RepeatEvery.Duration
 	if n.Quiet {
-		w.told[key] = n.Case.Hold.Since.Add(n.Entry.At.Sub(n.Case.Hold.Since).Truncate(every))
+		w.lastNotified[key] = n.Case.Hold.Since.Add(n.Entry.At.Sub(n.Case.Hold.Since).Truncate(every))
 		return false
 	}
-	last, known := w.told[key]
+	last, known := w.lastNotified[key]
 	n.Again = n.Again || known && n.Kind == message.Storm
 	// The alerts that it is to coincide with come a little early or late.
 	if known && n.Again && now.Sub(last) < every-time.Second {
 		return false
 	}
-	w.told[key] = now
+	w.lastNotified[key] = now
 	return true
 }
 

@@ -53,21 +53,21 @@ type outgoing struct {
 }
 
 // headline is what a lock screen shows.
-func (m *outgoing) headline(most int) string {
+func (m *outgoing) headline(limit int) string {
 	many := ""
 	if m.grouped {
 		many = fmt.Sprintf("%d notifications: ", len(m.numbers))
 	}
-	return many + m.view.Headline(most-len(many))
+	return many + m.view.Headline(limit-len(many))
 }
 
 // rest is the text behind the headline: without its title, if the headline has all of that.
-func (m *outgoing) rest(most int) string {
+func (m *outgoing) rest(limit int) string {
 	rest := m.text
 	if strings.HasPrefix(m.headline(lockScreen), m.view.Title) {
 		rest = strings.TrimSpace(strings.TrimPrefix(m.text, m.view.Title))
 	}
-	return message.Cut(cmp.Or(rest, m.text), most)
+	return message.Cut(cmp.Or(rest, m.text), limit)
 }
 
 // toEach sends to each addressee who has not got the message. One who is refused keeps nobody

@@ -39,51 +39,51 @@ type condition struct {
 
 // board knows what is so: the conditions of each case, of the machines, and the storm. It is
 // made anew of each notice, so that a new leader comes to the same by itself.
-type board struct {
+type conditions struct {
 	mu sync.Mutex
 	// about are the conditions by what they are about: a case, a machine, or the storm.
 	about map[string][]condition
 	// stormTold is set once a storm, or its end, was heard of.
-	stormTold bool
+	stormSeen bool
 	// tidied is when what ended long ago was last removed.
-	tidied time.Time
+	pruned time.Time
 }
 
-func newBoard() *board { return &board{about: map[string][]condition{}} }
+func newConditions() *conditions { return &conditions{about: map[string][]condition{}} }
 
-func (b *board) take(n message.Notice, now time.Time) {
+func (b *conditions) take(n message.Notice, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	key := "case/" + n.Case.Name
 	next := []condition(nil)
 	switch n.Kind {
 	case message.Storm:
-		b.stormTold = true
+		b.stormSeen = true
 		key = "storm"
-		next = b.lasting("storm", alertStorm, n)
+		next = b.update("storm", alertStorm, n)
 	case message.Machine:
 		key = "machine/" + n.Node
-		next = b.lasting(key, alertMachine, n)
+		next = b.update(key, alertMachine, n)
 	case message.Illness:
 		key = "illness/" + n.Node
-		next = b.lasting(key, alertIll, n)
+		next = b.update(key, alertIll, n)
 	case message.Channel:
 		key = "channel/" + n.Channel
-		next = b.lasting(key, alertChannel, n)
+		next = b.update(key, alertChannel, n)
 	case message.Workload:
 		key = "workload/" + n.View("").Key
-		next = b.lasting(key, alertDown, n)
+		next = b.update(key, alertDown, n)
 	default:
-		next = conditions(n.Case, now)
+		next = caseConditions(n.Case, now)
 	}
 	b.about[key] = next
 	if len(next) == 0 {
 		delete(b.about, key)
 	}
-	if now.Sub(b.tidied) < resendEvery {
+	if now.Sub(b.pruned) < resendEvery {
 		return
 	}
-	b.tidied = now
+	b.pruned = now
 	for key, all := range b.about {
 		all = slices.DeleteFunc(all, func(c condition) bool { return !c.until.IsZero() && now.Sub(c.until) > endedFor })
 		b.about[key] = all
@@ -94,21 +94,21 @@ func (b *board) take(n message.Notice, now time.Time) {
 }
 
 // heardOfStorms tells whether a storm was told of, or its end.
-func (b *board) heardOfStorms() bool {
+func (b *conditions) sawStorm() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.stormTold
+	return b.stormSeen
 }
 
 // heardOfIllness tells whether that of a node was told of, or lately its end.
-func (b *board) heardOfIllness(node string) bool {
+func (b *conditions) sawIllness(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.about["illness/"+node]) > 0
 }
 
 // lasting gives the conditions of what has no case: one begins, goes on or ends.
-func (b *board) lasting(key, name string, n message.Notice) []condition {
+func (b *conditions) update(key, name string, n message.Notice) []condition {
 	var next []condition
 	since := n.Entry.At
 	for _, c := range b.about[key] {
@@ -130,7 +130,7 @@ func (b *board) lasting(key, name string, n message.Notice) []condition {
 
 // conditions gives what is so of a case, and what was and is over. It follows from the case
 // alone, so that a new leader can end what another one has begun.
-func conditions(kase fencing.Case, now time.Time) []condition {
+func caseConditions(kase fencing.Case, now time.Time) []condition {
 	var all []condition
 	add := func(name string, e fencing.Entry, until time.Time) {
 		if !kase.Open() {
@@ -151,7 +151,7 @@ func conditions(kase fencing.Case, now time.Time) []condition {
 	}
 	for i, e := range kase.Timeline {
 		switch {
-		case message.IsHold(e) && e.Reason != fencing.ReasonStorm && e.Reason != kase.Hold.Reason && !holdsAgain(kase, i):
+		case message.IsHold(e) && e.Reason != fencing.ReasonStorm && e.Reason != kase.Hold.Reason && !heldAgain(kase, i):
 			add(alertHeld, e, heldUntil(kase, i, now))
 		case e.Reason == fencing.ReasonTaintApplied:
 			add(alertFenced, e, kase.Taint.RemovedAt)
@@ -163,7 +163,7 @@ func conditions(kase fencing.Case, now time.Time) []condition {
 }
 
 // holdsAgain tells whether the case was held for the same reason later: that is one alert.
-func holdsAgain(kase fencing.Case, i int) bool {
+func heldAgain(kase fencing.Case, i int) bool {
 	return slices.ContainsFunc(kase.Timeline[i+1:], func(e fencing.Entry) bool {
 		return message.IsHold(e) && e.Reason == kase.Timeline[i].Reason
 	})
@@ -189,7 +189,7 @@ func earliest(a, b time.Time) time.Time {
 }
 
 // all gives every condition, in an order that does not change.
-func (b *board) all() []condition {
+func (b *conditions) all() []condition {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	var all []condition

@@ -14,20 +14,20 @@ import (
 
 const (
 	// troubleEvery is how often people are told in other ways that a channel fails.
-	troubleEvery = time.Hour
+	reportEvery = time.Hour
 	// othersAfter is how long a channel fails before the other channels tell of it.
-	othersAfter = time.Minute
+	notifyOthersAfter = time.Minute
 )
 
 // standing is whether a channel reaches people. Its worker finds out, and others look.
-type standing struct {
+type health struct {
 	mu sync.Mutex
 	// fails is nil while the channel works, and misses while each message reaches everybody.
-	fails, misses *trouble
+	failing, partial *outage
 }
 
 // trouble is an outage, and who knows of it.
-type trouble struct {
+type outage struct {
 	message.Outage
 	// Lost is how many messages were given up meanwhile.
 	Lost int `json:"lost,omitempty"`
@@ -37,13 +37,13 @@ type trouble struct {
 }
 
 // get gives copies.
-func (s *standing) get() (fails, misses *trouble) {
+func (s *health) get() (failing, partial *outage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return copied(s.fails), copied(s.misses)
+	return copied(s.failing), copied(s.partial)
 }
 
-func copied(t *trouble) *trouble {
+func copied(t *outage) *outage {
 	if t == nil {
 		return nil
 	}
@@ -51,30 +51,30 @@ func copied(t *trouble) *trouble {
 	return &c
 }
 
-func (s *standing) set(fails, misses *trouble) {
+func (s *health) set(failing, partial *outage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.fails = fails
-	s.misses = misses
+	s.failing = failing
+	s.partial = partial
 }
 
 // lose counts messages that were given up while the channel fails.
-func (s *standing) lose(n int) {
+func (s *health) lose(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.fails != nil {
-		s.fails.Lost += n
+	if s.failing != nil {
+		s.failing.Lost += n
 	}
 }
 
 // note puts down that the trouble is as it was, or that it begins, and tells whether it is to be said in other ways.
-func note(t **trouble, o message.Outage) (say bool) {
+func updateOutage(t **outage, o message.Outage) (say bool) {
 	if *t == nil {
-		*t = &trouble{Outage: message.Outage{Since: o.Tried}}
+		*t = &outage{Outage: message.Outage{Since: o.Tried}}
 	}
 	o.Since = (*t).Since
 	(*t).Outage = o
-	if !(*t).Said.IsZero() && o.Tried.Sub((*t).Said) < troubleEvery {
+	if !(*t).Said.IsZero() && o.Tried.Sub((*t).Said) < reportEvery {
 		return false
 	}
 	(*t).Said = o.Tried
@@ -84,12 +84,12 @@ func note(t **trouble, o message.Outage) (say bool) {
 // failed says that nobody was reached: at once and every hour in other ways, and after a minute by the other channels.
 func (w *worker) failed(err error) {
 	o := message.Outage{Channel: w.ch.Name, Tried: w.s.Now(), Answer: err.Error(), Remedy: remedy(&w.ch, err), Waiting: w.queue.length()}
-	w.standing.mu.Lock()
-	say := note(&w.standing.fails, o)
-	t := w.standing.fails
-	tell := !t.Told && o.Tried.Sub(t.Since) >= othersAfter
+	w.health.mu.Lock()
+	say := updateOutage(&w.health.failing, o)
+	t := w.health.failing
+	tell := !t.Told && o.Tried.Sub(t.Since) >= notifyOthersAfter
 	t.Told = t.Told || tell
-	w.standing.mu.Unlock()
+	w.health.mu.Unlock()
 	w.s.Log.Warn("failed to send a notification; will retry", zap.String("channel", w.ch.Name), zap.Error(err))
 	if say {
 		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are failing: %v; to test the channel, run: nodefence notify test %s --config FILE", w.ch.Name, err, w.ch.Name))
@@ -97,23 +97,23 @@ func (w *worker) failed(err error) {
 	if tell {
 		n := message.OfChannel(w.ch.Name, o.Answer, o.Tried)
 		n.Remedy = o.Remedy
-		w.others(n)
+		w.notifyOthers(n)
 	}
 }
 
 // worked says that the channel works again, if it failed.
-func (w *worker) worked() {
-	w.standing.mu.Lock()
-	before := w.standing.fails
-	w.standing.fails = nil
-	w.standing.mu.Unlock()
+func (w *worker) recovered() {
+	w.health.mu.Lock()
+	before := w.health.failing
+	w.health.failing = nil
+	w.health.mu.Unlock()
 	if before == nil {
 		return
 	}
 	w.s.Log.Info("the notification channel has recovered", zap.String("channel", w.ch.Name))
 	w.s.Trouble(true, fmt.Sprintf("notifications to channel %q are working again", w.ch.Name))
 	if before.Told {
-		w.others(message.OfChannel(w.ch.Name, "", w.s.Now()))
+		w.notifyOthers(message.OfChannel(w.ch.Name, "", w.s.Now()))
 	}
 }
 
@@ -121,11 +121,11 @@ func (w *worker) worked() {
 func (w *worker) missed(why string) {
 	o := message.Outage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: why,
-		Remedy: "At least one recipient is not receiving notifications. Check the recipients in " + keptIn(&w.ch) + ".",
+		Remedy: "At least one recipient is not receiving notifications. Check the recipients in " + credentialsSource(&w.ch) + ".",
 	}
-	w.standing.mu.Lock()
-	say := note(&w.standing.misses, o)
-	w.standing.mu.Unlock()
+	w.health.mu.Lock()
+	say := updateOutage(&w.health.partial, o)
+	w.health.mu.Unlock()
 	w.s.Log.Warn("a notification did not reach every recipient", zap.String("channel", w.ch.Name), zap.String("why", why))
 	if say {
 		w.s.Trouble(false, fmt.Sprintf("notifications to channel %q are not reaching every recipient: %s", w.ch.Name, why))
@@ -140,23 +140,23 @@ func (w *worker) refused(m *outgoing, f failure) {
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.text,
 		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.headline(lockScreen),
 	}
-	w.standing.mu.Lock()
-	note(&w.standing.misses, o)
-	w.standing.mu.Unlock()
+	w.health.mu.Lock()
+	updateOutage(&w.health.partial, o)
+	w.health.mu.Unlock()
 	w.s.Trouble(false, fmt.Sprintf("channel %q rejected a message (%s), and nodefence will not resend it; the message was: %s", w.ch.Name, f.text, m.headline(lockScreen)))
 }
 
 // reachedAll forgets that something was missed.
 func (w *worker) reachedAll() {
-	w.standing.mu.Lock()
-	defer w.standing.mu.Unlock()
-	w.standing.misses = nil
+	w.health.mu.Lock()
+	defer w.health.mu.Unlock()
+	w.health.partial = nil
 }
 
 // proof is what a channel that fails is sent while nothing else waits for it, so that it is known when it works again.
 // Who reads it learns what was missed; a pager is only told that something has ended.
-func (w *worker) proof(to service) *outgoing {
-	t, _ := w.standing.get()
+func (w *worker) probe(to service) *outgoing {
+	t, _ := w.health.get()
 	if t == nil {
 		return nil
 	}
@@ -172,7 +172,7 @@ func (w *worker) proof(to service) *outgoing {
 }
 
 // keptIn names the place of a channel's address and key.
-func keptIn(ch *config.Channel) string {
+func credentialsSource(ch *config.Channel) string {
 	if ch.From == (config.CredentialSource{}) {
 		return "the configuration"
 	}
@@ -189,7 +189,7 @@ func remedy(ch *config.Channel, err error) string {
 	case errors.Is(err, errUntrusted):
 		return "Check for a proxy that intercepts TLS between nodefence and the service, and exempt nodefence from it."
 	case f.refused:
-		return "Check the URL and the credentials in " + keptIn(ch) + ". They may have changed."
+		return "Check the URL and the credentials in " + credentialsSource(ch) + ". They may have changed."
 	}
 	return "Check that the service is up. nodefence retries automatically."
 }

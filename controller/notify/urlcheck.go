@@ -14,11 +14,11 @@ import (
 var placeholder = regexp.MustCompile(`…|(^|[/@:=,!])(API-KEY|INTEGRATION-KEY|TOKEN|WEBHOOK|TOPIC|ID)([/@:&,?]|$)`)
 
 // withHost are the services of which a URL has to name the host.
-var withHost = []string{"http", "https", "smtp", "smtps", "matrix", "generic", "opsgenie", "jsm", "mattermost", "rocketchat", "gotify", "ntfy", "signal", "bark"}
+var schemesWithHost = []string{"http", "https", "smtp", "smtps", "matrix", "generic", "opsgenie", "jsm", "mattermost", "rocketchat", "gotify", "ntfy", "signal", "bark"}
 
 // deadEnd finds a URL that can lead to nobody, as far as that is seen without asking anybody. Nothing of the URL is
 // repeated: it is a secret.
-func deadEnd(text string) error {
+func checkURL(text string) error {
 	u, err := url.Parse(text)
 	if err != nil {
 		return errURL
@@ -30,7 +30,7 @@ func deadEnd(text string) error {
 		return errors.New("the URL contains a placeholder from the documentation; replace it with your own key or name")
 	case u.Port() != "" && (port < 1 || port > 65535):
 		return fmt.Errorf("the URL has the invalid port %s", u.Port())
-	case u.Hostname() == "" && slices.Contains(withHost, u.Scheme):
+	case u.Hostname() == "" && slices.Contains(schemesWithHost, u.Scheme):
 		return errors.New("the URL has no host")
 	case u.Scheme == "opsgenie" && key == "":
 		return errors.New("the URL has no key")

@@ -70,8 +70,8 @@ func (o *openAlerts) all() []message.View {
 }
 
 // takeLeave ends the alerts of a channel that the configuration has no more: nobody else will.
-func (w *worker) takeLeave(term context.Context) {
-	ctx, cancel := context.WithTimeout(term, farewell)
+func (w *worker) resolveAll(term context.Context) {
+	ctx, cancel := context.WithTimeout(term, resolveAllTimeout)
 	defer cancel()
 	now := w.s.Now()
 	if w.ch.Kind == config.Alertmanager {
@@ -96,5 +96,5 @@ func (w *worker) takeLeave(term context.Context) {
 		v.At = now
 		w.queue.push(v, true)
 	}
-	w.empty(ctx)
+	w.drain(ctx)
 }
