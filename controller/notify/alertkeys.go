@@ -85,7 +85,7 @@ func (w *worker) resolveAll(term context.Context) {
 			return
 		}
 		_ = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) { // what remains expires
-			return true, postAlerts(ctx, w.s, &w.ch, c, alerts)
+			return true, w.postAlerts(ctx, c, alerts)
 		})
 		return
 	}

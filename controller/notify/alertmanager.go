@@ -2,17 +2,19 @@ package notify
 
 import (
 	"bytes"
+	"cmp"
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
 	"net/http"
 	"slices"
 	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -29,11 +31,11 @@ const (
 	machineActiveFor = time.Hour
 	// alertsAtOnce and alertText, in characters, keep a request below the megabyte that many
 	// proxies take.
-	alertsAtOnce, alertText = 100, 4000
+	maxAlertsPerRequest, maxDescription = 100, 4000
 	// testLasts is how long the alert of a test is active.
-	testLasts = time.Minute
+	testDuration = time.Minute
 	// settle is how long changes wait for others.
-	settle = 500 * time.Millisecond
+	batchDelay = 500 * time.Millisecond
 )
 
 // alert is Alertmanager's PostableAlert (its OpenAPI description, version 2).
@@ -52,11 +54,11 @@ func (w *worker) syncAlerts(ctx context.Context) {
 		alerts := w.wantedAlerts(w.s.Now())
 		if failing, _ := w.health.get(); len(alerts) > 0 || failing != nil {
 			err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
-				return true, postAlerts(ctx, w.s, &w.ch, c, alerts)
+				return true, w.postAlerts(ctx, c, alerts)
 			})
 		}
 		if err != nil {
-			if !sleep(ctx, max(backoff.Step(), asFailure(err).after)) {
+			if !sleep(ctx, max(backoff.Step(), sender.AsFailure(err).After)) {
 				return
 			}
 			continue
@@ -67,7 +69,7 @@ func (w *worker) syncAlerts(ctx context.Context) {
 			return
 		case <-time.After(resendEvery):
 		case <-w.wakes:
-			if !sleep(ctx, settle) {
+			if !sleep(ctx, batchDelay) {
 				return
 			}
 		}
@@ -109,16 +111,12 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 		delete(labels, "reason")
 		delete(labels, "node")
 	}
-	for k, value := range labels {
-		if value == "" {
-			delete(labels, k) // to Alertmanager an empty label is none
-		}
-	}
+	maps.DeleteFunc(labels, func(_, value string) bool { return value == "" })
 	text, err := ch.Text(v)
 	if err != nil {
 		text = v.Title
 	}
-	annotations := map[string]string{"summary": v.Title, "description": message.Cut(text, alertText), "runbook_url": runbookURL(c.name, c.notice.Entry.Reason)}
+	annotations := map[string]string{"summary": v.Title, "description": message.Cut(text, maxDescription), "runbook_url": runbookURL(c.name, c.notice.Entry.Reason)}
 	a := alert{Labels: labels, Annotations: annotations, StartsAt: c.since.UTC(), EndsAt: c.until.UTC()}
 	if c.until.IsZero() {
 		a.EndsAt = now.Add(activeFor).UTC()
@@ -134,7 +132,7 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 
 // alertsAt gives the address for alerts, of Alertmanager's own or of one that was copied from a browser or from
 // Prometheus.
-func alertsAt(text string) string {
+func alertsURL(text string) string {
 	const api = "/api/v2/alerts"
 	text, _, _ = strings.Cut(text, "#")
 	return strings.TrimSuffix(strings.TrimSuffix(text, "/"), api) + api
@@ -142,32 +140,25 @@ func alertsAt(text string) string {
 
 // postAlerts sends alerts in requests that a proxy takes. One that is refused does not keep the
 // others: an alert that is not sent again expires as if it were over.
-func postAlerts(ctx context.Context, s Settings, ch *config.Channel, c providers.Credentials, alerts []alert) error {
+func (w *worker) postAlerts(ctx context.Context, c providers.Credentials, alerts []alert) error {
 	header := http.Header{"Content-Type": {"application/json"}}
 	if c.Password != "" {
-		header.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password)))
+		header.Set("Authorization", sender.BasicAuth(c.Username, c.Password))
 	}
 	var failed error
-	requests := slices.Collect(slices.Chunk(alerts, alertsAtOnce))
+	requests := slices.Collect(slices.Chunk(alerts, maxAlertsPerRequest))
 	if len(requests) == 0 {
 		requests = [][]alert{{}} // whether it works is seen without any, too
 	}
-	for _, some := range requests {
-		body, err := json.Marshal(some)
-		if err == nil {
-			ctx, cancel := context.WithTimeout(ctx, s.Patience)
-			var a providers.Answer
-			a, err = post(ctx, s, ch, alertsAt(ch.URL), header, body)
-			cancel()
-			if err == nil && bytes.HasPrefix(bytes.TrimSpace(a.Body), []byte("<")) {
-				err = errNotUnderstood // a page to log in, say
-			}
+	for _, batch := range requests {
+		body, _ := json.Marshal(batch) // Strings and times always encode.
+		a, err := w.post(ctx, alertsURL(w.ch.URL), header, body)
+		if err == nil && bytes.HasPrefix(bytes.TrimSpace(a.Body), []byte("<")) {
+			err = sender.ErrUnconfirmed // For example, a login page.
 		}
-		if err != nil && failed == nil {
-			failed = err
-		}
-		if _, answered := errors.AsType[failure](err); err != nil && !answered {
-			break // nobody is there: the rest would only wait
+		failed = cmp.Or(failed, err)
+		if _, answered := errors.AsType[sender.Failure](err); err != nil && !answered {
+			break // The other requests would only time out too.
 		}
 	}
 	return failed

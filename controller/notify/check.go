@@ -1,96 +1,124 @@
 package notify
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"net/url"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+	"github.com/nodefence/nodefence/controller/notify/internal/teams"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
-	"github.com/nodefence/nodefence/providers"
 )
 
-// Check looks whether a channel has its secrets, and whether its URL leads to a service that is
-// still there. It sends nothing.
+// Check verifies that a channel's secrets can be read and that its URL is usable. It sends nothing.
 func Check(ctx context.Context, ch *config.Channel, secrets config.SecretGetter) error {
-	_, err := withSecrets(ctx, Settings{Secrets: secrets}, ch, func(_ context.Context, c providers.Credentials) (service, error) {
-		address := ch.URL
-		if ch.Kind == config.Shoutrrr {
-			address = c.Password
-		}
-		to := service{}
-		err := checkURL(address)
-		if err == nil && ch.Kind == config.Shoutrrr {
-			to, err = open(Settings{}, ch, c, nil)
-		}
-		if err == nil && to.retired != "" {
-			err = failure{text: to.retired}
-		}
-		if err != nil {
-			return service{}, fmt.Errorf("channel %s: %w", ch.Name, err)
-		}
-		return to, nil
-	})
-	return err
-}
-
-// Test sends one message that says that it is a test. Where alerts are kept it is a real one, the
-// most urgent, and its end follows after Settings.Ring, or as soon as ctx ends. Settings.Answered hears what was said to each.
-func Test(ctx context.Context, s Settings, ch *config.Channel) error {
-	n := New(s)
-	w := newWorker(n.s, *ch, n.conditions)
-	test := message.OfTest(n.s.Now())
-	_, err := withSecrets(ctx, n.s, ch, func(ctx context.Context, c providers.Credentials) (struct{}, error) {
-		if ch.Kind == config.Alertmanager {
-			test.Entry.Severity = fencing.Info
-			a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At}, n.s.Now())
-			a.EndsAt = a.StartsAt.Add(testLasts)
-			if err := postAlerts(ctx, n.s, ch, c, []alert{a}); err != nil {
-				return struct{}{}, err
-			}
-			n.answered("test alert that resolves in "+testLasts.String()+":", "accepted")
-			return struct{}{}, nil
-		}
-		to, err := open(n.s, ch, c, w.hanging)
-		if err != nil {
-			return struct{}{}, err
-		}
-		sending := ctx
-		if to.alerts {
-			test.Entry.Severity = fencing.Critical
-			sending = context.WithoutCancel(ctx) // one that is given up half-way may ring, and would never be ended
-		}
-		v := test.View(ch.Cluster)
-		if err := n.try(sending, to, w.write(v, nil), "response to the message:"); err != nil || !to.alerts {
-			return struct{}{}, err
-		}
-		sleep(ctx, n.s.Ring)
-		v.Over = true
-		if err := n.try(context.WithoutCancel(ctx), to, w.write(v, nil), "response to resolving the alert:"); err != nil {
-			return struct{}{}, fmt.Errorf("the test alert was opened but could not be resolved; close it manually: %w", err)
-		}
-		return struct{}{}, nil
-	})
-	return err
-}
-
-// try sends one message of a test.
-func (n *Notifier) try(ctx context.Context, to service, m *outgoing, what string) error {
-	ctx, cancel := context.WithTimeout(ctx, to.within)
-	defer cancel()
-	answer, err := to.send(ctx, m)
+	w := newWorker(New(Settings{Secrets: secrets}).s, *ch, nil)
+	c, err := w.secrets(ctx)
 	if err != nil {
 		return err
 	}
-	if m.missed != "" {
-		answer += ", but not every recipient was reached: " + m.missed
+	if ch.Kind != config.Shoutrrr {
+		err = checkURL(ch.URL)
+	} else {
+		to, invalid := w.destination(c)
+		if _, retired := to.Sender.(teams.Connector); retired {
+			invalid = errors.New("Microsoft has retired Office 365 webhooks; create a workflow in Teams and use its URL") //nolint:staticcheck // It starts with a name.
+		}
+		err = cmp.Or(checkURL(c.Password), invalid)
 	}
-	n.answered(what, answer)
+	if err != nil {
+		return fmt.Errorf("channel %s: %w", ch.Name, err)
+	}
 	return nil
 }
 
-func (n *Notifier) answered(what, answer string) {
-	if n.s.Answered != nil {
-		n.s.Answered(what, answer)
+// placeholder matches the placeholders in the URLs of docs/notifications.md.
+var placeholder = regexp.MustCompile(`…|(^|[/@:=,!])(API-KEY|INTEGRATION-KEY|TOKEN|WEBHOOK|TOPIC|ID)([/@:&,?]|$)`)
+
+var schemesWithHost = []string{"http", "https", "smtp", "smtps", "matrix", "generic", "opsgenie", "jsm", "mattermost", "rocketchat", "gotify", "ntfy", "signal", "bark"}
+
+// checkURL rejects a URL that cannot reach anyone. The error does not quote the URL, which is a secret.
+func checkURL(text string) error {
+	u, err := url.Parse(text)
+	if err != nil {
+		return sender.ErrURL
 	}
+	port, _ := strconv.Atoi(u.Port()) // Anything but a number gives 0, which is invalid.
+	key := strings.Trim(u.Path, "/")
+	switch {
+	case placeholder.MatchString(text):
+		return errors.New("the URL contains a placeholder from the documentation; replace it with your own key or name")
+	case u.Port() != "" && (port < 1 || port > 65535):
+		return fmt.Errorf("the URL has the invalid port %s", u.Port())
+	case u.Hostname() == "" && slices.Contains(schemesWithHost, u.Scheme):
+		return errors.New("the URL has no host")
+	case u.Scheme == "opsgenie" && key == "":
+		return errors.New("the URL has no key")
+	case isSlack(u) && strings.Count(key, "/") < 3:
+		return errors.New("the Slack webhook URL is incomplete: expected three path segments after https://hooks.slack.com/services/")
+	case u.Scheme == "telegram" && slices.Contains(strings.Split(u.Query().Get("chats"), ","), ""):
+		return errors.New("the URL has an empty chat ID")
+	case u.Scheme == "logger":
+		return errors.New("the URL points to nodefence's own log, so nobody would be notified")
+	}
+	return nil
+}
+
+// Test sends one test message and passes each response to Settings.Answered. A pager receives a
+// real critical alert, which is resolved after Settings.Ring or as soon as ctx ends.
+func Test(ctx context.Context, s Settings, ch *config.Channel) error {
+	if s.Answered == nil {
+		s.Answered = func(string, string) {}
+	}
+	w := newWorker(New(s).s, *ch, nil)
+	c, err := w.secrets(ctx)
+	if err != nil {
+		return err
+	}
+	test := message.OfTest(w.s.Now())
+	if ch.Kind == config.Alertmanager {
+		a := makeAlert(ch, condition{name: alertTest, notice: test, since: test.Entry.At, until: test.Entry.At.Add(testDuration)}, w.s.Now())
+		if err = w.postAlerts(ctx, c, []alert{a}); err == nil {
+			s.Answered("test alert that resolves in "+testDuration.String()+":", "accepted")
+		}
+		return err
+	}
+	to, err := w.destination(c)
+	if err != nil {
+		return err
+	}
+	sending := ctx
+	if to.pager {
+		test.Entry.Severity = fencing.Critical
+		sending = context.WithoutCancel(ctx) // An interrupted request may open an alert that is never resolved.
+	}
+	v := test.View(ch.Cluster)
+	send := func(what string) error {
+		m := w.render(v, nil)
+		response, err := to.send(sending, &m.Message)
+		if m.Missed != "" {
+			response += ", but not every recipient was reached: " + m.Missed
+		}
+		if err == nil {
+			s.Answered(what, response)
+		}
+		return err
+	}
+	if err := send("response to the message:"); err != nil || !to.pager {
+		return err
+	}
+	sleep(ctx, s.Ring)
+	v.Over = true
+	if err := send("response to resolving the alert:"); err != nil {
+		return fmt.Errorf("the test alert was opened but could not be resolved; close it manually: %w", err)
+	}
+	return nil
 }

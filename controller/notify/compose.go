@@ -5,17 +5,24 @@ import (
 
 	"go.uber.org/zap"
 
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
+// outgoing is a message, and the numbers of the queued items that it covers.
+type outgoing struct {
+	sender.Message
+	numbers []int
+}
+
 // compose makes the next message of what waits: of the first notice, or of all. One without a
 // text stands for notices that the service is not to have.
-func (w *worker) compose(items []item, to service) *outgoing {
+func (w *worker) compose(items []item, to destination) *outgoing {
 	switch {
 	case len(items) == 0:
 		return w.probe(to)
-	case to.alerts:
+	case to.pager:
 		return w.nextAlert(items)
 	}
 	var views []message.View
@@ -23,7 +30,7 @@ func (w *worker) compose(items []item, to service) *outgoing {
 	alone := false
 	now := w.s.Now()
 	for i := range items {
-		if items[i].silent || now.Sub(items[i].view.At) > maxAge || to.groups && superseded(items[i:]) {
+		if items[i].silent || now.Sub(items[i].view.At) > maxAge || to.digests && superseded(items[i:]) {
 			obsolete = append(obsolete, items[i].number)
 			continue
 		}
@@ -34,11 +41,11 @@ func (w *worker) compose(items []item, to service) *outgoing {
 	switch {
 	case len(obsolete) > 0:
 		return &outgoing{numbers: obsolete}
-	case to.groups && len(views) > w.ch.GroupAbove && !alone:
+	case to.digests && len(views) > w.ch.GroupAbove && !alone:
 		views = message.ByUrgency(views)
-		return &outgoing{view: views[0], text: message.Grouped(views), grouped: true, numbers: numbers}
+		return &outgoing{sender.Message{View: views[0], Text: message.Grouped(views), Digest: len(views)}, numbers}
 	}
-	return w.write(views[0], numbers[:1])
+	return w.render(views[0], numbers[:1])
 }
 
 // overBy tells whether the first notice warns of something whose end waits behind it: people then
@@ -54,13 +61,13 @@ func superseded(items []item) bool {
 func critical(v message.View) bool { return v.Severity == fencing.Critical.String() && !v.Over }
 
 // write gives a notice its text. A template that fails on a notice is no reason to be silent.
-func (w *worker) write(v message.View, numbers []int) *outgoing {
+func (w *worker) render(v message.View, numbers []int) *outgoing {
 	text, err := w.ch.Text(v)
 	if err != nil {
 		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
 		text, _ = message.Default().Text(v) // it fails for no notice
 	}
-	return &outgoing{view: v, text: text, numbers: numbers}
+	return &outgoing{sender.Message{View: v, Text: text, Key: alertKey(v)}, numbers}
 }
 
 // nextAlert makes the most urgent message for a service that keeps alerts. Of each alert it has
@@ -102,5 +109,5 @@ func (w *worker) nextAlert(items []item) *outgoing {
 			next = l
 		}
 	}
-	return w.write(*next.newest, next.numbers)
+	return w.render(*next.newest, next.numbers)
 }

@@ -1,163 +1,154 @@
 package notify
 
 import (
-	"cmp"
 	"context"
-	"fmt"
+	"net/http"
+	"net/url"
+	"slices"
 	"strings"
 	"time"
 
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/lark"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/teams"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
+	larkconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/lark"
+	matrixconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
+	signalconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
+	slackconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
+	teamsconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/teams"
+	telegramconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
+	wecomconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/incident/pagerduty"
+	opsgenieconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
 
 	"github.com/nodefence/nodefence/config"
-	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/controller/notify/internal/lark"
+	"github.com/nodefence/nodefence/controller/notify/internal/mail"
+	"github.com/nodefence/nodefence/controller/notify/internal/matrix"
+	"github.com/nodefence/nodefence/controller/notify/internal/opsgenie"
+	"github.com/nodefence/nodefence/controller/notify/internal/pagerduty"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
+	"github.com/nodefence/nodefence/controller/notify/internal/signal"
+	"github.com/nodefence/nodefence/controller/notify/internal/slack"
+	"github.com/nodefence/nodefence/controller/notify/internal/teams"
+	"github.com/nodefence/nodefence/controller/notify/internal/telegram"
+	"github.com/nodefence/nodefence/controller/notify/internal/webhook"
+	"github.com/nodefence/nodefence/controller/notify/internal/wecom"
 	"github.com/nodefence/nodefence/providers"
 )
 
-// service is where the messages of a channel go.
-type service struct {
-	// send gives what was answered, in words that hold no secret.
-	send func(ctx context.Context, m *outgoing) (answer string, err error)
-	// within is how long one attempt may take.
-	within time.Duration
-	// alerts is set where alerts are kept: each begins once, and ends, under its key.
-	alerts bool
-	// groups is set where many messages may become one.
-	groups bool
-	// retired says what is to be done about a URL that its maker serves no more.
-	retired string
+// Bounded is an HTTP transport that limits the size of each response.
+type Bounded = sender.Bounded
+
+// BoundDefaultClient replaces http.DefaultClient with a client that limits the time and size of
+// responses, because most Shoutrrr services use it. Holders of the previous client keep it, so the
+// watches of a client for an API server without TLS are not cut off.
+func BoundDefaultClient() {
+	http.DefaultClient = &http.Client{Timeout: AttemptTimeout, Transport: Bounded{Most: 8 << 20}}
 }
 
-// outgoing is one message: of one notice, or of several.
-type outgoing struct {
-	view message.View
-	text string
-	// grouped is set when it is about several notices; view is the most urgent then.
-	grouped bool
-	// numbers are those of the notices in the queue.
-	numbers []int
-	// reached are the addressees who have it, so that another try leaves them in peace.
-	reached map[string]bool
-	// missed says which addressee will not get it, and why.
-	missed string
+// destination is a channel's sender, and how to use it.
+type destination struct {
+	sender.Sender
+	// timeout bounds one attempt.
+	timeout time.Duration
+	// pager is set if the service keeps alerts, which are opened and resolved by key.
+	pager bool
+	// digests is set if several notices may be combined into one message.
+	digests bool
 }
 
-// headline is what a lock screen shows.
-func (m *outgoing) headline(limit int) string {
-	many := ""
-	if m.grouped {
-		many = fmt.Sprintf("%d notifications: ", len(m.numbers))
-	}
-	return many + m.view.Headline(limit-len(many))
+func (d destination) send(ctx context.Context, m *sender.Message) (string, error) {
+	ctx, cancel := context.WithTimeout(ctx, d.timeout)
+	defer cancel()
+	return d.Send(ctx, m)
 }
 
-// rest is the text behind the headline: without its title, if the headline has all of that.
-func (m *outgoing) rest(limit int) string {
-	rest := m.text
-	if strings.HasPrefix(m.headline(lockScreen), m.view.Title) {
-		rest = strings.TrimSpace(strings.TrimPrefix(m.text, m.view.Title))
-	}
-	return message.Cut(cmp.Or(rest, m.text), limit)
-}
-
-// toEach sends to each addressee who has not got the message. One who is refused keeps nobody
-// else from it; when nobody takes it, that is the channel's failure.
-func (m *outgoing) toEach(addressees []string, send func(to string) (answer string, err error)) (answer string, err error) {
-	var refusal, later error
-	for _, to := range addressees {
-		if m.reached[to] {
-			continue
-		}
-		said, err := send(to)
-		switch {
-		case err == nil:
-			if m.reached == nil {
-				m.reached = map[string]bool{}
-			}
-			m.reached[to] = true
-			answer = said
-		case asFailure(err).refused:
-			refusal = err
-		default:
-			later = err
-		}
-	}
-	switch {
-	case later != nil:
-		return "", later
-	case refusal != nil && len(m.reached) == 0:
-		return "", refusal
-	case refusal != nil:
-		m.missed = refusal.Error()
-	}
-	return answer, nil
-}
-
-// open finds the service of a channel.
-func open(s Settings, ch *config.Channel, c providers.Credentials, hanging chan struct{}) (service, error) {
-	if ch.Kind == config.Webhook {
-		return service{send: (&webhook{s: s, ch: *ch, c: c}).send, within: s.Patience}, nil
-	}
-	if to, ok := makersURL(c.Password); ok {
-		to.within = s.Patience
+// destination returns where a Webhook or Shoutrrr channel sends.
+func (w *worker) destination(c providers.Credentials) (to destination, err error) {
+	to.timeout = w.s.Patience
+	if w.ch.Kind == config.Webhook {
+		to.Sender = webhook.Sender{URL: w.ch.URL, Credentials: c, Post: w.post, Now: w.s.Now}
 		return to, nil
 	}
-	found, scheme, err := locate(c.Password)
-	if err != nil {
-		return service{}, err
+	to.Sender, err = w.newSender(c.Password)
+	switch to.Sender.(type) {
+	case *pagerduty.Sender, opsgenie.Sender:
+		to.pager = true
+	case *mail.Sender:
+		to.timeout = mail.Timeout
 	}
-	to := service{groups: true}
-	switch found := found.(type) {
-	case *pagerduty.Service:
-		to.send = pagerDuty(found)
-		to.alerts = true
-	case *opsgenie.Service:
-		to.send = opsgenieAt(opsgenieURL(found.Config), found.Config)
-		to.alerts = true
-	case *slack.Service:
-		to.send = slackBy(found.Config)
-	case *teams.Service:
-		to = connector(found.Config)
-	case *telegram.Service:
-		to.send = telegramBy(found.Config)
-	case *smtp.Service:
-		if err := checkAddresses(found.Config); err != nil {
-			return service{}, err
-		}
-		to.send = mailBy(found.Config, 2*s.Patience)
-		to.within = mailTimeout
-	case *matrix.Service:
-		to.send = matrixBy(found.Config)
-	case *lark.Service:
-		to.send = larkBy(found.Config)
-	case *wecom.Service:
-		to.send = wecomBy(found.Config)
-	case *signal.Service:
-		to.send = signalBy(found.Config)
-	default:
-		to.send = (&shoutrrr{service: bound(found), scheme: scheme, hanging: hanging}).send
-	}
-	to.groups, to.within = !to.alerts, cmp.Or(to.within, s.Patience)
-	return to, nil
+	to.digests = !to.pager
+	return to, err
 }
 
-// urgent gives a severity in the words of a pager, the most urgent for what is not known.
-func urgent(v *message.View, info, warning, critical string) string {
-	switch v.Severity {
-	case fencing.Info.String():
-		return info
-	case fencing.Warning.String():
-		return warning
+// newSender returns the sender for a URL in the service's own format or in Shoutrrr's.
+func (w *worker) newSender(address string) (sender.Sender, error) {
+	u, err := url.Parse(address)
+	if err != nil {
+		return nil, sender.ErrURL
 	}
-	return critical
+	switch path := strings.Split(strings.Trim(u.Path, "/"), "/"); {
+	case u.Port() == "0":
+		return nil, sender.Failure{Text: "the URL has the invalid port 0", Refused: true}
+	case u.Scheme == "pagerduty":
+		return pagerduty.New(*u)
+	case u.Scheme == "jsm" && u.Host != "" && path[0] != "":
+		return opsgenie.NewJSM(u.Host, u.Path[1:]), nil
+	case u.Scheme != "https" || u.Host == "":
+	case isSlack(u):
+		return slack.NewWebhook(address), nil
+	case slices.Contains(path, "workflows") && slices.Contains(path, "triggers"): // Each Microsoft cloud has its own domains.
+		return teams.Workflow{URL: address}, nil
+	case strings.HasSuffix(u.Hostname(), ".webhook.office.com"):
+		return teams.Connector{URL: address}, nil
+	case (u.Host == "discord.com" || u.Host == "discordapp.com") && len(path) == 4 && path[0] == "api" && path[1] == "webhooks":
+		address = (&url.URL{Scheme: "discord", User: url.User(path[3]), Host: path[2], RawQuery: u.RawQuery}).String()
+	case u.Host == "chat.googleapis.com":
+		u.Scheme = "googlechat"
+		address = u.String()
+	}
+	service, err := shoutrrr.Parse(address)
+	switch s := service.(type) {
+	case *opsgenieconfig.Service:
+		return opsgenie.New(s.Config), nil
+	case *slackconfig.Service:
+		return slack.New(s.Config), nil
+	case *teamsconfig.Service:
+		c := s.Config
+		return teams.Connector{URL: teamsconfig.BuildWebhookURL(c.Host, c.Group, c.Tenant, c.AltID, c.GroupOwner, c.ExtraID)}, nil
+	case *telegramconfig.Service:
+		return telegram.Sender{Config: s.Config}, nil
+	case *smtp.Service:
+		return mail.New(s.Config, 2*w.s.Patience)
+	case *matrixconfig.Service:
+		return &matrix.Sender{Config: s.Config}, nil
+	case *larkconfig.Service:
+		return lark.Sender{Config: s.Config}, nil
+	case *wecomconfig.Service:
+		return wecom.Sender{Config: s.Config}, nil
+	case *signalconfig.Service:
+		return signal.Sender{Config: s.Config}, nil
+	}
+	return shoutrrr.Sender{URL: address, Pending: w.pending}, err
+}
+
+// isSlack reports whether u is a webhook URL of Slack or GovSlack.
+func isSlack(u *url.URL) bool {
+	return u.Scheme == "https" && slices.Contains([]string{"hooks.slack.com", "hooks.slack-gov.com"}, strings.ToLower(u.Hostname()))
+}
+
+// post is the channel's sender.PostFunc. Its errors omit the response, which may quote the headers (S13).
+func (w *worker) post(ctx context.Context, to string, header http.Header, body []byte) (providers.Answer, error) {
+	cfg, err := w.ch.Trust().Config(providers.Machine{})
+	if err != nil {
+		return providers.Answer{}, err
+	}
+	conn := w.s.Connect(cfg)
+	defer conn.Close()
+	ctx, cancel := context.WithTimeout(ctx, w.s.Patience)
+	defer cancel()
+	a, err := conn.Do(ctx, providers.Request{Method: http.MethodPost, URL: to, Header: header, Body: body})
+	if err != nil {
+		return a, sender.Redact(err)
+	}
+	return a, sender.StatusError(a, w.s.Now())
 }

@@ -9,6 +9,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -133,17 +134,17 @@ func (w *worker) missed(why string) {
 }
 
 // refused gives up a message that the service will never take, and says so in other ways.
-func (w *worker) refused(m *outgoing, f failure) {
+func (w *worker) refused(m *outgoing, f sender.Failure) {
 	w.queue.done(m.numbers)
-	w.drop(len(m.numbers), "permanently rejected: "+f.text)
+	w.drop(len(m.numbers), "permanently rejected: "+f.Text)
 	o := message.Outage{
-		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.text,
-		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.headline(lockScreen),
+		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.Text,
+		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.Headline(sender.LockScreen),
 	}
 	w.health.mu.Lock()
 	updateOutage(&w.health.partial, o)
 	w.health.mu.Unlock()
-	w.s.Trouble(false, fmt.Sprintf("channel %q rejected a message (%s), and nodefence will not resend it; the message was: %s", w.ch.Name, f.text, m.headline(lockScreen)))
+	w.s.Trouble(false, fmt.Sprintf("channel %q rejected a message (%s), and nodefence will not resend it; the message was: %s", w.ch.Name, f.Text, m.Headline(sender.LockScreen)))
 }
 
 // reachedAll forgets that something was missed.
@@ -155,7 +156,7 @@ func (w *worker) reachedAll() {
 
 // proof is what a channel that fails is sent while nothing else waits for it, so that it is known when it works again.
 // Who reads it learns what was missed; a pager is only told that something has ended.
-func (w *worker) probe(to service) *outgoing {
+func (w *worker) probe(to destination) *outgoing {
 	t, _ := w.health.get()
 	if t == nil {
 		return nil
@@ -165,10 +166,10 @@ func (w *worker) probe(to service) *outgoing {
 	if t.Lost > 0 {
 		n.Entry.Message += fmt.Sprintf(" Messages dropped during that time: %d. To see the open cases, run: nodefence status", t.Lost)
 	}
-	if !to.alerts && !w.ch.Wants(n) {
+	if !to.pager && !w.ch.Wants(n) {
 		return nil
 	}
-	return w.write(w.view(n), nil)
+	return w.render(w.view(n), nil)
 }
 
 // keptIn names the place of a channel's address and key.
@@ -181,14 +182,14 @@ func credentialsSource(ch *config.Channel) string {
 
 // remedy says what a person can do about a channel that fails so.
 func remedy(ch *config.Channel, err error) string {
-	switch f := asFailure(err); {
-	case errors.Is(err, errNobody), errors.Is(err, errLate):
+	switch f := sender.AsFailure(err); {
+	case errors.Is(err, sender.ErrUnreachable), errors.Is(err, sender.ErrTimeout):
 		return "Check that the service is up and that the nodefence pods can reach it (DNS, proxy, firewall, NetworkPolicy)."
-	case errors.Is(err, errUntrusted) && ch.Kind != config.Shoutrrr:
+	case errors.Is(err, sender.ErrUntrusted) && ch.Kind != config.Shoutrrr:
 		return "Add the CA that signed the service's certificate to the channel's tls settings."
-	case errors.Is(err, errUntrusted):
+	case errors.Is(err, sender.ErrUntrusted):
 		return "Check for a proxy that intercepts TLS between nodefence and the service, and exempt nodefence from it."
-	case f.refused:
+	case f.Refused:
 		return "Check the URL and the credentials in " + credentialsSource(ch) + ". They may have changed."
 	}
 	return "Check that the service is up. nodefence retries automatically."

@@ -21,6 +21,18 @@ const (
 	maxUnpacked = 16 << 20
 )
 
+// recordCache holds the last packed record. The leader requests the record every second, it rarely
+// changes, and packing it allocates a megabyte.
+type recordCache struct{ plain, packed []byte }
+
+// of returns the packed record, which the caller must not modify.
+func (r *recordCache) of(all map[string]channelRecord) []byte {
+	if plain, _ := json.Marshal(all); !bytes.Equal(plain, r.plain) { // A record always encodes.
+		r.plain, r.packed = plain, pack(all)
+	}
+	return r.packed
+}
+
 // pack writes a record. When there is too much, names are left out until it fits: the alerts of those would stay open if
 // they ended while nobody leads.
 func pack(all map[string]channelRecord) []byte {

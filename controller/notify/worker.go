@@ -11,13 +11,15 @@ import (
 
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/controller/internal/term"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
 )
 
 const (
 	// AttemptTimeout bounds one attempt by HTTP, and the reading of the Secret.
-	AttemptTimeout = 15 * time.Second
+	AttemptTimeout = sender.Timeout
 	// farewell bounds what a channel may still end that the configuration has no more.
 	resolveAllTimeout = time.Minute
 )
@@ -52,7 +54,7 @@ type channelState struct {
 	lastNotified map[string]time.Time
 	// before is what the last leader has sent.
 	previous channelRecord
-	hanging  chan struct{}
+	pending  chan struct{}
 	health   health
 	// next is a message that some of its addressees have: it stays as it is until the rest have it.
 	next *outgoing
@@ -60,7 +62,7 @@ type channelState struct {
 
 func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
 	return &worker{s: s, ch: ch, conditions: b, wakes: make(chan struct{}, 1), stopped: make(chan struct{}), notifyOthers: func(message.Notice) {}, channelState: &channelState{
-		queue: newQueue(), lastNotified: map[string]time.Time{}, alerts: &openAlerts{views: map[string]message.View{}}, hanging: make(chan struct{}, maxHanging),
+		queue: newQueue(), lastNotified: map[string]time.Time{}, alerts: &openAlerts{views: map[string]message.View{}}, pending: make(chan struct{}, shoutrrr.MaxPending),
 	}}
 }
 
@@ -118,27 +120,24 @@ func (w *worker) drain(ctx context.Context) bool {
 		if ctx.Err() != nil {
 			return false
 		}
-		f := failure{}
-		if err != nil {
-			f = asFailure(err)
-		}
+		f := sender.AsFailure(err)
 		switch {
-		case len(items) == 0 && (err == nil || f.final):
+		case len(items) == 0 && (err == nil || f.Final):
 			return true // it works again, or does not want to be told so
 		case err == nil:
 			w.settle(m)
 			backoff = retries()
 			continue
-		case m != nil && f.final && m.grouped:
+		case m != nil && f.Final && m.Digest > 0:
 			w.queue.separate(m.numbers)
 			continue
-		case m != nil && f.final:
+		case m != nil && f.Final:
 			w.refused(m, f)
 			continue
-		case m != nil && f.refused && len(m.reached) == 0:
+		case m != nil && f.Refused && len(m.Reached) == 0:
 			w.queue.postpone(m.numbers[0]) // it must not keep the others
 		}
-		if !sleep(ctx, max(backoff.Step(), f.after)) {
+		if !sleep(ctx, max(backoff.Step(), f.After)) {
 			return false
 		}
 	}
@@ -148,7 +147,7 @@ func (w *worker) drain(ctx context.Context) bool {
 // when the service is not known.
 func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err error) {
 	err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
-		to, err := open(w.s, &w.ch, c, w.hanging)
+		to, err := w.destination(c)
 		if err != nil {
 			return false, err
 		}
@@ -156,21 +155,19 @@ func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err er
 		if m == nil {
 			m = w.compose(items, to)
 		}
-		if m == nil || m.text == "" {
+		if m == nil || m.Text == "" {
 			return false, nil
 		}
-		if to.alerts && !m.view.Over {
-			w.alerts.keep(m.view) // before it is sent: the answer may be lost
+		if to.pager && !m.View.Over {
+			w.alerts.keep(m.View) // before it is sent: the answer may be lost
 		}
-		ctx, cancel := context.WithTimeout(ctx, to.within)
-		defer cancel()
-		_, err = to.send(ctx, m)
+		_, err = to.send(ctx, &m.Message)
 		w.next = nil
-		if err != nil && len(m.reached) > 0 {
+		if err != nil && len(m.Reached) > 0 {
 			w.next = m
 		}
-		if err == nil && m.view.Over {
-			w.alerts.keep(m.view)
+		if err == nil && m.View.Over {
+			w.alerts.keep(m.View)
 		}
 		return true, err
 	})
@@ -184,16 +181,20 @@ func (w *worker) settle(m *outgoing) {
 	}
 	w.queue.done(m.numbers)
 	switch {
-	case m.missed != "":
-		w.missed(m.missed)
-	case m.text != "":
+	case m.Missed != "":
+		w.missed(m.Missed)
+	case m.Text != "":
 		w.reachedAll()
 	}
 }
 
 // attempt tries once, and counts and tells how it went, if anything was sent.
 func (w *worker) attempt(ctx context.Context, send func(context.Context, providers.Credentials) (bool, error)) error {
-	sent, err := withSecrets(ctx, w.s, &w.ch, send)
+	sent := false
+	c, err := w.secrets(ctx)
+	if err == nil {
+		sent, err = send(ctx, c)
+	}
 	if ctx.Err() != nil {
 		return ctx.Err() // the term has ended
 	}
@@ -201,7 +202,7 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 		return nil
 	}
 	w.s.Metrics.count(w.ch.Name, err)
-	if err == nil || asFailure(err).final && w.ch.Kind != config.Alertmanager {
+	if err == nil || sender.AsFailure(err).Final && w.ch.Kind != config.Alertmanager {
 		w.recovered() // a refusal for good is about the message, not the channel
 		return err
 	}
@@ -209,20 +210,15 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 	return err
 }
 
-// once reads the channel's secrets and sends.
-func withSecrets[T any](ctx context.Context, s Settings, ch *config.Channel, send func(context.Context, providers.Credentials) (T, error)) (T, error) {
+// secrets reads the channel's secrets, then verifies that this process is still the leader (S8).
+func (w *worker) secrets(ctx context.Context) (providers.Credentials, error) {
 	reading, cancel := context.WithTimeout(ctx, AttemptTimeout)
 	defer cancel()
-	c, err := ch.Secrets(reading, s.Secrets)
+	c, err := w.ch.Secrets(reading, w.s.Secrets)
 	if err != nil {
-		var none T
-		return none, failure{text: err.Error(), refused: true}
+		return c, sender.Failure{Text: err.Error(), Refused: true}
 	}
-	if err := term.Check(ctx); err != nil {
-		var none T
-		return none, failure{text: err.Error()}
-	}
-	return send(ctx, c)
+	return c, term.Check(ctx)
 }
 
 // drop counts and tells what people will not learn by this channel.

@@ -1,0 +1,151 @@
+// Package mail sends email over SMTP.
+package mail
+
+import (
+	"cmp"
+	"context"
+	"crypto/sha256"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"html"
+	"io"
+	"net"
+	"net/textproto"
+	"os"
+	"time"
+
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
+	"github.com/wneessen/go-mail"
+
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+)
+
+const (
+	// Timeout is how long a server may scan a message before it accepts it (RFC 5321, section 4.5.3.2.6).
+	Timeout = 10 * time.Minute
+	// maxResponses bounds all responses on one connection, in bytes.
+	maxResponses = 1 << 20
+)
+
+// Sender sends to the recipients of an smtp:// URL.
+type Sender struct {
+	config *smtp.Config
+	// greeting bounds the time until the server is ready for a message.
+	greeting time.Duration
+}
+
+// New returns a sender, or an error if an address is invalid.
+func New(c *smtp.Config, greeting time.Duration) (*Sender, error) {
+	c.FixEmailTags() // URL decoding turns each "+" into a space.
+	if msg := mail.NewMsg(); msg.From(c.FromAddress) != nil || msg.To(c.ToAddresses...) != nil {
+		return nil, sender.Failure{Text: "the URL contains an invalid email address", Refused: true}
+	}
+	return &Sender{config: c, greeting: max(greeting, c.Timeout)}, nil
+}
+
+// Send sends a separate email to each recipient, because a server may reject a shared email
+// as a whole or accept it for only some recipients.
+func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
+	return m.ToEach(s.config.ToAddresses, func(to string) (string, error) {
+		msg := mail.NewMsg()
+		if msg.FromFormat(s.config.FromName, s.config.FromAddress) != nil || msg.To(to) != nil {
+			return "", sender.Failure{Text: "the URL contains an invalid email address or sender name", Refused: true}
+		}
+		msg.Subject(m.Headline(2 * sender.LockScreen))
+		msg.SetDate()
+		id := sha256.Sum256([]byte(m.EventID() + m.Text + to)) // A stable ID lets mailboxes discard duplicates.
+		msg.SetMessageIDWithValue(fmt.Sprintf("%x@nodefence", id[:16]))
+		msg.SetGenHeader("Auto-Submitted", "auto-generated")
+		msg.SetBodyString(mail.TypeTextPlain, m.Text)
+		if s.config.UseHTML {
+			msg.AddAlternativeString(mail.TypeTextHTML, "<pre>"+html.EscapeString(m.Text)+"</pre>")
+		}
+		return "250", s.deliver(ctx, msg)
+	})
+}
+
+// deliver sends one email on a new connection.
+func (s *Sender) deliver(ctx context.Context, msg *mail.Msg) error {
+	ctx, hangUp := context.WithCancel(ctx)
+	defer hangUp()
+	client, err := mail.NewClient(s.config.Host, s.options(ctx)...)
+	if err != nil {
+		return sender.Failure{Text: "the SMTP settings in the URL are not valid", Refused: true}
+	}
+	session, err := client.DialToSMTPClientWithContext(ctx)
+	if err != nil {
+		return redact(err)
+	}
+	_ = mail.WithTimeout(Timeout)(client) // It fails only for a timeout that is not positive.
+	if err := client.SendWithSMTPClient(session, msg); err != nil && !msg.IsDelivered() {
+		return redact(err)
+	}
+	_ = client.CloseWithSMTPClient(session) // The email is accepted even if QUIT fails.
+	return nil
+}
+
+// options translates the URL's settings for go-mail. The connection is closed when ctx ends,
+// because go-mail ignores its context once it is connected.
+func (s *Sender) options(ctx context.Context) []mail.Option {
+	c := s.config
+	trust := &tls.Config{ServerName: c.Host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: c.SkipTLSVerify} //nolint:gosec // The URL asks for it.
+	implicitTLS := c.Encryption == smtp.EncMethods.ImplicitTLS || c.Encryption == smtp.EncMethods.Auto && c.Port == smtp.ImplicitTLSPort
+	dial := func(dialing context.Context, network, address string) (net.Conn, error) {
+		raw, err := (&net.Dialer{}).DialContext(dialing, network, address)
+		if err != nil {
+			return nil, err
+		}
+		context.AfterFunc(ctx, func() { _ = raw.Close() })
+		conn := boundedConn{raw, io.LimitReader(raw, maxResponses)}
+		if implicitTLS {
+			return tls.Client(conn, trust), nil
+		}
+		return conn, nil
+	}
+	policy := mail.TLSOpportunistic
+	if implicitTLS || !c.UseStartTLS {
+		policy = mail.NoTLS
+	} else if c.RequireStartTLS {
+		policy = mail.TLSMandatory
+	}
+	helo := c.ClientHost
+	if helo == "auto" {
+		helo, _ = os.Hostname()
+	}
+	options := []mail.Option{
+		mail.WithPort(int(c.Port)), mail.WithTimeout(s.greeting), mail.WithHELO(cmp.Or(helo, "localhost")), mail.WithTLSConfig(trust),
+		mail.WithTLSPolicy(policy), mail.WithDialContextFunc(dial), mail.WithoutNoop(), mail.WithUsername(c.Username), mail.WithPassword(c.Password),
+	}
+	switch c.Auth {
+	case smtp.AuthTypes.Plain:
+		options = append(options, mail.WithOpportunisticSMTPAuth(mail.SMTPAuthPlain, mail.SMTPAuthLogin))
+	case smtp.AuthTypes.CRAMMD5:
+		options = append(options, mail.WithSMTPAuth(mail.SMTPAuthCramMD5))
+	case smtp.AuthTypes.OAuth2:
+		options = append(options, mail.WithSMTPAuth(mail.SMTPAuthXOAUTH2))
+	}
+	return options
+}
+
+// redact reduces an error to its SMTP reply code, because its text contains addresses.
+func redact(err error) error {
+	code := 0
+	if e, ok := errors.AsType[*mail.SendError](err); ok {
+		code = e.ErrorCode()
+	} else if e, ok := errors.AsType[*textproto.Error](err); ok {
+		code = e.Code
+	}
+	if code == 0 {
+		return sender.Redact(err)
+	}
+	return sender.Failure{Text: fmt.Sprintf("the mail server rejected the message with code %d", code), Refused: code >= 500}
+}
+
+// boundedConn is a connection that is read through a size limit.
+type boundedConn struct {
+	net.Conn
+	limited io.Reader
+}
+
+func (c boundedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }

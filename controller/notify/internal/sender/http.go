@@ -1,0 +1,106 @@
+package sender
+
+import (
+	"bytes"
+	"cmp"
+	"context"
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"io"
+	"maps"
+	"net/http"
+	"time"
+
+	"github.com/nodefence/nodefence/providers"
+)
+
+const (
+	// maxResponse bounds a response, in bytes. Services need a few hundred.
+	maxResponse = 64 << 10
+	// MaxRetryAfter bounds the delay that a service may request, so that it cannot suppress alerts for long.
+	MaxRetryAfter = 5 * time.Minute
+)
+
+// Bounded is an HTTP transport that limits the size of each response.
+type Bounded struct {
+	// Next makes the requests. The default is http.DefaultTransport, which uses the environment's proxy.
+	Next http.RoundTripper
+	// Most is the maximum size of a response body in bytes. The default is 64 KiB.
+	Most int64
+}
+
+// RoundTrip implements http.RoundTripper.
+func (b Bounded) RoundTrip(r *http.Request) (*http.Response, error) {
+	r = r.Clone(r.Context())
+	r.Header.Set("Accept-Encoding", "identity") // A small response must not expand to a large one.
+	resp, err := cmp.Or(b.Next, http.DefaultTransport).RoundTrip(r)
+	if err != nil {
+		return nil, err
+	}
+	resp.Body = http.MaxBytesReader(nil, resp.Body, cmp.Or(b.Most, maxResponse))
+	return resp, nil
+}
+
+// Do makes one request. It follows no redirect, which would send the message and a token elsewhere.
+// A 2xx response with an incomplete or oversized body is an error.
+func (b Bounded) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, bytes.NewReader(r.Body))
+	if err != nil {
+		return providers.Answer{}, ErrURL
+	}
+	maps.Copy(req.Header, r.Header)
+	resp, err := b.RoundTrip(req)
+	if err != nil {
+		return providers.Answer{}, err
+	}
+	defer resp.Body.Close()
+	a := providers.Answer{Status: resp.StatusCode, Header: resp.Header}
+	if a.Body, err = io.ReadAll(resp.Body); err != nil && a.Status/100 == 2 {
+		return a, cmp.Or[error](ctx.Err(), ErrUnconfirmed)
+	}
+	return a, nil
+}
+
+// JSON sends body as JSON, unless it is nil, and checks the response with [StatusError].
+func JSON(ctx context.Context, method, url, authorization string, body any, final ...int) (a providers.Answer, err error) {
+	r := providers.Request{Method: method, URL: url, Header: http.Header{"Content-Type": {"application/json"}}}
+	if authorization != "" {
+		r.Header.Set("Authorization", authorization)
+	}
+	if body != nil {
+		if r.Body, err = json.Marshal(body); err != nil {
+			return a, fmt.Errorf("encode the message: %w", err)
+		}
+	}
+	if a, err = (Bounded{}).Do(ctx, r); err != nil {
+		return a, Redact(err)
+	}
+	return a, StatusError(a, time.Now(), final...)
+}
+
+// PostFunc posts a body with a channel's own TLS settings, and checks the response with [StatusError].
+type PostFunc func(ctx context.Context, url string, header http.Header, body []byte) (providers.Answer, error)
+
+// BasicAuth returns the value of an Authorization header for basic authentication.
+func BasicAuth(user, password string) string {
+	return "Basic " + base64.StdEncoding.EncodeToString([]byte(user+":"+password))
+}
+
+// Status describes a response without its body, which may quote a secret.
+func Status(a providers.Answer) string {
+	return fmt.Sprintf("%d %s", a.Status, http.StatusText(a.Status))
+}
+
+// CodeError checks a JSON response that reports errors in a numeric field, where zero means success.
+func CodeError(a providers.Answer, field string) error {
+	var fields map[string]any
+	_ = json.Unmarshal(a.Body, &fields) // Invalid JSON leaves the field unset.
+	switch code, ok := fields[field].(float64); {
+	case !ok:
+		return ErrUnconfirmed
+	case code != 0:
+		return Failure{Text: fmt.Sprintf("the service returned a success status but reported an error (%s %.0f)", field, code)}
+	}
+	return nil
+}

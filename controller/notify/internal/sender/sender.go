@@ -1,0 +1,114 @@
+// Package sender defines what the notification services share: the Sender interface, the message
+// to send, a bounded HTTP client, and errors that contain no secrets (S13).
+package sender
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
+
+const (
+	// LockScreen is the number of characters that a locked phone shows of a message.
+	LockScreen = 100
+	// Timeout bounds one HTTP request.
+	Timeout = 15 * time.Second
+)
+
+// Sender delivers messages to one destination. It is not safe for concurrent use.
+type Sender interface {
+	// Send makes one attempt and describes the response. Neither result contains a secret.
+	Send(ctx context.Context, m *Message) (response string, err error)
+}
+
+// Message is one notice, or a digest of several.
+type Message struct {
+	// View is the notice, or the most urgent notice of a digest.
+	View message.View
+	Text string
+	// Digest is the number of notices in a digest, and zero for a single notice.
+	Digest int
+	// Key identifies the alert that a pager opens or resolves.
+	Key string
+	// Reached holds the recipients that have the message, so that a retry skips them.
+	Reached map[string]bool
+	// Missed says why a recipient was skipped for good although others were reached.
+	Missed string
+}
+
+// Headline returns one line of at most limit characters for a lock screen.
+func (m *Message) Headline(limit int) string {
+	prefix := ""
+	if m.Digest > 0 {
+		prefix = fmt.Sprintf("%d notifications: ", m.Digest)
+	}
+	return prefix + m.View.Headline(limit-len(prefix))
+}
+
+// Body returns the text to show below the headline. It omits the title if the headline has all of it.
+func (m *Message) Body(limit int) string {
+	body := m.Text
+	if strings.HasPrefix(m.Headline(LockScreen), m.View.Title) {
+		body = strings.TrimSpace(strings.TrimPrefix(m.Text, m.View.Title))
+	}
+	return message.Cut(cmp.Or(body, m.Text), limit)
+}
+
+// Full returns the headline and the body as one text, for services without a title field.
+func (m *Message) Full(limit int) string {
+	if strings.HasPrefix(m.Text, m.View.Title) && strings.HasPrefix(m.Headline(LockScreen), m.View.Title) {
+		return message.Cut(m.Text, limit)
+	}
+	return message.Cut(m.Headline(LockScreen)+"\n"+m.Body(limit), limit)
+}
+
+// EventID returns an ID that is the same for every delivery of the notice, by any leader.
+func (m *Message) EventID() string {
+	v := m.View
+	return strings.Join([]string{v.Case + v.Key, v.Node, v.Reason, v.At.Format(time.RFC3339Nano)}, "/")
+}
+
+// BySeverity returns the argument for the notice's severity. An unknown severity counts as critical.
+func (m *Message) BySeverity(info, warning, critical string) string {
+	switch m.View.Severity {
+	case fencing.Info.String():
+		return info
+	case fencing.Warning.String():
+		return warning
+	}
+	return critical
+}
+
+// ToEach calls send for each recipient that does not have the message yet. A refused recipient
+// does not block the others; the refusal is an error only if nobody was reached.
+func (m *Message) ToEach(recipients []string, send func(to string) (string, error)) (response string, err error) {
+	var refusal, temporary error
+	if m.Reached == nil {
+		m.Reached = map[string]bool{}
+	}
+	for _, to := range recipients {
+		if m.Reached[to] {
+			continue
+		}
+		switch r, err := send(to); {
+		case err == nil:
+			m.Reached[to], response = true, r
+		case AsFailure(err).Refused:
+			refusal = err
+		default:
+			temporary = err
+		}
+	}
+	if temporary != nil || len(m.Reached) == 0 {
+		return "", cmp.Or(temporary, refusal)
+	}
+	if refusal != nil {
+		m.Missed = refusal.Error()
+	}
+	return response, nil
+}
