@@ -9,11 +9,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// caseMetrics tell of the open cases as they are at the moment of a scrape. None has the
-// name of a node among its labels: there may be thousands, and `kubectl get fencingcases`
-// names them.
+// caseMetrics describes the open cases at the time of a scrape. There is no node label, because
+// there may be thousands of nodes.
 type caseMetrics struct {
-	// read gives the open cases, and how many there are that cannot be read; nil until there is a controller.
+	// read is nil until Metrics.Count is called.
 	read                                          atomic.Pointer[func() (open []fencing.Case, unusable int)]
 	open, oldest, held, oldestHold, detach, block *prometheus.Desc
 }
@@ -32,17 +31,16 @@ func newCaseMetrics() *caseMetrics {
 	}
 }
 
-// Describe gives what there may be.
+// Describe implements prometheus.Collector.
 func (m *caseMetrics) Describe(descs chan<- *prometheus.Desc) {
 	for _, d := range []*prometheus.Desc{m.open, m.oldest, m.held, m.oldestHold, m.detach, m.block} {
 		descs <- d
 	}
 }
 
-// holdLabels are what the held cases are counted by.
 type holdLabels struct{ reason, severity string }
 
-// Collect counts the cases in the book.
+// Collect implements prometheus.Collector.
 func (m *caseMetrics) Collect(metrics chan<- prometheus.Metric) {
 	var cases []fencing.Case
 	unusable := 0
@@ -59,7 +57,7 @@ func (m *caseMetrics) Collect(metrics chan<- prometheus.Metric) {
 		byState[c.State.String()] = byState[c.State.String()].with(c.OpenedAt)
 		if c.Held() {
 			own := c.Hold
-			own.Shared = false // whoever has nothing but metrics is told of each
+			own.Shared = false // Metrics show each hold's own severity, even in an outage.
 			l := holdLabels{string(c.Hold.Reason), own.Alert(time.Time{}).Severity.String()}
 			byHold[l] = byHold[l].with(c.Hold.Since)
 		}
@@ -87,7 +85,7 @@ func (m *caseMetrics) Collect(metrics chan<- prometheus.Metric) {
 	gauge(m.block, float64(unusable))
 }
 
-// tally is how many there are, and since when there has been one.
+// tally counts cases and keeps the oldest start time.
 type tally struct {
 	count  float64
 	oldest time.Time
@@ -101,7 +99,7 @@ func (t tally) with(since time.Time) tally {
 	return t
 }
 
-// milestones measure how long it took from a node's last word until it was helped.
+// milestones measures the time from a node's last heartbeat to each stage of its failover.
 type milestones struct{ taint, evacuation, recovery prometheus.Histogram }
 
 func newMilestones() milestones {
@@ -117,8 +115,8 @@ func newMilestones() milestones {
 	}
 }
 
-// Observe measures what an entry of the timeline says was reached. A taint that was found
-// without its case tells nothing of when its node failed.
+// Observe records the milestone that a timeline entry marks. It skips an adopted taint, whose
+// failure time is unknown.
 func (m milestones) Observe(kase fencing.Case, e fencing.Entry) {
 	if kase.Taint.IntendedAt.IsZero() || kase.LeaseRenewedAt.IsZero() {
 		return

@@ -9,8 +9,8 @@ import (
 	"k8s.io/client-go/tools/metrics"
 )
 
-// RegisterClientMetrics counts the calls to the API server, under the names that
-// Kubernetes' own controllers use. client-go takes one registration a process.
+// RegisterClientMetrics registers metrics for API server requests, under the names that Kubernetes'
+// controllers use. client-go accepts one registration per process.
 func RegisterClientMetrics(r prometheus.Registerer) error {
 	requests := prometheus.NewCounterVec(prometheus.CounterOpts{Name: "rest_client_requests_total", Help: "Requests to the API server, by status code, method and host."}, []string{"code", "method", "host"})
 	latency := prometheus.NewHistogramVec(prometheus.HistogramOpts{Name: "rest_client_request_duration_seconds", Help: "Duration of requests to the API server, by verb and host.",

@@ -1,4 +1,4 @@
-// Package metrics counts. docs/metrics.md explains each metric.
+// Package metrics defines the controller's Prometheus metrics. docs/metrics.md describes each.
 package metrics
 
 import (
@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Metrics are the controller's. docs/metrics.md explains each.
+// Metrics holds the controller's collectors.
 type Metrics struct {
 	cases        *caseMetrics
 	Milestones   milestones
@@ -30,13 +30,14 @@ type Metrics struct {
 	Leading      prometheus.Gauge
 	reloads      *prometheus.CounterVec
 	reloaded     prometheus.Gauge
-	// Fragile is the number of workloads that one node's loss would stop for good; without a value while it is not known.
+	// Fragile counts the workloads that one node's loss would stop. It has no value while that is
+	// unknown.
 	Fragile *prometheus.GaugeVec
 	Queue   *QueueMetrics
 	Survey  *surveyMetrics
 }
 
-// NewMetrics makes the metrics and registers them.
+// NewMetrics creates and registers the metrics.
 func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	counter := func(name, help string, labels ...string) *prometheus.CounterVec {
 		return prometheus.NewCounterVec(prometheus.CounterOpts{Name: "nodefence_" + name, Help: help}, labels)
@@ -88,10 +89,10 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-// Count has the open cases counted that read gives, and those that cannot be read.
+// Count sets the function that supplies the open and unreadable cases at each scrape.
 func (m *Metrics) Count(read func() (open []fencing.Case, unusable int)) { m.cases.read.Store(&read) }
 
-// SetStorm tells whether there is a storm.
+// SetStorm records whether there is a storm.
 func (m *Metrics) SetStorm(on bool) {
 	if on {
 		m.storm.Set(1)
@@ -100,7 +101,7 @@ func (m *Metrics) SetStorm(on bool) {
 	}
 }
 
-// Reloaded counts a change of the configuration file.
+// Reloaded counts a configuration reload, which failed if err is not nil.
 func (m *Metrics) Reloaded(err error) {
 	if err != nil {
 		m.reloads.WithLabelValues("refused").Inc()
@@ -111,8 +112,7 @@ func (m *Metrics) Reloaded(err error) {
 	m.reloaded.Set(1)
 }
 
-// ObserveReading counts a reading. It took longer than from its question to its
-// answer: the log-in comes before.
+// ObserveReading counts a reading. took includes the login, unlike the reading's own timestamps.
 func (m *Metrics) ObserveReading(r fencing.Reading, took time.Duration) {
 	outcome := r.Said()
 	if r.Failed() {
@@ -122,7 +122,7 @@ func (m *Metrics) ObserveReading(r fencing.Reading, took time.Duration) {
 	m.readSeconds.WithLabelValues(r.Provider, outcome).Observe(took.Seconds())
 }
 
-// ObserveSwitch counts a power-off or a power-on.
+// ObserveSwitch counts a power-off or power-on command.
 func (m *Metrics) ObserveSwitch(action fencing.ActionKind, r fencing.PowerOffResult) {
 	outcome := "Accepted"
 	if r.Failure.Kind != fencing.NoFailure {

@@ -5,15 +5,15 @@ import (
 	"k8s.io/client-go/util/workqueue"
 )
 
-// QueueMetrics gives client-go's work queue its metrics, under the names that
-// Kubernetes' own controllers use, so that existing dashboards fit.
+// QueueMetrics implements workqueue.MetricsProvider with the names that Kubernetes' controllers
+// use, so that existing dashboards work.
 type QueueMetrics struct {
 	depth, unfinished, longest *prometheus.GaugeVec
 	adds, retries              *prometheus.CounterVec
 	latency, work              *prometheus.HistogramVec
 }
 
-// NewQueueMetrics makes them; they are registered with the others.
+// NewQueueMetrics creates the metrics. NewMetrics registers them.
 func NewQueueMetrics() *QueueMetrics {
 	label := []string{"name"}
 	gauge := func(name, help string) *prometheus.GaugeVec {

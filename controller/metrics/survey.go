@@ -11,22 +11,20 @@ import (
 )
 
 const (
-	// maxDomains bounds how many failure domains have series of their own: somebody may
-	// have named a label that each node has another value of.
+	// maxDomains bounds the failure domains with their own series, in case the domain label differs
+	// on every node.
 	maxDomains = 250
-	// otherDomains stands for all beyond that. No label's value has parentheses.
+	// otherDomains labels the rest. A Kubernetes label value cannot contain parentheses.
 	otherDomains = "(others)"
 )
 
-// surveyMetrics count the machines of healthy nodes by what the last reading of each
-// says: that it could be fenced, why not, or why not for long.
+// surveyMetrics counts the machines of healthy nodes by the result of their last periodic check.
 type surveyMetrics struct {
 	mu                            sync.Mutex
 	last                          map[string]surveyedMachine
 	fenceable, unfenceable, warns *prometheus.Desc
 }
 
-// surveyedMachine is what the last reading said of one node's machine.
 type surveyedMachine struct {
 	group, domain string
 	readiness     fencing.Readiness
@@ -44,35 +42,35 @@ func newSurveyMetrics() *surveyMetrics {
 	}
 }
 
-// Set takes in what the last reading of a node's machine said.
+// Set records the result for a node.
 func (m *surveyMetrics) Set(node, group, domain string, readiness fencing.Readiness) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.last[node] = surveyedMachine{group, domain, readiness}
 }
 
-// Forget drops a node that is not surveyed any more.
+// Forget removes a node that is no longer checked.
 func (m *surveyMetrics) Forget(node string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	delete(m.last, node)
 }
 
-// Reset forgets everything, with the leader's term.
+// Reset removes all nodes when the leadership ends.
 func (m *surveyMetrics) Reset() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	clear(m.last)
 }
 
-// Describe gives what there may be.
+// Describe implements prometheus.Collector.
 func (m *surveyMetrics) Describe(descs chan<- *prometheus.Desc) {
 	descs <- m.fenceable
 	descs <- m.unfenceable
 	descs <- m.warns
 }
 
-// Collect counts the machines.
+// Collect implements prometheus.Collector.
 func (m *surveyMetrics) Collect(metrics chan<- prometheus.Metric) {
 	type place struct{ group, domain string }
 	type finding struct {
@@ -93,7 +91,7 @@ func (m *surveyMetrics) Collect(metrics chan<- prometheus.Metric) {
 		if s.readiness.Ready() {
 			fenceable[at]++
 		} else {
-			fenceable[at] += 0 // a domain without any is 0, and not absent
+			fenceable[at] += 0 // Report 0 instead of omitting the series.
 			unfenceable[f]++
 		}
 		if s.readiness.Warning {
@@ -111,7 +109,7 @@ func (m *surveyMetrics) Collect(metrics chan<- prometheus.Metric) {
 	}
 }
 
-// ownDomains gives the failure domains that have series of their own.
+// ownDomains returns the failure domains that have their own series.
 func (m *surveyMetrics) ownDomains() map[string]bool {
 	all := map[string]bool{}
 	for _, s := range m.last {

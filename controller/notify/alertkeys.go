@@ -14,11 +14,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// maxKey is how long the key of an alert may be: PagerDuty takes 255 characters.
+// maxKey stays below PagerDuty's limit of 255 characters.
 const maxKey = 250
 
-// alertKey is the same for all that is said of a case, of a node's machine, of a channel, or of a
-// storm: from the begin of an alert to its end, whoever leads, and in no other cluster.
+// alertKey returns the key of the notice's subject. It is the same for every leader, and differs
+// between clusters.
 func alertKey(v message.View) string {
 	key := "nodefence/"
 	if cluster := cmp.Or(v.Cluster, v.Installation); cluster != "" {
@@ -47,7 +47,7 @@ func alertKey(v message.View) string {
 	return key
 }
 
-// openAlerts are those that a service keeps, as they were last sent.
+// openAlerts holds the last notice of each alert that may be open.
 type openAlerts struct {
 	mu    sync.Mutex
 	views map[string]message.View
@@ -69,7 +69,7 @@ func (o *openAlerts) all() []message.View {
 	return slices.Collect(maps.Values(o.views))
 }
 
-// takeLeave ends the alerts of a channel that the configuration has no more: nobody else will.
+// resolveAll resolves the alerts of a removed channel, because no other worker will.
 func (w *worker) resolveAll(term context.Context) {
 	ctx, cancel := context.WithTimeout(term, resolveAllTimeout)
 	defer cancel()
@@ -84,7 +84,7 @@ func (w *worker) resolveAll(term context.Context) {
 		if len(alerts) == 0 {
 			return
 		}
-		_ = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) { // what remains expires
+		_ = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) { // On failure, the alerts expire.
 			return true, w.postAlerts(ctx, c, alerts)
 		})
 		return

@@ -20,25 +20,24 @@ import (
 )
 
 const (
-	// resendEvery is how often Alertmanager is told that an alert is active still, as its
-	// clients must.
+	// resendEvery is the interval for resending active alerts, which Alertmanager requires of its
+	// clients.
 	resendEvery = time.Minute
-	// activeFor is how long an alert stays active of which nothing more is heard: longer than
-	// a new leader needs.
+	// activeFor is how long an alert stays active without being resent. It outlasts a change of
+	// leader.
 	activeFor = 5 * time.Minute
-	// machineActiveFor is the same for a healthy node's machine, which a new leader reads only
-	// after a while.
+	// machineActiveFor replaces activeFor for healthy machines, which a new leader checks only
+	// later.
 	machineActiveFor = time.Hour
-	// alertsAtOnce and alertText, in characters, keep a request below the megabyte that many
-	// proxies take.
+	// These limits keep a request below the megabyte that many proxies accept. maxDescription is in
+	// characters.
 	maxAlertsPerRequest, maxDescription = 100, 4000
-	// testLasts is how long the alert of a test is active.
-	testDuration = time.Minute
-	// settle is how long changes wait for others.
+	testDuration                        = time.Minute
+	// batchDelay is how long a change waits for further changes.
 	batchDelay = 500 * time.Millisecond
 )
 
-// alert is Alertmanager's PostableAlert (its OpenAPI description, version 2).
+// alert is a PostableAlert of Alertmanager's API v2.
 type alert struct {
 	Labels      map[string]string `json:"labels"`
 	Annotations map[string]string `json:"annotations"`
@@ -46,7 +45,7 @@ type alert struct {
 	EndsAt      time.Time         `json:"endsAt"`
 }
 
-// keepAlerts keeps Alertmanager's alerts as the board is, until ctx ends.
+// syncAlerts keeps Alertmanager's alerts equal to the conditions until ctx ends.
 func (w *worker) syncAlerts(ctx context.Context) {
 	backoff := retries()
 	for {
@@ -76,8 +75,8 @@ func (w *worker) syncAlerts(ctx context.Context) {
 	}
 }
 
-// wantedAlerts gives those that people want, active and ended. Of what was so more than once only the
-// last time counts: to Alertmanager it is one alert, and an old end would end it again.
+// wantedAlerts returns the channel's active and resolved alerts. It keeps only the latest of those
+// with equal labels, because an earlier resolution would resolve it again.
 func (w *worker) wantedAlerts(now time.Time) []alert {
 	var all []alert
 	at := map[string]int{}
@@ -86,7 +85,7 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 			continue
 		}
 		a := makeAlert(&w.ch, c, now)
-		labels := fmt.Sprint(a.Labels) // in the order of their names
+		labels := fmt.Sprint(a.Labels) // fmt sorts the keys.
 		if i, known := at[labels]; known {
 			if !a.StartsAt.Before(all[i].StartsAt) {
 				all[i] = a
@@ -99,7 +98,7 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 	return all
 }
 
-// makeAlert gives an alert whose labels stay the same from its begin to its end.
+// makeAlert returns the alert for c. Its labels do not change while it is active.
 func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 	v := c.notice.View("")
 	labels := map[string]string{
@@ -107,7 +106,7 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 		"node": v.Node, "group": v.Group, "case": v.Case, "channel": v.Channel, "cluster": ch.Cluster,
 		"namespace": v.Namespace, "workload": v.Workload,
 	}
-	if c.name == alertDown { // one outage, whatever it waits for, and by whichever node it goes on
+	if c.name == alertDown { // One alert covers the outage, whatever its reason and node.
 		delete(labels, "reason")
 		delete(labels, "node")
 	}
@@ -130,7 +129,7 @@ func makeAlert(ch *config.Channel, c condition, now time.Time) alert {
 	return a
 }
 
-// alertsAt gives the address for alerts, of Alertmanager's own or of one that was copied from a browser or from
+// alertsURL returns the API endpoint for a base URL, or for one copied from a browser or from
 // Prometheus.
 func alertsURL(text string) string {
 	const api = "/api/v2/alerts"
@@ -138,8 +137,8 @@ func alertsURL(text string) string {
 	return strings.TrimSuffix(strings.TrimSuffix(text, "/"), api) + api
 }
 
-// postAlerts sends alerts in requests that a proxy takes. One that is refused does not keep the
-// others: an alert that is not sent again expires as if it were over.
+// postAlerts sends alerts in batches. It continues after a rejected batch, because an alert that is
+// not resent expires as if it were resolved.
 func (w *worker) postAlerts(ctx context.Context, c providers.Credentials, alerts []alert) error {
 	header := http.Header{"Content-Type": {"application/json"}}
 	if c.Password != "" {
@@ -148,7 +147,7 @@ func (w *worker) postAlerts(ctx context.Context, c providers.Credentials, alerts
 	var failed error
 	requests := slices.Collect(slices.Chunk(alerts, maxAlertsPerRequest))
 	if len(requests) == 0 {
-		requests = [][]alert{{}} // whether it works is seen without any, too
+		requests = [][]alert{{}} // An empty request tests the channel.
 	}
 	for _, batch := range requests {
 		body, _ := json.Marshal(batch) // Strings and times always encode.

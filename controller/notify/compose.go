@@ -16,8 +16,8 @@ type outgoing struct {
 	numbers []int
 }
 
-// compose makes the next message of what waits: of the first notice, or of all. One without a
-// text stands for notices that the service is not to have.
+// compose returns the next message: one notice, or a digest. A message without text covers items
+// that are to be discarded.
 func (w *worker) compose(items []item, to destination) *outgoing {
 	switch {
 	case len(items) == 0:
@@ -48,8 +48,7 @@ func (w *worker) compose(items []item, to destination) *outgoing {
 	return w.render(views[0], numbers[:1])
 }
 
-// overBy tells whether the first notice warns of something whose end waits behind it: people then
-// hear of that alone.
+// superseded reports whether the first item is a warning whose resolution is already queued.
 func superseded(items []item) bool {
 	v := items[0].view
 	if v.Over || v.Severity != fencing.Warning.String() {
@@ -60,24 +59,24 @@ func superseded(items []item) bool {
 
 func critical(v message.View) bool { return v.Severity == fencing.Critical.String() && !v.Over }
 
-// write gives a notice its text. A template that fails on a notice is no reason to be silent.
+// render applies the channel's template, or the default template if that fails.
 func (w *worker) render(v message.View, numbers []int) *outgoing {
 	text, err := w.ch.Text(v)
 	if err != nil {
 		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
-		text, _ = message.Default().Text(v) // it fails for no notice
+		text, _ = message.Default().Text(v) // The default template never fails.
 	}
 	return &outgoing{sender.Message{View: v, Text: text, Key: alertKey(v)}, numbers}
 }
 
-// nextAlert makes the most urgent message for a service that keeps alerts. Of each alert it has
-// what is so by now: who was away is not paged for what is over, unless it was critical, after
-// which something is to be looked at still. What is not worth a warning opens none.
+// nextAlert returns the most urgent message for a pager. It sends only each alert's current state,
+// so a resolved warning pages nobody. A resolved critical notice still pages, because data may be
+// damaged. Info notices open no alert.
 func (w *worker) nextAlert(items []item) *outgoing {
 	type life struct {
 		newest  *message.View
 		numbers []int
-		// full is set when what follows is to be a message of its own.
+		// full is set if the remaining items need a separate message.
 		full bool
 	}
 	lives := map[string]*life{}

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// The names of the alerts, which people route and silence by.
+// Alert names. Users route and silence by them.
 const (
 	alertHeld    = "FencingHeld"
 	alertFenced  = "NodeFenced"
@@ -24,28 +24,28 @@ const (
 	alertTest    = "NodefenceTest"
 )
 
-// endedFor is for how long it is repeated that an alert has ended, as Prometheus does: an
-// Alertmanager that was away learns of it.
+// endedFor is how long a resolved alert is resent, as Prometheus does, in case Alertmanager was
+// down.
 const endedFor = 15 * time.Minute
 
-// condition is something that is so, or was until lately.
+// condition is an active or recently resolved alert.
 type condition struct {
 	name   string
 	notice message.Notice
 	since  time.Time
-	// until is zero while it is so.
+	// until is zero while the alert is active.
 	until time.Time
 }
 
-// board knows what is so: the conditions of each case, of the machines, and the storm. It is
-// made anew of each notice, so that a new leader comes to the same by itself.
+// conditions holds the alerts for Alertmanager. They follow from the notices alone, so a new leader
+// derives the same set.
 type conditions struct {
 	mu sync.Mutex
-	// about are the conditions by what they are about: a case, a machine, or the storm.
+	// about maps a subject, such as a case or a machine, to its conditions.
 	about map[string][]condition
-	// stormTold is set once a storm, or its end, was heard of.
+	// stormSeen is set once a notice has reported a storm or its end.
 	stormSeen bool
-	// tidied is when what ended long ago was last removed.
+	// pruned is when expired conditions were last removed.
 	pruned time.Time
 }
 
@@ -93,26 +93,25 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 	}
 }
 
-// heardOfStorms tells whether a storm was told of, or its end.
 func (b *conditions) sawStorm() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.stormSeen
 }
 
-// heardOfIllness tells whether that of a node was told of, or lately its end.
+// sawIllness reports whether a node is degraded or has recently recovered.
 func (b *conditions) sawIllness(node string) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.about["illness/"+node]) > 0
 }
 
-// lasting gives the conditions of what has no case: one begins, goes on or ends.
+// update returns the conditions of a subject without a case, after n starts, continues or ends one.
 func (b *conditions) update(key, name string, n message.Notice) []condition {
 	var next []condition
 	since := n.Entry.At
 	for _, c := range b.about[key] {
-		same := c.notice.Entry.Reason == n.Entry.Reason || name == alertDown // whatever the workload waits for
+		same := c.notice.Entry.Reason == n.Entry.Reason || name == alertDown // A workload outage is one alert.
 		if c.until.IsZero() && !n.Over && same {
 			since = c.since
 			continue
@@ -128,8 +127,8 @@ func (b *conditions) update(key, name string, n message.Notice) []condition {
 	return next
 }
 
-// conditions gives what is so of a case, and what was and is over. It follows from the case
-// alone, so that a new leader can end what another one has begun.
+// caseConditions derives the active and recently resolved conditions from the case alone, so that a
+// new leader can resolve the previous leader's alerts.
 func caseConditions(kase fencing.Case, now time.Time) []condition {
 	var all []condition
 	add := func(name string, e fencing.Entry, until time.Time) {
@@ -142,7 +141,7 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 				n.Kind = message.Step
 			}
 			n.Case.Timeline = nil
-			n.Case.Witnesses = nil // the board is to stay small
+			n.Case.Witnesses = nil // This saves memory.
 			all = append(all, condition{name: name, notice: n, since: e.At, until: until})
 		}
 	}
@@ -162,15 +161,15 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 	return all
 }
 
-// holdsAgain tells whether the case was held for the same reason later: that is one alert.
+// heldAgain reports whether a later hold has the reason of entry i. Both are one alert.
 func heldAgain(kase fencing.Case, i int) bool {
 	return slices.ContainsFunc(kase.Timeline[i+1:], func(e fencing.Entry) bool {
 		return message.IsHold(e) && e.Reason == kase.Timeline[i].Reason
 	})
 }
 
-// heldUntil gives when the hold ended that the i-th entry began: with its release, with
-// another hold, or by now.
+// heldUntil returns when the hold that began with entry i ended, or now if the timeline does not
+// say.
 func heldUntil(kase fencing.Case, i int, now time.Time) time.Time {
 	for _, e := range kase.Timeline[i+1:] {
 		if message.IsHold(e) || e.Reason == fencing.ReasonReleased {
@@ -180,7 +179,7 @@ func heldUntil(kase fencing.Case, i int, now time.Time) time.Time {
 	return now
 }
 
-// earliest gives the earlier of two times; zero is never.
+// earliest returns the earlier time. Zero means never.
 func earliest(a, b time.Time) time.Time {
 	if a.IsZero() || !b.IsZero() && b.Before(a) {
 		return b
@@ -188,7 +187,7 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// all gives every condition, in an order that does not change.
+// all returns every condition in a stable order.
 func (b *conditions) all() []condition {
 	b.mu.Lock()
 	defer b.mu.Unlock()

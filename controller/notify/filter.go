@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// offer queues a notice that people want, or that ends an alert which a service may keep. The
-// notifier calls it under its lock.
+// offer queues a notice if the channel wants it, or if it may resolve an alert. The caller holds
+// the notifier's lock.
 func (w *worker) offer(n message.Notice, now time.Time) {
 	if w.ch.Kind == config.Alertmanager {
 		return
@@ -20,7 +20,7 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	wanted := w.due(&n, now) && !n.Quiet && w.ch.Wants(n)
 	began := w.ch.Kind == config.Shoutrrr && w.ch.Began(n)
 	if n.Quiet && !n.Over && began {
-		w.alerts.keep(w.view(n)) // the last leader has sent it
+		w.alerts.keep(w.view(n)) // The previous leader sent it.
 	}
 	if !wanted && !(n.Over && began) {
 		return
@@ -30,8 +30,8 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	}
 }
 
-// due tells whether a hold is to be told again, and keeps that it was. What the last leader
-// has told counts.
+// due reports whether a notice is new or its reminder is due, and records the time. The previous
+// leader's notifications count.
 func (w *worker) due(n *message.Notice, now time.Time) bool {
 	switch n.Kind {
 	case message.Closed:
@@ -53,7 +53,7 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 	}
 	last, known := w.lastNotified[key]
 	n.Again = n.Again || known && n.Kind == message.Storm
-	// The alerts that it is to coincide with come a little early or late.
+	// Allow for jitter in the reminders from the controller.
 	if known && n.Again && now.Sub(last) < every-time.Second {
 		return false
 	}
@@ -61,7 +61,6 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 	return true
 }
 
-// view puts a notice into words for the channel.
 func (w *worker) view(n message.Notice) message.View {
 	v := n.View(w.ch.Cluster)
 	v.Installation = w.s.Installation

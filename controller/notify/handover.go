@@ -14,28 +14,28 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// sent is what the next leader has to know of a channel: what was sent follows from no case, and a case
-// may be deleted while nobody leads.
+// channelRecord is what the next leader needs to know about a channel. Cases do not show what was
+// sent, and may be deleted while there is no leader.
 type channelRecord struct {
-	// Lately names what was sent in the last minutes.
+	// Lately holds the IDs of recent deliveries.
 	Lately []string `json:"lately,omitempty"`
-	// Open are the cases of which the service keeps an alert, by name, with their nodes.
+	// Open maps each case with an open alert to its node.
 	Open map[string]string `json:"open,omitempty"`
-	// Machines are those that people were told could not be fenced, by node, with the reason.
+	// Machines maps each node that was reported as unfenceable to the reason.
 	Machines map[string]fencing.Reason `json:"machines,omitempty"`
-	// Ill are the nodes that people were told are ill, with the reason.
+	// Ill maps each node that was reported as degraded to the reason.
 	Ill map[string]fencing.Reason `json:"ill,omitempty"`
-	// Storm is when people were last told of a storm that goes on.
+	// Storm is when the current storm was last reported.
 	Storm time.Time `json:"storm,omitzero"`
-	// Fails and Misses are how the channel stands.
+	// Fails and Misses are the channel's health.
 	Fails  *outage `json:"fails,omitempty"`
 	Misses *outage `json:"misses,omitempty"`
 }
 
-// stormKey is that of a storm in what a channel was told.
+// stormKey is the storm's key in lastNotified.
 const stormKey = "/" + string(fencing.ReasonStorm)
 
-// Record gives what was sent, to be stored for the next leader.
+// Record returns the state to store for the next leader.
 func (n *Notifier) Record() []byte {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -46,8 +46,8 @@ func (n *Notifier) Record() []byte {
 	return n.record.of(all)
 }
 
-// Resume takes in what the last leader has recorded, before it is told of any case. What cannot be read is
-// none: people are told twice then, and not never.
+// Resume loads the previous leader's record. Call it before Tell. An unreadable record counts as
+// empty, which repeats notifications instead of losing them.
 func (n *Notifier) Resume(record []byte) {
 	all := unpack(record)
 	n.mu.Lock()
@@ -66,7 +66,8 @@ func (n *Notifier) Resume(record []byte) {
 	}
 }
 
-// Settle ends the alerts of cases and Nodes that are gone, once the new leader has told of all that are there.
+// Settle resolves the alerts of cases and Nodes that no longer exist. Call it after all existing
+// cases have been passed to Tell.
 func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	now := n.s.Now()
 	n.mu.Lock()
@@ -104,7 +105,7 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	}
 }
 
-// settleIllness ends what the last leader has said of nodes that this one has not found ill.
+// settleIllness resolves the previous leader's alerts for nodes that are no longer degraded.
 func (n *Notifier) settleIllness() {
 	over := fencing.Entry{At: n.s.Now(), Reason: fencing.ReasonWell, Message: "it ended while nodefence had no leader"}
 	n.mu.Lock()
@@ -119,7 +120,6 @@ func (n *Notifier) settleIllness() {
 	}
 }
 
-// sent gives what the channel has sent, and how it stands.
 func (w *worker) record() channelRecord {
 	s := w.queue.record(w.s.Now())
 	for _, v := range w.alerts.all() {
@@ -131,10 +131,9 @@ func (w *worker) record() channelRecord {
 	return s
 }
 
-// resume goes on from where the last leader's channel was.
 func (w *worker) resume(before channelRecord) {
 	w.previous = before
-	w.previous.Machines = maps.Clone(before.Machines) // it is used up
+	w.previous.Machines = maps.Clone(before.Machines) // sentBefore deletes from it.
 	w.health.set(before.Fails, before.Misses)
 	w.queue.resume(before)
 	if !before.Storm.IsZero() {
@@ -146,22 +145,21 @@ func (w *worker) resume(before channelRecord) {
 	}
 }
 
-// mostSent bounds how many messages a new leader can know to have been sent. Those beyond are sent twice.
+// maxDeliveries bounds Lately. A new leader repeats the deliveries beyond it.
 const maxDeliveries = 200
 
-// delivery is a notice that has arrived.
 type delivery struct {
 	id string
 	at time.Time
 }
 
-// idOf is the same for what is said by one leader and found by the next.
+// deliveryID returns an ID that every leader derives alike from a timeline entry.
 func deliveryID(kase string, reason fencing.Reason, at time.Time) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s %s %d", kase, reason, at.UnixMicro()))
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 
-// sent gives what has arrived and follows from no case, or would be told again by a new leader.
+// record returns the deliveries that a new leader would otherwise repeat or not know about.
 func (q *queue) record(now time.Time) channelRecord {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -181,10 +179,10 @@ func (q *queue) resume(before channelRecord) {
 	q.storm = before.Storm
 }
 
-// sentBefore tells whether the last leader has sent what a new one finds: in a case, or of a machine.
+// sentBefore reports whether the previous leader has sent n.
 func (w *worker) sentBefore(n *message.Notice) bool {
 	if n.Kind == message.Machine && !n.Over && w.previous.Machines[n.Node] == n.Entry.Reason && n.Entry.Reason != "" {
-		delete(w.previous.Machines, n.Node) // it is told again when it is due again
+		delete(w.previous.Machines, n.Node) // Later reminders are sent.
 		return true
 	}
 	if n.Kind == message.Illness {

@@ -14,30 +14,31 @@ import (
 )
 
 const (
-	// troubleEvery is how often people are told in other ways that a channel fails.
+	// reportEvery is the interval between calls of Settings.Trouble for a failing channel.
 	reportEvery = time.Hour
-	// othersAfter is how long a channel fails before the other channels tell of it.
+	// notifyOthersAfter is how long a channel fails before the other channels report it.
 	notifyOthersAfter = time.Minute
 )
 
-// standing is whether a channel reaches people. Its worker finds out, and others look.
+// health is a channel's delivery status. Its worker writes it.
 type health struct {
 	mu sync.Mutex
-	// fails is nil while the channel works, and misses while each message reaches everybody.
+	// failing is nil while the channel works. partial is nil while messages reach every recipient.
 	failing, partial *outage
 }
 
-// trouble is an outage, and who knows of it.
+// outage is a channel's failure and how it was reported. It is stored in the record.
 type outage struct {
 	message.Outage
-	// Lost is how many messages were given up meanwhile.
+	// Lost counts the messages dropped during the outage.
 	Lost int `json:"lost,omitempty"`
-	// Told is set when the other channels were told, and Said when people were last told in other ways.
+	// Told is set once the other channels have reported it. Said is the last call of
+	// Settings.Trouble.
 	Told bool      `json:"told,omitempty"`
 	Said time.Time `json:"said,omitzero"`
 }
 
-// get gives copies.
+// get returns copies.
 func (s *health) get() (failing, partial *outage) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +60,7 @@ func (s *health) set(failing, partial *outage) {
 	s.partial = partial
 }
 
-// lose counts messages that were given up while the channel fails.
+// lose counts dropped messages towards the current outage.
 func (s *health) lose(n int) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -68,7 +69,7 @@ func (s *health) lose(n int) {
 	}
 }
 
-// note puts down that the trouble is as it was, or that it begins, and tells whether it is to be said in other ways.
+// updateOutage starts or continues an outage, and reports whether Settings.Trouble is due.
 func updateOutage(t **outage, o message.Outage) (say bool) {
 	if *t == nil {
 		*t = &outage{Outage: message.Outage{Since: o.Tried}}
@@ -82,7 +83,7 @@ func updateOutage(t **outage, o message.Outage) (say bool) {
 	return true
 }
 
-// failed says that nobody was reached: at once and every hour in other ways, and after a minute by the other channels.
+// failed records and reports an attempt that reached nobody.
 func (w *worker) failed(err error) {
 	o := message.Outage{Channel: w.ch.Name, Tried: w.s.Now(), Answer: err.Error(), Remedy: remedy(&w.ch, err), Waiting: w.queue.length()}
 	w.health.mu.Lock()
@@ -102,7 +103,7 @@ func (w *worker) failed(err error) {
 	}
 }
 
-// worked says that the channel works again, if it failed.
+// recovered ends the channel's outage, if there is one.
 func (w *worker) recovered() {
 	w.health.mu.Lock()
 	before := w.health.failing
@@ -118,7 +119,7 @@ func (w *worker) recovered() {
 	}
 }
 
-// missed says that a message was taken, but not for everybody.
+// missed reports a message that did not reach every recipient.
 func (w *worker) missed(why string) {
 	o := message.Outage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: why,
@@ -133,7 +134,7 @@ func (w *worker) missed(why string) {
 	}
 }
 
-// refused gives up a message that the service will never take, and says so in other ways.
+// refused drops and reports a message that the service will never accept.
 func (w *worker) refused(m *outgoing, f sender.Failure) {
 	w.queue.done(m.numbers)
 	w.drop(len(m.numbers), "permanently rejected: "+f.Text)
@@ -147,15 +148,14 @@ func (w *worker) refused(m *outgoing, f sender.Failure) {
 	w.s.Trouble(false, fmt.Sprintf("channel %q rejected a message (%s), and nodefence will not resend it; the message was: %s", w.ch.Name, f.Text, m.Headline(sender.LockScreen)))
 }
 
-// reachedAll forgets that something was missed.
 func (w *worker) reachedAll() {
 	w.health.mu.Lock()
 	defer w.health.mu.Unlock()
 	w.health.partial = nil
 }
 
-// proof is what a channel that fails is sent while nothing else waits for it, so that it is known when it works again.
-// Who reads it learns what was missed; a pager is only told that something has ended.
+// probe returns the message that tests a failing channel while its queue is empty. A chat learns
+// what it missed; a pager receives only a resolution, which pages nobody.
 func (w *worker) probe(to destination) *outgoing {
 	t, _ := w.health.get()
 	if t == nil {
@@ -172,7 +172,7 @@ func (w *worker) probe(to destination) *outgoing {
 	return w.render(w.view(n), nil)
 }
 
-// keptIn names the place of a channel's address and key.
+// credentialsSource names where a channel's URL and credentials are stored.
 func credentialsSource(ch *config.Channel) string {
 	if ch.From == (config.CredentialSource{}) {
 		return "the configuration"
@@ -180,7 +180,7 @@ func credentialsSource(ch *config.Channel) string {
 	return ch.From.String()
 }
 
-// remedy says what a person can do about a channel that fails so.
+// remedy returns the operator's next step for err.
 func remedy(ch *config.Channel, err error) string {
 	switch f := sender.AsFailure(err); {
 	case errors.Is(err, sender.ErrUnreachable), errors.Is(err, sender.ErrTimeout):

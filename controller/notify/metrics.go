@@ -4,13 +4,13 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 )
 
-// Metrics count what was sent. docs/metrics.md explains each.
+// Metrics count delivery attempts. docs/metrics.md describes them.
 type Metrics struct {
 	total  *prometheus.CounterVec
 	failed *prometheus.CounterVec
 }
 
-// NewMetrics makes the metrics and registers them.
+// NewMetrics creates and registers the metrics.
 func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	m := &Metrics{
 		total: prometheus.NewCounterVec(prometheus.CounterOpts{
@@ -28,7 +28,7 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 	return m, nil
 }
 
-// begin makes the channel's counters, so that the first failure shows as an increase.
+// begin creates a channel's counters, so that its first failure shows as an increase.
 func (m *Metrics) begin(channel string) {
 	for _, result := range []string{"sent", "failed", "dropped"} {
 		m.total.WithLabelValues(channel, result)

@@ -1,14 +1,10 @@
-// Package notify tells people by the channels of the configuration what was decided.
+// Package notify delivers notices to the configured channels. Package message decides what they
+// say.
 //
-// What lives here: notify.go takes notices in and never lets the one wait who has them;
-// offer.go, compose.go, worker.go and queue.go bring them to a channel, again until they are
-// there; board.go and alertmanager.go keep Alertmanager's alerts as the cases are; service.go
-// finds out of a URL where messages go; webhook.go, pager.go, chat.go, morechats.go, matrix.go,
-// mail.go and shoutrrr.go send one message; standing.go knows whether people are reached; ledger.go
-// tells the next leader what was sent, in the form of record.go; outward.go bounds what is answered,
-// and failure.go says what went wrong without a secret.
-//
-// What must not live here: what is decided, and its words (package message).
+// A notice passes through filter.go, queue.go, compose.go and worker.go to the sender that
+// destination.go selects; each service has a package under internal. Alertmanager instead receives
+// the current set of alerts (conditions.go, alertmanager.go). health.go tracks failing channels,
+// and handover.go and record.go pass the state to the next leader.
 package notify
 
 import (
@@ -27,51 +23,51 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Connection makes the requests of one attempt.
+// Connection makes the HTTP requests of one attempt.
 type Connection interface {
 	Do(ctx context.Context, r providers.Request) (providers.Answer, error)
 	Close()
 }
 
-// Settings are what a notifier is made from.
+// Settings configure a Notifier.
 type Settings struct {
-	// Channels gives those of the configuration in force.
+	// Channels returns the channels of the current configuration.
 	Channels func() []config.Channel
 	// Secrets reads Secrets on demand.
 	Secrets config.SecretGetter
 	Metrics *Metrics
-	// Log takes what fails; it must not fill the disk.
+	// Log receives failures. It must limit repeated entries.
 	Log *zap.Logger
-	// Trouble is told when a channel begins to fail, every hour while it does, and when it
-	// works again.
+	// Trouble is called when a channel starts to fail, hourly while it fails, and when it recovers.
 	Trouble func(works bool, text string)
-	// Answered hears what a service said to each message of a test; nil for nobody.
+	// Answered, if set, receives the response to each message of a Test.
 	Answered func(what, answer string)
-	// Ring is how long the alert of a test stays open: it takes a moment until a phone rings.
+	// Ring is how long a test alert stays open, because a phone takes a moment to ring.
 	Ring time.Duration
-	// Connect makes connections, for Alertmanager and webhooks; nil for those of the network.
+	// Connect, if set, replaces the network for Alertmanager and webhooks.
 	Connect func(*tls.Config) Connection
-	// Now is the clock; nil for the real one.
+	// Now defaults to time.Now.
 	Now func() time.Time
-	// Patience is how long one attempt by HTTP may take; zero for AttemptTimeout.
+	// Patience bounds one HTTP attempt. It defaults to AttemptTimeout.
 	Patience time.Duration
-	// Installation tells this cluster from others where a channel has no name for it; empty where that is not known.
+	// Installation, if known, identifies the cluster in the alert keys of channels without a
+	// cluster name.
 	Installation string
 }
 
-// Notifier tells people while its controller leads.
+// Notifier delivers notices while its controller is the leader.
 type Notifier struct {
 	s          Settings
 	mu         sync.Mutex
 	conditions *conditions
 	workers    map[string]*worker
 	record     recordCache
-	// term ends with the leader's; nil while another one leads.
-	term    context.Context //nolint:containedctx // it is the term's, not a call's
+	// term ends with the leadership. It is nil on a standby replica.
+	term    context.Context
 	running sync.WaitGroup
 }
 
-// New makes a notifier that tells nobody yet.
+// New returns a notifier that ignores notices until Begin is called.
 func New(s Settings) *Notifier {
 	if s.Now == nil {
 		s.Now = time.Now
@@ -83,8 +79,8 @@ func New(s Settings) *Notifier {
 	return &Notifier{s: s, conditions: newConditions(), workers: map[string]*worker{}}
 }
 
-// Begin tells people until ctx ends. What is not sent by then is not: the next leader tells
-// it. The result waits until nothing is sent any more.
+// Begin delivers notices until ctx ends, and leaves the rest to the next leader. wait blocks until
+// all sending has stopped.
 func (n *Notifier) Begin(ctx context.Context) (wait func()) {
 	n.mu.Lock()
 	n.term, n.conditions, n.workers = ctx, newConditions(), map[string]*worker{}
@@ -98,20 +94,19 @@ func (n *Notifier) Begin(ctx context.Context) (wait func()) {
 	}
 }
 
-// Tell takes notices in. It never waits for a channel.
+// Tell queues notices. It never waits for a channel.
 func (n *Notifier) Tell(notices ...message.Notice) { n.broadcast("", notices...) }
 
-// tell takes notices in for all channels but one.
+// broadcast queues notices for all channels except the named one.
 func (n *Notifier) broadcast(except string, notices ...message.Notice) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.broadcastLocked(except, notices...)
 }
 
-// forget ends what the others say of a channel that the configuration has no more. It is called under the lock.
+// forget resolves the alerts about a failing channel that was removed. The caller holds n.mu.
 func (n *Notifier) forget(name string) { n.broadcastLocked(name, message.OfRemoved(name, n.s.Now())) }
 
-// spread is tell under the lock.
 func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {
 	if n.term == nil {
 		return
@@ -131,8 +126,7 @@ func (n *Notifier) broadcastLocked(except string, notices ...message.Notice) {
 	}
 }
 
-// Reload puts the channels of another configuration in force. What waits for a channel
-// goes on to wait for the one of the same name.
+// Reload applies the current configuration. A changed channel keeps its queue.
 func (n *Notifier) Reload() {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -155,16 +149,16 @@ func (n *Notifier) Reload() {
 		case old.ch.Cluster == ch.Cluster:
 			w.channelState = old.channelState
 		default:
-			w.queue = old.queue // its alerts have the former name in their keys: it ends them
+			w.queue = old.queue // The old worker resolves the alerts under the old name.
 		}
-		w.wake() // for what waits already
+		w.wake() // The queue may not be empty.
 		workers[ch.Name] = w
 		ctx, cancel := context.WithCancel(n.term)
 		w.stop = cancel
 		term := n.term
 		n.running.Go(func() {
 			if old != nil {
-				<-old.stopped // two would send the same
+				<-old.stopped // Two workers would send duplicates.
 			}
 			w.run(ctx, term)
 		})
@@ -184,8 +178,7 @@ func (n *Notifier) Reload() {
 	}
 }
 
-// same tells whether two channels are alike in all that is written in the file, and in the CA
-// that it names.
+// sameChannel reports whether two channels have the same settings and trust the same CAs.
 func sameChannel(a, b config.Channel) bool {
 	x, errX := json.Marshal(a)
 	y, errY := json.Marshal(b)

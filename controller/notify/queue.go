@@ -10,46 +10,41 @@ import (
 )
 
 const (
-	// maxQueued bounds what waits for a channel, and maxEnds the ends of alerts that people hear nothing of.
+	// maxQueued bounds a channel's notices, and maxEnds its silent items.
 	maxQueued, maxEnds = 1000, 5000
-	// maxAge is for how long a notice is worth to be told.
+	// maxAge is how long a notice is worth sending.
 	maxAge = time.Hour
-	// endAge is the same for the end of an alert, without which it would stay open for good.
+	// maxEndAge replaces maxAge for a resolution, without which the alert would stay open.
 	maxEndAge = 24 * time.Hour
 )
 
-// item is a notice that waits for a channel.
 type item struct {
 	number int
 	view   message.View
-	// silent is set when it only ends an alert: people are to hear nothing of it.
+	// silent is set if the item only resolves a pager's alert.
 	silent bool
-	// alone is set when it must not be put into one message with others, which was refused.
+	// alone is set if a digest with this item was rejected.
 	alone bool
 }
 
-// queue is what waits for a channel, the oldest first.
+// queue holds a channel's undelivered notices, oldest first, and what it has delivered.
 type queue struct {
-	mu    sync.Mutex
-	items []item
-	last  int // the number of the newest
-	// delivered has arrived lately.
+	mu        sync.Mutex
+	items     []item
+	last      int // The number of the newest item.
 	delivered []delivery
-	// machines are those that people know to be in doubt, by node, with the reason, and storm is when they were last
-	// told of one that goes on.
+	// machines, storm and ill become the fields of the same names in channelRecord.
 	machines map[string]fencing.Reason
 	storm    time.Time
-	// ill are the nodes that they know to be ill, with the reason.
-	ill map[string]fencing.Reason
+	ill      map[string]fencing.Reason
 }
 
 func newQueue() *queue {
 	return &queue{machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{}}
 }
 
-// push appends one, and tells how many that people were to hear of it took the place of. What
-// ends an alert gives its place last, and silent ones never take that of others: a new leader may
-// find many ends.
+// push appends a notice and returns how many it displaced. Resolutions are displaced last. Silent
+// items have their own limit, because a new leader may queue many.
 func (q *queue) push(v message.View, silent bool) (dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -90,7 +85,7 @@ func (q *queue) push(v message.View, silent bool) (dropped int) {
 	return 1
 }
 
-// waiting gives what waits and is not too old, and tells how many were.
+// waiting removes expired items, and returns the rest and the number of notices removed.
 func (q *queue) waiting(now time.Time) (items []item, dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -105,7 +100,7 @@ func (q *queue) waiting(now time.Time) (items []item, dropped int) {
 	return slices.Clone(q.items), dropped
 }
 
-// length is how many wait that people are to hear of.
+// length returns the number of items that are not silent.
 func (q *queue) length() (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -117,7 +112,7 @@ func (q *queue) length() (n int) {
 	return n
 }
 
-// done removes those with these numbers, which have arrived.
+// done removes delivered items.
 func (q *queue) done(numbers []int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -131,7 +126,7 @@ func (q *queue) done(numbers []int) {
 	q.delivered = q.delivered[max(0, len(q.delivered)-maxDeliveries):]
 }
 
-// arrived keeps what the next leader has to know.
+// arrived notes a delivery for the next leader.
 func (q *queue) arrived(i item) {
 	v := i.view
 	switch {
@@ -152,7 +147,7 @@ func (q *queue) arrived(i item) {
 	}
 }
 
-// separate has those with these numbers sent one by one.
+// separate keeps items out of digests.
 func (q *queue) separate(numbers []int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -161,8 +156,8 @@ func (q *queue) separate(numbers []int) {
 	}
 }
 
-// aside puts all that is about the same as the one with this number behind the rest: what is
-// said of one thing stays in its order.
+// postpone moves an item to the end, with all items about the same subject so that their order is
+// kept.
 func (q *queue) postpone(number int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()

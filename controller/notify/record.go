@@ -14,10 +14,9 @@ import (
 )
 
 const (
-	// mostRecord bounds a record, in bytes: it is kept in an annotation, and all of an object together may have
-	// 256 KiB.
+	// maxRecord bounds a record, in bytes. An object's annotations may total 256 KiB.
 	maxRecord = 200 << 10
-	// mostUnpacked bounds what is read of one.
+	// maxUnpacked bounds a record after decompression.
 	maxUnpacked = 16 << 20
 )
 
@@ -33,8 +32,8 @@ func (r *recordCache) of(all map[string]channelRecord) []byte {
 	return r.packed
 }
 
-// pack writes a record. When there is too much, names are left out until it fits: the alerts of those would stay open if
-// they ended while nobody leads.
+// pack encodes a record. It omits names until the record fits; their alerts stay open if they end
+// while there is no leader.
 func pack(all map[string]channelRecord) []byte {
 	for limit := 1 << 20; ; limit /= 2 {
 		for name, s := range all {
@@ -45,7 +44,7 @@ func pack(all map[string]channelRecord) []byte {
 		var out bytes.Buffer
 		text := base64.NewEncoder(base64.StdEncoding, &out)
 		zipped := gzip.NewWriter(text)
-		// Nothing in it can fail to be written, and a buffer takes all.
+		// Encoding a record into a buffer cannot fail.
 		_ = json.NewEncoder(zipped).Encode(all)
 		_ = zipped.Close()
 		_ = text.Close()
@@ -55,7 +54,7 @@ func pack(all map[string]channelRecord) []byte {
 	}
 }
 
-// some gives so many entries at most, the same each time.
+// firstKeys returns the entries with the first limit keys in sorted order.
 func firstKeys[V any](all map[string]V, limit int) map[string]V {
 	if len(all) <= limit {
 		return all
@@ -67,7 +66,7 @@ func firstKeys[V any](all map[string]V, limit int) map[string]V {
 	return fewer
 }
 
-// unpack reads a record. One that cannot be read is empty.
+// unpack decodes a record. An unreadable record is empty.
 func unpack(record []byte) map[string]channelRecord {
 	all := map[string]channelRecord{}
 	zipped, err := gzip.NewReader(base64.NewDecoder(base64.StdEncoding, bytes.NewReader(record)))
@@ -77,7 +76,7 @@ func unpack(record []byte) map[string]channelRecord {
 	return all
 }
 
-// Outages gives of a record which channels do not reach people, those that reach nobody first.
+// Outages returns the failing channels in a record, with total outages first.
 func Outages(record []byte) []message.Outage {
 	var all []message.Outage
 	for name, s := range unpack(record) {

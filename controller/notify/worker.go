@@ -18,19 +18,17 @@ import (
 )
 
 const (
-	// AttemptTimeout bounds one attempt by HTTP, and the reading of the Secret.
-	AttemptTimeout = sender.Timeout
-	// farewell bounds what a channel may still end that the configuration has no more.
+	// AttemptTimeout bounds one HTTP attempt, and each read of a Secret.
+	AttemptTimeout    = sender.Timeout
 	resolveAllTimeout = time.Minute
 )
 
-// retries are the waits between attempts: from a second to two minutes, and never in step
-// with those of others.
+// retries returns the backoff between attempts: 1 second to 2 minutes, with jitter.
 func retries() wait.Backoff {
 	return wait.Backoff{Duration: time.Second, Factor: 2, Jitter: 0.5, Steps: 100, Cap: 2 * time.Minute}
 }
 
-// worker brings notices to one channel, one after the other.
+// worker delivers one channel's notices, one at a time.
 type worker struct {
 	s          Settings
 	ch         config.Channel
@@ -38,25 +36,25 @@ type worker struct {
 	*channelState
 	wakes chan struct{}
 	stop  context.CancelFunc
-	// left is closed when nothing of it runs any more.
+	// stopped is closed when run returns.
 	stopped chan struct{}
-	// removed is set when the configuration has the channel no more.
-	removed atomic.Bool
-	// others tells the other channels.
+	// removed is set if the worker must resolve its alerts before it stops.
+	removed      atomic.Bool
 	notifyOthers func(message.Notice)
 }
 
-// memory is what a channel's next worker goes on with when its settings change.
+// channelState passes to the channel's next worker when its settings change.
 type channelState struct {
 	queue  *queue
 	alerts *openAlerts
-	// told is when people were last told of a hold, by case and reason.
+	// lastNotified is when each hold was last reported, by case and reason. The notifier's lock
+	// guards it and previous.
 	lastNotified map[string]time.Time
-	// before is what the last leader has sent.
+	// previous is the previous leader's record.
 	previous channelRecord
 	pending  chan struct{}
 	health   health
-	// next is a message that some of its addressees have: it stays as it is until the rest have it.
+	// next is a message that reached only some recipients. It is retried unchanged.
 	next *outgoing
 }
 
@@ -69,12 +67,11 @@ func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
 func (w *worker) wake() {
 	select {
 	case w.wakes <- struct{}{}:
-	default: // it is awake
+	default:
 	}
 }
 
-// run works until ctx ends, which does not outlive the term. A channel that was removed takes
-// its leave.
+// run delivers notices until ctx ends. ctx must not outlive leading.
 func (w *worker) run(ctx, leading context.Context) {
 	defer close(w.stopped)
 	defer w.stop()
@@ -104,8 +101,8 @@ func (w *worker) serve(ctx context.Context) {
 	}
 }
 
-// empty sends all that waits, each until it has arrived or is too old. It tells whether ctx
-// has not ended.
+// drain sends each queued notice until it is delivered or expires. It returns false if ctx has
+// ended.
 func (w *worker) drain(ctx context.Context) bool {
 	backoff := retries()
 	for {
@@ -123,7 +120,7 @@ func (w *worker) drain(ctx context.Context) bool {
 		f := sender.AsFailure(err)
 		switch {
 		case len(items) == 0 && (err == nil || f.Final):
-			return true // it works again, or does not want to be told so
+			return true // The probe was answered, or is not wanted.
 		case err == nil:
 			w.settle(m)
 			backoff = retries()
@@ -135,7 +132,7 @@ func (w *worker) drain(ctx context.Context) bool {
 			w.refused(m, f)
 			continue
 		case m != nil && f.Refused && len(m.Reached) == 0:
-			w.queue.postpone(m.numbers[0]) // it must not keep the others
+			w.queue.postpone(m.numbers[0]) // It must not block the others.
 		}
 		if !sleep(ctx, max(backoff.Step(), f.After)) {
 			return false
@@ -143,8 +140,8 @@ func (w *worker) drain(ctx context.Context) bool {
 	}
 }
 
-// sendOne sends the next message, which is nil when there is none to be sent of what waits, or
-// when the service is not known.
+// sendOne attempts the next message. m is nil if there is nothing to send or the destination is
+// invalid.
 func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err error) {
 	err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
 		to, err := w.destination(c)
@@ -159,7 +156,7 @@ func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err er
 			return false, nil
 		}
 		if to.pager && !m.View.Over {
-			w.alerts.keep(m.View) // before it is sent: the answer may be lost
+			w.alerts.keep(m.View) // The alert may open even if the response is lost.
 		}
 		_, err = to.send(ctx, &m.Message)
 		w.next = nil
@@ -174,7 +171,7 @@ func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err er
 	return m, err
 }
 
-// settle takes out of the queue what has arrived.
+// settle removes a delivered message from the queue.
 func (w *worker) settle(m *outgoing) {
 	if m == nil {
 		return
@@ -188,7 +185,8 @@ func (w *worker) settle(m *outgoing) {
 	}
 }
 
-// attempt tries once, and counts and tells how it went, if anything was sent.
+// attempt calls send with the channel's secrets. Unless nothing had to be sent, it updates the
+// metrics and the channel's health.
 func (w *worker) attempt(ctx context.Context, send func(context.Context, providers.Credentials) (bool, error)) error {
 	sent := false
 	c, err := w.secrets(ctx)
@@ -196,14 +194,14 @@ func (w *worker) attempt(ctx context.Context, send func(context.Context, provide
 		sent, err = send(ctx, c)
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // the term has ended
+		return ctx.Err()
 	}
 	if err == nil && !sent {
 		return nil
 	}
 	w.s.Metrics.count(w.ch.Name, err)
 	if err == nil || sender.AsFailure(err).Final && w.ch.Kind != config.Alertmanager {
-		w.recovered() // a refusal for good is about the message, not the channel
+		w.recovered() // A final rejection concerns the message, not the channel.
 		return err
 	}
 	w.failed(err)
@@ -221,14 +219,14 @@ func (w *worker) secrets(ctx context.Context) (providers.Credentials, error) {
 	return c, term.Check(ctx)
 }
 
-// drop counts and tells what people will not learn by this channel.
+// drop counts and logs notices that the channel will never deliver.
 func (w *worker) drop(n int, why string) {
 	w.s.Metrics.dropped(w.ch.Name, n)
 	w.health.lose(n)
 	w.s.Log.Error("dropped notifications", zap.String("channel", w.ch.Name), zap.Int("notifications", n), zap.String("why", why))
 }
 
-// sleep waits, and tells whether ctx has not ended.
+// sleep waits for d, and returns false if ctx ends first.
 func sleep(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

@@ -1,11 +1,8 @@
-// Package tracing tells an OpenTelemetry collector what becomes of each case: one trace a
-// case, with a span for each reading and each action.
+// Package tracing builds one OpenTelemetry trace per case, with a span for each reading and action.
+// The caller decides where the spans are sent.
 //
-// A case may outlive the controller that has opened it. Its trace is therefore known by its
-// name alone: whoever leads adds to the same one, and the span of the case itself is sent
-// when it is closed.
-//
-// What lives here: the shape of the traces. What must not: where they are sent.
+// A case may outlive its leader, so the trace ID derives from the case's name. Every leader adds to
+// the same trace, and the root span is sent when the case closes.
 package tracing
 
 import (
@@ -23,14 +20,14 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Tracer makes the spans. A nil Tracer makes none.
+// Tracer creates spans. A nil Tracer does nothing.
 type Tracer struct {
 	provider *sdk.TracerProvider
 	tracer   trace.Tracer
 }
 
-// New makes a tracer whose spans a processor takes. It must not block: it is called where
-// nodes are fenced.
+// New returns a tracer that passes spans to processor. The processor must not block, because it
+// runs in the reconcile loop.
 func New(processor sdk.SpanProcessor, version string) *Tracer {
 	p := sdk.NewTracerProvider(
 		sdk.WithSpanProcessor(processor), sdk.WithIDGenerator(ids{}), sdk.WithSampler(sdk.AlwaysSample()),
@@ -38,7 +35,7 @@ func New(processor sdk.SpanProcessor, version string) *Tracer {
 	return &Tracer{provider: p, tracer: p.Tracer("github.com/nodefence/nodefence")}
 }
 
-// Close sends what has not been sent yet, until ctx ends.
+// Close flushes the remaining spans until ctx ends.
 func (t *Tracer) Close(ctx context.Context) error {
 	if t == nil {
 		return nil
@@ -46,7 +43,7 @@ func (t *Tracer) Close(ctx context.Context) error {
 	return t.provider.Shutdown(ctx)
 }
 
-// Reading adds what a machine has said to a case.
+// Reading adds a span for a reading.
 func (t *Tracer) Reading(c fencing.Case, r fencing.Reading) {
 	var failure string
 	if r.Failed() {
@@ -57,7 +54,7 @@ func (t *Tracer) Reading(c fencing.Case, r fencing.Reading) {
 		attribute.String("server.address", r.Address), attribute.String("nodefence.power", r.Power.String()))
 }
 
-// Action adds what was done, or why it was not.
+// Action adds a span for an action, which failed if err is not nil.
 func (t *Tracer) Action(c fencing.Case, kind fencing.ActionKind, begin, end time.Time, err error) {
 	var failure string
 	if err != nil {
@@ -78,7 +75,7 @@ func (t *Tracer) span(c fencing.Case, name string, begin, end time.Time, failure
 	s.End(trace.WithTimestamp(end))
 }
 
-// Closed sends the case itself, with its timeline as events.
+// Closed sends the root span, with the timeline as its events.
 func (t *Tracer) Closed(c fencing.Case) {
 	if t == nil || c.State != fencing.Closed {
 		return
@@ -93,7 +90,7 @@ func (t *Tracer) Closed(c fencing.Case) {
 	s.End(trace.WithTimestamp(c.ClosedAt))
 }
 
-// about are the attributes that every span of a case has.
+// about returns the attributes that all spans of a case share.
 func about(c fencing.Case) []attribute.KeyValue {
 	return []attribute.KeyValue{
 		attribute.String("k8s.node.name", c.Node), attribute.String("k8s.node.uid", c.NodeUID),
@@ -101,7 +98,7 @@ func about(c fencing.Case) []attribute.KeyValue {
 	}
 }
 
-// spanOf is the span of the case itself, which is sent last.
+// spanOf returns the context of the case's root span.
 func spanOf(c fencing.Case) trace.SpanContext {
 	traceID, spanID := idsOf(c.Name)
 	return trace.NewSpanContext(trace.SpanContextConfig{TraceID: traceID, SpanID: spanID, TraceFlags: trace.FlagsSampled, Remote: true})
@@ -116,7 +113,7 @@ func idsOf(name string) (traceID trace.TraceID, spanID trace.SpanID) {
 
 type caseKey struct{}
 
-// ids gives the span of a case the IDs that follow from its name, and others their own.
+// ids derives a root span's IDs from the case's name, and gives other spans random IDs.
 type ids struct{}
 
 func (g ids) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
@@ -125,6 +122,6 @@ func (g ids) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 }
 
 func (ids) NewSpanID(context.Context, trace.TraceID) (id trace.SpanID) {
-	_, _ = rand.Read(id[:]) // it never fails
+	_, _ = rand.Read(id[:]) // It never fails.
 	return id
 }
