@@ -14,7 +14,7 @@ import (
 // between them.
 
 // mostHosts is how many the driver's option hosts takes.
-const mostHosts = 64
+const maxHosts = 64
 
 // certificate is the fingerprint that a machine's entry takes. That of an SSH key stands in the provider's options.
 func (e *Endpoint) certificate() string {
@@ -41,7 +41,7 @@ func pool(endpoints []*Endpoint) providers.Settings {
 }
 
 // withoutDefinitions keeps a domain that several hosts define where it runs, or else once. Two that run stay two.
-func withoutDefinitions(found []Machine) []Machine {
+func dropIdleDuplicates(found []Machine) []Machine {
 	idle := func(m Machine) bool { return m.By == "libvirt" && m.Power != fencing.On }
 	kept := slices.DeleteFunc(slices.Clone(found), idle)
 	for _, m := range found {
@@ -55,7 +55,7 @@ func withoutDefinitions(found []Machine) []Machine {
 
 // pooled tells whether each host is asked for each machine of the group.
 func (g Group) pooled() bool {
-	return g.Driver == "libvirt" && len(g.Pairs[0].Machine.pool) <= mostHosts
+	return g.Driver == "libvirt" && len(g.Pairs[0].Machine.pool) <= maxHosts
 }
 
 // plainQEMU tells whether nothing is known to stand above libvirt. A provider ID tells of such a manager, unless it is
@@ -72,25 +72,25 @@ func (d *draft) libvirt(g Group) {
 	hosts := g.Pairs[0].Machine.pool
 	d.line(2, "options:")
 	if g.plainQEMU() {
-		d.say(4, "QEMU keeps a machine running while it restarts, which allows a proof window of 10s. Remove this line if a platform stops and starts "+
+		d.comment(4, "QEMU keeps a machine running while it restarts, which allows a proof window of 10s. Remove this line if a platform stops and starts "+
 			"your machines automatically, as oVirt and OpenStack do.")
 		d.line(4, "plainQEMU: true")
 	}
 	if g.pooled() && len(hosts) > 1 {
-		d.say(4, "A machine is off only when all of these hosts report it as off. Add every other host to which it can migrate.")
+		d.comment(4, "A machine is off only when all of these hosts report it as off. Add every other host to which it can migrate.")
 		d.line(4, "hosts:")
 		for _, h := range hosts {
 			if h.Failed() {
-				d.say(4, ChangeThis+": no machine can be proved off until this host can be read: %s", h.Unasked)
+				d.comment(4, ChangeThis+": no machine can be proved off until this host can be read: %s", h.Unasked)
 			}
-			d.line(4, "- %s", quoted(h.Address))
+			d.line(4, "- %s", yamlString(h.Address))
 		}
 	}
-	d.say(4, "The SSH host keys that you accepted.")
+	d.comment(4, "The SSH host keys that you accepted.")
 	d.line(4, "hostKeys:")
 	for _, h := range hosts {
 		if h.Fingerprint != "" {
-			d.line(6, "%s: %s", quoted(h.Address), quoted(h.Fingerprint))
+			d.line(6, "%s: %s", yamlString(h.Address), yamlString(h.Fingerprint))
 		}
 	}
 }

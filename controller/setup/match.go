@@ -34,7 +34,7 @@ func Match(nodes []Node, machines []Machine) []Pair {
 	bySerial := map[string][]Node{}
 	byName := map[string][]Node{}
 	for _, n := range nodes {
-		byName[short(n.Name)] = append(byName[short(n.Name)], n)
+		byName[shortName(n.Name)] = append(byName[shortName(n.Name)], n)
 		if key := fencing.UUIDKey(n.SystemUUID); key != "" {
 			byUUID[key] = append(byUUID[key], n)
 		}
@@ -44,9 +44,9 @@ func Match(nodes []Node, machines []Machine) []Pair {
 	}
 	var pairs []Pair
 	taken := map[string]bool{}
-	seen := sightingsOf(machines)
+	seen := indexByUUID(machines)
 	for _, m := range machines {
-		if _, copied := seen.twin(m); copied {
+		if _, copied := seen.duplicate(m); copied {
 			continue
 		}
 		near := byUUID[fencing.UUIDKey(m.Identity.UUID)]
@@ -54,7 +54,7 @@ func Match(nodes []Node, machines []Machine) []Pair {
 		if len(near) != 1 {
 			near = append(slices.Clone(near), bySerial[strings.ToLower(m.Identity.Serial)]...)
 			for _, r := range m.Rows {
-				near = append(near, byName[short(r.Node)]...)
+				near = append(near, byName[shortName(r.Node)]...)
 			}
 		}
 		for _, n := range near {
@@ -79,10 +79,10 @@ func Match(nodes []Node, machines []Machine) []Pair {
 }
 
 // sightings are the machines by their UUIDs.
-type sightings map[string][]Machine
+type uuidIndex map[string][]Machine
 
-func sightingsOf(machines []Machine) sightings {
-	s := sightings{}
+func indexByUUID(machines []Machine) uuidIndex {
+	s := uuidIndex{}
 	for _, m := range machines {
 		if key := fencing.UUIDKey(m.Identity.UUID); key != "" {
 			s[key] = append(s[key], m)
@@ -93,7 +93,7 @@ func sightingsOf(machines []Machine) sightings {
 
 // twin finds another machine that says the same UUID: it has another certificate, so it is not the same one at another
 // address. Such a UUID identifies neither.
-func (s sightings) twin(m Machine) (Machine, bool) {
+func (s uuidIndex) duplicate(m Machine) (Machine, bool) {
 	for _, other := range s[fencing.UUIDKey(m.Identity.UUID)] {
 		// Each host of a Proxmox cluster has its own certificate, and tells of all machines, with their IDs and hosts.
 		oneCluster := m.By == "proxmox" && other.By == m.By && other.Raw == m.Raw
@@ -104,7 +104,7 @@ func (s sightings) twin(m Machine) (Machine, bool) {
 	return Machine{}, false
 }
 
-func twinSays(other Machine) string {
+func duplicateUUIDMessage(other Machine) string {
 	return fmt.Sprintf("the machine at %s reports the same system UUID, so the UUID identifies neither; one of them is a clone or reports a false UUID", other.Address)
 }
 
@@ -122,7 +122,7 @@ func serialOf(m Machine, n Node) string {
 }
 
 // without gives the Nodes that have no machine yet.
-func without(nodes []Node, pairs []Pair) []Node {
+func unmatchedNodes(nodes []Node, pairs []Pair) []Node {
 	has := map[string]bool{}
 	for _, p := range pairs {
 		has[p.Node.Name] = true
@@ -148,14 +148,14 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 			}
 		}
 	}
-	seen := sightingsOf(machines)
+	seen := indexByUUID(machines)
 	missing := map[string]bool{}
-	for _, n := range without(nodes, pairs) {
-		missing[short(n.Name)] = true
+	for _, n := range unmatchedNodes(nodes, pairs) {
+		missing[shortName(n.Name)] = true
 	}
 	var left []Left
 	for _, e := range endpoints {
-		if paired[e] != "" || slices.ContainsFunc(e.Names(), func(name string) bool { return missing[short(name)] }) {
+		if paired[e] != "" || slices.ContainsFunc(e.Names(), func(name string) bool { return missing[shortName(name)] }) {
 			continue
 		}
 		l := Left{Name: e.Address, Why: e.Unasked}
@@ -173,9 +173,9 @@ func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pai
 	return left
 }
 
-func whyStray(m Machine, seen sightings, pairs []Pair) string {
-	if other, copied := seen.twin(m); copied {
-		return twinSays(other)
+func whyStray(m Machine, seen uuidIndex, pairs []Pair) string {
+	if other, copied := seen.duplicate(m); copied {
+		return duplicateUUIDMessage(other)
 	}
 	for _, p := range pairs {
 		if fencing.SameUUID(p.Machine.Identity.UUID, m.Identity.UUID) && fencing.UsableUUID(m.Identity.UUID) {
@@ -191,20 +191,20 @@ func whyStray(m Machine, seen sightings, pairs []Pair) string {
 // Missing are the Nodes without a machine, with what comes nearest to one.
 func Missing(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pair) []Left {
 	var left []Left
-	seen := sightingsOf(machines)
-	for _, n := range without(nodes, pairs) {
+	seen := indexByUUID(machines)
+	for _, n := range unmatchedNodes(nodes, pairs) {
 		l := Left{Name: n.Name, Why: "no inventory has its BMC address, and no machine that was read has its system UUID " + n.SystemUUID}
 		if !fencing.UsableUUID(n.SystemUUID) {
 			l.Why = fmt.Sprintf("its system UUID %q cannot identify a machine, and its serial number is unknown; add the serial number to its inventory entry", n.SystemUUID)
 		}
 		if read := seen[fencing.UUIDKey(n.SystemUUID)]; len(read) > 0 {
-			if other, copied := seen.twin(read[0]); copied {
-				l.Why = twinSays(other)
+			if other, copied := seen.duplicate(read[0]); copied {
+				l.Why = duplicateUUIDMessage(other)
 				l.Nearest = read[0].Address
 			}
 		}
 		for _, e := range endpoints {
-			if !e.names(n) {
+			if !e.listsNode(n) {
 				continue
 			}
 			l.Nearest = fmt.Sprintf("%s (%s)", e.Address, e.Rows[0].Place)
@@ -223,9 +223,9 @@ func Missing(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pa
 	return left
 }
 
-func whyMismatch(m Machine, n Node, seen sightings, pairs []Pair) string {
-	if other, copied := seen.twin(m); copied {
-		return twinSays(other)
+func whyMismatch(m Machine, n Node, seen uuidIndex, pairs []Pair) string {
+	if other, copied := seen.duplicate(m); copied {
+		return duplicateUUIDMessage(other)
 	}
 	for _, p := range pairs {
 		if p.Machine.Endpoint == m.Endpoint {
@@ -236,7 +236,7 @@ func whyMismatch(m Machine, n Node, seen sightings, pairs []Pair) string {
 	return why
 }
 
-// nearestEndpoint finds the one that is listed under the most similar name, and is nobody's.
+// nearestEndpoint finds the one that is listed under the limit similar name, and is nobody's.
 func nearestEndpoint(n Node, endpoints []*Endpoint, pairs []Pair) string {
 	for _, e := range endpoints {
 		names := e.Names()
@@ -251,19 +251,19 @@ func nearestEndpoint(n Node, endpoints []*Endpoint, pairs []Pair) string {
 // nearest finds the Node whose name differs least from another name: by what is no letter and no digit, or by zeros before
 // a number.
 func nearest(name string, nodes []Node) string {
-	want := plain(name)
+	want := comparableName(name)
 	for _, n := range nodes {
-		if plain(n.Name) == want && want != "" {
+		if comparableName(n.Name) == want && want != "" {
 			return n.Name
 		}
 	}
 	return ""
 }
 
-func plain(name string) string {
+func comparableName(name string) string {
 	var b strings.Builder
 	digits := false
-	for _, r := range short(name) {
+	for _, r := range shortName(name) {
 		switch {
 		case r >= '1' && r <= '9', r == '0' && digits:
 			digits = true

@@ -16,7 +16,7 @@ type Node struct {
 }
 
 // managed is a kind of machines that a provider ID names.
-type managed struct {
+type providerKind struct {
 	scheme, driver string
 	// template is the address of the machines.
 	template string
@@ -34,7 +34,7 @@ const kubeconfigSecret = "infra-cluster"
 const byProviderID = "{{ .ProviderID }}"
 
 // kinds are those of the providers' pages. A BMC that was read comes first for all of them.
-var kinds = []managed{
+var kinds = []providerKind{
 	{scheme: "aws://", driver: "aws", template: byProviderID},
 	{scheme: "azure://", driver: "azure", template: byProviderID},
 	{scheme: "gce://", driver: "gcp", template: byProviderID},
@@ -50,13 +50,13 @@ var kinds = []managed{
 }
 
 // kindOf gives the kind of a Node's machine by its provider ID.
-func kindOf(n Node) (managed, bool) {
+func kindOf(n Node) (providerKind, bool) {
 	for _, k := range kinds {
 		if strings.HasPrefix(n.ProviderID, k.scheme) {
 			return k, true
 		}
 	}
-	return managed{}, false
+	return providerKind{}, false
 }
 
 // machineless tells why a Node has no machine that could be fenced.

@@ -22,7 +22,7 @@ type Group struct {
 	// Pairs are the machines that were read, one for each Node. Without them the provider ID names the machines.
 	Pairs []Pair
 
-	kind    managed
+	kind    providerKind
 	selects selection
 }
 
@@ -39,7 +39,7 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 		g.Pairs = append(g.Pairs, pair)
 	}
 	var others []Node
-	for _, n := range without(nodes, pairs) {
+	for _, n := range unmatchedNodes(nodes, pairs) {
 		kind, known := kindOf(n)
 		if why := machineless(n); why != "" {
 			p.Machineless = append(p.Machineless, Left{Name: n.Name, Why: why})
@@ -67,7 +67,7 @@ func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 	for i := range p.Groups {
 		members[i] = p.Groups[i].Nodes
 	}
-	for i, s := range divide(members, others) {
+	for i, s := range chooseSelectors(members, others) {
 		p.Groups[i].selects = s
 	}
 	p.name()

@@ -55,7 +55,7 @@ func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node)
 	}
 	var mu sync.Mutex
 	several := map[*Endpoint]bool{}
-	found := v.each(ctx, permitted, func(e *Endpoint) []Machine {
+	found := v.forEachByAccount(ctx, permitted, func(e *Endpoint) []Machine {
 		m, more := v.read(ctx, drivers, e)
 		if more {
 			mu.Lock()
@@ -64,12 +64,12 @@ func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node)
 		}
 		return m
 	})
-	missing := without(nodes, Match(nodes, found))
+	missing := unmatchedNodes(nodes, Match(nodes, found))
 	shared := slices.DeleteFunc(slices.Clone(permitted), func(e *Endpoint) bool { return !several[e] })
-	leaveRefused(permitted, shared)
+	skipRejectedAccounts(permitted, shared)
 	shared = slices.DeleteFunc(shared, func(e *Endpoint) bool { return e.Unasked != "" })
-	found = append(found, v.each(ctx, shared, func(e *Endpoint) []Machine { return v.search(ctx, drivers, e, missing) })...)
-	found = withoutDefinitions(found)
+	found = append(found, v.forEachByAccount(ctx, shared, func(e *Endpoint) []Machine { return v.search(ctx, drivers, e, missing) })...)
+	found = dropIdleDuplicates(found)
 	order := map[*Endpoint]int{}
 	for i, e := range endpoints {
 		order[e] = i
@@ -79,23 +79,23 @@ func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node)
 }
 
 // leaveRefused keeps accounts that were refused somewhere from where they have not logged in yet.
-func leaveRefused(asked, next []*Endpoint) {
+func skipRejectedAccounts(visited, next []*Endpoint) {
 	at := map[string]string{}
-	for _, e := range asked {
-		if e.Unasked == refusal(e) {
+	for _, e := range visited {
+		if e.Unasked == rejection(e) {
 			at[e.Account] = e.Address
 		}
 	}
 	for _, e := range next {
 		if at[e.Account] != "" && e.Unasked == "" {
-			e.Unasked = afterRefusal(e.Account, at[e.Account])
+			e.Unasked = skippedAfterRejection(e.Account, at[e.Account])
 		}
 	}
 }
 
 // each has each account go to its endpoints, one after the other; the accounts work side by side. After a refusal the
 // account goes nowhere any more.
-func (v Visitor) each(ctx context.Context, endpoints []*Endpoint, visit func(*Endpoint) []Machine) []Machine {
+func (v Visitor) forEachByAccount(ctx context.Context, endpoints []*Endpoint, visit func(*Endpoint) []Machine) []Machine {
 	accounts := map[string][]*Endpoint{}
 	for _, e := range endpoints {
 		accounts[e.Account] = append(accounts[e.Account], e)
@@ -110,7 +110,7 @@ func (v Visitor) each(ctx context.Context, endpoints []*Endpoint, visit func(*En
 				mu.Lock()
 				found = append(found, machines...)
 				mu.Unlock()
-				if !v.goOn(ctx, e, mine[i+1:]) {
+				if !v.pauseOrStop(ctx, e, mine[i+1:]) {
 					return
 				}
 			}
@@ -120,17 +120,17 @@ func (v Visitor) each(ctx context.Context, endpoints []*Endpoint, visit func(*En
 	return found
 }
 
-func afterRefusal(account, at string) string {
+func skippedAfterRejection(account, at string) string {
 	return fmt.Sprintf("skipped: the account %s was rejected at %s, and more failed logins may lock it", account, at)
 }
 
 // goOn waits before the next endpoint. After a refusal there is none, and those that are left say why.
-func (v Visitor) goOn(ctx context.Context, last *Endpoint, next []*Endpoint) bool {
+func (v Visitor) pauseOrStop(ctx context.Context, last *Endpoint, next []*Endpoint) bool {
 	if v.Tell != nil {
 		v.Tell(last)
 	}
-	refused := last.Unasked == refusal(last)
-	if !refused && len(next) > 0 {
+	rejected := last.Unasked == rejection(last)
+	if !rejected && len(next) > 0 {
 		select {
 		case <-time.After(v.Pause):
 		case <-ctx.Done():
@@ -138,8 +138,8 @@ func (v Visitor) goOn(ctx context.Context, last *Endpoint, next []*Endpoint) boo
 	}
 	why := ""
 	switch {
-	case refused:
-		why = afterRefusal(last.Account, last.Address)
+	case rejected:
+		why = skippedAfterRejection(last.Account, last.Address)
 	case ctx.Err() != nil:
 		why = "skipped: init was interrupted"
 	default:
@@ -151,7 +151,7 @@ func (v Visitor) goOn(ctx context.Context, last *Endpoint, next []*Endpoint) boo
 	return false
 }
 
-func refusal(e *Endpoint) string {
+func rejection(e *Endpoint) string {
 	return fmt.Sprintf("the account %s was rejected; correct its user name or password, then run this command again", e.Account)
 }
 
@@ -181,28 +181,28 @@ func (v Visitor) read(ctx context.Context, drivers map[string]providers.Driver, 
 	if e.shared() {
 		return nil, true
 	}
-	ways := []string{"redfish", "ipmi"}
+	protocols := []string{"redfish", "ipmi"}
 	switch {
 	case e.Driver == "ipmi" || e.Fingerprint == "":
-		ways = ways[1:]
+		protocols = protocols[1:]
 	case !e.IPMI:
-		ways = ways[:1]
+		protocols = protocols[:1]
 	}
-	for _, by := range ways {
-		r := v.ask(ctx, drivers[by], e, providers.Machine{System: e.System})
+	for _, by := range protocols {
+		r := v.query(ctx, drivers[by], e, providers.Machine{System: e.System})
 		switch {
 		case !r.Failed():
 			e.Unasked = ""
 			return []Machine{{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power}}, false
 		case r.Failure.Kind == fencing.Unauthorized:
-			e.Unasked = refusal(e)
+			e.Unasked = rejection(e)
 			return nil, false
 		case r.Failure.Kind == fencing.Ambiguous && by == "redfish":
 			return nil, true
 		case e.Unasked == "": // of two ways, the better one's failure says more
 			e.Unasked = by + ": " + r.Failure.Message
 		}
-		if !slices.Contains(speaksNot, r.Failure.Kind) {
+		if !slices.Contains(fallbackFailures, r.Failure.Kind) {
 			break
 		}
 	}
@@ -210,19 +210,19 @@ func (v Visitor) read(ctx context.Context, drivers map[string]providers.Driver, 
 }
 
 // speaksNot are the failures after which another protocol may be tried: the account was not sent, or not looked at.
-var speaksNot = []fencing.FailureKind{fencing.Unreachable, fencing.NotFound, fencing.Malformed, fencing.Failed}
+var fallbackFailures = []fencing.FailureKind{fencing.Unreachable, fencing.NotFound, fencing.Malformed, fencing.Failed}
 
 // mostSearched bounds how many Nodes are looked for at one endpoint whose every answer takes a log-in.
-const mostSearched = 64
+const maxSearched = 64
 
 // search looks for Nodes behind an endpoint that has several machines: first those that a list puts there.
 func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver, e *Endpoint, nodes []Node) []Machine {
 	nodes = slices.Clone(nodes)
 	slices.SortStableFunc(nodes, func(a, b Node) int {
 		switch {
-		case e.names(a) == e.names(b):
+		case e.listsNode(a) == e.listsNode(b):
 			return 0
-		case e.names(a):
+		case e.listsNode(a):
 			return -1
 		}
 		return 1
@@ -230,41 +230,41 @@ func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver
 	by := e.Driver
 	if !e.shared() {
 		by = "redfish"
-		nodes = nodes[:min(len(nodes), mostSearched)]
+		nodes = nodes[:min(len(nodes), maxSearched)]
 	}
 	var found []Machine
-	for n, r := range v.askFor(ctx, drivers[by], e, nodes) {
+	for n, r := range v.queryNodes(ctx, drivers[by], e, nodes) {
 		elsewhere := r.Failure.Kind == fencing.NotFound || r.Failure.Kind == fencing.Ambiguous
 		switch {
 		case r.Failure.Kind == fencing.Unauthorized:
-			e.Unasked = refusal(e)
+			e.Unasked = rejection(e)
 			return found
 		case !elsewhere && fencing.SameUUID(n.SystemUUID, r.Identity.UUID): // whose it is is known, even where its power is not
-			found = append(found, Machine{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power, Path: pathIn(r.Raw), Raw: r.Raw})
+			found = append(found, Machine{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power, Path: systemPathOf(r.Raw), Raw: r.Raw})
 		case r.Failed() && !elsewhere:
 			e.Unasked = by + ": " + r.Failure.Message
 			return found // the next one would fare no better
 		}
 	}
 	if len(found) == 0 {
-		e.Unasked = nobodyThere
+		e.Unasked = noMatchingMachine
 	}
 	return found
 }
 
 // askFor gives what an endpoint says of the machine of each Node. The first is asked for alone: the account may be refused.
-func (v Visitor) askFor(ctx context.Context, d providers.Driver, e *Endpoint, nodes []Node) iter.Seq2[Node, fencing.Reading] {
+func (v Visitor) queryNodes(ctx context.Context, d providers.Driver, e *Endpoint, nodes []Node) iter.Seq2[Node, fencing.Reading] {
 	return func(yield func(Node, fencing.Reading) bool) {
 		left := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !fencing.UsableUUID(n.SystemUUID) })
-		for most := 1; len(left) > 0 && ctx.Err() == nil; most = max(1, together[e.Driver]) {
-			readings := make([]fencing.Reading, min(most, len(left)))
+		for limit := 1; len(left) > 0 && ctx.Err() == nil; limit = max(1, concurrentReads[e.Driver]) {
+			readings := make([]fencing.Reading, min(limit, len(left)))
 			var wg sync.WaitGroup
 			for i, n := range left[:len(readings)] {
 				wanted := providers.Machine{Node: n.Name, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: n.SystemUUID}}}
 				if e.shared() {
 					wanted.System = n.SystemUUID
 				}
-				wg.Go(func() { readings[i] = v.ask(ctx, d, e, wanted) })
+				wg.Go(func() { readings[i] = v.query(ctx, d, e, wanted) })
 			}
 			wg.Wait()
 			for i, r := range readings {
@@ -278,14 +278,14 @@ func (v Visitor) askFor(ctx context.Context, d providers.Driver, e *Endpoint, no
 }
 
 // together is how many machines those drivers read at once that keep no session.
-var together = map[string]int{"libvirt": 50, "nutanix": 20}
+var concurrentReads = map[string]int{"libvirt": 50, "nutanix": 20}
 
 var systemPath = regexp.MustCompile(`^/redfish/v1/[\w./~-]+`)
 
 // pathIn gives the path with which the driver redfish begins what it cites.
-func pathIn(raw string) string { return systemPath.FindString(raw) }
+func systemPathOf(raw string) string { return systemPath.FindString(raw) }
 
-func (v Visitor) ask(ctx context.Context, d providers.Driver, e *Endpoint, m providers.Machine) fencing.Reading {
+func (v Visitor) query(ctx context.Context, d providers.Driver, e *Endpoint, m providers.Machine) fencing.Reading {
 	ctx, cancel := context.WithTimeout(ctx, v.Timeout)
 	defer cancel()
 	m.Address = e.Address

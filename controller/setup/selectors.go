@@ -25,7 +25,7 @@ var labelOrder = []string{
 	"topology.", "failure-domain.", "feature.node.", "node-role.", "kubernetes.io/", "beta.",
 }
 
-func orderOf(key string) int {
+func labelRank(key string) int {
 	last := slices.Index(labelOrder, "")
 	for i := len(labelOrder) - 1; i > last; i-- {
 		if strings.HasPrefix(key, labelOrder[i]) && !strings.HasSuffix(key, "instance-type") {
@@ -42,7 +42,7 @@ func orderOf(key string) int {
 
 // divide finds what tells the groups of nodes apart. No group may select one of the others, which have no machine.
 // Nodes that are in neither may fall where they like.
-func divide(groups [][]Node, others []Node) []selection {
+func chooseSelectors(groups [][]Node, others []Node) []selection {
 	out := make([]selection, len(groups))
 	if len(groups) == 1 && len(others) == 0 {
 		return out
@@ -55,9 +55,9 @@ func divide(groups [][]Node, others []Node) []selection {
 	}
 	var best []selection
 	for _, key := range slices.SortedFunc(maps.Keys(keys), func(a, b string) int {
-		return cmp.Or(cmp.Compare(orderOf(a), orderOf(b)), strings.Compare(a, b))
+		return cmp.Or(cmp.Compare(labelRank(a), labelRank(b)), strings.Compare(a, b))
 	}) {
-		if by := divideBy(key, groups, others); by != nil && (best == nil || orderOf(key) == orderOf(best[0].label) && count(by) < count(best)) {
+		if by := selectByLabel(key, groups, others); by != nil && (best == nil || labelRank(key) == labelRank(best[0].label) && countValues(by) < countValues(best)) {
 			best = by
 		}
 	}
@@ -74,7 +74,7 @@ func divide(groups [][]Node, others []Node) []selection {
 	return out
 }
 
-func count(all []selection) (n int) {
+func countValues(all []selection) (n int) {
 	for _, s := range all {
 		n += len(s.values)
 	}
@@ -83,7 +83,7 @@ func count(all []selection) (n int) {
 
 // divideBy tries one label: each node of a group needs it, and no two groups may have a value in common. One that is
 // nearly different for each node is a name, and not a kind.
-func divideBy(key string, groups [][]Node, others []Node) []selection {
+func selectByLabel(key string, groups [][]Node, others []Node) []selection {
 	owner := map[string]int{}
 	for _, n := range others {
 		if value, ok := n.Labels[key]; ok {
@@ -106,7 +106,7 @@ func divideBy(key string, groups [][]Node, others []Node) []selection {
 		}
 		slices.Sort(out[i].values)
 	}
-	if most := max(len(groups), nodes/2); key == hostname || count(out) > most {
+	if limit := max(len(groups), nodes/2); key == hostname || countValues(out) > limit {
 		return nil
 	}
 	return out

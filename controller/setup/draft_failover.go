@@ -3,7 +3,7 @@ package setup
 // Settings that have workloads run elsewhere sooner. None of them makes a proof weaker.
 
 // watched says how often the machines of healthy nodes are read, and what that costs.
-var watched = map[string]struct{ every, cost string }{
+var powerWatches = map[string]struct{ every, cost string }{
 	"redfish":   {"5s", "two requests to each BMC, in a session that stays open"},
 	"ipmi":      {"10s", "a login to each BMC, which some BMCs log"},
 	"vsphere":   {"5s", "one request to vCenter for up to 200 machines"},
@@ -19,7 +19,7 @@ var watched = map[string]struct{ every, cost string }{
 }
 
 // held says for how long a machine has to read off, and why no less. The drivers' pages have the sources.
-var held = map[string]struct{ least, why string }{
+var proofWindows = map[string]struct{ minimum, why string }{
 	"libvirt":    {"30s", "the platform that set the provider IDs may restart machines"},
 	"redfish":    {"30s", "a machine reads as off during a power cycle"},
 	"ipmi":       {"30s", "a machine reads as off during a power cycle"},
@@ -36,35 +36,35 @@ var held = map[string]struct{ least, why string }{
 	"metal3":     {"2m", "the Metal3 operator's record may be this old"},
 }
 
-// explainFast says once what the settings are for that each group has.
-func (d *draft) explainFast(groups []Group) {
+// explainFailover says once what the settings are for that each group has.
+func (d *draft) explainFailover(groups []Group) {
 	restarts := false
 	for _, g := range groups {
 		restarts = restarts || readsOffInRestart(g)
 	}
-	d.say(0, "Settings that speed up failover, and their costs:")
-	d.say(0, "* proof.watch: how often nodefence reads the machines of healthy nodes. The proof then starts when a machine goes off, instead of after "+
+	d.comment(0, "Settings that speed up failover, and their costs:")
+	d.comment(0, "* proof.watch: how often nodefence reads the machines of healthy nodes. The proof then starts when a machine goes off, instead of after "+
 		"15 s without a heartbeat. The comment on each value gives its cost; 0s disables it.")
-	d.say(0, "* taint.fast: workloads fail over as soon as the machine is proved off, instead of after Kubernetes' own wait of 50 s or more. It needs two extra permissions, "+
+	d.comment(0, "* taint.fast: workloads fail over as soon as the machine is proved off, instead of after Kubernetes' own wait of 50 s or more. It needs two extra permissions, "+
 		"which manifests --all includes. With them, anyone who steals nodefence's token could also taint healthy nodes. Set it to false to avoid that risk.")
 	if restarts {
-		d.say(0, "* proof.hold: the proof window, for which a machine must read as off. A BMC also reports off during a restart, and a restart that reads as off for longer "+
+		d.comment(0, "* proof.hold: the proof window, for which a machine must read as off. A BMC also reports off during a restart, and a restart that reads as off for longer "+
 			"is mistaken for a failure. If you have measured that yours never read as off for more than 5 s, setting 10s saves another 20 s.")
 	}
-	d.say(0, "* nodeLeaseDurationSeconds: 12 in the kubelet configuration makes kubelets renew their Leases every 3 s instead of 10 s, "+
+	d.comment(0, "* nodeLeaseDurationSeconds: 12 in the kubelet configuration makes kubelets renew their Leases every 3 s instead of 10 s, "+
 		"so nodefence detects a hung node sooner. It triples the Lease writes to the API server.")
 }
 
 func readsOffInRestart(g Group) bool { return g.Driver == "redfish" || g.Driver == "ipmi" }
 
-func (d *draft) fast(g Group) {
+func (d *draft) failoverSettings(g Group) {
 	d.line(2, "proof:")
 	if g.Driver == "tinkerbell" {
-		d.say(4, "Tinkerbell logs in to the BMC for each reading, which takes several seconds.")
+		d.comment(4, "Tinkerbell logs in to the BMC for each reading, which takes several seconds.")
 		d.line(4, "timeout: 25s")
 		d.line(4, "freshness: 30s")
 	}
-	if w, ok := watched[g.Driver]; ok {
+	if w, ok := powerWatches[g.Driver]; ok {
 		d.line(4, "watch: %s # %s", w.every, w.cost)
 	} else {
 		d.line(4, "watch: 0s # the provider returns a stored record, which more frequent polling would not refresh")
@@ -72,7 +72,7 @@ func (d *draft) fast(g Group) {
 	if g.plainQEMU() {
 		d.line(4, "hold: 10s # QEMU does not report off during a restart; without plainQEMU, the minimum is 30s")
 	} else {
-		d.line(4, "hold: %s # %s", held[g.Driver].least, held[g.Driver].why)
+		d.line(4, "hold: %s # %s", proofWindows[g.Driver].minimum, proofWindows[g.Driver].why)
 	}
 	d.line(2, "taint: {fast: true}")
 }

@@ -36,10 +36,10 @@ var (
 )
 
 // nobodyThere is said of an endpoint that has answered every question.
-const nobodyThere = "it has no machine that matches an unmatched Node"
+const noMatchingMachine = "it has no machine that matches an unmatched Node"
 
 // Failed tells whether something kept the endpoint from being read.
-func (e *Endpoint) Failed() bool { return e.Unasked != "" && e.Unasked != nobodyThere }
+func (e *Endpoint) Failed() bool { return e.Unasked != "" && e.Unasked != noMatchingMachine }
 
 // Names are those of the hosts behind it, as the lists have them.
 func (e *Endpoint) Names() []string {
@@ -63,14 +63,14 @@ func (e *Endpoint) shared() bool {
 }
 
 // names tells whether a list says that the Node is behind the endpoint.
-func (e *Endpoint) names(n Node) bool {
+func (e *Endpoint) listsNode(n Node) bool {
 	return slices.ContainsFunc(e.Rows, func(r inventory.Machine) bool { return sameName(r.Node, n.Name) })
 }
 
 // Gather makes one endpoint of all that lists say of an address, however they spell it. What lists say of hosts that are
 // no Nodes is left out while each Node has its own row: lists of a whole company are long. Left out are so many.
 func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) {
-	rows, left = ofCluster(rows, nodes)
+	rows, left = clusterRows(rows, nodes)
 	at := map[string]*Endpoint{}
 	for _, r := range rows {
 		key := config.SameAddress(r.Address) + " " + r.System
@@ -88,17 +88,17 @@ func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) 
 	return all, left
 }
 
-func ofCluster(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, int) {
+func clusterRows(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, int) {
 	byName := map[string][]Node{}
 	for _, n := range nodes {
-		key := short(n.Name)
+		key := shortName(n.Name)
 		byName[key] = append(byName[key], n)
 	}
 	ours := make([]bool, len(rows))
 	named := map[string]bool{}
 	for i, r := range rows {
 		ours[i] = r.Node == "" || r.Driver == "libvirt" // a machine may move to a host that has none now
-		for _, n := range byName[short(r.Node)] {
+		for _, n := range byName[shortName(r.Node)] {
 			if sameName(r.Node, n.Name) {
 				ours[i] = true
 				named[n.Name] = true
@@ -117,7 +117,7 @@ func ofCluster(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, int
 	return kept, len(rows) - len(kept)
 }
 
-func short(name string) string {
+func shortName(name string) string {
 	name, _, _ = strings.Cut(strings.ToLower(name), ".")
 	return name
 }
