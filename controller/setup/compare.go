@@ -9,13 +9,13 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// Change is a difference between a configuration and what is there now.
+// Change is a difference between a configuration and the current state.
 type Change struct {
 	// Kind is New, Gone, Moved, Certificate, or Unread where nothing could be compared.
 	Kind string `json:"kind"`
 	Node string `json:"node"`
 	What string `json:"what"`
-	// Entry is the line that machine.nodes of the group would need.
+	// Entry is the line that the group's machine.nodes needs.
 	Entry string `json:"entry,omitempty"`
 	Group string `json:"group,omitempty"`
 }
@@ -29,22 +29,23 @@ const (
 	Unread      = "Unread"
 )
 
-// Configured is where a configuration says that a Node's machine is.
+// Configured is a Node's machine according to a configuration.
 type Configured struct {
 	Node, Group, Provider, Account, Driver string
 	Entry                                  config.NodeMachine
-	// Missing is why the configuration says nothing.
+	// Missing is the reason why the configuration has no machine for the Node.
 	Missing string
-	// Endpoint is what was asked there; nil for machines that no certificate and no address of their own identifies.
+	// Endpoint is the endpoint that was queried. It is nil for machines without their own
+	// certificate or address.
 	Endpoint *Endpoint
-	// Shown is the fingerprint that the endpoint has now, as far as it shows one.
+	// Shown is the endpoint's current fingerprint, if it presented one.
 	Shown string
-	// Hosts are further addresses at which its provider asks for the machine.
+	// Hosts are other addresses at which the provider looks for the machine.
 	Hosts []string
 }
 
-// Compare says what has changed since a configuration was written. The entries of Nodes that are gone come by the name
-// of their group.
+// Compare returns the changes since a configuration was written. gone holds the names of deleted
+// Nodes by group.
 func Compare(known []Configured, gone map[string][]string, nodes []Node, endpoints []*Endpoint, machines []Machine) []Change {
 	pairs := map[string]Pair{}
 	matched := Match(nodes, machines)

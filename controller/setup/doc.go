@@ -1,7 +1,6 @@
-// Package setup leads from lists of machines to a configuration: which places are asked, which machine is which Node's,
-// and how a file says all that.
+// Package setup turns inventories into a configuration, for nodefence init.
 //
-// What lives here: gather.go joins what lists say, visit.go reads the machines, match.go proves whose they are, divide.go
-// makes groups, and draft.go writes the file. What must not: certificates and accounts. Whoever calls has shown the first
-// to a person, and gives the second.
+// Gather merges inventory entries into endpoints, Visitor reads their machines, Match pairs the
+// machines with Nodes, NewPlan groups the pairs, and Plan.Draft writes the file. The caller
+// supplies the accounts, and the certificates that the operator has accepted.
 package setup

@@ -14,17 +14,18 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// Names are those by which a draft speaks of things outside itself.
+// Names are the external names that a draft refers to.
 type Names struct {
-	// Namespace is where nodefence and its Secrets are.
+	// Namespace holds nodefence and its Secrets.
 	Namespace string
-	// File is the draft's own name.
+	// File is the draft's file name.
 	File string
-	// Accounts are the files with the accounts, by the names of their Secrets; empty for a Secret that the cluster has.
+	// Accounts maps Secret names to account files. The file is empty for a Secret that already
+	// exists.
 	Accounts map[string]string
 }
 
-// Check gives the command that reads each machine, before the Secrets are there.
+// Check returns the command that reads each machine before the Secrets exist.
 func (n Names) Check(p Plan) string {
 	return "nodefence check --config " + shellWord(n.File) + n.inNamespace() + n.accounts(p)
 }
@@ -36,7 +37,7 @@ func (n Names) inNamespace() string {
 	return " --namespace " + n.Namespace
 }
 
-// accounts names the files with the accounts that the plan needs.
+// accounts returns the --account flags that the plan needs.
 func (n Names) accounts(p Plan) (flags string) {
 	for _, s := range p.Secrets() {
 		file, given := n.Accounts[s]
@@ -50,7 +51,7 @@ func (n Names) accounts(p Plan) (flags string) {
 	return flags
 }
 
-// Install gives the command that installs all that the plan needs. It holds no password.
+// Install returns the command that installs the plan. It contains no password.
 func (n Names) Install(p Plan) string {
 	return "nodefence manifests --all --config " + shellWord(n.File) + n.inNamespace() + n.accounts(p) + " | kubectl apply -f -"
 }
@@ -64,7 +65,7 @@ func shellWord(s string) string {
 	return "'" + strings.ReplaceAll(s, "'", `'\''`) + "'"
 }
 
-// Wrapped breaks a long command so that a shell still takes it as one.
+// Wrapped breaks a long command into shell continuation lines.
 func Wrapped(command string) string {
 	const limit = 95
 	if len(command) <= limit {
@@ -85,10 +86,10 @@ func Wrapped(command string) string {
 	return strings.Join(lines, " \\\n")
 }
 
-// ChangeThis marks what only a person can fill in.
+// ChangeThis marks a setting that the operator must fill in.
 const ChangeThis = "CHANGE THIS"
 
-// draft is a file that is being written.
+// draft is a configuration being written.
 type draft struct{ strings.Builder }
 
 func (d *draft) line(indent int, format string, args ...any) {
@@ -97,10 +98,11 @@ func (d *draft) line(indent int, format string, args ...any) {
 	d.WriteByte('\n')
 }
 
-// width is how long a line of a comment may be.
+// width is the maximum length of a comment line.
 const width = 110
 
-// say writes a comment. What machines and lists have said stays in it: it has neither line breaks nor control characters.
+// comment writes a wrapped comment. It replaces line breaks and control characters, so that text
+// from machines and inventories cannot escape from the comment.
 func (d *draft) comment(indent int, format string, args ...any) {
 	text := strings.Map(func(r rune) rune {
 		if unicode.IsSpace(r) {
@@ -114,7 +116,7 @@ func (d *draft) comment(indent int, format string, args ...any) {
 	line := "#"
 	next := "#"
 	if strings.HasPrefix(text, "- ") || strings.HasPrefix(text, "* ") {
-		next = "#  " // below the first word of the item
+		next = "#  " // hanging indent
 	}
 	for _, word := range strings.Fields(text) {
 		if len(line)+len(word)+1+indent > width && line != "#" {
@@ -128,7 +130,7 @@ func (d *draft) comment(indent int, format string, args ...any) {
 
 var simple = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._/-]*$`)
 
-// quoted writes a text so that YAML takes it for one, also between braces.
+// yamlString quotes s where YAML would not read it as a string, even in flow style.
 func yamlString(s string) string {
 	var n yaml.Node
 	if simple.MatchString(s) && yaml.Unmarshal([]byte(s), &n) == nil && n.Content[0].ShortTag() == "!!str" {
@@ -137,7 +139,7 @@ func yamlString(s string) string {
 	return strconv.Quote(s)
 }
 
-// Draft writes the configuration, in mode Observe, with a reason for each setting.
+// Draft returns the configuration, in mode Observe, with a comment on each setting.
 func (p Plan) Draft(names Names) string {
 	var d draft
 	nodes := 0
@@ -182,7 +184,7 @@ func plural(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// left lists what the file leaves out, as far as one can read that.
+// omittedNodes lists the first of the nodes that the file leaves out.
 func (d *draft) omittedNodes(title string, all []Left) {
 	const limit = 50
 	if len(all) == 0 {
@@ -229,7 +231,8 @@ func (d *draft) provider(g Group, names Names) {
 	}
 }
 
-// account says how a Secret is made whose account was not given. No password stands in a command.
+// account explains how to supply an account that was not provided, without a password on the
+// command line.
 func (d *draft) account(g Group, names Names) {
 	if _, given := names.Accounts[g.Secret]; given {
 		return
@@ -261,7 +264,7 @@ func (d *draft) group(g Group) {
 	d.failoverSettings(g)
 }
 
-// byID writes the address of machines that the provider ID names.
+// byID writes the address template for machines that provider IDs identify.
 func (d *draft) byID(g Group) {
 	if g.kind.unknown && g.kind.options == "" {
 		d.comment(4, ChangeThis+": set the address of the server that manages your machines.")
@@ -295,7 +298,7 @@ func (d *draft) machines(g Group) {
 	}
 }
 
-// Entry is the machine's line below machine.nodes.
+// Entry returns the machine's line under machine.nodes.
 func (p Pair) Entry() string {
 	return yamlString(p.Node.Name) + ": {" + strings.Join(p.fields(), ", ") + "}"
 }
@@ -312,7 +315,7 @@ func (p Pair) fields() []string {
 	return fields
 }
 
-// fingerprint is empty where the driver takes none.
+// fingerprint returns "" if the driver takes none.
 func (p Pair) fingerprint() string {
 	if p.Machine.By == "ipmi" {
 		return ""

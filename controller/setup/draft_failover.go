@@ -1,8 +1,8 @@
 package setup
 
-// Settings that have workloads run elsewhere sooner. None of them makes a proof weaker.
+// This file writes the settings that speed up failover. None of them weakens a proof.
 
-// watched says how often the machines of healthy nodes are read, and what that costs.
+// powerWatches holds each driver's proof.watch and its cost.
 var powerWatches = map[string]struct{ every, cost string }{
 	"redfish":   {"5s", "two requests to each BMC, in a session that stays open"},
 	"ipmi":      {"10s", "a login to each BMC, which some BMCs log"},
@@ -18,7 +18,8 @@ var powerWatches = map[string]struct{ every, cost string }{
 	"kubevirt":  {"10s", "calls to the other cluster's API server for each machine"},
 }
 
-// held says for how long a machine has to read off, and why no less. The drivers' pages have the sources.
+// proofWindows holds each driver's minimum proof.hold and the reason. The drivers' pages cite the
+// sources.
 var proofWindows = map[string]struct{ minimum, why string }{
 	"libvirt":    {"30s", "the platform that set the provider IDs may restart machines"},
 	"redfish":    {"30s", "a machine reads as off during a power cycle"},
@@ -36,7 +37,7 @@ var proofWindows = map[string]struct{ minimum, why string }{
 	"metal3":     {"2m", "the Metal3 operator's record may be this old"},
 }
 
-// explainFailover says once what the settings are for that each group has.
+// explainFailover explains the per-group settings once.
 func (d *draft) explainFailover(groups []Group) {
 	restarts := false
 	for _, g := range groups {

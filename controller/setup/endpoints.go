@@ -10,38 +10,40 @@ import (
 	"github.com/nodefence/nodefence/config/inventory"
 )
 
-// Endpoint is a place at which machines can be asked.
+// Endpoint is an address at which machines can be read.
 type Endpoint struct {
-	// Address, System and Driver are those of inventory.Machine.
+	// Address, System and Driver are as in inventory.Machine.
 	Address, System, Driver string
-	// IPMI is allowed, beside what has a certificate.
+	// IPMI permits IPMI in addition to protocols that have a certificate.
 	IPMI bool
-	// Account is the name of the account that is tried, and no other.
+	// Account names the only account that is tried.
 	Account string
-	// Rows are what the lists say of it: more than one where several machines are behind it.
+	// Rows are the inventory entries with this address.
 	Rows []inventory.Machine
-	// Fingerprint is that of the certificate that somebody has accepted. Without one, no password goes there but by IPMI.
+	// Fingerprint identifies the accepted certificate. Without one, a password is sent only over
+	// IPMI.
 	Fingerprint string
-	// Unasked is why it is not asked, or not any more.
+	// Unasked is the reason why the endpoint is not, or no longer, queried.
 	Unasked string
 
-	// pool are the hosts with libvirt between which its machines may move, itself among them.
+	// pool holds the libvirt hosts between which its machines may migrate, including this one.
 	pool []*Endpoint
 }
 
-// Hypervisors are the drivers that have many machines behind one address, and Drivers all that a list may name.
+// Hypervisors are the drivers with many machines behind one address. Drivers are all that an
+// inventory may name.
 var (
 	Hypervisors = []string{"vsphere", "proxmox", "nutanix", "libvirt"}
 	Drivers     = append([]string{"redfish", "ipmi"}, Hypervisors...)
 )
 
-// nobodyThere is said of an endpoint that has answered every question.
+// noMatchingMachine is the Unasked value of an endpoint that was searched without error or match.
 const noMatchingMachine = "it has no machine that matches an unmatched Node"
 
-// Failed tells whether something kept the endpoint from being read.
+// Failed reports whether the endpoint could not be read.
 func (e *Endpoint) Failed() bool { return e.Unasked != "" && e.Unasked != noMatchingMachine }
 
-// Names are those of the hosts behind it, as the lists have them.
+// Names returns the host names that the inventories list for the endpoint.
 func (e *Endpoint) Names() []string {
 	var names []string
 	for _, r := range e.Rows {
@@ -52,23 +54,24 @@ func (e *Endpoint) Names() []string {
 	return names
 }
 
-// Guessed tells whether the address only lies in a range, and no list names it.
+// Guessed reports whether the address comes only from a range.
 func (e *Endpoint) Guessed() bool {
 	return !slices.ContainsFunc(e.Rows, func(r inventory.Machine) bool { return !r.Guessed })
 }
 
-// shared tells whether the driver needs to be told which machine is meant: a hypervisor has many.
+// shared reports whether the endpoint is a hypervisor, whose queries must name a machine.
 func (e *Endpoint) shared() bool {
 	return slices.Contains(Hypervisors, e.Driver)
 }
 
-// names tells whether a list says that the Node is behind the endpoint.
+// listsNode reports whether an inventory lists n at this endpoint.
 func (e *Endpoint) listsNode(n Node) bool {
 	return slices.ContainsFunc(e.Rows, func(r inventory.Machine) bool { return sameName(r.Node, n.Name) })
 }
 
-// Gather makes one endpoint of all that lists say of an address, however they spell it. What lists say of hosts that are
-// no Nodes is left out while each Node has its own row: lists of a whole company are long. Left out are so many.
+// Gather merges the rows that have the same address, however it is spelled, into one endpoint. If
+// every Node has its own row, Gather drops the rows of other hosts and returns their number,
+// because an inventory may cover a whole company.
 func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) {
 	rows, left = clusterRows(rows, nodes)
 	at := map[string]*Endpoint{}
@@ -97,7 +100,7 @@ func clusterRows(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, i
 	ours := make([]bool, len(rows))
 	named := map[string]bool{}
 	for i, r := range rows {
-		ours[i] = r.Node == "" || r.Driver == "libvirt" // a machine may move to a host that has none now
+		ours[i] = r.Node == "" || r.Driver == "libvirt" // a machine may migrate to a host that has none now
 		for _, n := range byName[shortName(r.Node)] {
 			if sameName(r.Node, n.Name) {
 				ours[i] = true
@@ -122,12 +125,12 @@ func shortName(name string) string {
 	return name
 }
 
-// Account is how to log in, as a person has named it.
+// Account is a login that the operator has provided.
 type Account struct {
 	Name, Username string
 }
 
-// Assign gives each endpoint its account: the one that the lists name, or else the first.
+// Assign sets each endpoint's account to the one that its rows name, or else to the first.
 func Assign(endpoints []*Endpoint, accounts []Account) {
 	for _, e := range endpoints {
 		for _, r := range e.Rows {

@@ -10,13 +10,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Hosts with libvirt have no server that speaks for all. Each proves itself by an SSH key, and a machine may move
+// libvirt hosts have no central server. Each is identified by its SSH key, and machines may migrate
 // between them.
 
-// mostHosts is how many the driver's option hosts takes.
+// maxHosts is the limit of the driver's hosts option.
 const maxHosts = 64
 
-// certificate is the fingerprint that a machine's entry takes. That of an SSH key stands in the provider's options.
+// certificate returns the fingerprint for a machine's entry. SSH keys go in the provider's options
+// instead.
 func (e *Endpoint) certificate() string {
 	if e.Driver == "libvirt" {
 		return ""
@@ -24,7 +25,8 @@ func (e *Endpoint) certificate() string {
 	return e.Fingerprint
 }
 
-// pool lets each host know those with the same account, and gives the driver's settings that pin the accepted keys.
+// pool links the hosts that share an account, and returns driver settings that pin the accepted
+// keys.
 func pool(endpoints []*Endpoint) providers.Settings {
 	keys := map[string]string{}
 	for _, e := range endpoints {
@@ -36,11 +38,12 @@ func pool(endpoints []*Endpoint) providers.Settings {
 			keys[e.Address] = e.Fingerprint
 		}
 	}
-	options, _ := json.Marshal(map[string]any{"hostKeys": keys}) // texts alone
+	options, _ := json.Marshal(map[string]any{"hostKeys": keys}) // strings cannot fail
 	return providers.Settings{Name: "libvirt", Options: options, Now: time.Now}
 }
 
-// withoutDefinitions keeps a domain that several hosts define where it runs, or else once. Two that run stay two.
+// dropIdleDuplicates keeps a domain that several hosts define where it runs, or else once. Two
+// running copies are both kept.
 func dropIdleDuplicates(found []Machine) []Machine {
 	idle := func(m Machine) bool { return m.By == "libvirt" && m.Power != fencing.On }
 	kept := slices.DeleteFunc(slices.Clone(found), idle)
@@ -53,13 +56,13 @@ func dropIdleDuplicates(found []Machine) []Machine {
 	return kept
 }
 
-// pooled tells whether each host is asked for each machine of the group.
+// pooled reports whether every host is queried for each of the group's machines.
 func (g Group) pooled() bool {
 	return g.Driver == "libvirt" && len(g.Pairs[0].Machine.pool) <= maxHosts
 }
 
-// plainQEMU tells whether nothing is known to stand above libvirt. A provider ID tells of such a manager, unless it is
-// one that a distribution makes up.
+// plainQEMU reports whether no platform is known to manage libvirt. A provider ID indicates such a
+// platform, unless the Kubernetes distribution generates it.
 func (g Group) plainQEMU() bool {
 	return g.Driver == "libvirt" && !slices.ContainsFunc(g.Nodes, func(n Node) bool {
 		scheme, _, _ := strings.Cut(n.ProviderID, "://")
@@ -67,7 +70,8 @@ func (g Group) plainQEMU() bool {
 	})
 }
 
-// libvirt writes the provider's options. A host that was not read is among them: a machine may run there.
+// libvirt writes the provider's options. They include unread hosts, because a machine may run
+// there.
 func (d *draft) libvirt(g Group) {
 	hosts := g.Pairs[0].Machine.pool
 	d.line(2, "options:")

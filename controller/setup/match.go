@@ -12,23 +12,24 @@ import (
 type Pair struct {
 	Node    Node
 	Machine Machine
-	// Proof is by what it is known that they belong together.
+	// Proof names the identifier that matched.
 	Proof string
-	// Serial is set where that is the machine's serial number, which the configuration has to name then.
+	// Serial is set if the match rests on the serial number, which the configuration must then
+	// state.
 	Serial string
 }
 
 // Left is a Node without a machine, or a machine without a Node.
 type Left struct {
-	// Name is the Node's, or the address.
+	// Name is the Node's name or the machine's address.
 	Name string `json:"name"`
-	// Why is the reason, and Nearest what comes nearest, if anything does.
+	// Why is the reason. Nearest is the closest match, if any.
 	Why     string `json:"why"`
 	Nearest string `json:"nearest,omitempty"`
 }
 
-// Match finds out which machine is which Node's: by the system UUID, and by the serial number where one of the two says
-// no UUID. A name proves nothing.
+// Match pairs machines with Nodes by system UUID, or by serial number if either has no UUID. A name
+// proves nothing.
 func Match(nodes []Node, machines []Machine) []Pair {
 	byUUID := map[string][]Node{}
 	bySerial := map[string][]Node{}
@@ -78,7 +79,7 @@ func Match(nodes []Node, machines []Machine) []Pair {
 	return pairs
 }
 
-// sightings are the machines by their UUIDs.
+// uuidIndex holds machines by UUID.
 type uuidIndex map[string][]Machine
 
 func indexByUUID(machines []Machine) uuidIndex {
@@ -91,11 +92,12 @@ func indexByUUID(machines []Machine) uuidIndex {
 	return s
 }
 
-// twin finds another machine that says the same UUID: it has another certificate, so it is not the same one at another
-// address. Such a UUID identifies neither.
+// duplicate returns a machine with the same UUID as m but another certificate, which shows that it
+// is not m at a second address. Such a UUID identifies neither.
 func (s uuidIndex) duplicate(m Machine) (Machine, bool) {
 	for _, other := range s[fencing.UUIDKey(m.Identity.UUID)] {
-		// Each host of a Proxmox cluster has its own certificate, and tells of all machines, with their IDs and hosts.
+		// Each host of a Proxmox cluster has its own certificate and reports all machines, with
+		// their IDs and hosts.
 		oneCluster := m.By == "proxmox" && other.By == m.By && other.Raw == m.Raw
 		if !oneCluster && m.Fingerprint != "" && other.Fingerprint != "" && m.Fingerprint != other.Fingerprint {
 			return other, true
@@ -108,7 +110,7 @@ func duplicateUUIDMessage(other Machine) string {
 	return fmt.Sprintf("the machine at %s reports the same system UUID, so the UUID identifies neither; one of them is a clone or reports a false UUID", other.Address)
 }
 
-// serialOf gives the serial number that the Node's machine has by what the cluster says, or else a list.
+// serialOf returns the Node's serial number from the cluster, or else from an inventory.
 func serialOf(m Machine, n Node) string {
 	if n.Serial != "" {
 		return n.Serial
@@ -121,7 +123,6 @@ func serialOf(m Machine, n Node) string {
 	return ""
 }
 
-// without gives the Nodes that have no machine yet.
 func unmatchedNodes(nodes []Node, pairs []Pair) []Node {
 	has := map[string]bool{}
 	for _, p := range pairs {
@@ -136,13 +137,13 @@ func unmatchedNodes(nodes []Node, pairs []Pair) []Node {
 	return left
 }
 
-// Strays are the endpoints that lead to no Node's machine. Those that are listed under the name of a Node without one are
-// told of there.
+// Strays returns the endpoints that lead to no Node's machine. It omits those listed under the name
+// of an unmatched Node, which Missing reports.
 func Strays(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pair) []Left {
 	paired := map[*Endpoint]string{}
 	for _, p := range pairs {
 		paired[p.Machine.Endpoint] = p.Node.Name
-		for _, host := range p.Machine.pool { // it may move there
+		for _, host := range p.Machine.pool { // the machine may migrate there
 			if !host.Failed() {
 				paired[host] = p.Node.Name
 			}
@@ -188,7 +189,7 @@ func whyStray(m Machine, seen uuidIndex, pairs []Pair) string {
 	return "no Node has its system UUID " + m.Identity.UUID
 }
 
-// Missing are the Nodes without a machine, with what comes nearest to one.
+// Missing returns the Nodes without a machine, each with its closest match.
 func Missing(nodes []Node, endpoints []*Endpoint, machines []Machine, pairs []Pair) []Left {
 	var left []Left
 	seen := indexByUUID(machines)
@@ -236,7 +237,8 @@ func whyMismatch(m Machine, n Node, seen uuidIndex, pairs []Pair) string {
 	return why
 }
 
-// nearestEndpoint finds the one that is listed under the limit similar name, and is nobody's.
+// nearestEndpoint describes an unmatched endpoint that is listed under a name similar to the
+// Node's.
 func nearestEndpoint(n Node, endpoints []*Endpoint, pairs []Pair) string {
 	for _, e := range endpoints {
 		names := e.Names()
@@ -248,8 +250,7 @@ func nearestEndpoint(n Node, endpoints []*Endpoint, pairs []Pair) string {
 	return ""
 }
 
-// nearest finds the Node whose name differs least from another name: by what is no letter and no digit, or by zeros before
-// a number.
+// nearest returns the Node whose name differs from name only in punctuation or leading zeros.
 func nearest(name string, nodes []Node) string {
 	want := comparableName(name)
 	for _, n := range nodes {

@@ -6,34 +6,33 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// Node is what the cluster tells of one Node.
+// Node is a Node as the cluster describes it.
 type Node struct {
 	config.NodeView
-	// Serial is the serial number of its machine, where an object of the cluster has it.
+	// Serial is the machine's serial number, if an object in the cluster has it.
 	Serial string
-	// Namespace is that of the objects by which Cluster API manages its machine.
+	// Namespace holds the Cluster API objects that manage the machine.
 	Namespace string
 }
 
-// managed is a kind of machines that a provider ID names.
+// providerKind describes how to reach machines whose provider ID has a given scheme.
 type providerKind struct {
 	scheme, driver string
 	// template is the address of the machines.
 	template string
-	// secret is the name of the Secret that the driver needs; without one it finds its credentials by itself.
-	secret string
-	// options are those of the provider.
+	// secret names the driver's Secret. If it is empty, the driver finds its own credentials.
+	secret  string
 	options string
-	// unknown: an address in template or options is an example, which a person has to replace.
+	// unknown is set if template or options has an example address that the operator must replace.
 	unknown bool
 }
 
-// kubeconfigSecret is the name of the one Secret that holds no account.
+// kubeconfigSecret names the only Secret that holds no account.
 const kubeconfigSecret = "infra-cluster"
 
 const byProviderID = "{{ .ProviderID }}"
 
-// kinds are those of the providers' pages. A BMC that was read comes first for all of them.
+// kinds follow the drivers' documentation. A BMC that was read takes precedence over all of them.
 var kinds = []providerKind{
 	{scheme: "aws://", driver: "aws", template: byProviderID},
 	{scheme: "azure://", driver: "azure", template: byProviderID},
@@ -49,7 +48,6 @@ var kinds = []providerKind{
 	{scheme: "tinkerbell://", driver: "tinkerbell", template: byProviderID},
 }
 
-// kindOf gives the kind of a Node's machine by its provider ID.
 func kindOf(n Node) (providerKind, bool) {
 	for _, k := range kinds {
 		if strings.HasPrefix(n.ProviderID, k.scheme) {
@@ -59,7 +57,7 @@ func kindOf(n Node) (providerKind, bool) {
 	return providerKind{}, false
 }
 
-// machineless tells why a Node has no machine that could be fenced.
+// machineless returns why a Node has no machine to fence, or "".
 func machineless(n Node) string {
 	switch {
 	case n.Labels["type"] == "virtual-kubelet":
@@ -70,7 +68,8 @@ func machineless(n Node) string {
 	return ""
 }
 
-// sameName tells whether two names are one host's: in any case, and where only one has a domain.
+// sameName reports whether two names denote one host, ignoring case and a domain that only one of
+// them has.
 func sameName(a, b string) bool {
 	a = strings.ToLower(strings.TrimSuffix(a, "."))
 	b = strings.ToLower(strings.TrimSuffix(b, "."))

@@ -6,28 +6,28 @@ import (
 	"strings"
 )
 
-// Plan is what a configuration is to say.
+// Plan is the content of the configuration to generate.
 type Plan struct {
 	Groups []Group
-	// Missing are the Nodes that nobody can fence yet, and Machineless those that need nobody.
+	// Missing are the Nodes that cannot be fenced yet. Machineless are those that need no fencing.
 	Missing, Machineless []Left
 }
 
-// Group has the Nodes whose machines are reached in the same way.
+// Group holds the Nodes that share a driver and an account.
 type Group struct {
 	Name, Driver string
-	// Secret has the account; without one the driver finds its own.
+	// Secret holds the account. If it is empty, the driver finds its own credentials.
 	Secret string
 	Nodes  []Node
-	// Pairs are the machines that were read, one for each Node. Without them the provider ID names the machines.
+	// Pairs has one machine per Node. It is empty if provider IDs identify the machines.
 	Pairs []Pair
 
 	kind    providerKind
 	selects selection
 }
 
-// NewPlan makes groups of Nodes with their machines. Those whose machine was not read are reached by their provider ID, if
-// that names a cloud, a hypervisor or an operator that a driver speaks to.
+// NewPlan groups the Nodes. A Node whose machine was not read is addressed by its provider ID, if a
+// driver supports that.
 func NewPlan(nodes []Node, pairs []Pair, missing []Left) Plan {
 	var p Plan
 	read := map[string]bool{}
@@ -83,7 +83,7 @@ func (p *Plan) group(driver, secret string) *Group {
 	return &p.Groups[at]
 }
 
-// name calls each group by its driver, and by its account where there are several of one driver.
+// name names each group after its driver, and after its account if the driver has several groups.
 func (p *Plan) name() {
 	slices.SortStableFunc(p.Groups, func(a, b Group) int {
 		return cmp.Or(strings.Compare(a.Driver, b.Driver), strings.Compare(a.Secret, b.Secret))
@@ -103,7 +103,7 @@ func (p *Plan) name() {
 	}
 }
 
-// Secrets are the names of those that the drivers need, each once.
+// Secrets returns the distinct names of the Secrets that the drivers need.
 func (p Plan) Secrets() []string {
 	var names []string
 	for _, g := range p.Groups {
@@ -114,7 +114,7 @@ func (p Plan) Secrets() []string {
 	return names
 }
 
-// oneEndpoint tells whether all machines of a group are behind the same address, as those of a hypervisor are.
+// oneEndpoint reports whether all of the group's machines are behind one hypervisor address.
 func (g Group) oneEndpoint() bool {
 	return len(g.Pairs) > 0 && g.Pairs[0].Machine.shared() && !slices.ContainsFunc(g.Pairs, func(p Pair) bool {
 		return p.Machine.Endpoint != g.Pairs[0].Machine.Endpoint

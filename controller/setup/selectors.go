@@ -7,19 +7,20 @@ import (
 	"strings"
 )
 
-// selection tells the nodes of a group from all others.
+// selection distinguishes a group's nodes from all others.
 type selection struct {
-	// label is the key, and values are those that the group's nodes have. Without a label it selects every node.
+	// label is the key, and values are the group's values for it. An empty label selects every
+	// node.
 	label  string
 	values []string
-	// byName is set where no label of their own divides the nodes.
+	// byName is set if no label separates the groups.
 	byName bool
 }
 
 const hostname = "kubernetes.io/hostname"
 
-// labelOrder says which labels are likely to go on dividing nodes rightly when new ones come: those that a kubelet may
-// not choose, then pools and types. What comes last divides by chance.
+// labelOrder ranks labels by how likely they are to classify future nodes correctly: first those
+// that a kubelet cannot set, then pools and types. The last ones separate groups only by chance.
 var labelOrder = []string{
 	"node-restriction.kubernetes.io/", "nodefence.io/", "pool", "nodegroup", "machine-type", "instance-type", "hardware", "vendor", "model", "type", "class", "rack", "",
 	"topology.", "failure-domain.", "feature.node.", "node-role.", "kubernetes.io/", "beta.",
@@ -40,8 +41,8 @@ func labelRank(key string) int {
 	return last
 }
 
-// divide finds what tells the groups of nodes apart. No group may select one of the others, which have no machine.
-// Nodes that are in neither may fall where they like.
+// chooseSelectors returns a selection for each group. None may select a node of others, which have
+// no machine. Nodes in neither list may match any group.
 func chooseSelectors(groups [][]Node, others []Node) []selection {
 	out := make([]selection, len(groups))
 	if len(groups) == 1 && len(others) == 0 {
@@ -81,8 +82,8 @@ func countValues(all []selection) (n int) {
 	return n
 }
 
-// divideBy tries one label: each node of a group needs it, and no two groups may have a value in common. One that is
-// nearly different for each node is a name, and not a kind.
+// selectByLabel returns the selections for one label, or nil unless every node has it and no two
+// groups share a value. It rejects a label that differs on most nodes, because that is a name.
 func selectByLabel(key string, groups [][]Node, others []Node) []selection {
 	owner := map[string]int{}
 	for _, n := range others {

@@ -14,32 +14,32 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Visitor reads machines. Each account goes to one machine after the other, and logs in once at each; when it is refused
-// it goes to no more, so that no BMC locks it, and no directory that they all ask.
+// Visitor reads machines. Each account logs in once per machine, one machine at a time. It is not
+// used again after a rejection, so that no BMC or shared directory locks it.
 type Visitor struct {
 	Registry providers.Registry
-	// Timeout bounds one reading, and Pause is the time between two with the same account.
+	// Timeout bounds one reading. Pause is the delay between two logins with the same account.
 	Timeout, Pause time.Duration
 	Accounts       map[string]providers.Credentials
-	// Tell, if set, is told of each endpoint that was asked; from several goroutines.
+	// Tell, if set, is called after each endpoint was queried. Calls may be concurrent.
 	Tell func(*Endpoint)
 }
 
-// Machine is what was read at an endpoint.
+// Machine is a machine that was read at an endpoint.
 type Machine struct {
 	*Endpoint
 	// By is the driver that read it.
 	By       string
 	Identity fencing.Identity
 	Power    fencing.PowerState
-	// Path is that of its ComputerSystem, where there are several behind the endpoint.
+	// Path is the path of its ComputerSystem, if the endpoint has several.
 	Path string
-	// Raw is what the driver cites of it, where there are several.
+	// Raw is the driver's evidence, if the endpoint has several machines.
 	Raw string
 }
 
-// Visit reads the machines at all endpoints. First those that are one machine each; then the Nodes that are still
-// without a machine are looked for where there are several. What was not read says so in Unasked.
+// Visit reads the single-machine endpoints, then searches the others for the Nodes that are still
+// unmatched. It sets Unasked on each endpoint that it could not read.
 func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node) []Machine {
 	drivers, end := v.drivers(endpoints)
 	defer end()
@@ -78,7 +78,7 @@ func (v Visitor) Visit(ctx context.Context, endpoints []*Endpoint, nodes []Node)
 	return found
 }
 
-// leaveRefused keeps accounts that were refused somewhere from where they have not logged in yet.
+// skipRejectedAccounts marks the endpoints of next whose account was rejected at a visited one.
 func skipRejectedAccounts(visited, next []*Endpoint) {
 	at := map[string]string{}
 	for _, e := range visited {
@@ -93,8 +93,8 @@ func skipRejectedAccounts(visited, next []*Endpoint) {
 	}
 }
 
-// each has each account go to its endpoints, one after the other; the accounts work side by side. After a refusal the
-// account goes nowhere any more.
+// forEachByAccount visits the endpoints of each account in sequence, and stops at the account's
+// first rejection. Different accounts run concurrently.
 func (v Visitor) forEachByAccount(ctx context.Context, endpoints []*Endpoint, visit func(*Endpoint) []Machine) []Machine {
 	accounts := map[string][]*Endpoint{}
 	for _, e := range endpoints {
@@ -124,7 +124,8 @@ func skippedAfterRejection(account, at string) string {
 	return fmt.Sprintf("skipped: the account %s was rejected at %s, and more failed logins may lock it", account, at)
 }
 
-// goOn waits before the next endpoint. After a refusal there is none, and those that are left say why.
+// pauseOrStop waits before the next login and reports whether to continue. After a rejection or an
+// interruption, it records the reason on the remaining endpoints.
 func (v Visitor) pauseOrStop(ctx context.Context, last *Endpoint, next []*Endpoint) bool {
 	if v.Tell != nil {
 		v.Tell(last)
@@ -155,7 +156,7 @@ func rejection(e *Endpoint) string {
 	return fmt.Sprintf("the account %s was rejected; correct its user name or password, then run this command again", e.Account)
 }
 
-// drivers makes one of each kind, and gives what ends them.
+// drivers returns one driver of each kind, and a function that closes them.
 func (v Visitor) drivers(endpoints []*Endpoint) (map[string]providers.Driver, func()) {
 	made := map[string]providers.Driver{}
 	for _, name := range Drivers {
@@ -170,13 +171,14 @@ func (v Visitor) drivers(endpoints []*Endpoint) (map[string]providers.Driver, fu
 	return made, func() {
 		for _, d := range made {
 			if c, ok := d.(io.Closer); ok {
-				_ = c.Close() // sessions that are left open end by themselves
+				_ = c.Close() // open sessions expire
 			}
 		}
 	}
 }
 
-// read asks for the one machine at an endpoint, by what answers best. It tells whether there are several.
+// read queries the endpoint's only machine over the best protocol that responds. It reports whether
+// there are several machines instead.
 func (v Visitor) read(ctx context.Context, drivers map[string]providers.Driver, e *Endpoint) (m []Machine, several bool) {
 	if e.shared() {
 		return nil, true
@@ -199,7 +201,7 @@ func (v Visitor) read(ctx context.Context, drivers map[string]providers.Driver, 
 			return nil, false
 		case r.Failure.Kind == fencing.Ambiguous && by == "redfish":
 			return nil, true
-		case e.Unasked == "": // of two ways, the better one's failure says more
+		case e.Unasked == "": // the preferred protocol's failure is the more informative
 			e.Unasked = by + ": " + r.Failure.Message
 		}
 		if !slices.Contains(fallbackFailures, r.Failure.Kind) {
@@ -209,13 +211,15 @@ func (v Visitor) read(ctx context.Context, drivers map[string]providers.Driver, 
 	return nil, false
 }
 
-// speaksNot are the failures after which another protocol may be tried: the account was not sent, or not looked at.
+// fallbackFailures permit trying another protocol, because the credentials were not sent or not
+// checked.
 var fallbackFailures = []fencing.FailureKind{fencing.Unreachable, fencing.NotFound, fencing.Malformed, fencing.Failed}
 
-// mostSearched bounds how many Nodes are looked for at one endpoint whose every answer takes a log-in.
+// maxSearched bounds the Nodes searched for at an endpoint that needs a login for each query.
 const maxSearched = 64
 
-// search looks for Nodes behind an endpoint that has several machines: first those that a list puts there.
+// search looks for Nodes at an endpoint with several machines, starting with those that are listed
+// there.
 func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver, e *Endpoint, nodes []Node) []Machine {
 	nodes = slices.Clone(nodes)
 	slices.SortStableFunc(nodes, func(a, b Node) int {
@@ -239,11 +243,11 @@ func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver
 		case r.Failure.Kind == fencing.Unauthorized:
 			e.Unasked = rejection(e)
 			return found
-		case !elsewhere && fencing.SameUUID(n.SystemUUID, r.Identity.UUID): // whose it is is known, even where its power is not
+		case !elsewhere && fencing.SameUUID(n.SystemUUID, r.Identity.UUID): // the identity counts even if the power state is unknown
 			found = append(found, Machine{Endpoint: e, By: by, Identity: r.Identity, Power: r.Power, Path: systemPathOf(r.Raw), Raw: r.Raw})
 		case r.Failed() && !elsewhere:
 			e.Unasked = by + ": " + r.Failure.Message
-			return found // the next one would fare no better
+			return found // further queries would fail too
 		}
 	}
 	if len(found) == 0 {
@@ -252,7 +256,8 @@ func (v Visitor) search(ctx context.Context, drivers map[string]providers.Driver
 	return found
 }
 
-// askFor gives what an endpoint says of the machine of each Node. The first is asked for alone: the account may be refused.
+// queryNodes yields the endpoint's reading for each Node. The first query runs alone, because the
+// account may be rejected.
 func (v Visitor) queryNodes(ctx context.Context, d providers.Driver, e *Endpoint, nodes []Node) iter.Seq2[Node, fencing.Reading] {
 	return func(yield func(Node, fencing.Reading) bool) {
 		left := slices.DeleteFunc(slices.Clone(nodes), func(n Node) bool { return !fencing.UsableUUID(n.SystemUUID) })
@@ -277,12 +282,12 @@ func (v Visitor) queryNodes(ctx context.Context, d providers.Driver, e *Endpoint
 	}
 }
 
-// together is how many machines those drivers read at once that keep no session.
+// concurrentReads is the batch size of the drivers that keep no session.
 var concurrentReads = map[string]int{"libvirt": 50, "nutanix": 20}
 
 var systemPath = regexp.MustCompile(`^/redfish/v1/[\w./~-]+`)
 
-// pathIn gives the path with which the driver redfish begins what it cites.
+// systemPathOf returns the ComputerSystem path at the start of the redfish driver's evidence.
 func systemPathOf(raw string) string { return systemPath.FindString(raw) }
 
 func (v Visitor) query(ctx context.Context, d providers.Driver, e *Endpoint, m providers.Machine) fencing.Reading {
