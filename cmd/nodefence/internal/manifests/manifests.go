@@ -131,11 +131,11 @@ func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.
 			}
 		}
 	}
-	optional, err := neededFor(wanted.Features, names)
+	optional, err := optionalManifests(wanted.Features, names)
 	if err != nil {
 		return err
 	}
-	if err := f.print(readable{out, f.readable(wanted.Secrets)}, config.Manifests, append(names, optional...)); err != nil {
+	if err := f.print(secretNamesWriter{out, f.secretNames(wanted.Secrets)}, config.Manifests, append(names, optional...)); err != nil {
 		return err
 	}
 	objects := slices.Concat(secrets, []any{corev1.ConfigMap{

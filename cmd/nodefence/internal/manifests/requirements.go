@@ -34,7 +34,7 @@ func Requirements(cfg *config.Configuration) installation.Configured {
 }
 
 // neededFor gives the manifests that are needed for a feature of the configuration, beside those that always are.
-func neededFor(features map[string]bool, always []string) (names []string, err error) {
+func optionalManifests(features map[string]bool, always []string) (names []string, err error) {
 	err = fs.WalkDir(config.Manifests, "rbac", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || slices.Contains(always, name) {
 			return err

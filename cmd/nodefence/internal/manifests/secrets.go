@@ -17,7 +17,7 @@ import (
 )
 
 // readable replaces the list of the Secrets that nodefence may read.
-type readable struct {
+type secretNamesWriter struct {
 	io.Writer
 	names string
 }
@@ -25,14 +25,14 @@ type readable struct {
 const sampleSecrets = "resourceNames: [bmc]"
 
 // Write writes one whole manifest.
-func (r readable) Write(manifest []byte) (int, error) {
+func (r secretNamesWriter) Write(manifest []byte) (int, error) {
 	_, err := io.WriteString(r.Writer, strings.ReplaceAll(string(manifest), sampleSecrets, r.names))
 	return len(manifest), err
 }
 
 // readable names the Secrets of the configuration that lie beside nodefence. Without any the sample's stays: an empty
 // list would permit all.
-func (f manifestFlags) readable(secrets []types.NamespacedName) string {
+func (f manifestFlags) secretNames(secrets []types.NamespacedName) string {
 	var names []string
 	for _, s := range secrets {
 		if s.Namespace == f.namespace && !slices.Contains(names, s.Name) {
