@@ -22,13 +22,13 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// manifestFlags say what `manifests` prints.
 type manifestFlags struct {
 	namespace, config, image string
 	accounts                 []string
 	all                      bool
 }
 
+// NewCommand returns the manifests command.
 func NewCommand() *cobra.Command {
 	f := manifestFlags{namespace: installation.DefaultNamespace, image: Image(cli.Build.Version)}
 	cmd := &cobra.Command{
@@ -84,7 +84,7 @@ kubectl, and do not save it.`,
 	return cmd
 }
 
-// Image is the image of a release; other builds have none of their own.
+// Image returns the default image for a version. Development builds share the tag dev.
 func Image(version string) string {
 	const repository = "ghcr.io/nodefence/nodefence"
 	if !strings.HasPrefix(version, "v") {
@@ -107,7 +107,8 @@ func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
 	return nil
 }
 
-// printAll prints what config/deploy has, the namespace first: the others lie in it.
+// printAll prints the objects of config/deploy. The Namespace comes first, because it contains the
+// others.
 func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.Reader) error {
 	const namespace = "rbac/namespace.yaml"
 	text, cfg, err := f.configuration(in)
@@ -159,7 +160,7 @@ func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.
 	return f.print(out, config.Workload, workload)
 }
 
-// configuration gives the text as it was written, comments included, and what it says.
+// configuration returns the file's text, including comments, and its parsed form.
 func (f manifestFlags) configuration(in io.Reader) ([]byte, *config.Configuration, error) {
 	const sample = "samples/observe.yaml"
 	text, err := config.Workload.ReadFile(sample)

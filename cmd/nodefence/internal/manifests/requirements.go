@@ -12,14 +12,13 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// Requirements is what the configuration asks of the cluster. The features are the fields
-// that some manifests are needed for.
+// Requirements returns the optional features and the Secrets that the configuration uses.
 func Requirements(cfg *config.Configuration) installation.Configured {
 	deletes := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Untaint.DeleteNodeAfter.Duration > 0 })
 	fast := slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Taint.Fast })
 	c := installation.Configured{Features: map[string]bool{"untaint.deleteNodeAfter": deletes, "taint.fast": fast, "impact.every": cfg.Impact.Every.Duration > 0}}
 	c.Features["illness.drain"] = slices.ContainsFunc(cfg.Groups, func(g config.Group) bool { return g.Illness.Drain })
-	c.Features["namespace "+kube.ClaimNamespace] = false // it only tells sooner what is found in any case
+	c.Features["namespace "+kube.ClaimNamespace] = false // Optional: the watch only finds claims sooner.
 	for i := range cfg.Providers {
 		if s := cfg.Providers[i].From.Secret; s != nil {
 			c.Secrets = append(c.Secrets, types.NamespacedName{Namespace: s.Namespace, Name: s.Name})
@@ -33,7 +32,8 @@ func Requirements(cfg *config.Configuration) installation.Configured {
 	return c
 }
 
-// neededFor gives the manifests that are needed for a feature of the configuration, beside those that always are.
+// optionalManifests returns the manifests, other than those in always, that the enabled features
+// require.
 func optionalManifests(features map[string]bool, always []string) (names []string, err error) {
 	err = fs.WalkDir(config.Manifests, "rbac", func(name string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() || slices.Contains(always, name) {

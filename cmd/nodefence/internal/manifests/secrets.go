@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
-// readable replaces the list of the Secrets that nodefence may read.
+// secretNamesWriter replaces the list of Secrets that nodefence may read.
 type secretNamesWriter struct {
 	io.Writer
 	names string
@@ -24,14 +24,14 @@ type secretNamesWriter struct {
 
 const sampleSecrets = "resourceNames: [bmc]"
 
-// Write writes one whole manifest.
+// Write must be given a whole manifest.
 func (r secretNamesWriter) Write(manifest []byte) (int, error) {
 	_, err := io.WriteString(r.Writer, strings.ReplaceAll(string(manifest), sampleSecrets, r.names))
 	return len(manifest), err
 }
 
-// readable names the Secrets of the configuration that lie beside nodefence. Without any the sample's stays: an empty
-// list would permit all.
+// secretNames returns the resourceNames of the Secrets in nodefence's namespace. If there are none
+// it keeps the sample's, because an empty list would allow all Secrets.
 func (f manifestFlags) secretNames(secrets []types.NamespacedName) string {
 	var names []string
 	for _, s := range secrets {
@@ -45,7 +45,7 @@ func (f manifestFlags) secretNames(secrets []types.NamespacedName) string {
 	return "resourceNames: [" + strings.Join(names, ", ") + "]"
 }
 
-// secrets makes Secrets of the accounts in files. They are for a program that reads them, and for no screen.
+// secrets returns a Secret for each --account file. It fails if out is a terminal.
 func (f manifestFlags) secrets(ctx context.Context, out, errs io.Writer, wanted []types.NamespacedName) ([]any, error) {
 	if _, is := cli.Terminal(out); is && len(f.accounts) > 0 {
 		return nil, errors.New("--account: refusing to print passwords to a terminal; append | kubectl apply -f -")
