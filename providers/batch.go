@@ -49,10 +49,10 @@ type batchCall[K comparable, V any] struct {
 	keys    []K
 	waiting int
 	done    chan struct{} // closed when answers is complete
-	answers map[K]batchAnswer[V]
+	results map[K]batchResult[V]
 }
 
-type batchAnswer[V any] struct {
+type batchResult[V any] struct {
 	value V
 	err   error
 }
@@ -67,7 +67,7 @@ func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 	defer b.leave(group, c)
 	select {
 	case <-c.done:
-		a := c.answers[key]
+		a := c.results[key]
 		return a.value, a.err
 	case <-ctx.Done():
 		return none, ctx.Err()
@@ -130,35 +130,35 @@ func (b *Batch[G, K, V]) run(group G, c *batchCall[K, V]) {
 	}
 	keys := c.keys
 	b.mu.Unlock()
-	c.answers = b.ask(c.ctx, group, keys)
+	c.results = b.fetch(c.ctx, group, keys)
 	close(c.done)
 }
 
-func (b *Batch[G, K, V]) ask(ctx context.Context, group G, keys []K) map[K]batchAnswer[V] {
+func (b *Batch[G, K, V]) fetch(ctx context.Context, group G, keys []K) map[K]batchResult[V] {
 	found, err := b.Ask(ctx, group, keys)
 	if err != nil && len(keys) > 1 && ctx.Err() == nil && b.Divides(err) {
-		return b.askHalves(ctx, group, keys)
+		return b.fetchHalves(ctx, group, keys)
 	}
-	answers := make(map[K]batchAnswer[V], len(keys))
+	results := make(map[K]batchResult[V], len(keys))
 	for _, k := range keys {
 		v, ok := found[k]
 		switch {
 		case err != nil:
-			answers[k] = batchAnswer[V]{err: err}
+			results[k] = batchResult[V]{err: err}
 		case !ok:
-			answers[k] = batchAnswer[V]{err: ErrNoAnswer}
+			results[k] = batchResult[V]{err: ErrNoAnswer}
 		default:
-			answers[k] = batchAnswer[V]{value: v}
+			results[k] = batchResult[V]{value: v}
 		}
 	}
-	return answers
+	return results
 }
 
-func (b *Batch[G, K, V]) askHalves(ctx context.Context, group G, keys []K) map[K]batchAnswer[V] {
-	var first, second map[K]batchAnswer[V]
+func (b *Batch[G, K, V]) fetchHalves(ctx context.Context, group G, keys []K) map[K]batchResult[V] {
+	var first, second map[K]batchResult[V]
 	var wg sync.WaitGroup
-	wg.Go(func() { first = b.ask(ctx, group, keys[:len(keys)/2]) })
-	second = b.ask(ctx, group, keys[len(keys)/2:])
+	wg.Go(func() { first = b.fetch(ctx, group, keys[:len(keys)/2]) })
+	second = b.fetch(ctx, group, keys[len(keys)/2:])
 	wg.Wait()
 	maps.Copy(first, second)
 	return first

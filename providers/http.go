@@ -32,7 +32,7 @@ const (
 	// refusalTime is how long the body of a refusal may take. Its status says it all, and one that
 	// is lost with a body that never ends would have a wrong password tried until the account is
 	// locked.
-	refusalTime = time.Second
+	errorBodyTimeout = time.Second
 )
 
 // ErrBodyTooLong is the cause when an answer does not end within the limit.
@@ -123,7 +123,7 @@ func (e *SendError) Unwrap() error { return e.Err }
 // answer; an error is always a *SendError.
 func (h *HTTP) Do(ctx context.Context, r Request) (Answer, error) {
 	a, err := h.do(ctx, r)
-	if err != nil && ctx.Err() == nil && speaksHTTP2(err) && h.useHTTP2() {
+	if err != nil && ctx.Err() == nil && requiresHTTP2(err) && h.useHTTP2() {
 		a, err = h.do(ctx, r) // whatever it was, the endpoint has not understood it
 	}
 	Record(ctx, func() Exchange {
@@ -166,7 +166,7 @@ func (h *HTTP) do(ctx context.Context, r Request) (Answer, error) {
 		_, a.Reason, _ = strings.Cut(resp.Status, " ")
 		refused := resp.StatusCode >= http.StatusBadRequest
 		if refused {
-			defer time.AfterFunc(refusalTime, cancel).Stop()
+			defer time.AfterFunc(errorBodyTimeout, cancel).Stop()
 		}
 		a.Body, err = h.read(resp)
 		a.AnsweredAt = h.now()

@@ -25,7 +25,7 @@ func ExplainTLS(err error) (string, bool) {
 	)
 	switch {
 	case errors.Is(err, ErrFingerprint):
-		return fmt.Sprintf("%s. The connection may be intercepted; only if the certificate was renewed, pin the new one", pinWords(err)), true
+		return fmt.Sprintf("%s. The connection may be intercepted; only if the certificate was renewed, pin the new one", pinMessage(err)), true
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "the certificate has expired or is not valid yet; renew it, or correct the clock: " + invalid.Error(), true
 	case errors.As(err, &invalid):
@@ -60,7 +60,7 @@ func noCommonCipher(err error) bool {
 }
 
 // pinWords is the part of the error that names the certificate which was shown.
-func pinWords(err error) string {
+func pinMessage(err error) string {
 	text := err.Error()
 	if i := strings.Index(text, ErrFingerprint.Error()); i >= 0 {
 		return text[i:]

@@ -17,14 +17,14 @@ func OwnUUID(uuid string) string {
 	slices.Reverse(swapped[0:4])
 	slices.Reverse(swapped[4:6])
 	slices.Reverse(swapped[6:8])
-	if counted(u) || counted(swapped) {
+	if sequential(u) || sequential(swapped) {
 		return ""
 	}
 	return uuid
 }
 
 // counted tells whether each byte is as much more than the one before it.
-func counted(u []byte) bool {
+func sequential(u []byte) bool {
 	for i := range u[2:] {
 		if u[i+2]-u[i+1] != u[1]-u[0] {
 			return false

@@ -26,9 +26,9 @@ const (
 	// mostIDs is how many instances one call asks for. EC2 takes 1,000
 	// (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-pagination.html); fewer
 	// keep the answer small and quick.
-	mostIDs = 200
+	maxBatch = 200
 	// mostPages bounds an answer in parts; EC2 gives one for instances asked by ID.
-	mostPages = 20
+	maxPages = 20
 	// maxBody bounds one answer: an instance has some 10 kB.
 	maxBody = 16 << 20
 	// burst is how many calls may be made at once.
@@ -50,23 +50,23 @@ type api struct {
 	opts options
 	http *awshttp.BuildableClient
 	// login is for where the credentials come from, such as STS.
-	login  *awshttp.BuildableClient
-	now    func() time.Time
-	budget *providers.Budget
-	starts starts
+	login       *awshttp.BuildableClient
+	now         func() time.Time
+	budget      *providers.Budget
+	launchTimes launchTimes
 
 	mu   sync.Mutex
 	base *aws.Config
 }
 
 // client gives the SDK's client for an access. Making one costs next to nothing.
-func (a *api) client(ctx context.Context, who access, asked *time.Time) (*ec2.Client, error) {
-	cfg, err := a.config(ctx, who.region)
+func (a *api) client(ctx context.Context, acc access, asked *time.Time) (*ec2.Client, error) {
+	cfg, err := a.config(ctx, acc.region)
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "cannot use the AWS configuration in the environment: %v", err)
 	}
-	if who.creds != (providers.Credentials{}) {
-		cfg.Credentials = credentials.NewStaticCredentialsProvider(who.creds.Username, who.creds.Password, "")
+	if acc.creds != (providers.Credentials{}) {
+		cfg.Credentials = credentials.NewStaticCredentialsProvider(acc.creds.Username, acc.creds.Password, "")
 	} else if _, err := cfg.Credentials.Retrieve(ctx); err != nil {
 		kind, _ := providers.ExplainHTTP(err)
 		if kind == fencing.Failed {
@@ -75,9 +75,9 @@ func (a *api) client(ctx context.Context, who access, asked *time.Time) (*ec2.Cl
 		return nil, providers.Problemf(kind, "no AWS credentials found: assign a role to the pod's ServiceAccount, or configure a Secret for the provider: %v", err)
 	}
 	return ec2.NewFromConfig(cfg, func(o *ec2.Options) {
-		o.Region = who.region
+		o.Region = acc.region
 		o.HTTPClient = stamping{a.http, a.now, asked}
-		o.Retryer = onceMore
+		o.Retryer = retryConnection
 		if a.opts.Endpoint != "" {
 			o.BaseEndpoint = &a.opts.Endpoint
 		}
@@ -101,7 +101,7 @@ func (a *api) config(ctx context.Context, region string) (aws.Config, error) {
 
 // onceMore asks again at once when the connection failed. What EC2 answers stands: the
 // next reading is the next attempt.
-var onceMore = retry.NewStandard(func(o *retry.StandardOptions) {
+var retryConnection = retry.NewStandard(func(o *retry.StandardOptions) {
 	o.MaxAttempts = 2
 	o.RateLimiter = ratelimit.None
 	o.Backoff = retry.BackoffDelayerFunc(func(int, error) (time.Duration, error) { return 50 * time.Millisecond, nil })
@@ -109,39 +109,39 @@ var onceMore = retry.NewStandard(func(o *retry.StandardOptions) {
 })
 
 // describe asks for instances, all of one zone.
-func (a *api) describe(ctx context.Context, who access, ids []string) (map[string]instance, error) {
-	const what = "DescribeInstances"
-	if err := a.budget.Take(ctx, who.account()); err != nil {
+func (a *api) describe(ctx context.Context, acc access, ids []string) (map[string]instance, error) {
+	const op = "DescribeInstances"
+	if err := a.budget.Take(ctx, acc.account()); err != nil {
 		return nil, err
 	}
 	var asked time.Time
-	c, err := a.client(ctx, who, &asked)
+	c, err := a.client(ctx, acc, &asked)
 	if err != nil {
 		return nil, err
 	}
 	found := map[string]instance{}
 	in := &ec2.DescribeInstancesInput{InstanceIds: ids}
 	var first time.Time // later pages may be as old as the first
-	for range mostPages {
+	for range maxPages {
 		out, err := c.DescribeInstances(ctx, in)
 		if err != nil {
-			return nil, a.failed(ctx, what, err, who)
+			return nil, a.failed(ctx, op, err, acc)
 		}
 		if first.IsZero() {
 			first = asked
 		}
 		if _, ok := middleware.GetRequestIDMetadata(out.ResultMetadata); !ok {
 			// To the SDK a log-in page is an answer without instances.
-			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no request ID, so it came from a proxy and not from EC2", what)
+			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no request ID, so it came from a proxy and not from EC2", op)
 		}
 		for _, r := range out.Reservations {
 			for _, i := range r.Instances {
 				one := parseInstance(i, aws.ToString(r.OwnerId))
 				one.askedAt, one.answeredAt = first, a.now()
 				if _, twice := found[one.id]; twice {
-					return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", what, one.id)
+					return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", op, one.id)
 				}
-				found[one.id] = a.starts.see(one)
+				found[one.id] = a.launchTimes.markStale(one)
 			}
 		}
 		in.NextToken = out.NextToken
@@ -149,45 +149,45 @@ func (a *api) describe(ctx context.Context, who access, ids []string) (map[strin
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
 // stop stops an instance as fast as EC2 can: SkipOsShutdown leaves out the guest's own
 // shutdown, which may hang, and Force ends a stop that is stuck. With dryRun, EC2 only
 // says whether it would (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StopInstances.html).
-func (a *api) stop(ctx context.Context, who access, id string, dryRun bool) error {
-	c, err := a.client(ctx, who, new(time.Time))
+func (a *api) stop(ctx context.Context, acc access, id string, dryRun bool) error {
+	c, err := a.client(ctx, acc, new(time.Time))
 	if err != nil {
 		return err
 	}
 	_, err = c.StopInstances(ctx, &ec2.StopInstancesInput{
 		InstanceIds: []string{id}, Force: aws.Bool(true), SkipOsShutdown: aws.Bool(true), DryRun: aws.Bool(dryRun),
-	}, once)
-	return a.failed(ctx, "StopInstances", err, who)
+	}, noRetry)
+	return a.failed(ctx, "StopInstances", err, acc)
 }
 
 // once is for commands: one whose answer was lost may have been carried out, and sent
 // again it could hit a machine that somebody has just started.
-func once(o *ec2.Options) { o.Retryer = aws.NopRetryer{} }
+func noRetry(o *ec2.Options) { o.Retryer = aws.NopRetryer{} }
 
 // failed explains an error, and leaves a throttled account in peace.
-func (a *api) failed(ctx context.Context, what string, err error, who access) error {
+func (a *api) failed(ctx context.Context, op string, err error, acc access) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err() // what the deadline cuts off looks like half an answer
 	}
-	p := explain(what, err, who.creds.Password, a.now())
+	p := explain(op, err, acc.creds.Password, a.now())
 	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
-		a.budget.Rest(who.account(), p.RetryAfter)
+		a.budget.Rest(acc.account(), p.RetryAfter)
 	}
 	return p
 }
 
 // account is by what EC2 counts calls: access key and region
 // (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
-func (who access) account() string { return who.region + " " + who.creds.Username }
+func (acc access) account() string { return acc.region + " " + acc.creds.Username }
 
 // stamping notes when the request was sent that was answered, and bounds the answer.
 type stamping struct {

@@ -53,7 +53,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	a := &api{opts: o, http: client, login: loginClient(s.TLS.CA), now: s.Now, budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst}}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[access, string, instance]{Ask: a.describe, Divides: blamesSome, Most: mostIDs},
+		batch: &providers.Batch[access, string, instance]{Ask: a.describe, Divides: mayAffectSome, Most: maxBatch},
 	}, nil
 }
 
@@ -106,31 +106,31 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	var i instance
 	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.Said, err error) {
 		i, _, err = d.find(ctx, m, d.batch.Get)
-		return i.said(), err
+		return i.observation(), err
 	})
 	return r, i
 }
 
 // find gives the machine's instance, if it is where it should be. get makes the call.
 func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, access, string) (instance, error)) (instance, access, error) {
-	p, who, err := d.locate(m)
+	p, acc, err := d.locate(m)
 	if err != nil {
-		return instance{}, who, err
+		return instance{}, acc, err
 	}
-	i, err := get(ctx, who, p.id)
+	i, err := get(ctx, acc, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
 		// So EC2 answers for the instances of other accounts.
 		err = providers.Problemf(fencing.NotFound, "EC2 in %s did not return %s: %s", p.region, p.id, notFoundAdvice)
 	}
 	if err != nil {
-		return instance{}, who, err
+		return instance{}, acc, err
 	}
-	return i, who, i.belongs(p, d.opts.Account)
+	return i, acc, i.checkLocation(p, d.opts.Account)
 }
 
 // alone asks for one instance in a call of its own.
-func (d *driver) alone(ctx context.Context, who access, id string) (instance, error) {
-	found, err := d.api.describe(ctx, who, []string{id})
+func (d *driver) getOne(ctx context.Context, acc access, id string) (instance, error) {
+	found, err := d.api.describe(ctx, acc, []string{id})
 	if err != nil {
 		return instance{}, err
 	}
@@ -150,10 +150,10 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	if i.instanceStore {
-		return r, fencing.Access{PowerOff: fencing.Denied, Account: instanceStoreWords}
+		return r, fencing.Access{PowerOff: fencing.Denied, Account: instanceStoreMessage}
 	}
-	_, who, _ := d.locate(m) // it was good for the reading
-	return r, permission(d.api.stop(ctx, who, i.id, true))
+	_, acc, _ := d.locate(m) // it was good for the reading
+	return r, permission(d.api.stop(ctx, acc, i.id, true))
 }
 
 // permission reads the answer to a dry run.
@@ -171,12 +171,12 @@ func permission(err error) fencing.Access {
 	return fencing.Access{}
 }
 
-const instanceStoreWords = "its root device is an instance store, and EC2 can only stop instances with an EBS root volume"
+const instanceStoreMessage = "its root device is an instance store, and EC2 can only stop instances with an EBS root volume"
 
 // PowerOff stops the instance. It never terminates one.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
-	return d.command(ctx, m, "power off", func(ctx context.Context, who access, id string) error {
-		return d.api.stop(ctx, who, id, false)
+	return d.command(ctx, m, "power off", func(ctx context.Context, acc access, id string) error {
+		return d.api.stop(ctx, acc, id, false)
 	}, fencing.Off)
 }
 
@@ -189,11 +189,11 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			i, who, err := d.find(ctx, m, d.alone)
+			i, acc, err := d.find(ctx, m, d.getOne)
 			return providers.Target{
 				Name: i.id, Identity: fencing.Identity{InstanceID: i.id}, Proof: providers.ByProviderID,
-				Against: i.against(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),
-				Send: func(ctx context.Context) error { return send(ctx, who, i.id) },
+				Against: i.commandBlocker(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),
+				Send: func(ctx context.Context) error { return send(ctx, acc, i.id) },
 			}, err
 		})
 	})

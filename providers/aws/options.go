@@ -56,7 +56,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 }
 
 // place is where an instance is to be found.
-type place struct {
+type location struct {
 	region string
 	zone   string // empty when the address names none
 	id     string
@@ -65,23 +65,23 @@ type place struct {
 var errAddress = errors.New("use aws:///ZONE/i-…, as in a Node's spec.providerID, or REGION/i-…")
 
 // parseAddress reads Machine.Address.
-func parseAddress(address, region string) (place, error) {
+func parseAddress(address, region string) (location, error) {
 	parts := strings.Split(strings.TrimPrefix(address, "aws:///"), "/")
-	p := place{region: region, id: parts[len(parts)-1]}
+	p := location{region: region, id: parts[len(parts)-1]}
 	switch {
 	case strings.Contains(address, "/fargate-"):
-		return place{}, errors.New("the address refers to a Fargate node, which has no EC2 instance: exclude Fargate nodes from the group")
+		return location{}, errors.New("the address refers to a Fargate node, which has no EC2 instance: exclude Fargate nodes from the group")
 	case !instanceForm.MatchString(p.id), len(parts) > 2:
-		return place{}, fmt.Errorf("the address does not name an EC2 instance: %w", errAddress)
+		return location{}, fmt.Errorf("the address does not name an EC2 instance: %w", errAddress)
 	}
 	if len(parts) == 2 && parts[0] != "" {
 		p.region, p.zone = splitZone(parts[0])
 		if p.region == "" {
-			return place{}, fmt.Errorf("the address has no zone or region before the instance ID: %w", errAddress)
+			return location{}, fmt.Errorf("the address has no zone or region before the instance ID: %w", errAddress)
 		}
 	}
 	if p.region == "" {
-		return place{}, fmt.Errorf("the address has no region, and options.region is not set: %w", errAddress)
+		return location{}, fmt.Errorf("the address has no region, and options.region is not set: %w", errAddress)
 	}
 	return p, nil
 }
@@ -99,7 +99,7 @@ func splitZone(name string) (region, zone string) {
 }
 
 // locate finds what cannot work before anything is sent.
-func (d *driver) locate(m providers.Machine) (place, access, error) {
+func (d *driver) locate(m providers.Machine) (location, access, error) {
 	p, err := parseAddress(m.Address, d.opts.Region)
 	shared := m.NamedByAddress("an instance")
 	switch {

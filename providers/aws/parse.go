@@ -123,7 +123,7 @@ func (i instance) raw() string {
 }
 
 // said is all that counts for a reading.
-func (i instance) said() providers.Said {
+func (i instance) observation() providers.Said {
 	s := providers.Said{
 		Identity: fencing.Identity{InstanceID: i.id}, Power: i.power, Raw: i.raw(), AskedAt: i.askedAt, AnsweredAt: i.answeredAt,
 		Hints: fencing.Hints{LastReset: i.launched}, // a start is a launch; a reboot is none
@@ -138,19 +138,19 @@ func (i instance) said() providers.Said {
 }
 
 // against finds why an instance cannot be stopped.
-func (i instance) against(off bool) error {
+func (i instance) commandBlocker(off bool) error {
 	switch {
 	case off && i.power == fencing.Suspended:
 		return providers.Problemf(fencing.Failed, "%s is or may be hibernated, so EC2 cannot stop it: start or terminate it", i.id)
 	case off && i.instanceStore && i.power != fencing.Off:
-		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s; you must terminate it yourself", i.id, instanceStoreWords)
+		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s; you must terminate it yourself", i.id, instanceStoreMessage)
 	}
 	return nil
 }
 
 // belongs tells what is wrong with an instance that answers: it must be where the address
 // says, and the configured account's.
-func (i instance) belongs(p place, account string) error {
+func (i instance) checkLocation(p location, account string) error {
 	switch {
 	case p.zone != "" && i.zone != "" && i.zone != p.zone:
 		return providers.Problemf(fencing.WrongMachine, "%s is in zone %s, but the address specifies %s: correct the address", i.id, i.zone, p.zone)

@@ -14,8 +14,8 @@ import (
 
 // watchStart bounds how long a start is watched for a refusal, and lookAgain is the first pause.
 const (
-	watchStart = 10 * time.Second
-	lookAgain  = 500 * time.Millisecond
+	startWatchTimeout = 10 * time.Second
+	startPollInterval = 500 * time.Millisecond
 )
 
 // failedStart is the reason of an instance that EC2 has begun to start and has given up. That is how
@@ -24,24 +24,24 @@ const (
 const failedStart = "Client.InternalError"
 
 // start starts a stopped instance, and listens for a while whether EC2 gives up.
-func (a *api) start(ctx context.Context, who access, id string) error {
-	c, err := a.client(ctx, who, new(time.Time))
+func (a *api) start(ctx context.Context, acc access, id string) error {
+	c, err := a.client(ctx, acc, new(time.Time))
 	if err != nil {
 		return err
 	}
-	if _, err := c.StartInstances(ctx, &ec2.StartInstancesInput{InstanceIds: []string{id}}, once); err != nil {
-		return a.failed(ctx, "StartInstances", err, who)
+	if _, err := c.StartInstances(ctx, &ec2.StartInstancesInput{InstanceIds: []string{id}}, noRetry); err != nil {
+		return a.failed(ctx, "StartInstances", err, acc)
 	}
-	ctx, cancel := context.WithTimeout(ctx, watchStart)
+	ctx, cancel := context.WithTimeout(ctx, startWatchTimeout)
 	defer cancel()
 	begun := false // before that, EC2 may tell of an earlier start
-	for wait := lookAgain; ; wait *= 2 {
+	for wait := startPollInterval; ; wait *= 2 {
 		select {
 		case <-ctx.Done():
 			return nil // it was accepted
 		case <-time.After(wait):
 		}
-		found, err := a.describe(ctx, who, []string{id})
+		found, err := a.describe(ctx, acc, []string{id})
 		if err != nil {
 			return nil //nolint:nilerr // it was accepted, and readings tell the rest
 		}
@@ -60,14 +60,14 @@ func (a *api) start(ctx context.Context, who access, id string) error {
 // starts remembers the last start that EC2 has told of each instance. Its answers may be older than
 // earlier ones (https://docs.aws.amazon.com/ec2/latest/devguide/eventual-consistency.html), and then
 // one that runs is called stopped.
-type starts struct {
+type launchTimes struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
 // see notes when an instance was started last, or finds that the answer is from before that. That one
 // is terminated is never taken back.
-func (s *starts) see(i instance) instance {
+func (s *launchTimes) markStale(i instance) instance {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.last == nil {

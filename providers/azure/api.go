@@ -19,9 +19,9 @@ import (
 const (
 	// few is how many machines of a scale set are asked for one by one. A list has all
 	// machines of the set, which may be a thousand.
-	few = 5
+	maxSingleGets = 5
 	// mostPages bounds a list; a scale set has at most 1,000 machines.
-	mostPages = 50
+	maxPages = 50
 	// burst is how many calls may be made at once.
 	burst = 20
 )
@@ -37,14 +37,14 @@ type api struct {
 }
 
 // asking is one call: who asks, and when the request was sent that was answered.
-type asking struct {
+type request struct {
 	login *login
 	opts  *arm.ClientOptions
 	at    time.Time
 }
 
-func (a *api) ask(c providers.Credentials) *asking {
-	q := &asking{login: a.logins.of(c)}
+func (a *api) newRequest(c providers.Credentials) *request {
+	q := &request{login: a.logins.of(c)}
 	q.opts = &arm.ClientOptions{
 		// Registering resource providers would change the subscription.
 		DisableRPRegistration: true,
@@ -58,17 +58,17 @@ func (a *api) ask(c providers.Credentials) *asking {
 // password; the next reading is the next attempt.
 func clientOptions(o options, send policy.Transporter) policy.ClientOptions {
 	return policy.ClientOptions{
-		Cloud: o.where(), Transport: send, Retry: policy.RetryOptions{MaxRetries: -1},
+		Cloud: o.cloudConfig(), Transport: send, Retry: policy.RetryOptions{MaxRetries: -1},
 		InsecureAllowCredentialWithHTTP: false,
 	}
 }
 
 // get asks for one machine.
-func (a *api) get(ctx context.Context, c providers.Credentials, p place) (machine, error) {
+func (a *api) get(ctx context.Context, c providers.Credentials, p location) (machine, error) {
 	if err := a.budget.Take(ctx, account(c, p.subscription)); err != nil {
 		return machine{}, err
 	}
-	q := a.ask(c)
+	q := a.newRequest(c)
 	var m machine
 	view := to.Ptr(armcompute.InstanceViewTypesInstanceView)
 	if p.set == "" {
@@ -95,60 +95,60 @@ func (a *api) get(ctx context.Context, c providers.Credentials, p place) (machin
 	if m.id != p.id() {
 		return machine{}, providers.Problemf(fencing.Malformed, "the response describes %q instead of the requested machine", m.id)
 	}
-	m.askedAt, m.answeredAt, m.older = q.at, a.now(), a.opts.version() != ""
+	m.askedAt, m.answeredAt, m.oldAPI = q.at, a.now(), a.opts.version() != ""
 	return m, nil
 }
 
 // fleet is what the questions of one call have in common: a scale set, and who asks.
-type fleet struct {
+type scaleSet struct {
 	subscription, group, set string
 	creds                    providers.Credentials
 }
 
 // found is what is said of one machine of a scale set.
-type found struct {
+type memberResult struct {
 	machine machine
 	err     error
 }
 
 // members asks for machines of one scale set.
-func (a *api) members(ctx context.Context, f fleet, names []string) (map[string]found, error) {
-	if len(names) > few {
+func (a *api) members(ctx context.Context, f scaleSet, names []string) (map[string]memberResult, error) {
+	if len(names) > maxSingleGets {
 		return a.list(ctx, f)
 	}
-	all := make([]found, len(names))
+	all := make([]memberResult, len(names))
 	var wg sync.WaitGroup
 	for i, name := range names {
 		wg.Go(func() { all[i].machine, all[i].err = a.get(ctx, f.creds, f.member(name)) })
 	}
 	wg.Wait()
-	out := map[string]found{}
+	out := map[string]memberResult{}
 	for i, name := range names {
 		out[name] = all[i]
 	}
 	return out, nil
 }
 
-func (f fleet) member(name string) place { return place{f.subscription, f.group, f.set, name} }
+func (f scaleSet) member(name string) location { return location{f.subscription, f.group, f.set, name} }
 
 // list asks for all machines of a scale set.
-func (a *api) list(ctx context.Context, f fleet) (map[string]found, error) {
-	const what = "list the scale set instances"
-	q := a.ask(f.creds)
+func (a *api) list(ctx context.Context, f scaleSet) (map[string]memberResult, error) {
+	const op = "list the scale set instances"
+	q := a.newRequest(f.creds)
 	client, err := armcompute.NewVirtualMachineScaleSetVMsClient(f.subscription, q.login, q.opts)
 	if err != nil {
-		return nil, a.failed(ctx, what, err, f.creds, f.member(""))
+		return nil, a.failed(ctx, op, err, f.creds, f.member(""))
 	}
-	out := map[string]found{}
+	out := map[string]memberResult{}
 	pages := client.NewListPager(f.group, f.set, &armcompute.VirtualMachineScaleSetVMsClientListOptions{Expand: to.Ptr("instanceView")})
 	var first time.Time // later pages may be as old as the first
-	for range mostPages {
+	for range maxPages {
 		if err := a.budget.Take(ctx, account(f.creds, f.subscription)); err != nil {
 			return nil, err
 		}
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, a.failed(ctx, what, err, f.creds, f.member(""))
+			return nil, a.failed(ctx, op, err, f.creds, f.member(""))
 		}
 		if first.IsZero() {
 			first = q.at
@@ -160,25 +160,25 @@ func (a *api) list(ctx context.Context, f fleet) (map[string]found, error) {
 			m := parseMember(*v)
 			p, err := parseAddress(m.id)
 			if err != nil || p != f.member(p.name) {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes a machine from another scale set: %q", what, m.id)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes a machine from another scale set: %q", op, m.id)
 			}
 			if _, twice := out[p.name]; twice {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists machine %s twice", what, p.name)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists machine %s twice", op, p.name)
 			}
-			m.askedAt, m.answeredAt, m.older = first, a.now(), a.opts.version() != ""
-			out[p.name] = found{machine: m}
+			m.askedAt, m.answeredAt, m.oldAPI = first, a.now(), a.opts.version() != ""
+			out[p.name] = memberResult{machine: m}
 		}
 		if !pages.More() {
 			return out, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
 // stop powers a machine off without asking its operating system. The machine keeps its host.
 // Azure says that it has begun, and nobody waits here for the end: readings tell it.
-func (a *api) stop(ctx context.Context, c providers.Credentials, p place) error {
-	q := a.ask(c)
+func (a *api) stop(ctx context.Context, c providers.Credentials, p location) error {
+	q := a.newRequest(c)
 	var err error
 	if p.set == "" {
 		var client *armcompute.VirtualMachinesClient
@@ -197,8 +197,8 @@ func (a *api) stop(ctx context.Context, c providers.Credentials, p place) error 
 }
 
 // start starts a machine that is stopped or deallocated.
-func (a *api) start(ctx context.Context, c providers.Credentials, p place) error {
-	q := a.ask(c)
+func (a *api) start(ctx context.Context, c providers.Credentials, p location) error {
+	q := a.newRequest(c)
 	var err error
 	if p.set == "" {
 		var client *armcompute.VirtualMachinesClient
@@ -217,49 +217,49 @@ func (a *api) start(ctx context.Context, c providers.Credentials, p place) error
 }
 
 // grants asks what the caller may do to a machine.
-func (a *api) grants(ctx context.Context, c providers.Credentials, p place) ([]grant, error) {
-	const what = "read the permissions"
-	q := a.ask(c)
+func (a *api) grants(ctx context.Context, c providers.Credentials, p location) ([]grant, error) {
+	const op = "read the permissions"
+	q := a.newRequest(c)
 	q.opts.APIVersion = "" // that is another API
 	client, err := arm.NewClient("nodefence/azure", "v1.0.0", q.login, q.opts)
 	if err != nil {
-		return nil, a.failed(ctx, what, err, c, p)
+		return nil, a.failed(ctx, op, err, c, p)
 	}
 	r, err := runtime.NewRequest(ctx, http.MethodGet, runtime.JoinPaths(client.Endpoint(), p.scope(), "/providers/Microsoft.Authorization/permissions"))
 	if err != nil {
-		return nil, a.failed(ctx, what, err, c, p)
+		return nil, a.failed(ctx, op, err, c, p)
 	}
 	r.Raw().URL.RawQuery = "api-version=2022-04-01"
 	resp, err := client.Pipeline().Do(r)
 	if err != nil {
-		return nil, a.failed(ctx, what, err, c, p)
+		return nil, a.failed(ctx, op, err, c, p)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, a.failed(ctx, what, runtime.NewResponseError(resp), c, p)
+		return nil, a.failed(ctx, op, runtime.NewResponseError(resp), c, p)
 	}
 	var answer struct {
 		Value    []grant `json:"value"`
 		NextLink string  `json:"nextLink"`
 	}
 	if err := decode(resp, &answer); err != nil {
-		return nil, a.failed(ctx, what, err, c, p)
+		return nil, a.failed(ctx, op, err, c, p)
 	}
 	if answer.NextLink != "" {
-		return answer.Value, providers.Problemf(fencing.Malformed, "%s: the list is too long for one response", what)
+		return answer.Value, providers.Problemf(fencing.Malformed, "%s: the list is too long for one response", op)
 	}
 	return answer.Value, nil
 }
 
 // failed explains an error, and leaves a throttled subscription in peace.
-func (a *api) failed(ctx context.Context, what string, err error, c providers.Credentials, p place) error {
+func (a *api) failed(ctx context.Context, op string, err error, c providers.Credentials, p location) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err() // what the deadline cuts off looks like half an answer
 	}
-	why := explain(what, err, c.Password, a.now())
+	why := explain(op, err, c.Password, a.now())
 	if why.Kind == fencing.Busy && why.RetryAfter > 0 {
 		a.budget.Rest(account(c, p.subscription), why.RetryAfter)
 	}

@@ -33,7 +33,7 @@ type driver struct {
 	front providers.Front
 	opts  options
 	api   *api
-	batch *providers.Batch[fleet, string, found]
+	batch *providers.Batch[scaleSet, string, memberResult]
 }
 
 // New makes the driver from one provider entry. It asks nobody anything.
@@ -56,7 +56,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[fleet, string, found]{Ask: a.members, Divides: func(error) bool { return false }, Most: 1000},
+		batch: &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Divides: func(error) bool { return false }, Most: 1000},
 	}, nil
 }
 
@@ -92,7 +92,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	var v machine
 	r := d.front.Read(ctx, m, func(ctx context.Context) (_ providers.Said, err error) {
 		v, err = d.find(ctx, m)
-		return v.said(), err
+		return v.observation(), err
 	})
 	return r, v
 }
@@ -106,7 +106,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine) (machine, error)
 	if p.set == "" {
 		return d.api.get(ctx, m.Credentials, p)
 	}
-	f, err := d.batch.Get(ctx, fleet{p.subscription, p.group, p.set, m.Credentials}, p.name)
+	f, err := d.batch.Get(ctx, scaleSet{p.subscription, p.group, p.set, m.Credentials}, p.name)
 	switch {
 	case errors.Is(err, providers.ErrNoAnswer):
 		return machine{}, providers.Problemf(fencing.NotFound, "the scale set %s has no machine %s: %s", p.set, p.name, notFoundAdvice)
@@ -125,7 +125,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	if v.hibernates {
-		return r, fencing.Access{PowerOff: fencing.Denied, Account: hibernatesWords}
+		return r, fencing.Access{PowerOff: fencing.Denied, Account: hibernationMessage}
 	}
 	p, _ := d.locate(m) // it was good for the reading
 	action := "Microsoft.Compute/virtualMachines/powerOff/action"
@@ -142,7 +142,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + action}
 }
 
-const hibernatesWords = "hibernation is enabled, so a power-off cannot be distinguished from hibernation: deallocate the machine manually, or disable hibernation"
+const hibernationMessage = "hibernation is enabled, so a power-off cannot be distinguished from hibernation: deallocate the machine manually, or disable hibernation"
 
 // PowerOff powers the machine off. It keeps its host, its disks and its addresses.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -156,7 +156,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 // command changes the machine's power, unless it is in one of the states that this leads to:
 // any operation makes Azure say "updating" for a while, and a reading say Unknown.
-func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, providers.Credentials, place) error, to ...fencing.PowerState) error {
+func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, providers.Credentials, location) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		p, err := d.locate(m)
 		if err != nil {

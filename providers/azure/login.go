@@ -18,7 +18,7 @@ import (
 )
 
 // soon is how long before its end a token is renewed.
-const soon = 5 * time.Minute
+const renewBefore = 5 * time.Minute
 
 // login gets the tokens of one identity, and keeps the last one. The SDK's own credentials
 // wait for each other without regard to anybody's deadline, and some keep nothing: so here
@@ -27,9 +27,9 @@ type login struct {
 	secret string
 	make   func(policy.ClientOptions) (azcore.TokenCredential, error)
 	opts   policy.ClientOptions
-	turn   chan struct{} // holds one value while somebody asks; guards what follows
+	lock   chan struct{} // holds one value while somebody asks; guards what follows
 	cred   azcore.TokenCredential
-	net    *witness
+	net    *errorRecorder
 	token  azcore.AccessToken
 }
 
@@ -50,7 +50,7 @@ func (l *logins) of(c providers.Credentials) *login {
 	if known := l.known[c.Username]; known != nil && known.secret == c.Password {
 		return known
 	}
-	made := &login{secret: c.Password, turn: make(chan struct{}, 1), net: &witness{to: l.send}, make: l.ambient}
+	made := &login{secret: c.Password, lock: make(chan struct{}, 1), net: &errorRecorder{to: l.send}, make: l.ambient}
 	made.opts = clientOptions(l.opts, made.net)
 	if c.Username != "" {
 		made.make = func(o policy.ClientOptions) (azcore.TokenCredential, error) {
@@ -73,12 +73,12 @@ func (l *logins) ambient(o policy.ClientOptions) (azcore.TokenCredential, error)
 // GetToken is what the SDK's clients call before each request.
 func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
+	case l.lock <- struct{}{}:
+		defer func() { <-l.lock }()
 	case <-ctx.Done():
 		return azcore.AccessToken{}, ctx.Err()
 	}
-	if o.Claims == "" && time.Until(l.token.ExpiresOn) > soon {
+	if o.Claims == "" && time.Until(l.token.ExpiresOn) > renewBefore {
 		return l.token, nil
 	}
 	if l.cred == nil {
@@ -128,13 +128,13 @@ func (l *login) refused(err error) *providers.Problem {
 }
 
 // witness remembers why a request failed: the SDK's errors of a log-in have it as text only.
-type witness struct {
+type errorRecorder struct {
 	to  policy.Transporter
 	err error
 }
 
 // Do sends one request.
-func (w *witness) Do(r *http.Request) (*http.Response, error) {
+func (w *errorRecorder) Do(r *http.Request) (*http.Response, error) {
 	resp, err := w.to.Do(r)
 	w.err = err
 	return resp, err

@@ -38,14 +38,14 @@ var clouds = map[string]cloud.Configuration{
 // settledVersion is what is asked for in clouds that get new versions of the API years after the public
 // one. Kubernetes' own cloud provider asks for the same
 // (https://github.com/kubernetes-sigs/cloud-provider-azure): where there are nodes, it is there.
-const settledVersion = "2022-03-01"
+const sovereignAPIVersion = "2022-03-01"
 
 var versionForm = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}(-preview)?$`)
 
 // version is the API version to ask for, or nothing for the SDK's own.
 func (o options) version() string {
 	if o.APIVersion == "" && o.Cloud != "public" {
-		return settledVersion
+		return sovereignAPIVersion
 	}
 	return o.APIVersion
 }
@@ -65,7 +65,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 		return o, errors.New("options.cloud: must be public, china or government")
 	}
 	if o.APIVersion != "" && !versionForm.MatchString(o.APIVersion) {
-		return o, errors.New("options.apiVersion: must be a Microsoft.Compute API version, such as " + settledVersion)
+		return o, errors.New("options.apiVersion: must be a Microsoft.Compute API version, such as " + sovereignAPIVersion)
 	}
 	if err := providers.CheckCallsPerSecond(o.CallsPerSecond); err != nil {
 		return o, err
@@ -85,7 +85,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 }
 
 // where gives the SDK the places to ask and to log in at.
-func (o options) where() cloud.Configuration {
+func (o options) cloudConfig() cloud.Configuration {
 	known := clouds[o.Cloud]
 	manager := known.Services[cloud.ResourceManager]
 	if o.Endpoint != "" {
@@ -102,7 +102,7 @@ func (o options) where() cloud.Configuration {
 }
 
 // place is where a virtual machine is to be found.
-type place struct {
+type location struct {
 	subscription, group string
 	// set is the scale set that it belongs to, or empty. name is its number there.
 	set, name string
@@ -116,16 +116,16 @@ var errAddress = errors.New("the address does not name a virtual machine: use az
 
 // parseAddress reads Machine.Address. Azure's names have no case, and its answers and
 // Kubernetes write them in different ones.
-func parseAddress(address string) (place, error) {
+func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
-		return place{}, errAddress
+		return location{}, errAddress
 	}
-	return place{subscription: strings.ToLower(m[1]), group: strings.ToLower(m[2]), set: strings.ToLower(m[3]), name: strings.ToLower(m[4])}, nil
+	return location{subscription: strings.ToLower(m[1]), group: strings.ToLower(m[2]), set: strings.ToLower(m[3]), name: strings.ToLower(m[4])}, nil
 }
 
 // scope is the resource on which roles can be given: a scale set has its machines' roles.
-func (p place) scope() string {
+func (p location) scope() string {
 	id := "/subscriptions/" + p.subscription + "/resourcegroups/" + p.group + "/providers/microsoft.compute/"
 	if p.set != "" {
 		return id + "virtualmachinescalesets/" + p.set
@@ -134,7 +134,7 @@ func (p place) scope() string {
 }
 
 // id is the machine's resource ID, in small letters: the form in which readings have it.
-func (p place) id() string {
+func (p location) id() string {
 	if p.set != "" {
 		return p.scope() + "/virtualmachines/" + p.name
 	}
@@ -142,7 +142,7 @@ func (p place) id() string {
 }
 
 // locate finds what cannot work before anything is sent.
-func (d *driver) locate(m providers.Machine) (place, error) {
+func (d *driver) locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a virtual machine")
 	switch {

@@ -21,7 +21,7 @@ type machine struct {
 	// hibernates: it was made with hibernation enabled.
 	hibernates bool
 	// older: it was told by an older version of the API, which may keep silent about hibernation.
-	older bool
+	oldAPI bool
 
 	askedAt, answeredAt time.Time
 }
@@ -114,7 +114,7 @@ func (m machine) power() (fencing.PowerState, error) {
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the power state %q is not recognized; update nodefence", s.power)
 	}
 	switch {
-	case s.hibernation != "", m.hibernates && (s.power == "stopped" || m.older):
+	case s.hibernation != "", m.hibernates && (s.power == "stopped" || m.oldAPI):
 		// Its memory is on its disk (S12). A guest that hibernates by itself is stopped,
 		// and nothing tells it from one that was powered off
 		// (https://learn.microsoft.com/azure/virtual-machines/hibernate-resume).
@@ -134,7 +134,7 @@ func (m machine) identity() fencing.Identity {
 }
 
 // said is all that counts for a reading.
-func (m machine) said() providers.Said {
+func (m machine) observation() providers.Said {
 	power, doubt := m.power()
 	return providers.Said{Identity: m.identity(), Power: power, Doubt: doubt, Raw: m.raw(), AskedAt: m.askedAt, AnsweredAt: m.answeredAt}
 }

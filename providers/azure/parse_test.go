@@ -71,7 +71,7 @@ func TestPower(t *testing.T) {
 			statuses = append(statuses, &armcompute.InstanceViewStatus{Code: &code})
 		}
 		m := machine{status: parseStatus(statuses), hibernates: c.hibernates}
-		if older, _ := (machine{status: m.status, hibernates: true, older: true}).power(); older == fencing.Off {
+		if oldAPI, _ := (machine{status: m.status, hibernates: true, oldAPI: true}).power(); oldAPI == fencing.Off {
 			t.Errorf("%s: an older API does not tell whether it is hibernated, and it is called off", c.codes)
 		}
 		got, doubt := m.power()
@@ -142,7 +142,7 @@ func TestOptions(t *testing.T) {
 // TestClouds: each has its own places, and an option changes only its own.
 func TestClouds(t *testing.T) {
 	for name := range clouds {
-		c := options{Cloud: name, Endpoint: "https://x"}.where()
+		c := options{Cloud: name, Endpoint: "https://x"}.cloudConfig()
 		if s := c.Services["resourceManager"]; s.Endpoint != "https://x" || s.Audience == "" || c.ActiveDirectoryAuthorityHost == "" {
 			t.Errorf("%s: %+v", name, c)
 		}

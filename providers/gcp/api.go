@@ -16,9 +16,9 @@ import (
 
 const (
 	// mostNames is how many instances one call asks for: their names are in its URL.
-	mostNames = 50
+	maxBatch = 50
 	// mostPages bounds an answer in parts.
-	mostPages = 20
+	maxPages = 20
 	// burst is how many calls may be made at once.
 	burst = 20
 )
@@ -60,17 +60,17 @@ func (a *api) find(ctx context.Context, z zone, names []string) (map[string]inst
 
 // get asks for one instance.
 func (a *api) get(ctx context.Context, z zone, name string) (instance, error) {
-	const what = "instances.get"
+	const op = "instances.get"
 	if err := a.budget.Take(ctx, z.account()); err != nil {
 		return instance{}, err
 	}
 	var r resource
 	at, err := a.rest.call(ctx, z, request{verb: http.MethodGet, path: "/" + name, query: url.Values{"fields": {fields}}}, &r)
 	if err != nil {
-		return instance{}, a.failed(ctx, what, err, z)
+		return instance{}, a.failed(ctx, op, err, z)
 	}
 	if !z.has(r, name) {
-		return instance{}, providers.Problemf(fencing.Malformed, "%s: the response describes %q instead of the requested instance", what, r.SelfLink)
+		return instance{}, providers.Problemf(fencing.Malformed, "%s: the response describes %q instead of the requested instance", op, r.SelfLink)
 	}
 	out := parseInstance(r)
 	out.askedAt, out.answeredAt = at, a.rest.now()
@@ -84,7 +84,7 @@ func (z zone) has(r resource, name string) bool {
 
 // list asks for several instances. Those that do not exist are left out.
 func (a *api) list(ctx context.Context, z zone, names []string) (map[string]instance, error) {
-	const what = "instances.list"
+	const op = "instances.list"
 	terms := make([]string, len(names))
 	for i, name := range names {
 		terms[i] = fmt.Sprintf("(name = %q)", name)
@@ -92,24 +92,24 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 	query := url.Values{"filter": {strings.Join(terms, " OR ")}, "fields": {"nextPageToken,items(" + fields + ")"}}
 	out := map[string]instance{}
 	var first time.Time // later pages may be as old as the first
-	for range mostPages {
+	for range maxPages {
 		if err := a.budget.Take(ctx, z.account()); err != nil {
 			return nil, err
 		}
 		var part page
 		at, err := a.rest.call(ctx, z, request{verb: http.MethodGet, query: query}, &part)
 		if err != nil {
-			return nil, a.failed(ctx, what, err, z)
+			return nil, a.failed(ctx, op, err, z)
 		}
 		if first.IsZero() {
 			first = at
 		}
 		for _, r := range part.Items {
 			if !z.has(r, r.Name) {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes an instance from another zone", what)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response includes an instance from another zone", op)
 			}
 			if _, twice := out[r.Name]; twice {
-				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", what, r.Name)
+				return nil, providers.Problemf(fencing.Malformed, "%s: the response lists %s twice", op, r.Name)
 			}
 			one := parseInstance(r)
 			one.askedAt, one.answeredAt = first, a.rest.now()
@@ -120,7 +120,7 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 		}
 		query.Set("pageToken", part.Next)
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
 // stop stops an instance. Google signals its operating system and, a short time later, ends it
@@ -139,17 +139,17 @@ func (a *api) start(ctx context.Context, z zone, number string) error {
 // command sends one, once, and reads the answer, which may already tell how it ended. The
 // instance is named by its number, which the API takes in place of the name.
 func (a *api) command(ctx context.Context, z zone, number, verb string, query url.Values) error {
-	what := "instances." + verb
-	var op operation
-	_, err := a.rest.call(ctx, z, request{verb: http.MethodPost, path: "/" + number + "/" + verb, query: query}, &op)
+	op := "instances." + verb
+	var result operation
+	_, err := a.rest.call(ctx, z, request{verb: http.MethodPost, path: "/" + number + "/" + verb, query: query}, &result)
 	if err != nil {
-		return a.failed(ctx, what, err, z)
+		return a.failed(ctx, op, err, z)
 	}
-	if len(op.Error.Errors) == 0 {
+	if len(result.Error.Errors) == 0 {
 		return nil
 	}
-	e := op.Error.Errors[0]
-	p := providers.Problemf(fencing.Failed, "%s: %s: %s", what, e.Code, providers.WithoutSecrets(e.Message, z.creds.Password))
+	e := result.Error.Errors[0]
+	p := providers.Problemf(fencing.Failed, "%s: %s: %s", op, e.Code, providers.WithoutSecrets(e.Message, z.creds.Password))
 	if strings.HasPrefix(e.Code, "ZONE_RESOURCE_POOL_EXHAUSTED") {
 		p.Kind = fencing.Busy
 	}
@@ -170,11 +170,11 @@ func (a *api) mayStop(ctx context.Context, z zone, name string) (bool, error) {
 }
 
 // failed explains an error, and leaves a throttled project in peace.
-func (a *api) failed(ctx context.Context, what string, err error, z zone) error {
+func (a *api) failed(ctx context.Context, op string, err error, z zone) error {
 	if ctx.Err() != nil {
 		return ctx.Err() // what the deadline cuts off looks like half an answer
 	}
-	p := explain(what, err, z.creds.Password)
+	p := explain(op, err, z.creds.Password)
 	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
 		a.budget.Rest(z.account(), p.RetryAfter)
 	}

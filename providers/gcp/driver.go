@@ -50,7 +50,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	a := newAPI(o, providers.NewJSONClient(cfg), s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
-		batch: &providers.Batch[zone, string, instance]{Ask: a.find, Divides: func(error) bool { return false }, Most: mostNames},
+		batch: &providers.Batch[zone, string, instance]{Ask: a.find, Divides: func(error) bool { return false }, Most: maxBatch},
 	}, nil
 }
 
@@ -93,12 +93,12 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 		if errors.Is(err, providers.ErrNoAnswer) {
 			err = providers.Problemf(fencing.NotFound, "the zone %s has no instance %s: %s", p.zone, p.name, notFoundAdvice)
 		}
-		return i.said(p), err
+		return i.observation(p), err
 	})
 	return r, i
 }
 
-func zoneOf(p place, m providers.Machine) zone { return zone{p.project, p.zone, m.Credentials} }
+func zoneOf(p location, m providers.Machine) zone { return zone{p.project, p.zone, m.Credentials} }
 
 // Survey reads as Read does, and asks whether the account may stop the instance.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
@@ -109,7 +109,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	if i.localSSD {
-		return r, fencing.Access{PowerOff: fencing.Denied, Account: localSSDWords}
+		return r, fencing.Access{PowerOff: fencing.Denied, Account: localSSDMessage}
 	}
 	p, _ := locate(m) // it was good for the reading
 	switch may, err := d.api.mayStop(ctx, zoneOf(p, m), p.name); {
@@ -121,7 +121,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "lacks " + stopPermission}
 }
 
-const localSSDWords = "it has a local SSD, and stopping it requires a decision on whether to discard that data: stop it manually"
+const localSSDMessage = "it has a local SSD, and stopping it requires a decision on whether to discard that data: stop it manually"
 
 // PowerOff stops the instance. It never deletes one.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -144,7 +144,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 			i, err := d.api.get(ctx, zoneOf(p, m), p.name)
 			return providers.Target{
 				Name: i.name, Identity: i.identity(p), Proof: providers.ByProviderID,
-				Against: i.against(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),
+				Against: i.commandBlocker(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),
 				// By its number: a group that repairs itself makes a new instance of the same name.
 				Send: func(ctx context.Context) error { return send(ctx, zoneOf(p, m), i.number) },
 			}, err

@@ -24,7 +24,7 @@ const scope = "https://www.googleapis.com/auth/compute"
 type login struct {
 	user, key string
 	client    *http.Client
-	turn      chan struct{} // holds one value while somebody asks; guards creds
+	lock      chan struct{} // holds one value while somebody asks; guards creds
 	creds     *auth.Credentials
 }
 
@@ -43,7 +43,7 @@ func (l *logins) of(c providers.Credentials) *login {
 	if known := l.known[c.Username]; known != nil && known.key == c.Password {
 		return known
 	}
-	made := &login{user: c.Username, key: c.Password, client: l.client, turn: make(chan struct{}, 1)}
+	made := &login{user: c.Username, key: c.Password, client: l.client, lock: make(chan struct{}, 1)}
 	l.known[c.Username] = made
 	return made
 }
@@ -51,8 +51,8 @@ func (l *logins) of(c providers.Credentials) *login {
 // token gives one that is valid.
 func (l *login) token(ctx context.Context) (string, error) {
 	select {
-	case l.turn <- struct{}{}:
-		defer func() { <-l.turn }()
+	case l.lock <- struct{}{}:
+		defer func() { <-l.lock }()
 	case <-ctx.Done():
 		return "", ctx.Err()
 	}
@@ -68,7 +68,7 @@ func (l *login) token(ctx context.Context) (string, error) {
 	case ctx.Err() != nil:
 		return "", ctx.Err()
 	case err != nil:
-		return "", noToken(err, l.key)
+		return "", explainLogin(err, l.key)
 	}
 	return t.Value, nil
 }
@@ -120,7 +120,7 @@ func ambient(ctx context.Context, opts *credentials.DetectOptions) (*auth.Creden
 }
 
 // noToken explains why there is none.
-func noToken(err error, key string) *providers.Problem {
+func explainLogin(err error, key string) *providers.Problem {
 	var answer *auth.Error
 	if !errors.As(err, &answer) || answer.Response == nil {
 		kind, words := providers.ExplainHTTP(err)
@@ -131,12 +131,12 @@ func noToken(err error, key string) *providers.Problem {
 		kind = fencing.Busy
 	}
 	words := fmt.Sprintf("HTTP status %d", answer.Response.StatusCode)
-	var said struct {
+	var body struct {
 		Code        string `json:"error"`
 		Description string `json:"error_description"`
 	}
-	if json.Unmarshal(answer.Body, &said) == nil && said.Code != "" {
-		words = said.Code + ": " + said.Description
+	if json.Unmarshal(answer.Body, &body) == nil && body.Code != "" {
+		words = body.Code + ": " + body.Description
 	}
 	return providers.Problemf(kind, "Google rejected the login: %s", providers.WithoutSecrets(words, key))
 }

@@ -34,7 +34,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 }
 
 // place is where an instance is to be found.
-type place struct{ project, zone, name string }
+type location struct{ project, zone, name string }
 
 // addressForm is gce://PROJECT/ZONE/NAME. Old projects belong to a domain (example.com:name), and those
 // of sovereign clouds to one, too; the zones of these begin with u- (u-france-east1-a).
@@ -43,19 +43,19 @@ var addressForm = regexp.MustCompile(`^gce://((?:[a-z0-9.-]+:)?[a-z][a-z0-9-]{4,
 var errAddress = errors.New("the address does not name an instance: use gce://PROJECT/ZONE/NAME, as in a Node's spec.providerID")
 
 // parseAddress reads Machine.Address.
-func parseAddress(address string) (place, error) {
+func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
-		return place{}, errAddress
+		return location{}, errAddress
 	}
-	return place{project: m[1], zone: m[2], name: m[3]}, nil
+	return location{project: m[1], zone: m[2], name: m[3]}, nil
 }
 
 // id is the form in which readings have it.
-func (p place) id() string { return p.project + "/" + p.zone + "/" + p.name }
+func (p location) id() string { return p.project + "/" + p.zone + "/" + p.name }
 
 // locate finds what cannot work before anything is sent.
-func locate(m providers.Machine) (place, error) {
+func locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("an instance")
 	switch {

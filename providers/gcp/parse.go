@@ -19,8 +19,8 @@ type instance struct {
 	status, message string
 	started         time.Time
 	// localSSD: it has a disk that goes with its host, and cannot be stopped just so.
-	localSSD               bool
-	spot, restartsByItself bool
+	localSSD          bool
+	spot, autoRestart bool
 
 	askedAt, answeredAt time.Time
 }
@@ -28,7 +28,7 @@ type instance struct {
 func parseInstance(r resource) instance {
 	out := instance{
 		name: r.Name, number: r.ID, power: powerOf(r.Status), status: r.Status, message: r.Message,
-		spot: r.Scheduling.ProvisioningModel == "SPOT", restartsByItself: r.Scheduling.AutomaticRestart,
+		spot: r.Scheduling.ProvisioningModel == "SPOT", autoRestart: r.Scheduling.AutomaticRestart,
 	}
 	if t, err := time.Parse(time.RFC3339, r.LastStarted); err == nil {
 		out.started = t
@@ -64,7 +64,7 @@ func powerOf(status string) fencing.PowerState {
 }
 
 // doubt says why the state is Unknown.
-func (i instance) doubt() error {
+func (i instance) unknownCause() error {
 	if i.power != fencing.Unknown {
 		return nil
 	}
@@ -78,18 +78,18 @@ func (i instance) doubt() error {
 }
 
 // said is all that counts for a reading.
-func (i instance) said(p place) providers.Said {
+func (i instance) observation(p location) providers.Said {
 	return providers.Said{
-		Identity: i.identity(p), Power: i.power, Doubt: i.doubt(), Hints: fencing.Hints{LastReset: i.started}, Raw: i.raw(),
+		Identity: i.identity(p), Power: i.power, Doubt: i.unknownCause(), Hints: fencing.Hints{LastReset: i.started}, Raw: i.raw(),
 		AskedAt: i.askedAt, AnsweredAt: i.answeredAt,
 	}
 }
 
 // against finds why an instance cannot be stopped or started.
-func (i instance) against(off bool) error {
+func (i instance) commandBlocker(off bool) error {
 	switch {
 	case off && i.localSSD && i.power != fencing.Off:
-		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s", i.name, localSSDWords)
+		return providers.Problemf(fencing.Failed, "%s cannot be stopped: %s", i.name, localSSDMessage)
 	case i.power == fencing.Suspended:
 		return providers.Problemf(fencing.Failed, "%s is suspended: resume or delete it", i.name)
 	}
@@ -98,7 +98,7 @@ func (i instance) against(off bool) error {
 
 // identity has the number as the serial number: the Node does not tell it, so it is learned
 // while the Node is well, and from then on it is part of what the machine must be.
-func (i instance) identity(p place) fencing.Identity {
+func (i instance) identity(p location) fencing.Identity {
 	return fencing.Identity{InstanceID: p.id(), Serial: i.number}
 }
 
@@ -111,7 +111,7 @@ func (i instance) raw() string {
 	if i.spot {
 		words = append(words, "a Spot VM")
 	}
-	if i.restartsByItself {
+	if i.autoRestart {
 		words = append(words, "restarts automatically after a host failure")
 	}
 	return strings.Join(words, ", ")

@@ -39,7 +39,7 @@ func TestPower(t *testing.T) {
 		if i.power != want {
 			t.Errorf("%q: %s, want %s", status, i.power, want)
 		}
-		if why := i.doubt(); want == fencing.Unknown && !strings.Contains(why.Error(), status) {
+		if why := i.unknownCause(); want == fencing.Unknown && !strings.Contains(why.Error(), status) {
 			t.Errorf("%q is explained by %q", status, why.Error())
 		}
 	}
@@ -53,7 +53,7 @@ func TestParseInstance(t *testing.T) {
 		t.Fatal(err)
 	}
 	i := parseInstance(r)
-	if i.number != "12345678901234567890" || !i.localSSD || !i.spot || !i.restartsByItself || !i.started.Equal(time.Date(2026, 1, 2, 11, 4, 5, 678e6, time.UTC)) {
+	if i.number != "12345678901234567890" || !i.localSSD || !i.spot || !i.autoRestart || !i.started.Equal(time.Date(2026, 1, 2, 11, 4, 5, 678e6, time.UTC)) {
 		t.Errorf("%+v", i)
 	}
 	if i := parseInstance(resource{}); i.number != "" || !i.started.IsZero() || i.localSSD {

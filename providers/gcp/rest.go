@@ -70,7 +70,7 @@ type permissions struct {
 }
 
 // refusal is the API's error.
-type refusal struct {
+type errorBody struct {
 	Error struct {
 		Message string `json:"message"`
 		Errors  []struct {
@@ -124,7 +124,7 @@ func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time
 	case err != nil:
 		return at, err
 	case resp.StatusCode != http.StatusOK:
-		return at, refused(resp, text, r.now())
+		return at, explainStatus(resp, text, r.now())
 	}
 	if err := json.Unmarshal(text, into); err != nil {
 		return at, fmt.Errorf("%w (%w)", providers.ErrNoJSON, err)
@@ -155,23 +155,23 @@ var statuses = map[int]struct {
 var throttling = map[string]bool{"rateLimitExceeded": true, "userRateLimitExceeded": true, "quotaExceeded": true}
 
 // refused explains an answer that is not the one that was asked for.
-func refused(resp *http.Response, text []byte, now time.Time) *providers.Problem {
+func explainStatus(resp *http.Response, text []byte, now time.Time) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "HTTP status %d", resp.StatusCode)
-	var said refusal
-	if json.Unmarshal(text, &said) != nil || said.Error.Message == "" {
+	var body errorBody
+	if json.Unmarshal(text, &body) != nil || body.Error.Message == "" {
 		// A page of a proxy says nothing about an instance.
 		p.Text += ", with a body that is not a Google API error"
 		return p
 	}
 	status := resp.StatusCode
-	if len(said.Error.Errors) > 0 {
-		reason := said.Error.Errors[0].Reason
+	if len(body.Error.Errors) > 0 {
+		reason := body.Error.Errors[0].Reason
 		p.Text += ", " + reason
 		if throttling[reason] {
 			status = http.StatusTooManyRequests
 		}
 	}
-	p.Text += ": " + strings.TrimSuffix(said.Error.Message, ".")
+	p.Text += ": " + strings.TrimSuffix(body.Error.Message, ".")
 	p.Refused = resp.StatusCode < http.StatusInternalServerError
 	p.RetryAfter = providers.RetryAfter(resp.Header, now)
 	if known, ok := statuses[status]; ok {

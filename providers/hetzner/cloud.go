@@ -15,17 +15,17 @@ import (
 
 const (
 	// mostIDs is how many servers are asked for at once.
-	mostIDs = 500
+	maxBatch = 500
 	// perPage is the most that Hetzner gives at once
 	// (https://docs.hetzner.cloud/reference/cloud#pagination), and mostPages bounds the list.
-	perPage   = 50
-	mostPages = 200
+	perPage  = 50
+	maxPages = 200
 	// maxBody bounds one answer: a server has some 5 kB.
 	maxBody = 4 << 20
 	// A project has 3,600 calls an hour, and gets one back each second
 	// (https://docs.hetzner.cloud/reference/cloud#rate-limiting). Some are left to others.
 	callsPerSecond = 0.8
-	callsAtOnce    = 1000
+	callBurst      = 1000
 )
 
 // cloud makes the calls to Hetzner Cloud.
@@ -39,7 +39,7 @@ type cloud struct {
 }
 
 func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
-	budget := &providers.Budget{PerSecond: callsPerSecond, Burst: callsAtOnce}
+	budget := &providers.Budget{PerSecond: callsPerSecond, Burst: callBurst}
 	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: 4, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
@@ -48,15 +48,15 @@ func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
 }
 
 // call makes one request. It is never made again by itself, and follows no redirect.
-func (c *cloud) call(ctx context.Context, who providers.Credentials, method, path string, into any) (*hcloud.Response, time.Time, error) {
+func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, path string, into any) (*hcloud.Response, time.Time, error) {
 	var asked time.Time
 	if method == http.MethodGet { // a command is worth a refusal
-		if err := c.budget.Take(ctx, who.Password); err != nil {
+		if err := c.budget.Take(ctx, creds.Password); err != nil {
 			return nil, asked, err
 		}
 	}
 	client := hcloud.NewClient(
-		hcloud.WithEndpoint(c.endpoint), hcloud.WithToken(who.Password), hcloud.WithApplication("nodefence", ""),
+		hcloud.WithEndpoint(c.endpoint), hcloud.WithToken(creds.Password), hcloud.WithApplication("nodefence", ""),
 		hcloud.WithRetryOpts(hcloud.RetryOpts{MaxRetries: 0}),
 		hcloud.WithHTTPClient(&http.Client{
 			Transport:     stamping{c.transport, c.now, &asked},
@@ -73,9 +73,9 @@ func (c *cloud) call(ctx context.Context, who providers.Credentials, method, pat
 		err = fmt.Errorf("%w %d", hcloud.ErrStatusCode, resp.StatusCode)
 	}
 	if err != nil {
-		p := explainCloud(ctx, method+" "+path, resp, err, who.Password)
+		p := explainCloud(ctx, method+" "+path, resp, err, creds.Password)
 		if p.Throttled {
-			c.budget.Rest(who.Password, p.RetryAfter)
+			c.budget.Rest(creds.Password, p.RetryAfter)
 		}
 		return resp, asked, p
 	}
@@ -85,21 +85,21 @@ func (c *cloud) call(ctx context.Context, who providers.Credentials, method, pat
 // servers asks for servers by their IDs. One that is not there is left out. Hetzner gives
 // one server or all of the project: several are found in the list, because an account may
 // ask only once a second on average.
-func (c *cloud) servers(ctx context.Context, who providers.Credentials, ids []int64) (map[int64]server, error) {
+func (c *cloud) servers(ctx context.Context, creds providers.Credentials, ids []int64) (map[int64]server, error) {
 	if len(ids) == 1 {
-		return c.server(ctx, who, ids[0])
+		return c.server(ctx, creds, ids[0])
 	}
 	wanted := make(map[int64]bool, len(ids))
 	for _, id := range ids {
 		wanted[id] = true
 	}
 	found := make(map[int64]server, len(ids))
-	for page := 1; page <= mostPages; page++ {
+	for page := 1; page <= maxPages; page++ {
 		var out struct {
 			Servers []server `json:"servers"`
 		}
 		path := fmt.Sprintf("/servers?sort=id&per_page=%d&page=%d", perPage, page)
-		resp, asked, err := c.call(ctx, who, http.MethodGet, path, &out)
+		resp, asked, err := c.call(ctx, creds, http.MethodGet, path, &out)
 		switch {
 		case err != nil:
 			return nil, err
@@ -116,14 +116,14 @@ func (c *cloud) servers(ctx context.Context, who providers.Credentials, ids []in
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "GET /servers: the response has more than %d pages", mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "GET /servers: the response has more than %d pages", maxPages)
 }
 
-func (c *cloud) server(ctx context.Context, who providers.Credentials, id int64) (map[int64]server, error) {
+func (c *cloud) server(ctx context.Context, creds providers.Credentials, id int64) (map[int64]server, error) {
 	var out struct {
 		Server server `json:"server"`
 	}
-	_, asked, err := c.call(ctx, who, http.MethodGet, fmt.Sprintf("/servers/%d", id), &out)
+	_, asked, err := c.call(ctx, creds, http.MethodGet, fmt.Sprintf("/servers/%d", id), &out)
 	s := out.Server
 	s.askedAt, s.answeredAt = asked, c.now()
 	switch {
@@ -139,8 +139,8 @@ func (c *cloud) server(ctx context.Context, who providers.Credentials, id int64)
 
 // act gives a command: poweroff, which cuts the power, or poweron
 // (https://docs.hetzner.cloud/reference/cloud#server-actions-power-off-a-server).
-func (c *cloud) act(ctx context.Context, who providers.Credentials, id int64, action string) error {
-	_, _, err := c.call(ctx, who, http.MethodPost, fmt.Sprintf("/servers/%d/actions/%s", id, action), nil)
+func (c *cloud) sendAction(ctx context.Context, creds providers.Credentials, id int64, action string) error {
+	_, _, err := c.call(ctx, creds, http.MethodPost, fmt.Sprintf("/servers/%d/actions/%s", id, action), nil)
 	return err
 }
 

@@ -51,7 +51,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
 		batch: &providers.Batch[providers.Credentials, int64, server]{
-			Ask: c.servers, Divides: func(error) bool { return false }, Most: mostIDs,
+			Ask: c.servers, Divides: func(error) bool { return false }, Most: maxBatch,
 		},
 	}, nil
 }
@@ -77,12 +77,12 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
 		p, s, err := d.find(ctx, m, d.batch.Get)
-		return s.said(p), err
+		return s.observation(p), err
 	})
 }
 
 // find gives the machine's server. get asks Hetzner Cloud.
-func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, providers.Credentials, int64) (server, error)) (place, server, error) {
+func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, providers.Credentials, int64) (server, error)) (location, server, error) {
 	p, err := locate(m)
 	if err != nil {
 		return p, server{}, err
@@ -99,8 +99,8 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 }
 
 // alone asks Hetzner Cloud for one server in a call of its own.
-func (d *driver) alone(ctx context.Context, who providers.Credentials, id int64) (server, error) {
-	found, err := d.cloud.servers(ctx, who, []int64{id})
+func (d *driver) getOne(ctx context.Context, creds providers.Credentials, id int64) (server, error) {
+	found, err := d.cloud.servers(ctx, creds, []int64{id})
 	if err != nil {
 		return server{}, err
 	}
@@ -118,12 +118,12 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if p, err := parseAddress(m.Address); r.Failed() || !powerOff || err != nil || !p.dedicated {
 		return r, fencing.Access{}
 	}
-	return r, fencing.Access{PowerOff: fencing.Denied, Account: dedicatedWords}
+	return r, fencing.Access{PowerOff: fencing.Denied, Account: dedicatedMessage}
 }
 
 // dedicatedWords say why a dedicated server is left alone: cutting its power without ever
 // being able to prove it would stop its workloads, and free nothing.
-const dedicatedWords = "it is a dedicated server, and Hetzner Robot cannot prove that it is off after a power-off"
+const dedicatedMessage = "it is a dedicated server, and Hetzner Robot cannot prove that it is off after a power-off"
 
 // PowerOff cuts the power of a cloud server.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -138,15 +138,15 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			p, s, err := d.find(ctx, m, d.alone)
+			p, s, err := d.find(ctx, m, d.getOne)
 			power, _ := s.power(p)
 			t := providers.Target{
 				Name: p.String(), Identity: fencing.Identity{InstanceID: p.String()}, Proof: providers.ByProviderID,
 				Done: slices.Contains(to, power), Repeat: slices.Contains(to, fencing.Off),
-				Send: func(ctx context.Context) error { return d.cloud.act(ctx, m.Credentials, p.id, action) },
+				Send: func(ctx context.Context) error { return d.cloud.sendAction(ctx, m.Credentials, p.id, action) },
 			}
 			if p.dedicated {
-				t.Against = providers.Problemf(fencing.Failed, "%s; power it off manually, verify that it is off, then run nodefence confirm-off", dedicatedWords)
+				t.Against = providers.Problemf(fencing.Failed, "%s; power it off manually, verify that it is off, then run nodefence confirm-off", dedicatedMessage)
 			}
 			return t, err
 		})

@@ -39,13 +39,13 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 }
 
 // place is which server it is.
-type place struct {
+type location struct {
 	dedicated bool
 	id        int64
 }
 
 // String gives the providerID.
-func (p place) String() string {
+func (p location) String() string {
 	if p.dedicated {
 		return fmt.Sprintf("hrobot://%d", p.id)
 	}
@@ -58,17 +58,17 @@ func (p place) String() string {
 var addressForm = regexp.MustCompile(`^(hcloud://|hrobot://|hcloud://bm-)([1-9][0-9]{0,17})$`)
 
 // parseAddress reads Machine.Address, which is a providerID.
-func parseAddress(address string) (place, error) {
+func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
-		return place{}, errors.New("the address does not name a server: use hcloud://ID or hrobot://NUMBER, as in a Node's spec.providerID")
+		return location{}, errors.New("the address does not name a server: use hcloud://ID or hrobot://NUMBER, as in a Node's spec.providerID")
 	}
 	id, err := strconv.ParseInt(m[2], 10, 64)
-	return place{dedicated: m[1] != "hcloud://", id: id}, err
+	return location{dedicated: m[1] != "hcloud://", id: id}, err
 }
 
 // locate finds what cannot work before anything is sent.
-func locate(m providers.Machine) (place, error) {
+func locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a server")
 	switch {

@@ -22,7 +22,7 @@ type server struct {
 }
 
 // power gives the power state, or what stands against knowing it.
-func (s server) power(p place) (fencing.PowerState, error) {
+func (s server) power(p location) (fencing.PowerState, error) {
 	if p.dedicated {
 		return s.dedicatedPower(p)
 	}
@@ -51,7 +51,7 @@ func (s server) power(p place) (fencing.PowerState, error) {
 // dedicatedPower reads operating_status. The documentation has two words for it, running
 // and not supported (https://robot.hetzner.com/doc/webservice/en.html#get-reset-server-number),
 // and none for a server that is off: nothing that Robot says can prove that.
-func (s server) dedicatedPower(p place) (fencing.PowerState, error) {
+func (s server) dedicatedPower(p location) (fencing.PowerState, error) {
 	switch s.Status {
 	case "running":
 		return fencing.On, nil
@@ -63,7 +63,7 @@ func (s server) dedicatedPower(p place) (fencing.PowerState, error) {
 }
 
 // said is all that counts for a reading.
-func (s server) said(p place) providers.Said {
+func (s server) observation(p location) providers.Said {
 	power, doubt := s.power(p)
 	return providers.Said{
 		Identity: fencing.Identity{InstanceID: p.String()}, Power: power, Doubt: doubt, Raw: s.raw(p), AskedAt: s.askedAt, AnsweredAt: s.answeredAt,
@@ -71,7 +71,7 @@ func (s server) said(p place) providers.Said {
 }
 
 // raw says in one line what counted.
-func (s server) raw(p place) string {
+func (s server) raw(p location) string {
 	text := fmt.Sprintf("%s is %q", p, s.Status)
 	if s.Locked {
 		text += ", locked"

@@ -46,37 +46,37 @@ func newRobot(endpoint string, cfg *tls.Config, now func() time.Time) *robot {
 }
 
 // server asks for the operating status of a server.
-func (r *robot) server(ctx context.Context, who providers.Credentials, number int64) (server, error) {
-	if err := r.permit(who); err != nil {
+func (r *robot) server(ctx context.Context, creds providers.Credentials, number int64) (server, error) {
+	if err := r.checkLockout(creds); err != nil {
 		return server{}, err
 	}
-	if err := r.budget.Take(ctx, who.Username); err != nil {
+	if err := r.budget.Take(ctx, creds.Username); err != nil {
 		return server{}, err
 	}
 	h := providers.NewHTTP(r.tls.Clone(), 0, r.now)
 	defer h.Close()
-	what := fmt.Sprintf("GET /reset/%d", number)
+	op := fmt.Sprintf("GET /reset/%d", number)
 	a, err := h.Do(ctx, providers.Request{
 		Method: http.MethodGet, URL: fmt.Sprintf("%s/reset/%d", r.endpoint, number),
 		Header: http.Header{
 			"Accept":        {"application/json"},
-			"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(who.Username+":"+who.Password))},
+			"Authorization": {"Basic " + base64.StdEncoding.EncodeToString([]byte(creds.Username+":"+creds.Password))},
 		},
 	})
 	if err != nil {
 		kind, words := providers.ExplainHTTP(err)
-		return server{}, providers.Problemf(kind, "%s: %s", what, providers.WithoutSecrets(words, who.Password))
+		return server{}, providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, creds.Password))
 	}
-	s, p := parseRobot(what, a.Status, a.Body, number)
+	s, p := parseRobot(op, a.Status, a.Body, number)
 	if p != nil {
-		p.Text = providers.WithoutSecrets(p.Text, who.Password)
+		p.Text = providers.WithoutSecrets(p.Text, creds.Password)
 		if p.Kind == fencing.Unauthorized {
 			r.mu.Lock()
-			r.refused[who] = r.now()
+			r.refused[creds] = r.now()
 			r.mu.Unlock()
 		}
 		if p.RetryAfter > 0 {
-			r.budget.Rest(who.Username, p.RetryAfter)
+			r.budget.Rest(creds.Username, p.RetryAfter)
 		}
 		return server{}, p
 	}
@@ -86,10 +86,10 @@ func (r *robot) server(ctx context.Context, who providers.Credentials, number in
 }
 
 // permit tells whether Robot would listen.
-func (r *robot) permit(who providers.Credentials) error {
+func (r *robot) checkLockout(creds providers.Credentials) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if left := lockout - r.now().Sub(r.refused[who]); left > 0 {
+	if left := lockout - r.now().Sub(r.refused[creds]); left > 0 {
 		p := providers.Problemf(fencing.Unauthorized, "nothing was sent: Robot rejected this username or password, and blocks a client after 3 failed logins: correct the credentials, or wait %s", left.Round(time.Second))
 		p.RetryAfter = left
 		return p
@@ -99,7 +99,7 @@ func (r *robot) permit(who providers.Credentials) error {
 
 // parseRobot reads an answer. Robot has codes of its own for what went wrong, and 403 for
 // who asks too often.
-func parseRobot(what string, status int, body []byte, number int64) (server, *providers.Problem) {
+func parseRobot(op string, status int, body []byte, number int64) (server, *providers.Problem) {
 	var out struct {
 		Reset struct {
 			Number int64  `json:"server_number"`
@@ -113,7 +113,7 @@ func parseRobot(what string, status int, body []byte, number int64) (server, *pr
 	}
 	err := json.Unmarshal(body, &out)
 	fail := func(kind fencing.FailureKind, advice string) (server, *providers.Problem) {
-		p := providers.Problemf(kind, "%s: HTTP %d %s %s; %s", what, status, out.Error.Code, providers.CleanRaw(out.Error.Message), advice)
+		p := providers.Problemf(kind, "%s: HTTP %d %s %s; %s", op, status, out.Error.Code, providers.CleanRaw(out.Error.Message), advice)
 		p.Refused = true
 		return server{}, p
 	}

@@ -18,7 +18,7 @@ import (
 const scheme = "nutanix://"
 
 // mostName is the longest name that the API takes for a virtual machine, in characters.
-const mostName = 80
+const maxNameLength = 80
 
 var uuidForm = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
 
@@ -32,28 +32,28 @@ func checkAddress(address string) error {
 }
 
 // wanted names a virtual machine by its UUID, or else by its name.
-type wanted struct {
+type selector struct {
 	id   uuid.UUID
 	name string
 }
 
 // parseSystem reads Machine.System: a provider ID, a UUID or a name.
-func parseSystem(system string) (wanted, error) {
+func parseSystem(system string) (selector, error) {
 	id := strings.TrimPrefix(system, scheme)
 	switch {
 	case uuidForm.MatchString(id):
 		parsed, err := uuid.Parse(id)
-		return wanted{id: parsed}, err
+		return selector{id: parsed}, err
 	case system == "":
-		return wanted{}, errors.New("cannot identify the virtual machine: the Node has no provider ID or system UUID, and the machine's `system` is not set")
-	case strings.Contains(system, "://"), len([]rune(system)) > mostName:
-		return wanted{}, errors.New("`system` must be nutanix://UUID, or the UUID or name of a virtual machine")
+		return selector{}, errors.New("cannot identify the virtual machine: the Node has no provider ID or system UUID, and the machine's `system` is not set")
+	case strings.Contains(system, "://"), len([]rune(system)) > maxNameLength:
+		return selector{}, errors.New("`system` must be nutanix://UUID, or the UUID or name of a virtual machine")
 	}
-	return wanted{name: system}, nil
+	return selector{name: system}, nil
 }
 
 // filter selects the machine in OData. Some guests see their UUID with its first three fields swapped.
-func (w wanted) filter() string {
+func (w selector) filter() string {
 	if w.name != "" {
 		return "name eq '" + strings.ReplaceAll(w.name, "'", "''") + "'"
 	}
@@ -65,7 +65,7 @@ func (w wanted) filter() string {
 }
 
 // among gives the machines that are meant: no filter is relied on.
-func (w wanted) among(all []vm) []vm {
+func (w selector) matches(all []vm) []vm {
 	return slices.DeleteFunc(slices.Clone(all), func(v vm) bool {
 		if w.name != "" {
 			return v.Name != w.name
@@ -74,7 +74,7 @@ func (w wanted) among(all []vm) []vm {
 	})
 }
 
-func (w wanted) String() string {
+func (w selector) String() string {
 	if w.name != "" {
 		return fmt.Sprintf("the name %q", w.name)
 	}
@@ -82,9 +82,9 @@ func (w wanted) String() string {
 }
 
 // locate finds what cannot work before anything is sent.
-func locate(m providers.Machine) (access, wanted, error) {
+func locate(m providers.Machine) (access, selector, error) {
 	host, err := parseAddress(m.Address)
-	var w wanted
+	var w selector
 	if err == nil {
 		w, err = parseSystem(cmp.Or(m.System, m.Expected.InstanceID, m.Expected.UUID))
 	}

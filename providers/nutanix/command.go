@@ -14,7 +14,7 @@ import (
 )
 
 // taskTime is how long a command's task is watched for a refusal.
-const taskTime = 3 * time.Second
+const taskWatchTimeout = 3 * time.Second
 
 // PowerOff forces the machine off: the guest is not asked.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
@@ -28,17 +28,17 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
-		who, w, err := locate(m)
+		acc, w, err := locate(m)
 		if err != nil {
 			return err
 		}
-		t, err := d.talk(who)
+		t, err := d.newClient(acc)
 		if err != nil {
 			return err
 		}
 		defer t.http.Close()
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			found, err := t.look(ctx, []wanted{w}, false)
+			found, err := t.lookup(ctx, []selector{w}, false)
 			s := found[w]
 			power, against := s.power()
 			if power == fencing.Suspended && to == fencing.On {
@@ -55,7 +55,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 
 // send gives a command. The API wants the ETag of the machine, which no list has, and an ID by which
 // it knows a request that comes twice.
-func (t *talk) send(ctx context.Context, v vm, action string) error {
+func (t *client) send(ctx context.Context, v vm, action string) error {
 	path := vmsPath + "/" + url.PathEscape(v.ID)
 	now, err := call[vm](ctx, t, "read the virtual machine", http.MethodGet, path, nil)
 	switch {
@@ -77,8 +77,8 @@ func (t *talk) send(ctx context.Context, v vm, action string) error {
 }
 
 // watch gives a task a moment to fail: what the cluster has against a command, only the task tells.
-func (t *talk) watch(ctx context.Context, begun reference) error {
-	ctx, cancel := context.WithTimeout(ctx, taskTime)
+func (t *client) watch(ctx context.Context, begun reference) error {
+	ctx, cancel := context.WithTimeout(ctx, taskWatchTimeout)
 	defer cancel()
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
 		select {

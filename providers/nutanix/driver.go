@@ -28,24 +28,24 @@ var About = providers.About{
 
 const (
 	// mostMachines is how many are read together. Their filter has to fit into a URL.
-	mostMachines = 20
+	maxBatch = 20
 	// gather is how long a reading waits for others. It takes up to five calls, and Prism Central
 	// throttles who makes some dozens a second.
 	gather = 250 * time.Millisecond
 )
 
 type driver struct {
-	front providers.Front
-	tls   providers.TLS
-	rests rests
-	batch *providers.Batch[question, wanted, sighting]
+	front    providers.Front
+	tls      providers.TLS
+	backoffs backoffs
+	batch    *providers.Batch[batchGroup, selector, vmStatus]
 }
 
 // question is what the readings of one batch have in common.
-type question struct {
+type batchGroup struct {
 	access
 	// ahead: machines that run are looked at as closely as those that are off.
-	ahead bool
+	survey bool
 }
 
 // New makes the driver from one provider entry, which has no options. It asks nobody anything.
@@ -54,7 +54,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS}
-	d.batch = &providers.Batch[question, wanted, sighting]{Ask: d.ask, Divides: func(error) bool { return false }, Most: mostMachines, Gather: gather}
+	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Divides: func(error) bool { return false }, Most: maxBatch, Gather: gather}
 	return d, nil
 }
 
@@ -96,35 +96,35 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 		return r, fencing.Access{}
 	}
 	a := fencing.Access{TrustedUntil: s.trustedUntil}
-	if err := s.elsewhere(); err != nil {
+	if err := s.checkRunningElsewhere(); err != nil {
 		a.Foreseen = providers.CleanRaw(err.Error())
 	}
 	return r, a
 }
 
-func (d *driver) read(ctx context.Context, m providers.Machine, ahead bool) (fencing.Reading, sighting) {
-	var s sighting
+func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fencing.Reading, vmStatus) {
+	var s vmStatus
 	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
-		who, w, err := locate(m)
+		acc, w, err := locate(m)
 		if err != nil {
 			return providers.Said{}, err
 		}
-		s, err = d.batch.Get(ctx, question{who, ahead}, w)
+		s, err = d.batch.Get(ctx, batchGroup{acc, survey}, w)
 		if err != nil {
 			return providers.Said{}, err
 		}
-		return s.said(m.Expected), s.err
+		return s.observation(m.Expected), s.err
 	})
 	return r, s
 }
 
-func (d *driver) ask(ctx context.Context, q question, all []wanted) (map[wanted]sighting, error) {
-	t, err := d.talk(q.access)
+func (d *driver) fetch(ctx context.Context, q batchGroup, all []selector) (map[selector]vmStatus, error) {
+	t, err := d.newClient(q.access)
 	if err != nil {
 		return nil, err
 	}
 	defer t.http.Close()
-	return t.look(ctx, all, q.ahead)
+	return t.lookup(ctx, all, q.survey)
 }
 
 // CheckAddress tells what is wrong with the form of an address.

@@ -70,11 +70,11 @@ type task struct {
 }
 
 // sighting is all that Prism Central has said of one virtual machine.
-type sighting struct {
+type vmStatus struct {
 	vm
 	// doing are the operations under way, and namesakes the other machines of its name.
-	doing     []string
-	namesakes []vm
+	operations []string
+	namesakes  []vm
 	// clusters has its own, and those of the namesakes, by their IDs.
 	clusters map[string]cluster
 	// err is why nothing is known of it.
@@ -84,8 +84,8 @@ type sighting struct {
 }
 
 // only gives the one machine that is meant.
-func only(w wanted, all []vm) (vm, error) {
-	found := w.among(all)
+func findOne(w selector, all []vm) (vm, error) {
+	found := w.matches(all)
 	switch len(found) {
 	case 0:
 		return vm{}, providers.Problemf(fencing.NotFound, "this account sees no virtual machine with %s in Prism Central. A failed-over or imported machine "+
@@ -98,7 +98,7 @@ func only(w wanted, all []vm) (vm, error) {
 
 // doneTo names the tasks that may be about a machine. The API has no list of operations, so none is
 // known to leave a machine off.
-func doneTo(v vm, tasks []task) (operations []string) {
+func activeOperations(v vm, tasks []task) (operations []string) {
 	for _, t := range tasks {
 		if slices.Contains(t.Entities, v.reference) || t.Affected > len(t.Entities) {
 			operations = append(operations, t.Operation)
@@ -108,7 +108,7 @@ func doneTo(v vm, tasks []task) (operations []string) {
 }
 
 // power gives the power state, or why there is none.
-func (s sighting) power() (fencing.PowerState, error) {
+func (s vmStatus) power() (fencing.PowerState, error) {
 	if err := s.stale(s.vm); err != nil {
 		return fencing.Unknown, err
 	}
@@ -120,10 +120,10 @@ func (s sighting) power() (fencing.PowerState, error) {
 	case undetermined:
 		return fencing.Unknown, providers.Problemf(fencing.Busy, "Prism Central cannot determine the power state of %s: check its host", s.Name)
 	case off:
-		if len(s.doing) > 0 {
-			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is OFF, but a task in progress may start it: wait for %s, or cancel it", s.Name, strings.Join(s.doing, ", "))
+		if len(s.operations) > 0 {
+			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is OFF, but a task in progress may start it: wait for %s, or cancel it", s.Name, strings.Join(s.operations, ", "))
 		}
-		if err := s.elsewhere(); err != nil {
+		if err := s.checkRunningElsewhere(); err != nil {
 			return fencing.Unknown, err
 		}
 		return fencing.Off, nil
@@ -133,7 +133,7 @@ func (s sighting) power() (fencing.PowerState, error) {
 
 // stale tells why the record of a machine proves nothing: Prism Central goes on showing the last that it
 // has heard.
-func (s sighting) stale(v vm) error {
+func (s vmStatus) stale(v vm) error {
 	c := s.clusters[v.Cluster.ID]
 	switch {
 	case c.err != nil:
@@ -167,7 +167,7 @@ func (h host) settled() bool {
 
 // elsewhere tells why the Node may run although its machine is called off: on a host that is cut off,
 // or in the copy that a failover to another cluster has made, which has another UUID and the same name.
-func (s sighting) elsewhere() error {
+func (s vmStatus) checkRunningElsewhere() error {
 	for _, v := range append([]vm{s.vm}, s.namesakes...) {
 		if v.ID != s.ID && (v.State != off || s.stale(v) != nil) {
 			return providers.Problemf(fencing.Ambiguous, "OFF proves nothing while another virtual machine named %s may be running (%s): if the Node failed "+
@@ -194,7 +194,7 @@ func (v vm) identity(expected fencing.Expectation) fencing.Identity {
 }
 
 // said is all that counts for a reading.
-func (s sighting) said(expected fencing.Expectation) providers.Said {
+func (s vmStatus) observation(expected fencing.Expectation) providers.Said {
 	power, doubt := s.power()
 	raw := fmt.Sprintf("%s (%s) in the cluster %s is %q", s.Name, s.ID, s.clusters[s.Cluster.ID].Name, s.State)
 	return providers.Said{Identity: s.identity(expected), Power: power, Doubt: doubt, Raw: raw, AskedAt: s.askedAt, AnsweredAt: s.answeredAt}

@@ -20,14 +20,14 @@ const (
 	// (https://docs.openstack.org/nova/latest/reference/api-microversion-history.html).
 	microversion = "2.16"
 	// mostIDs is how many servers are asked for at once.
-	mostIDs = 500
+	maxBatch = 500
 	// mostSingly is up to how many are asked for one by one. More are found in the list of
 	// all servers of the project, because Nova lets only administrators ask for some.
-	mostSingly = 8
+	maxSingleGets = 8
 	// perPage and mostPages bound that list. Nova gives 1,000 at most, or as many as the
 	// cloud allows.
-	perPage   = 500
-	mostPages = 100
+	perPage  = 500
+	maxPages = 100
 	// maxBody bounds one answer: a server has some 3 kB.
 	maxBody = 16 << 20
 )
@@ -47,16 +47,16 @@ type api struct {
 	// one, which sees nothing of what TLS protects.
 	transport *http.Transport
 
-	mu   sync.Mutex
-	kept map[providers.Credentials]*sessions
+	mu       sync.Mutex
+	sessions map[providers.Credentials]*sessionSlot
 }
 
 func newAPI(o options, cfg *tls.Config, insecure bool, now func() time.Time) *api {
 	return &api{
-		opts: o, insecure: insecure, now: now, kept: map[providers.Credentials]*sessions{},
+		opts: o, insecure: insecure, now: now, sessions: map[providers.Credentials]*sessionSlot{},
 		transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
-			MaxIdleConnsPerHost: mostSingly, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
+			MaxIdleConnsPerHost: maxSingleGets, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
 			DisableCompression: true, // a small body cannot unfold to a large one
 		},
 	}
@@ -76,14 +76,14 @@ func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.Serv
 
 // do makes one call to Nova. One that is refused because the token has ended is made once
 // more with a new one: it has not been carried out.
-func (a *api) do(ctx context.Context, who access, what string, call func(*gophercloud.ServiceClient) error) (asked time.Time, err error) {
+func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercloud.ServiceClient) error) (asked time.Time, err error) {
 	var refused *session
 	for {
-		s, err := a.session(ctx, who.creds, refused)
+		s, err := a.session(ctx, acc.creds, refused)
 		if err != nil {
 			return asked, err
 		}
-		endpoint, err := s.compute(who.region, a.opts.Interface, a.insecure)
+		endpoint, err := s.compute(acc.region, a.opts.Interface, a.insecure)
 		if err != nil {
 			return asked, err
 		}
@@ -94,7 +94,7 @@ func (a *api) do(ctx context.Context, who access, what string, call func(*gopher
 		if err == nil {
 			return asked, nil
 		}
-		p := explain(ctx, what, err, a.now(), who.creds.Password, s.token)
+		p := explain(ctx, op, err, a.now(), acc.creds.Password, s.token)
 		if p.Code != unauthorized || refused != nil {
 			return asked, p
 		}
@@ -103,13 +103,13 @@ func (a *api) do(ctx context.Context, who access, what string, call func(*gopher
 }
 
 // servers asks for servers by their IDs. One that is not there is left out.
-func (a *api) servers(ctx context.Context, who access, ids []string) (map[string]server, error) {
+func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string]server, error) {
 	// A secret that is refused is shown once, and not for each server.
-	if _, err := a.session(ctx, who.creds, nil); err != nil {
+	if _, err := a.session(ctx, acc.creds, nil); err != nil {
 		return nil, err
 	}
-	if len(ids) > mostSingly {
-		return a.list(ctx, who, ids)
+	if len(ids) > maxSingleGets {
+		return a.list(ctx, acc, ids)
 	}
 	var (
 		wg     sync.WaitGroup
@@ -119,7 +119,7 @@ func (a *api) servers(ctx context.Context, who access, ids []string) (map[string
 	found := make(map[string]server, len(ids))
 	for _, id := range ids {
 		wg.Go(func() {
-			s, err := a.get(ctx, who, id)
+			s, err := a.get(ctx, acc, id)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
@@ -134,32 +134,32 @@ func (a *api) servers(ctx context.Context, who access, ids []string) (map[string
 	return found, failed
 }
 
-func (a *api) get(ctx context.Context, who access, id string) (server, error) {
-	const what = "GET server"
+func (a *api) get(ctx context.Context, acc access, id string) (server, error) {
+	const op = "GET server"
 	var s server
-	asked, err := a.do(ctx, who, what, func(c *gophercloud.ServiceClient) error {
+	asked, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 		return nova.Get(ctx, c, id).ExtractInto(&s)
 	})
 	if err == nil && s.ID != id {
-		err = providers.Problemf(fencing.Malformed, "%s: the response does not describe this server, so it came from a proxy and not from Nova", what)
+		err = providers.Problemf(fencing.Malformed, "%s: the response does not describe this server, so it came from a proxy and not from Nova", op)
 	}
 	s.askedAt, s.answeredAt = asked, a.now()
 	return s, err
 }
 
 // list goes through the project's servers until those that are wanted are found.
-func (a *api) list(ctx context.Context, who access, ids []string) (map[string]server, error) {
-	const what = "GET servers/detail"
+func (a *api) list(ctx context.Context, acc access, ids []string) (map[string]server, error) {
+	const op = "GET servers/detail"
 	wanted := make(map[string]bool, len(ids))
 	for _, id := range ids {
 		wanted[id] = true
 	}
 	found := make(map[string]server, len(ids))
 	marker := ""
-	for range mostPages {
+	for range maxPages {
 		var page []server
 		last := true
-		asked, err := a.do(ctx, who, what, func(c *gophercloud.ServiceClient) error {
+		asked, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 			// The SDK's pager would follow the link to the next page, which behind many a
 			// load balancer begins with http://, and send the token there.
 			return nova.List(c, nova.ListOpts{Limit: perPage, Marker: marker}).EachPage(ctx, func(_ context.Context, p pagination.Page) (bool, error) {
@@ -185,18 +185,18 @@ func (a *api) list(ctx context.Context, who access, ids []string) (map[string]se
 			return found, nil
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", what, mostPages)
+	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
 // stop stops a server (https://docs.openstack.org/api-ref/compute/#stop-server-os-stop-action).
-func (a *api) stop(ctx context.Context, who access, id string) error {
-	_, err := a.do(ctx, who, "os-stop", func(c *gophercloud.ServiceClient) error { return nova.Stop(ctx, c, id).ExtractErr() })
+func (a *api) stop(ctx context.Context, acc access, id string) error {
+	_, err := a.do(ctx, acc, "os-stop", func(c *gophercloud.ServiceClient) error { return nova.Stop(ctx, c, id).ExtractErr() })
 	return err
 }
 
 // start starts a stopped server.
-func (a *api) start(ctx context.Context, who access, id string) error {
-	_, err := a.do(ctx, who, "os-start", func(c *gophercloud.ServiceClient) error { return nova.Start(ctx, c, id).ExtractErr() })
+func (a *api) start(ctx context.Context, acc access, id string) error {
+	_, err := a.do(ctx, acc, "os-start", func(c *gophercloud.ServiceClient) error { return nova.Start(ctx, c, id).ExtractErr() })
 	return err
 }
 

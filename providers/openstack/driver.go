@@ -29,11 +29,11 @@ var About = providers.About{
 }
 
 type driver struct {
-	front providers.Front
-	opts  options
-	api   *api
-	wells wells
-	batch *providers.Batch[access, string, server]
+	front       providers.Front
+	opts        options
+	api         *api
+	lastHealthy lastHealthy
+	batch       *providers.Batch[access, string, server]
 }
 
 // New makes the driver from one provider entry. It asks nobody anything.
@@ -49,7 +49,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	a := newAPI(o, cfg, s.TLS.Insecure, s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[access, string, server]{Ask: a.servers, Divides: blamesSome, Most: mostIDs},
+		batch: &providers.Batch[access, string, server]{Ask: a.servers, Divides: mayAffectSome, Most: maxBatch},
 	}, nil
 }
 
@@ -77,41 +77,41 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading, server) {
 	var s server
 	r := d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
-		found, who, err := d.find(ctx, m, d.batch.Get)
+		found, acc, err := d.find(ctx, m, d.batch.Get)
 		s = found
 		if err != nil {
 			return providers.Said{}, err
 		}
-		said := s.said()
-		if said.Power == fencing.Off {
+		observation := s.observation()
+		if observation.Power == fencing.Off {
 			var done []action
-			done, err = d.api.actions(ctx, who, s.ID)
+			done, err = d.api.actions(ctx, acc, s.ID)
 			if err == nil {
-				said.Doubt = leftBehind(done, d.wells.last(s.ID))
+				observation.Doubt = checkEvacuation(done, d.lastHealthy.last(s.ID))
 			}
 		}
-		return said, err
+		return observation, err
 	})
 	return r, s
 }
 
 // find gives the machine's server. get makes the call.
 func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, access, string) (server, error)) (server, access, error) {
-	p, who, err := d.locate(m)
+	p, acc, err := d.locate(m)
 	if err != nil {
-		return server{}, who, err
+		return server{}, acc, err
 	}
-	s, err := get(ctx, who, p.id)
+	s, err := get(ctx, acc, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
 		// So Nova answers for the servers of other projects.
 		err = providers.Problemf(fencing.NotFound, "Nova has no server %s: %s", p.id, notFoundAdvice)
 	}
-	return s, who, err
+	return s, acc, err
 }
 
 // alone asks for one server in a call of its own.
-func (d *driver) alone(ctx context.Context, who access, id string) (server, error) {
-	found, err := d.api.servers(ctx, who, []string{id})
+func (d *driver) getOne(ctx context.Context, acc access, id string) (server, error) {
+	found, err := d.api.servers(ctx, acc, []string{id})
 	if err != nil {
 		return server{}, err
 	}
@@ -131,14 +131,14 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if r.Failed() {
 		return r, fencing.Access{}
 	}
-	d.wells.note(s.ID, r.AskedAt)
-	_, who, _ := d.locate(m) // it was good for the reading
-	if err := d.api.mayList(ctx, who, s.ID); err != nil {
+	d.lastHealthy.note(s.ID, r.AskedAt)
+	_, acc, _ := d.locate(m) // it was good for the reading
+	if err := d.api.checkActionsAccess(ctx, acc, s.ID); err != nil {
 		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read the server's action history", err).Failure()
 		return r, fencing.Access{}
 	}
 	// Who is told host_status is an administrator, for whom a lock is none.
-	if !powerOff || !s.Locked || s.Host.told {
+	if !powerOff || !s.Locked || s.Host.present {
 		return r, fencing.Access{}
 	}
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "the server is locked, so only an administrator can stop it: unlock it (`openstack server unlock`)"}
@@ -164,11 +164,11 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, done func(server, fencing.PowerState) bool) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			s, who, err := d.find(ctx, m, d.alone)
+			s, acc, err := d.find(ctx, m, d.getOne)
 			power, _ := s.power()
 			t := providers.Target{
 				Name: s.ID, Identity: fencing.Identity{InstanceID: s.ID}, Proof: providers.ByProviderID, Done: done(s, power),
-				Send: func(ctx context.Context) error { return send(ctx, who, s.ID) },
+				Send: func(ctx context.Context) error { return send(ctx, acc, s.ID) },
 			}
 			if power == fencing.Suspended {
 				t.Against = providers.Problemf(fencing.Failed, "%s is %s, so Nova cannot stop or start it: resume, unpause or delete it", s.ID, s.Status)

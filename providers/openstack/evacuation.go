@@ -31,15 +31,15 @@ const actionTime = "2006-01-02T15:04:05.999999"
 
 // settled is how long after an evacuation a Node must have been well to be that of the new host:
 // Kubernetes calls one well that fell silent within the minute, and clocks differ.
-const settled = 5 * time.Minute
+const evacuationMargin = 5 * time.Minute
 
 // wells knows when the Node of each server was last well.
-type wells struct {
+type lastHealthy struct {
 	mu sync.Mutex
 	at map[string]time.Time
 }
 
-func (w *wells) note(id string, at time.Time) {
+func (w *lastHealthy) note(id string, at time.Time) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.at == nil {
@@ -48,20 +48,20 @@ func (w *wells) note(id string, at time.Time) {
 	w.at[id] = at
 }
 
-func (w *wells) last(id string) time.Time {
+func (w *lastHealthy) last(id string) time.Time {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.at[id]
 }
 
 // leftBehind finds why a server that is called off may still run on the host that it had.
-func leftBehind(actions []action, well time.Time) error {
+func checkEvacuation(actions []action, healthyAt time.Time) error {
 	for _, a := range actions {
 		if a.Name != "evacuate" {
 			continue
 		}
 		at, err := time.Parse(actionTime, a.Start)
-		if err != nil || well.Before(at.Add(settled)) {
+		if err != nil || healthyAt.Before(at.Add(evacuationMargin)) {
 			return providers.Problemf(fencing.Failed, "the server was evacuated (%s) and may still be running on its previous host. Only if you have verified "+
 				"that this host is off, run nodefence confirm-off or start the server", a.Start)
 		}
@@ -70,12 +70,12 @@ func leftBehind(actions []action, well time.Time) error {
 }
 
 // actions asks what was done to a server.
-func (a *api) actions(ctx context.Context, who access, id string) ([]action, error) {
-	const what = "GET os-instance-actions"
+func (a *api) actions(ctx context.Context, acc access, id string) ([]action, error) {
+	const op = "GET os-instance-actions"
 	var out struct {
 		Actions *[]action `json:"instanceActions"`
 	}
-	_, err := a.do(ctx, who, what, func(c *gophercloud.ServiceClient) error {
+	_, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 		resp, err := c.Get(ctx, c.ServiceURL("servers", id, "os-instance-actions"), &out, &gophercloud.RequestOpts{OkCodes: []int{http.StatusOK}})
 		if err == nil {
 			err = resp.Body.Close()
@@ -86,15 +86,15 @@ func (a *api) actions(ctx context.Context, who access, id string) ([]action, err
 	case err != nil:
 		return nil, err
 	case out.Actions == nil:
-		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no list of actions, so it did not come from Nova", what)
+		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no list of actions, so it did not come from Nova", op)
 	}
 	return *out.Actions, nil
 }
 
 // mayList tells whether the account may see what was done to a server: if not, it can never be
 // proved off, and that must be known before it matters (S14).
-func (a *api) mayList(ctx context.Context, who access, id string) error {
-	_, err := a.actions(ctx, who, id)
+func (a *api) checkActionsAccess(ctx context.Context, acc access, id string) error {
+	_, err := a.actions(ctx, acc, id)
 	var p *providers.Problem
 	if errors.As(err, &p) && (p.Kind == fencing.Unauthorized || p.Kind == fencing.Forbidden) {
 		return p

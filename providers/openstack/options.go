@@ -62,7 +62,7 @@ func versioned(endpoint, version string) string {
 var hasVersion = regexp.MustCompile(`/v[0-9]+(\.[0-9]+)?(/|$)`)
 
 // place is where a server is to be found.
-type place struct {
+type location struct {
 	region string // empty when the address names none
 	id     string
 }
@@ -71,17 +71,17 @@ var errAddress = errors.New("the address does not name a server: use openstack:/
 
 // parseProviderID reads what the cloud's controller writes into spec.providerID
 // (https://github.com/kubernetes/cloud-provider-openstack).
-func parseProviderID(text string) (place, error) {
+func parseProviderID(text string) (location, error) {
 	rest, ok := strings.CutPrefix(text, "openstack://")
 	region, id, split := strings.Cut(rest, "/")
 	if !ok || !split || !idForm.MatchString(id) || region != "" && !regionForm.MatchString(region) {
-		return place{}, errAddress
+		return location{}, errAddress
 	}
-	return place{region: region, id: id}, nil
+	return location{region: region, id: id}, nil
 }
 
 // parseAddress reads Machine.Address.
-func parseAddress(address string) (place, error) {
+func parseAddress(address string) (location, error) {
 	switch {
 	case strings.Contains(address, "://"):
 		return parseProviderID(address)
@@ -92,7 +92,7 @@ func parseAddress(address string) (place, error) {
 }
 
 // locate finds what cannot work before anything is sent.
-func (d *driver) locate(m providers.Machine) (place, access, error) {
+func (d *driver) locate(m providers.Machine) (location, access, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a server")
 	switch {

@@ -18,13 +18,13 @@ type server struct {
 	// below together say whether a server is off.
 	Status string `json:"status"`
 	// VM is what was last done to the server, Task what is being done to it now.
-	VM   word `json:"OS-EXT-STS:vm_state"`
-	Task word `json:"OS-EXT-STS:task_state"`
+	VM   optionalString `json:"OS-EXT-STS:vm_state"`
+	Task optionalString `json:"OS-EXT-STS:task_state"`
 	// Power is what the hypervisor said last.
 	Power *int `json:"OS-EXT-STS:power_state"`
 	// Host tells how Nova's service on the hypervisor does. Most clouds tell it to
 	// administrators only.
-	Host word `json:"host_status"`
+	Host optionalString `json:"host_status"`
 	// Locked servers can be stopped by administrators only.
 	Locked bool `json:"locked"`
 
@@ -32,14 +32,14 @@ type server struct {
 }
 
 // word is a text that may be null, or missing, which is not the same.
-type word struct {
-	told bool
-	text string
+type optionalString struct {
+	present bool
+	text    string
 }
 
 // UnmarshalJSON is called only for a field that is there.
-func (w *word) UnmarshalJSON(b []byte) error {
-	w.told = true
+func (w *optionalString) UnmarshalJSON(b []byte) error {
+	w.present = true
 	return json.Unmarshal(b, &w.text) // null leaves it empty
 }
 
@@ -66,7 +66,7 @@ var starting = map[string]bool{
 // power gives the power state, or what stands against knowing it.
 func (s server) power() (fencing.PowerState, error) {
 	switch {
-	case !s.VM.told || !s.Task.told || s.Power == nil:
+	case !s.VM.present || !s.Task.present || s.Power == nil:
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "Nova returned no state for %s: the part of the cloud that stores it may be down", s.ID)
 	case s.stale():
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova's record of %s may be stale: the compute service on its host is %q instead of UP; ask the cloud's operator about that host", s.ID, s.Host.text)
@@ -124,12 +124,12 @@ func (s server) shutDown() (fencing.PowerState, error) {
 // MAINTENANCE hides whether the service runs. A server that is shelved away has no host.
 func (s server) stale() bool {
 	noHost := s.Host.text == "" && (s.VM.text == "shelved_offloaded" || s.VM.text == "building")
-	return s.Host.told && s.Host.text != "UP" && !noHost
+	return s.Host.present && s.Host.text != "UP" && !noHost
 }
 
 // said is all that counts for a reading. There is no hint of the last reset: launched_at stays
 // as it is when a server is stopped and started again.
-func (s server) said() providers.Said {
+func (s server) observation() providers.Said {
 	power, doubt := s.power()
 	return providers.Said{
 		Identity: fencing.Identity{InstanceID: s.ID}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt,
@@ -145,7 +145,7 @@ func (s server) raw() string {
 	if s.Task.text != "" {
 		words = append(words, fmt.Sprintf("task_state %q", s.Task.text))
 	}
-	if s.Host.told {
+	if s.Host.present {
 		words = append(words, fmt.Sprintf("host_status %q", s.Host.text))
 	}
 	if s.Locked {

@@ -19,7 +19,7 @@ import (
 func TestPage(t *testing.T) { providertest.Page(t, name, defaults) }
 
 // told is a server as JSON; host is what host_status has, or missing when empty.
-func told(t *testing.T, vm, task string, power int, host string) server {
+func present(t *testing.T, vm, task string, power int, host string) server {
 	t.Helper()
 	text := fmt.Sprintf(`{"id": "x", "status": "S", "OS-EXT-STS:vm_state": %q, "OS-EXT-STS:power_state": %d, "OS-EXT-STS:task_state": null}`, vm, power)
 	if task != "" {
@@ -45,7 +45,7 @@ func TestStatesAreOnThePage(t *testing.T) {
 func TestPower(t *testing.T) {
 	const (
 		on, off, ing, starts = fencing.On, fencing.Off, fencing.PoweringOff, fencing.PoweringOn
-		kept, unknown        = fencing.Suspended, fencing.Unknown
+		sessions, unknown    = fencing.Suspended, fencing.Unknown
 	)
 	for _, c := range []struct {
 		vm, task string
@@ -57,8 +57,8 @@ func TestPower(t *testing.T) {
 		{"active", "", powerShutdown, "", ing},
 		{"active", "", powerCrashed, "", unknown},
 		{"active", "", powerNone, "", unknown},
-		{"active", "", powerPaused, "", kept},
-		{"active", "", powerSuspended, "", kept},
+		{"active", "", powerPaused, "", sessions},
+		{"active", "", powerSuspended, "", sessions},
 		{"active", "powering-off", powerRunning, "", ing},
 		{"active", "powering-off", powerShutdown, "", ing},
 		{"active", "rebooting", powerRunning, "", on},
@@ -74,7 +74,7 @@ func TestPower(t *testing.T) {
 		{"stopped", "", powerRunning, "", on},
 		{"stopped", "", powerNone, "", unknown},
 		{"stopped", "", powerCrashed, "", unknown},
-		{"stopped", "", powerSuspended, "", kept},
+		{"stopped", "", powerSuspended, "", sessions},
 		{"stopped", "powering-on", powerShutdown, "", starts},
 		{"stopped", "resize_migrating", powerShutdown, "", unknown},
 		{"stopped", "image_uploading", powerShutdown, "", unknown},
@@ -86,11 +86,11 @@ func TestPower(t *testing.T) {
 		{"stopped", "", powerShutdown, "up", unknown},
 		{"stopped", "", powerShutdown, " ", unknown},
 		{"active", "", powerRunning, "DOWN", unknown},
-		{"paused", "", powerPaused, "", kept},
-		{"paused", "", powerShutdown, "", kept},
-		{"suspended", "", powerShutdown, "", kept},
-		{"suspended", "", powerSuspended, "", kept},
-		{"suspended", "resuming", powerShutdown, "", kept},
+		{"paused", "", powerPaused, "", sessions},
+		{"paused", "", powerShutdown, "", sessions},
+		{"suspended", "", powerShutdown, "", sessions},
+		{"suspended", "", powerSuspended, "", sessions},
+		{"suspended", "resuming", powerShutdown, "", sessions},
 		{"shelved", "", powerShutdown, "", off},
 		{"shelved", "shelving_offloading", powerShutdown, "", unknown},
 		{"shelved_offloaded", "", powerShutdown, " ", off},
@@ -110,7 +110,7 @@ func TestPower(t *testing.T) {
 		{"stopped", "", 5, "", unknown},
 		{"stopped", "", 9, "", unknown},
 	} {
-		got, doubt := told(t, c.vm, c.task, c.power, c.host).power()
+		got, doubt := present(t, c.vm, c.task, c.power, c.host).power()
 		if got != c.want || (doubt != nil) != (got == unknown) {
 			t.Errorf("%+v: %s, %v", c, got, doubt)
 		}

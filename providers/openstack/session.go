@@ -27,9 +27,9 @@ type session struct {
 
 // sessions keeps the newest session of one application credential. Keystone's tokens last
 // for hours, and a log-in costs as much as a reading.
-type sessions struct {
+type sessionSlot struct {
 	// turn holds one token: who has it may log in. Others wait, and find the result.
-	turn   chan struct{}
+	lock   chan struct{}
 	newest *session
 }
 
@@ -37,15 +37,15 @@ type sessions struct {
 // the cloud no longer takes, or nil.
 func (a *api) session(ctx context.Context, creds providers.Credentials, refused *session) (*session, error) {
 	a.mu.Lock()
-	k := a.kept[creds]
+	k := a.sessions[creds]
 	if k == nil {
-		k = &sessions{turn: make(chan struct{}, 1)}
-		a.kept[creds] = k
+		k = &sessionSlot{lock: make(chan struct{}, 1)}
+		a.sessions[creds] = k
 	}
 	a.mu.Unlock()
 	select {
-	case k.turn <- struct{}{}:
-		defer func() { <-k.turn }()
+	case k.lock <- struct{}{}:
+		defer func() { <-k.lock }()
 	case <-ctx.Done():
 		return nil, ctx.Err()
 	}
@@ -63,13 +63,13 @@ func (a *api) session(ctx context.Context, creds providers.Credentials, refused 
 // logIn gets a token by an application credential
 // (https://docs.openstack.org/api-ref/identity/v3/#authenticating-with-an-application-credential).
 func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session, error) {
-	const what = "log in at Keystone"
+	const op = "log in at Keystone"
 	c := a.client("", a.opts.AuthURL, new(time.Time))
 	out := tokens.Create(ctx, c, &gophercloud.AuthOptions{
 		ApplicationCredentialID: creds.Username, ApplicationCredentialSecret: creds.Password,
 	})
 	if out.Err != nil {
-		p := explain(ctx, what, out.Err, a.now(), creds.Password)
+		p := explain(ctx, op, out.Err, a.now(), creds.Password)
 		if p.Code == notFound {
 			// So Keystone answers for a credential that it does not have.
 			p.Kind = fencing.Unauthorized
@@ -89,17 +89,17 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 		}
 	}
 	if err != nil || s.token == "" || s.expires.IsZero() {
-		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no token, so it did not come from Keystone", what)
+		return nil, providers.Problemf(fencing.Malformed, "%s: the response has no token, so it did not come from Keystone", op)
 	}
 	return s, nil
 }
 
 // compute finds Nova's address in the catalog of a session.
-func (s *session) compute(region, face string, insecure bool) (string, error) {
+func (s *session) compute(region, iface string, insecure bool) (string, error) {
 	var found, regions []string
 	for _, service := range s.catalog {
 		for _, e := range service.Endpoints {
-			if service.Type != "compute" || e.Interface != face {
+			if service.Type != "compute" || e.Interface != iface {
 				continue
 			}
 			regions = append(regions, e.Region)
@@ -111,7 +111,7 @@ func (s *session) compute(region, face string, insecure bool) (string, error) {
 	slices.Sort(regions)
 	switch regions = slices.Compact(regions); {
 	case len(regions) == 0:
-		return "", providers.Problemf(fencing.Misconfigured, "the cloud's catalog has no compute service with a %s endpoint for this application credential", face)
+		return "", providers.Problemf(fencing.Misconfigured, "the cloud's catalog has no compute service with a %s endpoint for this application credential", iface)
 	case len(found) == 0:
 		return "", providers.Problemf(fencing.Misconfigured, "the cloud has no compute service in region %q, only in %q: correct the address or options.region", region, regions)
 	case region == "" && len(regions) > 1:

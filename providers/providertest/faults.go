@@ -36,7 +36,7 @@ func testFaults(t *testing.T, h Harness) {
 				s.end.Set(truth)
 				s.end.Play(f.name)
 				s.timeout = s.h.Impatient
-				s.allowMute = true
+				s.allowOpenSessions = true
 				r := s.read(t)
 				if r.Power != fencing.Unknown || !contains(f.kinds, r.Failure.Kind) {
 					t.Errorf("%v, failure %v (wanted %v): %s", r.Power, r.Failure.Kind, f.kinds, r.Failure.Message)
@@ -50,9 +50,9 @@ func testFaults(t *testing.T, h Harness) {
 				s.end.Play(Healthy)
 				// What the endpoint opened for answers that nobody could read is
 				// its own.
-				s.already = s.sessions()
+				s.sessionsBefore = s.sessions()
 				s.timeout = s.h.Timeout
-				s.allowMute = false
+				s.allowOpenSessions = false
 				if r := s.read(t); r.Failed() || r.Power != truth {
 					t.Errorf("healed: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
 				}
@@ -71,7 +71,7 @@ func testSlow(t *testing.T, h Harness) {
 	}
 	s.end.Delay(max(2*time.Second, 2*s.h.Impatient))
 	s.timeout = s.h.Impatient
-	s.allowMute = true
+	s.allowOpenSessions = true
 	if r := s.read(t); r.Power != fencing.Unknown || r.Failure.Kind != fencing.TimedOut {
 		t.Errorf("slow, over the deadline: %v, failure %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
 	}
@@ -109,7 +109,7 @@ func testOldAnswers(t *testing.T, h Harness) {
 // testCancelled: who no longer wants an answer does not wait for one.
 func testCancelled(t *testing.T, h Harness) {
 	s := start(t, h)
-	s.allowMute = true
+	s.allowOpenSessions = true
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	began := time.Now()
@@ -163,7 +163,7 @@ func testConcurrent(t *testing.T, h Harness) {
 			wg.Go(func() {
 				ctx, cancel := context.WithTimeout(t.Context(), 2*s.h.Timeout)
 				defer cancel()
-				r := s.judge(ctx, t, all[0].end.Driver)
+				r := s.checkedRead(ctx, t, all[0].end.Driver)
 				if r.Failed() || r.Power != want {
 					t.Errorf("%v wanted, %v, failure %v: %s", want, r.Power, r.Failure.Kind, r.Failure.Message)
 				}

@@ -8,7 +8,7 @@ import (
 )
 
 // another is another machine's identity.
-var another = fencing.Expectation{Identity: fencing.Identity{
+var otherIdentity = fencing.Expectation{Identity: fencing.Identity{
 	UUID: "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", Serial: "OTHER-1", InstanceID: "other-1",
 }}
 
@@ -28,14 +28,14 @@ func testIdentityOrders(t *testing.T, h Harness) {
 // byteOrders gives a UUID in the orders in which Nodes report it.
 func byteOrders(uuid string) map[string]string {
 	h := strings.ReplaceAll(uuid, "-", "")
-	turn := func(s string) string {
+	reverse := func(s string) string {
 		var b strings.Builder
 		for i := len(s) - 2; i >= 0; i -= 2 {
 			b.WriteString(s[i : i+2])
 		}
 		return b.String()
 	}
-	swap := func(s string) string { return turn(s[:8]) + turn(s[8:12]) + turn(s[12:16]) + s[16:] }
+	swap := func(s string) string { return reverse(s[:8]) + reverse(s[8:12]) + reverse(s[12:16]) + s[16:] }
 	form := func(s string) string {
 		return strings.Join([]string{s[:8], s[8:12], s[12:16], s[16:20], s[20:]}, "-")
 	}
@@ -43,8 +43,8 @@ func byteOrders(uuid string) map[string]string {
 		"as printed":           uuid,
 		"upper case":           strings.ToUpper(uuid),
 		"first fields swapped": form(swap(h)),
-		"reversed":             form(turn(h)),
-		"swapped and reversed": form(turn(swap(h))),
+		"reversed":             form(reverse(h)),
+		"swapped and reversed": form(reverse(swap(h))),
 	}
 }
 
@@ -53,7 +53,7 @@ func byteOrders(uuid string) map[string]string {
 func testWrongMachine(t *testing.T, h Harness) {
 	h.needs(t, Identity)
 	s := start(t, h)
-	s.m.Expected = another
+	s.m.Expected = otherIdentity
 	for _, allow := range []bool{false, true} {
 		s.m.AllowUnproved = allow
 		// A driver that looks for the machine by its identity may say that there

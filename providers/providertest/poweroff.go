@@ -47,7 +47,7 @@ func testPowerOffFaults(t *testing.T, h Harness) {
 			s := start(t, h)
 			s.end.Play(f.name)
 			s.timeout = s.h.Impatient
-			s.allowMute = true
+			s.allowOpenSessions = true
 			err := s.powerOff(t)
 			if f.name == NoState && err == nil {
 				return // the state is not needed to power off

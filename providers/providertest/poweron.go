@@ -39,7 +39,7 @@ func testPowerOnRefused(t *testing.T, h Harness) {
 		kind   fencing.FailureKind
 	}{
 		"wrong machine": {[]Capability{Identity}, func(s *subject) {
-			s.m.Expected = another
+			s.m.Expected = otherIdentity
 			s.m.AllowUnproved = true
 		}, fencing.WrongMachine},
 		"no identity": {[]Capability{Identity, NoIdentity}, func(s *subject) { s.end.Play(NoIdentity) }, fencing.Ambiguous},
@@ -73,7 +73,7 @@ func testPowerOnFaults(t *testing.T, h Harness) {
 			s.end.Set(fencing.Off)
 			s.end.Play(f.name)
 			s.timeout = s.h.Impatient
-			s.allowMute = true
+			s.allowOpenSessions = true
 			err := s.powerOn(t)
 			if f.name == NoState && err == nil {
 				return // the state is not needed to power on

@@ -35,9 +35,9 @@ type subject struct {
 	timeout time.Duration
 	// allowMute: the endpoint may be unable to take leave, so sessions that
 	// are left on it are not the driver's fault.
-	allowMute bool
+	allowOpenSessions bool
 	// already are the sessions that the endpoint had before the call.
-	already int
+	sessionsBefore int
 }
 
 // start makes a fresh machine that is on, behind a healthy endpoint.
@@ -76,18 +76,18 @@ func (s *subject) read(t *testing.T) fencing.Reading {
 
 func (s *subject) readCtx(ctx context.Context, t *testing.T) fencing.Reading {
 	t.Helper()
-	r := s.judge(ctx, t, s.end.Driver)
+	r := s.checkedRead(ctx, t, s.end.Driver)
 	s.noSessions(t)
 	return r
 }
 
 // judge makes one reading and checks what is true of every reading.
-func (s *subject) judge(ctx context.Context, t *testing.T, d providers.Driver) fencing.Reading {
+func (s *subject) checkedRead(ctx context.Context, t *testing.T, d providers.Driver) fencing.Reading {
 	t.Helper()
 	before := time.Now()
 	r := d.Read(ctx, s.m)
 	after := time.Now()
-	s.inTime(ctx, t, "Read", after)
+	s.checkDeadline(ctx, t, "Read", after)
 	if r.AskedAt.Before(before) || r.AnsweredAt.After(after) || r.AskedAt.After(r.AnsweredAt) {
 		t.Errorf("asked %v, answered %v, called from %v to %v", r.AskedAt, r.AnsweredAt, before, after)
 	}
@@ -132,7 +132,7 @@ func (s *subject) powerOn(t *testing.T) error {
 func (s *subject) command(ctx context.Context, t *testing.T, name string, do func(context.Context, providers.Machine) error) error {
 	t.Helper()
 	err := do(ctx, s.m)
-	s.inTime(ctx, t, name, time.Now())
+	s.checkDeadline(ctx, t, name, time.Now())
 	if err != nil {
 		noSecret(t, "the error", err)
 		noSecret(t, "the failure", providers.FailureOf(err))
@@ -167,7 +167,7 @@ func KindOf(err error) fencing.FailureKind {
 }
 
 // inTime: every call ends by its deadline, and a little.
-func (s *subject) inTime(ctx context.Context, t *testing.T, what string, ended time.Time) {
+func (s *subject) checkDeadline(ctx context.Context, t *testing.T, what string, ended time.Time) {
 	t.Helper()
 	deadline, ok := ctx.Deadline()
 	if late := ended.Sub(deadline); ok && late > s.h.Slack {
@@ -179,18 +179,18 @@ func (s *subject) inTime(ctx context.Context, t *testing.T, what string, ended t
 // nobody any more.
 func (s *subject) noSessions(t *testing.T) {
 	t.Helper()
-	if s.h.Lacks[CountsSessions] != "" || s.allowMute {
+	if s.h.Lacks[CountsSessions] != "" || s.allowOpenSessions {
 		return
 	}
 	open := 0
 	for range 40 {
 		open = s.end.Sessions()
-		if open <= s.already {
+		if open <= s.sessionsBefore {
 			return
 		}
 		time.Sleep(25 * time.Millisecond)
 	}
-	t.Errorf("%d sessions are left open", open-s.already)
+	t.Errorf("%d sessions are left open", open-s.sessionsBefore)
 }
 
 func (s *subject) sessions() int {

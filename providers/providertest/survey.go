@@ -16,7 +16,7 @@ func (s *subject) survey(t *testing.T, d providers.Surveyor, powerOff bool) (fen
 	ctx, cancel := context.WithTimeout(t.Context(), s.timeout)
 	defer cancel()
 	before := s.commands()
-	r := s.judge(ctx, t, surveying{Driver: s.end.Driver, read: func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
+	r := s.checkedRead(ctx, t, surveying{Driver: s.end.Driver, read: func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, a = d.Survey(ctx, m, powerOff)
 		return r
 	}})
@@ -48,7 +48,7 @@ func testSurvey(t *testing.T, h Harness) {
 	if !ok {
 		t.Skip("not applicable: the driver does not implement providers.Surveyor")
 	}
-	tells := h.Lacks[TellsPermission] == ""
+	reportsPermission := h.Lacks[TellsPermission] == ""
 	want := func(who string, powerOff bool, permission fencing.Permission) {
 		t.Helper()
 		r, a := s.survey(t, d, powerOff)
@@ -58,7 +58,7 @@ func testSurvey(t *testing.T, h Harness) {
 		if match, why := s.m.Expected.Match(r.Identity); h.Lacks[Identity] == "" && match != fencing.IdentityProved {
 			t.Errorf("%s gets no identity: %v: %s", who, match, why)
 		}
-		if !tells {
+		if !reportsPermission {
 			permission = fencing.PermissionUnknown
 		}
 		if a.PowerOff != permission {
@@ -102,7 +102,7 @@ func testSurveyFaults(t *testing.T, h Harness) {
 	if h.Lacks[Hangs] == "" {
 		s.end.Play(Hangs)
 		s.timeout = s.h.Impatient
-		s.allowMute = true
+		s.allowOpenSessions = true
 		if r, a := s.survey(t, d, true); r.Failure.Kind != fencing.TimedOut || a != (fencing.Access{}) {
 			t.Errorf("it hangs: failure %v, %+v", r.Failure.Kind, a)
 		}

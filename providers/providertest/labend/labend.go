@@ -38,7 +38,7 @@ func Power(m *lab.Machine) fencing.PowerState {
 }
 
 // played are the suite's faults as the Redfish service shows them.
-var played = map[providertest.Capability][]redfishbmc.Quirk{
+var quirks = map[providertest.Capability][]redfishbmc.Quirk{
 	providertest.Healthy:        {},
 	providertest.Hangs:          {redfishbmc.HangForever},
 	providertest.HangsLater:     {redfishbmc.HangForever.At(redfishbmc.AreaCollection | redfishbmc.AreaSystem)},
@@ -77,7 +77,7 @@ func Redfish(t testing.TB, spec providertest.Spec, basicAuth bool) (*redfishbmc.
 				_ = b.Close()
 				return
 			}
-			b.Set(played[c]...)
+			b.Set(quirks[c]...)
 		},
 		Delay: func(d time.Duration) {
 			b.Clear()

@@ -71,7 +71,7 @@ func (s *Server) find(set, name string) *Machine {
 }
 
 // see gives what somebody who asks is told, and lets time pass.
-func (m *Machine) see() (statuses []*armcompute.InstanceViewStatus) {
+func (m *Machine) observe() (statuses []*armcompute.InstanceViewStatus) {
 	for _, code := range m.Codes {
 		statuses = append(statuses, &armcompute.InstanceViewStatus{Code: to.Ptr(code)})
 	}
@@ -132,7 +132,7 @@ func (s *Server) singles() *fake.VirtualMachinesServer {
 			}
 			p := &armcompute.VirtualMachineProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.abilities()}
 			if o != nil && o.Expand != nil {
-				p.InstanceView = &armcompute.VirtualMachineInstanceView{Statuses: m.see()}
+				p.InstanceView = &armcompute.VirtualMachineInstanceView{Statuses: m.observe()}
 			}
 			r.SetResponse(http.StatusOK, armcompute.VirtualMachinesClientGetResponse{
 				VirtualMachine: armcompute.VirtualMachine{ID: to.Ptr(m.ID()), Name: to.Ptr(m.Name), Properties: p},
@@ -197,7 +197,7 @@ func (s *Server) members() *fake.VirtualMachineScaleSetVMsServer {
 func (m *Machine) member(view bool) armcompute.VirtualMachineScaleSetVM {
 	p := &armcompute.VirtualMachineScaleSetVMProperties{VMID: to.Ptr(m.UUID), AdditionalCapabilities: m.abilities()}
 	if view {
-		p.InstanceView = &armcompute.VirtualMachineScaleSetVMInstanceView{Statuses: m.see()}
+		p.InstanceView = &armcompute.VirtualMachineScaleSetVMInstanceView{Statuses: m.observe()}
 	}
 	return armcompute.VirtualMachineScaleSetVM{ID: to.Ptr(m.ID()), InstanceID: to.Ptr(m.Name), Name: to.Ptr(m.Set + "_" + m.Name), Properties: p}
 }

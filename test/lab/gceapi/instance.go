@@ -61,7 +61,7 @@ func (s *Server) find(name string) *Instance {
 }
 
 // see gives what somebody who asks is told, and lets time pass.
-func (i *Instance) see() map[string]any {
+func (i *Instance) observe() map[string]any {
 	disks := []map[string]string{{"type": "PERSISTENT"}}
 	if i.LocalSSD {
 		disks = append(disks, map[string]string{"type": "SCRATCH"})
@@ -88,7 +88,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, call, name strin
 	case i == nil:
 		WriteError(w, http.StatusNotFound, "notFound", fmt.Sprintf("The resource 'projects/%s/zones/%s/instances/%s' was not found", Project, Zone, name))
 	case call == "get":
-		write(w, http.StatusOK, i.see())
+		write(w, http.StatusOK, i.observe())
 	case call == "testIamPermissions":
 		s.permissions(w, r, readOnly)
 	case readOnly:
@@ -126,7 +126,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	}
 	items := []map[string]any{}
 	for _, i := range found[first:] {
-		items = append(items, i.see())
+		items = append(items, i.observe())
 	}
 	out["items"] = items
 	write(w, http.StatusOK, out)

@@ -112,7 +112,7 @@ func (h *Hetzner) Calls() (calls []Call) {
 
 // ServeHTTP answers one call.
 func (h *Hetzner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	call := understand(r)
+	call := parseCall(r)
 	var intercept func(http.ResponseWriter, *http.Request, Call) bool
 	h.locked(func() {
 		h.calls = append(h.calls, call)
@@ -137,7 +137,7 @@ func (h *Hetzner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case s == nil:
 		WriteError(w, http.StatusNotFound, "not_found", "server not found")
 	case call.Name == "show":
-		write(w, http.StatusOK, map[string]any{"server": s.seen()})
+		write(w, http.StatusOK, map[string]any{"server": s.observe()})
 	case h.tokens[i].ReadOnly:
 		WriteError(w, http.StatusForbidden, "token_readonly", "the token is only allowed to perform GET requests")
 	case s.Locked:
@@ -162,7 +162,7 @@ func (s *Server) act(name string) {
 }
 
 // understand names a call by its path.
-func understand(r *http.Request) (call Call) {
+func parseCall(r *http.Request) (call Call) {
 	parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/v1"), "/")
 	if len(parts) > 2 {
 		call.ID, _ = strconv.ParseInt(parts[2], 10, 64)
@@ -194,7 +194,7 @@ func (h *Hetzner) list(w http.ResponseWriter, r *http.Request) {
 	to := min(from+perPage, len(ids))
 	servers := []any{}
 	for _, id := range ids[from:to] {
-		servers = append(servers, h.servers[id].seen())
+		servers = append(servers, h.servers[id].observe())
 	}
 	pagination := map[string]any{"page": page, "per_page": perPage, "next_page": nil, "total_entries": len(ids)}
 	if to < len(ids) {
@@ -204,7 +204,7 @@ func (h *Hetzner) list(w http.ResponseWriter, r *http.Request) {
 }
 
 // seen tells of a server, which then goes on to its next status.
-func (s *Server) seen() map[string]any {
+func (s *Server) observe() map[string]any {
 	out := map[string]any{"id": s.ID, "name": fmt.Sprintf("node-%d", s.ID), "status": s.Status, "locked": s.Locked, "created": "2026-01-02T03:04:05+00:00"}
 	if s.Next != "" {
 		s.Status = s.Next

@@ -71,7 +71,7 @@ func (c *Cloud) nova(r *http.Request, call Call) (int, any, *fault) {
 	case call.Name == "actions":
 		return http.StatusOK, map[string]any{"instanceActions": s.actions()}, nil
 	case call.Name == "show":
-		return http.StatusOK, map[string]any{"server": s.seen(who.of)}, nil
+		return http.StatusOK, map[string]any{"server": s.observe(who.of)}, nil
 	default:
 		return c.act(s, call.Name, who.of)
 	}
@@ -93,7 +93,7 @@ func (c *Cloud) list(query url.Values, who Credential) (int, any, *fault) {
 	to := min(from+limit, len(c.order))
 	servers := []any{}
 	for _, id := range c.order[from:to] {
-		servers = append(servers, c.servers[id].seen(who))
+		servers = append(servers, c.servers[id].observe(who))
 	}
 	out := map[string]any{"servers": servers}
 	if to-from == limit {
@@ -149,7 +149,7 @@ func (c *Cloud) act(s *Server, name string, who Credential) (int, any, *fault) {
 
 // seen tells of a server, which then goes on to its next state. One whose host is out of
 // reach stays as it is.
-func (s *Server) seen(who Credential) map[string]any {
+func (s *Server) observe(who Credential) map[string]any {
 	out := map[string]any{
 		"id": s.ID, "name": "node-" + s.ID[:8], "status": statuses[s.VM], "locked": s.Locked,
 		"OS-EXT-STS:vm_state": s.VM, "OS-EXT-STS:power_state": s.Power, "OS-EXT-STS:task_state": nil,

@@ -123,7 +123,7 @@ func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return
 	}
-	call := understand(r, body)
+	call := parseCall(r, body)
 	var intercept func(http.ResponseWriter, *http.Request, Call) bool
 	c.locked(func() { intercept = c.intercept })
 	if intercept != nil && intercept(w, r, call) {
@@ -155,7 +155,7 @@ func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // understand names a call by its path and body.
-func understand(r *http.Request, body []byte) (call Call) {
+func parseCall(r *http.Request, body []byte) (call Call) {
 	if r.Method == http.MethodPost && r.URL.Path == "/identity/v3/auth/tokens" {
 		return Call{Name: "log in"}
 	}

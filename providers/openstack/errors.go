@@ -42,7 +42,7 @@ var statuses = map[int]struct {
 }
 
 // explain puts an error of the SDK into words without secrets.
-func explain(ctx context.Context, what string, err error, now time.Time, secrets ...string) *providers.Problem {
+func explain(ctx context.Context, op string, err error, now time.Time, secrets ...string) *providers.Problem {
 	var done *providers.Problem
 	var answer gophercloud.ErrUnexpectedResponseCode
 	p := &providers.Problem{}
@@ -52,23 +52,23 @@ func explain(ctx context.Context, what string, err error, now time.Time, secrets
 	case ctx.Err() != nil:
 		// What the deadline cuts off looks like half an answer.
 		p.Kind = fencing.TimedOut
-		p.Text = what + ": no complete response within the deadline"
+		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &answer):
-		p = explainStatus(what, answer, now)
+		p = explainStatus(op, answer, now)
 	case isNoJSON(err):
-		p.Kind, p.Text = fencing.Malformed, what+": the response came from a proxy or another service instead of OpenStack's API: "+err.Error()
+		p.Kind, p.Text = fencing.Malformed, op+": the response came from a proxy or another service instead of OpenStack's API: "+err.Error()
 	default:
 		kind, words := providers.ExplainHTTP(err)
 		p.Kind = kind
-		p.Text = what + ": " + words
+		p.Text = op + ": " + words
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secrets...)
 	return p
 }
 
-func explainStatus(what string, answer gophercloud.ErrUnexpectedResponseCode, now time.Time) *providers.Problem {
+func explainStatus(op string, answer gophercloud.ErrUnexpectedResponseCode, now time.Time) *providers.Problem {
 	p := &providers.Problem{Kind: fencing.Failed, Code: strconv.Itoa(answer.Actual), Refused: true}
-	p.Text = fmt.Sprintf("%s: HTTP %d: %s", what, answer.Actual, message(answer.Body))
+	p.Text = fmt.Sprintf("%s: HTTP %d: %s", op, answer.Actual, message(answer.Body))
 	known, ok := statuses[answer.Actual]
 	switch {
 	case ok:
@@ -123,7 +123,7 @@ func isNotFound(err error) bool {
 
 // blamesSome tells whether the error may be about some of the servers only: Nova fails for
 // all of a list when it cannot reach the part of the cloud that keeps one.
-func blamesSome(err error) bool {
+func mayAffectSome(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code == "500"
 }

@@ -48,18 +48,18 @@ var codes = map[string]struct {
 const notFoundAdvice = "check the region and account. EC2 stops listing a terminated instance within an hour. Not found does not mean powered off"
 
 // explain puts an error of the SDK into words without secrets.
-func explain(what string, err error, secret string, now time.Time) *providers.Problem {
+func explain(op string, err error, secret string, now time.Time) *providers.Problem {
 	var done *providers.Problem
 	if errors.As(err, &done) {
 		return done
 	}
 	var api smithy.APIError
 	if !errors.As(err, &api) {
-		return explainNetwork(what, err, secret)
+		return explainNetwork(op, err, secret)
 	}
 	p := &providers.Problem{Kind: fencing.Failed, Code: api.ErrorCode(), Refused: true}
 	message, _, _ := strings.Cut(api.ErrorMessage(), " Encoded authorization failure message:")
-	p.Text = fmt.Sprintf("%s: %s: %s", what, p.Code, strings.TrimSuffix(message, "."))
+	p.Text = fmt.Sprintf("%s: %s: %s", op, p.Code, strings.TrimSuffix(message, "."))
 	if known, ok := codes[p.Code]; ok {
 		p.Kind = known.kind
 		p.Text += "; " + known.advice
@@ -83,18 +83,18 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 }
 
 // explainNetwork is for what is no answer of EC2.
-func explainNetwork(what string, err error, secret string) *providers.Problem {
+func explainNetwork(op string, err error, secret string) *providers.Problem {
 	var unreadable *smithy.DeserializationError
 	kind, words := providers.ExplainHTTP(err)
 	if kind == fencing.Failed && errors.As(err, &unreadable) {
 		kind = fencing.Malformed
 		words = "the response is truncated, or came from a proxy or another service instead of EC2: " + unreadable.Err.Error()
 	}
-	return providers.Problemf(kind, "%s: %s", what, providers.WithoutSecrets(words, secret))
+	return providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, secret))
 }
 
 // blamesSome tells whether the error may be about some of the instances only.
-func blamesSome(err error) bool {
+func mayAffectSome(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && strings.HasPrefix(p.Code, "InvalidInstanceID.")
 }

@@ -23,18 +23,18 @@ type Budget struct {
 }
 
 type account struct {
-	calls *rate.Limiter
-	rest  time.Time // until then it is left in peace
+	calls       *rate.Limiter
+	pausedUntil time.Time // until then it is left in peace
 }
 
 // mostWait is how long a call waits for its turn. What would take longer is better tried
 // again later than asked when its caller's time is nearly over.
-const mostWait = time.Second
+const maxWait = time.Second
 
 // spent is what Take gives when the account has no call left for now.
-func spent(again time.Duration) *Problem {
+func rateLimited(retryAfter time.Duration) *Problem {
 	p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
-	p.RetryAfter, p.Throttled = again, true
+	p.RetryAfter, p.Throttled = retryAfter, true
 	return p
 }
 
@@ -43,16 +43,16 @@ func spent(again time.Duration) *Problem {
 func (b *Budget) Take(ctx context.Context, name string) error {
 	a := b.account(name)
 	b.mu.Lock()
-	rest := time.Until(a.rest)
+	rest := time.Until(a.pausedUntil)
 	b.mu.Unlock()
 	if rest > 0 {
-		return spent(rest)
+		return rateLimited(rest)
 	}
-	turn := a.calls.Reserve()
-	delay := turn.Delay()
-	if delay > mostWait {
-		turn.Cancel()
-		return spent(delay)
+	reservation := a.calls.Reserve()
+	delay := reservation.Delay()
+	if delay > maxWait {
+		reservation.Cancel()
+		return rateLimited(delay)
 	}
 	timer := time.NewTimer(delay)
 	defer timer.Stop()
@@ -60,7 +60,7 @@ func (b *Budget) Take(ctx context.Context, name string) error {
 	case <-timer.C:
 		return nil
 	case <-ctx.Done():
-		turn.Cancel()
+		reservation.Cancel()
 		return ctx.Err()
 	}
 }
@@ -70,8 +70,8 @@ func (b *Budget) Rest(name string, d time.Duration) {
 	a := b.account(name)
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if until := time.Now().Add(d); until.After(a.rest) {
-		a.rest = until
+	if until := time.Now().Add(d); until.After(a.pausedUntil) {
+		a.pausedUntil = until
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // closeTime is how long Close waits for those who still use what is to be ended.
-const closeTime = 3 * time.Second
+const closeTimeout = 3 * time.Second
 
 // Kept keeps what a driver opens, such as a session, from one call to the next: one for each
 // key, for one caller at a time. The zero value of T is nothing.
@@ -23,14 +23,14 @@ type Kept[K, T comparable] struct {
 	End func(context.Context, T)
 
 	mu     sync.Mutex
-	places map[K]*place[T]
+	slots  map[K]*slot[T]
 	closed bool
 }
 
 // place is where callers with the same key wait for each other.
-type place[T any] struct {
+type slot[T any] struct {
 	// turn is full while somebody has it. All below belongs to them, but for users.
-	turn chan struct{}
+	lock chan struct{}
 	open T
 	// idle ends what is open, and not before due: a timer may fire just when it is stopped.
 	idle *time.Timer
@@ -45,8 +45,8 @@ func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
-	case p.turn <- struct{}{}:
-		k.take(ctx, key, p, do)
+	case p.lock <- struct{}{}:
+		k.useLocked(ctx, key, p, do)
 		return nil
 	case <-ctx.Done():
 		return Refusedf(fencing.TimedOut, "nothing was sent: timed out waiting for an earlier request to the same endpoint")
@@ -58,8 +58,8 @@ func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
-	case p.turn <- struct{}{}:
-		k.take(ctx, key, p, do)
+	case p.lock <- struct{}{}:
+		k.useLocked(ctx, key, p, do)
 		return true
 	default:
 		return false
@@ -67,40 +67,40 @@ func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 }
 
 // take calls do in its turn, and ends that.
-func (k *Kept[K, T]) take(ctx context.Context, key K, p *place[T], do func(T) T) {
-	defer func() { <-p.turn }()
+func (k *Kept[K, T]) useLocked(ctx context.Context, key K, p *slot[T], do func(T) T) {
+	defer func() { <-p.lock }()
 	if p.idle != nil {
 		p.idle.Stop()
 	}
 	p.open = do(p.open)
-	var nothing T
+	var zero T
 	switch {
-	case p.open == nothing:
-	case k.keeps():
+	case p.open == zero:
+	case k.retains():
 		p.due = time.Now().Add(k.For)
 		p.idle = time.AfterFunc(k.For, func() { k.expire(key) })
 	default:
 		k.End(ctx, p.open)
-		p.open = nothing
+		p.open = zero
 	}
 }
 
-func (k *Kept[K, T]) keeps() bool {
+func (k *Kept[K, T]) retains() bool {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	return k.For > 0 && !k.closed
 }
 
-func (k *Kept[K, T]) enter(key K) *place[T] {
+func (k *Kept[K, T]) enter(key K) *slot[T] {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	p := k.places[key]
+	p := k.slots[key]
 	if p == nil {
-		if k.places == nil {
-			k.places = map[K]*place[T]{}
+		if k.slots == nil {
+			k.slots = map[K]*slot[T]{}
 		}
-		p = &place[T]{turn: make(chan struct{}, 1)}
-		k.places[key] = p
+		p = &slot[T]{lock: make(chan struct{}, 1)}
+		k.slots[key] = p
 	}
 	p.users++
 	return p
@@ -108,13 +108,13 @@ func (k *Kept[K, T]) enter(key K) *place[T] {
 
 // leave gives a place up with its last user when nothing is kept there: keys come and go,
 // as passwords do.
-func (k *Kept[K, T]) leave(key K, p *place[T]) {
+func (k *Kept[K, T]) leave(key K, p *slot[T]) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	var nothing T
+	var zero T
 	p.users--
-	if p.users == 0 && p.open == nothing {
-		delete(k.places, key)
+	if p.users == 0 && p.open == zero {
+		delete(k.slots, key)
 	}
 }
 
@@ -123,26 +123,26 @@ func (k *Kept[K, T]) expire(key K) {
 	p := k.enter(key)
 	defer k.leave(key, p)
 	select {
-	case p.turn <- struct{}{}:
+	case p.lock <- struct{}{}:
 	default:
 		return
 	}
-	defer func() { <-p.turn }()
-	var nothing T
-	if p.open != nothing && !time.Now().Before(p.due) {
+	defer func() { <-p.lock }()
+	var zero T
+	if p.open != zero && !time.Now().Before(p.due) {
 		k.End(context.Background(), p.open)
-		p.open = nothing
+		p.open = zero
 	}
 }
 
 // Close ends all that is kept, and what is in use when its callers have done with it. It
 // waits for them a while. What is used afterwards is kept no longer than a call.
 func (k *Kept[K, T]) Close() {
-	ctx, cancel := context.WithTimeout(context.Background(), closeTime)
+	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
 	k.mu.Lock()
 	k.closed = true
-	keys := slices.Collect(maps.Keys(k.places))
+	keys := slices.Collect(maps.Keys(k.slots))
 	k.mu.Unlock()
 	var wg sync.WaitGroup
 	for _, key := range keys {

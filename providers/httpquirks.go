@@ -13,19 +13,19 @@ import (
 type Manners struct {
 	mu sync.Mutex
 	// alone has, by endpoint, until when each request gets a connection of its own.
-	alone map[string]time.Time
+	noKeepAliveUntil map[string]time.Time
 }
 
 // aloneFor is long enough to get through an outage, and short enough for an endpoint that was
 // only slow once: a TLS handshake is the most that many BMCs can be asked for.
-const aloneFor = time.Hour
+const noKeepAliveFor = time.Hour
 
 // HTTP makes a client for an endpoint, as NewHTTP does, that minds its manners.
 func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	h := NewHTTP(cfg, maxBody, now)
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	h.transport.DisableKeepAlives = now().Before(m.alone[endpoint])
+	h.transport.DisableKeepAlives = now().Before(m.noKeepAliveUntil[endpoint])
 	return h
 }
 
@@ -35,21 +35,21 @@ func (m *Manners) Silent(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !h.unanswered.Load() && !h.stalled.Load() {
-		delete(m.alone, endpoint) // it keeps silent on a new connection, too
+		delete(m.noKeepAliveUntil, endpoint) // it keeps silent on a new connection, too
 		return
 	}
-	if m.alone == nil {
-		m.alone = map[string]time.Time{}
+	if m.noKeepAliveUntil == nil {
+		m.noKeepAliveUntil = map[string]time.Time{}
 	}
-	m.alone[endpoint] = h.now().Add(aloneFor)
+	m.noKeepAliveUntil[endpoint] = h.now().Add(noKeepAliveFor)
 }
 
 // settings is how package net/http quotes the first frame of HTTP/2 (RFC 9113 sections 3.4 and 6.5):
 // a length of three bytes, the type 4, no flags. It has no type for this error.
-var settings = regexp.MustCompile(`malformed HTTP response "\\x00\\x00(\\x[0-9a-f]{2}|\\.|[^\\])\\x04\\x00`)
+var http2SettingsFrame = regexp.MustCompile(`malformed HTTP response "\\x00\\x00(\\x[0-9a-f]{2}|\\.|[^\\])\\x04\\x00`)
 
 // speaksHTTP2 tells whether an endpoint has answered HTTP/1.1 as one does that knows only HTTP/2.
-func speaksHTTP2(err error) bool { return settings.MatchString(err.Error()) }
+func requiresHTTP2(err error) bool { return http2SettingsFrame.MatchString(err.Error()) }
 
 // useHTTP2 goes over to HTTP/2, unless that was done before.
 func (h *HTTP) useHTTP2() bool {

@@ -32,7 +32,7 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 	if err != nil {
 		return err
 	}
-	if p := t.forbids(m); p != nil {
+	if p := t.precheck(m); p != nil {
 		p.Text = "nothing was sent: " + p.Text
 		return p
 	}
@@ -59,7 +59,7 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 }
 
 // forbids finds what stands against the command before it is sent (S3, S5).
-func (t Target) forbids(m Machine) *Problem {
+func (t Target) precheck(m Machine) *Problem {
 	match, why := m.Expected.Match(t.Identity)
 	switch {
 	case match == fencing.IdentityMismatch:

@@ -40,7 +40,7 @@ func (r *room) state() (ended map[int]time.Duration, places int) {
 	defer r.mu.Unlock()
 	r.kept.mu.Lock()
 	defer r.kept.mu.Unlock()
-	return maps.Clone(r.ended), len(r.kept.places)
+	return maps.Clone(r.ended), len(r.kept.slots)
 }
 
 // use takes what is kept, or opens another, and needs it for a time.
@@ -125,7 +125,7 @@ func TestKeptCloses(t *testing.T) {
 		wg.Go(func() { _, _ = r.use(t.Context(), "slow", time.Minute) })
 		synctest.Wait()
 		r.kept.Close()
-		if ended, _ := r.state(); time.Since(began) != closeTime || len(ended) != 1 {
+		if ended, _ := r.state(); time.Since(began) != closeTimeout || len(ended) != 1 {
 			t.Errorf("closed after %v: %v", time.Since(began), ended)
 		}
 		wg.Wait()

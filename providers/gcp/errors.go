@@ -7,12 +7,12 @@ import (
 )
 
 // explain says what failed, in words without secrets.
-func explain(what string, err error, secret string) *providers.Problem {
+func explain(op string, err error, secret string) *providers.Problem {
 	var p *providers.Problem
 	if !errors.As(err, &p) {
 		kind, words := providers.ExplainHTTP(err)
 		p = providers.Problemf(kind, "%s", words)
 	}
-	p.Text = providers.WithoutSecrets(what+": "+p.Text, secret)
+	p.Text = providers.WithoutSecrets(op+": "+p.Text, secret)
 	return p
 }

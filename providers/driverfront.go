@@ -32,11 +32,11 @@ type Said struct {
 }
 
 // Read makes a reading of what ask finds out. The context that ask gets has a deadline.
-func (f Front) Read(ctx context.Context, m Machine, ask func(context.Context) (Said, error)) fencing.Reading {
+func (f Front) Read(ctx context.Context, m Machine, query func(context.Context) (Said, error)) fencing.Reading {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
 	r := fencing.Reading{Provider: f.Provider, Driver: f.Driver, Address: f.Shown(m), AskedAt: f.Now()}
-	said, err := ask(ctx)
+	said, err := query(ctx)
 	r.AnsweredAt = f.Now()
 	if err == nil {
 		if !said.AskedAt.IsZero() {

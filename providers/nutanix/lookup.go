@@ -11,35 +11,35 @@ import (
 )
 
 // underWay selects the tasks that are at work, or about to be.
-var underWay = []string{
+var activeTasks = []string{
 	"status eq Prism.Config.TaskStatus'QUEUED'", "status eq Prism.Config.TaskStatus'RUNNING'", "status eq Prism.Config.TaskStatus'CANCELING'",
 }
 
 // look finds the machines and their clusters. It looks closer at those that are called off, and with
 // ahead at all.
-func (t *talk) look(ctx context.Context, all []wanted, ahead bool) (map[wanted]sighting, error) {
+func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[selector]vmStatus, error) {
 	askedAt := t.now()
 	vms, err := t.vms(ctx, all)
 	if err != nil {
 		return nil, err
 	}
-	sightings := make([]sighting, len(all))
-	var doubted []*sighting
+	statuses := make([]vmStatus, len(all))
+	var toVerify []*vmStatus
 	for i, w := range all {
-		s := &sightings[i]
-		s.vm, s.err = only(w, vms)
-		if s.err == nil && (ahead || s.State == off) {
-			doubted = append(doubted, s)
+		s := &statuses[i]
+		s.vm, s.err = findOne(w, vms)
+		if s.err == nil && (survey || s.State == off) {
+			toVerify = append(toVerify, s)
 		}
 	}
-	if err := t.lookCloser(ctx, doubted); err != nil {
-		for _, s := range doubted {
+	if err := t.verifyOff(ctx, toVerify); err != nil {
+		for _, s := range toVerify {
 			s.err = err
 		}
 	}
-	clusters := t.clusters(ctx, sightings)
-	found := map[wanted]sighting{}
-	for i, s := range sightings {
+	clusters := t.clusters(ctx, statuses)
+	found := map[selector]vmStatus{}
+	for i, s := range statuses {
 		s.clusters = clusters
 		s.askedAt = askedAt
 		s.answeredAt = t.now()
@@ -49,7 +49,7 @@ func (t *talk) look(ctx context.Context, all []wanted, ahead bool) (map[wanted]s
 	return found, nil
 }
 
-func (t *talk) vms(ctx context.Context, all []wanted) ([]vm, error) {
+func (t *client) vms(ctx context.Context, all []selector) ([]vm, error) {
 	var filters []string
 	for _, w := range all {
 		filters = append(filters, w.filter())
@@ -59,38 +59,38 @@ func (t *talk) vms(ctx context.Context, all []wanted) ([]vm, error) {
 
 // lookCloser asks for the tasks, and then for the machines once more: a task that has just ended may have
 // started one. This time they are asked for by name, which finds their copies, too.
-func (t *talk) lookCloser(ctx context.Context, all []*sighting) error {
+func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 	if len(all) == 0 {
 		return nil
 	}
-	tasks, err := list[task](ctx, t, "list tasks", tasksPath, underWay...)
+	tasks, err := list[task](ctx, t, "list tasks", tasksPath, activeTasks...)
 	if err != nil {
 		return err
 	}
-	var names []wanted
+	var names []selector
 	for _, s := range all {
-		names = append(names, wanted{name: s.Name})
+		names = append(names, selector{name: s.Name})
 	}
 	vms, err := t.vms(ctx, names)
 	if err != nil {
 		return err
 	}
 	for i, s := range all {
-		alike := names[i].among(vms)
-		self := slices.IndexFunc(alike, func(v vm) bool { return v.ID == s.ID })
+		sameName := names[i].matches(vms)
+		self := slices.IndexFunc(sameName, func(v vm) bool { return v.ID == s.ID })
 		if self < 0 {
 			s.err = providers.Problemf(fencing.Busy, "%s was renamed or deleted during the reading", s.Name)
 			continue
 		}
-		s.vm = alike[self]
-		s.namesakes = slices.Delete(alike, self, self+1)
-		s.doing = doneTo(s.vm, tasks)
+		s.vm = sameName[self]
+		s.namesakes = slices.Delete(sameName, self, self+1)
+		s.operations = activeOperations(s.vm, tasks)
 	}
 	return nil
 }
 
 // clusters asks for each that has one of the machines. One that cannot be read does not hide the others.
-func (t *talk) clusters(ctx context.Context, all []sighting) map[string]cluster {
+func (t *client) clusters(ctx context.Context, all []vmStatus) map[string]cluster {
 	found := map[string]cluster{}
 	for _, s := range all {
 		for _, v := range append([]vm{s.vm}, s.namesakes...) {
@@ -103,19 +103,19 @@ func (t *talk) clusters(ctx context.Context, all []sighting) map[string]cluster 
 	return found
 }
 
-func (t *talk) cluster(ctx context.Context, id string) cluster {
-	const what = "read the machine's cluster"
+func (t *client) cluster(ctx context.Context, id string) cluster {
+	const op = "read the machine's cluster"
 	if id == "" {
-		return cluster{err: malformed(what)}
+		return cluster{err: malformed(op)}
 	}
 	path := clustersPath + "/" + url.PathEscape(id)
-	a, err := call[cluster](ctx, t, what, http.MethodGet, path, nil)
+	a, err := call[cluster](ctx, t, op, http.MethodGet, path, nil)
 	c := a.Data
 	switch {
 	case err != nil:
 		c.err = err
 	case c.ID != id:
-		c.err = malformed(what)
+		c.err = malformed(op)
 	case c.Config.Available:
 		c.hosts, c.err = list[host](ctx, t, "list hosts", path+"/hosts")
 	}

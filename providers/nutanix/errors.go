@@ -12,8 +12,8 @@ import (
 
 // So long an account rests at least when it was refused, and when it was throttled.
 const (
-	refusedFor   = time.Minute
-	throttledFor = time.Second
+	unauthorizedBackoff = time.Minute
+	throttledFor        = time.Second
 )
 
 // messages are how the API says what went wrong.
@@ -30,16 +30,16 @@ func (all messages) String() string {
 	return strings.Join(words, "; ")
 }
 
-func malformed(what string) error {
-	return providers.Problemf(fencing.Malformed, "%s: the response is not a valid Prism Central response", what)
+func malformed(op string) error {
+	return providers.Problemf(fencing.Malformed, "%s: the response is not a valid Prism Central response", op)
 }
 
 // refused puts an answer that is no success into words, which may quote it.
-func refused(what string, a providers.Answer, now time.Time) *providers.Problem {
-	p := providers.Problemf(fencing.Failed, "%s: %d %s", what, a.Status, http.StatusText(a.Status))
+func explainStatus(op string, a providers.Answer, now time.Time) *providers.Problem {
+	p := providers.Problemf(fencing.Failed, "%s: %d %s", op, a.Status, http.StatusText(a.Status))
 	p.Refused = a.Status < http.StatusInternalServerError
 	p.RetryAfter = providers.RetryAfter(a.Header, now)
-	var body answer[struct {
+	var body envelope[struct {
 		Error messages `json:"error"`
 	}]
 	_ = json.Unmarshal(a.Body, &body) // what stands before the API refuses in other forms
@@ -48,7 +48,7 @@ func refused(what string, a providers.Answer, now time.Time) *providers.Problem 
 	case a.Status == http.StatusUnauthorized:
 		p.Kind = fencing.Unauthorized
 		p.Text += ": correct the credentials; for an API key, the username is " + keyHeader
-		p.RetryAfter = max(p.RetryAfter, refusedFor)
+		p.RetryAfter = max(p.RetryAfter, unauthorizedBackoff)
 	case a.Status == http.StatusForbidden:
 		p.Kind = fencing.Forbidden
 		p.Text += ": see docs/providers/nutanix.md for the required roles"

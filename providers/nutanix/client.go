@@ -25,8 +25,8 @@ const (
 	keyHeader = "X-ntnx-api-key"
 
 	// pageSize is the most that the API gives at once, and mostPages bounds a list.
-	pageSize  = 100
-	mostPages = 10
+	pageSize = 100
+	maxPages = 10
 	// maxBody bounds one answer, in bytes: a page of machines with all their disks.
 	maxBody = 8 << 20
 )
@@ -47,30 +47,30 @@ func (a access) header() (name, prefix, secret string) {
 
 // rests keeps accounts from asking that were just refused or throttled. All machines have the same
 // account, and their readings together would lock it within seconds.
-type rests struct {
+type backoffs struct {
 	mu sync.Mutex
-	of map[access]rest
+	of map[access]backoff
 }
 
-type rest struct {
+type backoff struct {
 	until time.Time
 	why   providers.Problem
 }
 
-func (r *rests) begin(who access, why providers.Problem, now time.Time) {
+func (r *backoffs) begin(acc access, why providers.Problem, now time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.of == nil {
-		r.of = map[access]rest{}
+		r.of = map[access]backoff{}
 	}
-	maps.DeleteFunc(r.of, func(_ access, old rest) bool { return now.After(old.until) })
-	r.of[who] = rest{now.Add(why.RetryAfter), why}
+	maps.DeleteFunc(r.of, func(_ access, old backoff) bool { return now.After(old.until) })
+	r.of[acc] = backoff{now.Add(why.RetryAfter), why}
 }
 
-func (r *rests) forbid(who access, now time.Time) error {
+func (r *backoffs) check(acc access, now time.Time) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	last := r.of[who]
+	last := r.of[acc]
 	if !now.Before(last.until) {
 		return nil
 	}
@@ -80,28 +80,28 @@ func (r *rests) forbid(who access, now time.Time) error {
 }
 
 // talk is the exchange of one reading or command.
-type talk struct {
-	http  *providers.HTTP
-	who   access
-	rests *rests
-	now   func() time.Time
+type client struct {
+	http     *providers.HTTP
+	acc      access
+	backoffs *backoffs
+	now      func() time.Time
 	// trustedUntil is that of the last answer.
 	trustedUntil time.Time
 }
 
-func (d *driver) talk(who access) (*talk, error) {
-	if err := d.rests.forbid(who, d.front.Now()); err != nil {
+func (d *driver) newClient(acc access) (*client, error) {
+	if err := d.backoffs.check(acc, d.front.Now()); err != nil {
 		return nil, err
 	}
-	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
+	cfg, err := d.tls.Config(providers.Machine{Fingerprint: acc.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &talk{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, rests: &d.rests, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), acc: acc, backoffs: &d.backoffs, now: d.front.Now}, nil
 }
 
 // answer is the envelope of all that the API says. An empty list has no data.
-type answer[T any] struct {
+type envelope[T any] struct {
 	Data     T `json:"data"`
 	Metadata struct {
 		Total *int `json:"totalAvailableResults"`
@@ -110,61 +110,61 @@ type answer[T any] struct {
 }
 
 // call makes one request. what names it for people.
-func call[T any](ctx context.Context, t *talk, what, method, path string, more map[string]string) (answer[T], error) {
-	name, prefix, secret := t.who.header()
+func call[T any](ctx context.Context, t *client, op, method, path string, more map[string]string) (envelope[T], error) {
+	name, prefix, secret := t.acc.header()
 	header := http.Header{"Accept": {"application/json"}, "Content-Type": {"application/json"}}
 	header.Set(name, prefix+secret)
 	for k, v := range more {
 		header.Set(k, v)
 	}
-	var said answer[T]
-	a, err := t.http.Do(ctx, providers.Request{Method: method, URL: "https://" + t.who.host + path, Header: header})
+	var body envelope[T]
+	a, err := t.http.Do(ctx, providers.Request{Method: method, URL: "https://" + t.acc.host + path, Header: header})
 	switch {
 	case err != nil && ctx.Err() != nil:
-		return said, ctx.Err()
+		return body, ctx.Err()
 	case err != nil:
 		kind, words := providers.ExplainHTTP(err)
-		return said, providers.Problemf(kind, "%s: %s", what, t.clean(strings.ReplaceAll(words, path, "")))
+		return body, providers.Problemf(kind, "%s: %s", op, t.clean(strings.ReplaceAll(words, path, "")))
 	case a.Status != http.StatusOK && a.Status != http.StatusAccepted:
-		p := refused(what, a, t.now())
+		p := explainStatus(op, a, t.now())
 		p.Text = t.clean(p.Text)
 		if p.RetryAfter > 0 {
-			t.rests.begin(t.who, *p, t.now())
+			t.backoffs.begin(t.acc, *p, t.now())
 		}
-		return said, p
+		return body, p
 	}
-	if err := json.Unmarshal(a.Body, &said); err != nil {
-		return said, malformed(what)
+	if err := json.Unmarshal(a.Body, &body); err != nil {
+		return body, malformed(op)
 	}
-	said.etag = a.Header.Get("ETag")
+	body.etag = a.Header.Get("ETag")
 	t.trustedUntil = a.TrustedUntil
-	return said, nil
+	return body, nil
 }
 
 // clean takes the secrets out of what an endpoint has said.
-func (t *talk) clean(text string) string {
-	_, _, secret := t.who.header()
-	return providers.WithoutSecrets(text, secret, t.who.creds.Password)
+func (t *client) clean(text string) string {
+	_, _, secret := t.acc.header()
+	return providers.WithoutSecrets(text, secret, t.acc.creds.Password)
 }
 
 // list gives all that one of the filters selects, or everything without any. What a list lacks counts
 // as not being there, so one that is not known to be whole is an error.
-func list[T any](ctx context.Context, t *talk, what, path string, filters ...string) ([]T, error) {
+func list[T any](ctx context.Context, t *client, op, path string, filters ...string) ([]T, error) {
 	path += fmt.Sprintf("?$limit=%d", pageSize)
 	if len(filters) > 0 {
 		path += "&$filter=" + strings.ReplaceAll(url.QueryEscape(strings.Join(filters, " or ")), "+", "%20")
 	}
 	var all []T
 	total := 0
-	for page := range mostPages {
-		a, err := call[[]T](ctx, t, what, http.MethodGet, fmt.Sprintf("%s&$page=%d", path, page), nil)
+	for page := range maxPages {
+		a, err := call[[]T](ctx, t, op, http.MethodGet, fmt.Sprintf("%s&$page=%d", path, page), nil)
 		switch {
 		case err != nil:
 			return nil, err
 		case a.Metadata.Total == nil:
-			return nil, malformed(what)
+			return nil, malformed(op)
 		case page > 0 && *a.Metadata.Total != total:
-			return nil, providers.Problemf(fencing.Busy, "%s: the list changed while its pages were being read", what)
+			return nil, providers.Problemf(fencing.Busy, "%s: the list changed while its pages were being read", op)
 		}
 		total = *a.Metadata.Total
 		all = append(all, a.Data...)
@@ -175,5 +175,5 @@ func list[T any](ctx context.Context, t *talk, what, path string, filters ...str
 			break
 		}
 	}
-	return nil, providers.Problemf(fencing.Malformed, "%s: only %d of %d could be read", what, len(all), total)
+	return nil, providers.Problemf(fencing.Malformed, "%s: only %d of %d could be read", op, len(all), total)
 }

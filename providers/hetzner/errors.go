@@ -38,7 +38,7 @@ var codes = map[hcloud.ErrorCode]struct {
 }
 
 // explainCloud puts an error of the SDK into words without secrets.
-func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err error, secret string) *providers.Problem {
+func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err error, secret string) *providers.Problem {
 	var api hcloud.Error
 	var syntax *json.SyntaxError
 	var wrongType *json.UnmarshalTypeError
@@ -48,16 +48,16 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 	case ctx.Err() != nil:
 		// What the deadline cuts off looks like half an answer.
 		p.Kind = fencing.TimedOut
-		p.Text = what + ": no complete response within the deadline"
+		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &api):
-		p.Refused, p.Text = true, fmt.Sprintf("%s: %s: %s", what, api.Code, providers.CleanRaw(api.Message))
+		p.Refused, p.Text = true, fmt.Sprintf("%s: %s: %s", op, api.Code, providers.CleanRaw(api.Message))
 		p.Code, p.Throttled = string(api.Code), api.Code == hcloud.ErrorCodeRateLimitExceeded
 		if known, ok := codes[api.Code]; ok {
 			p.Kind = known.kind
 			p.Text += "; " + known.advice
 		}
 	case errors.Is(err, hcloud.ErrStatusCode):
-		p.Refused, p.Text = true, fmt.Sprintf("%s: HTTP %d without a Hetzner error message: a proxy responded, or the API has an outage", what, resp.StatusCode)
+		p.Refused, p.Text = true, fmt.Sprintf("%s: HTTP %d without a Hetzner error message: a proxy responded, or the API has an outage", op, resp.StatusCode)
 		switch {
 		case resp.StatusCode == http.StatusServiceUnavailable:
 			p.Kind = fencing.Busy
@@ -65,11 +65,11 @@ func explainCloud(ctx context.Context, what string, resp *hcloud.Response, err e
 			p.Kind = fencing.Malformed
 		}
 	case errors.As(err, &syntax), errors.As(err, &wrongType), errors.As(err, &long):
-		p.Kind, p.Text = fencing.Malformed, what+": the response came from a proxy or another service instead of Hetzner's API: "+err.Error()
+		p.Kind, p.Text = fencing.Malformed, op+": the response came from a proxy or another service instead of Hetzner's API: "+err.Error()
 	default:
 		kind, words := providers.ExplainHTTP(err)
 		p.Kind = kind
-		p.Text = what + ": " + words
+		p.Text = op + ": " + words
 	}
 	if p.Kind == fencing.Busy {
 		p.RetryAfter = throttledFor

@@ -20,6 +20,6 @@ func Patient(d time.Duration) time.Duration {
 	if _, err := fmt.Sscanf(string(text), "%f %f %f %d/", &lately, &unused, &unused, &running); err != nil {
 		return d
 	}
-	const most = 4 // or the tests that wait for silence would never end
-	return time.Duration(float64(d) * min(most, max(1, max(lately, float64(running))/float64(runtime.NumCPU()))))
+	const maxFactor = 4 // or the tests that wait for silence would never end
+	return time.Duration(float64(d) * min(maxFactor, max(1, max(lately, float64(running))/float64(runtime.NumCPU()))))
 }

@@ -19,7 +19,7 @@ const throttledFor = 5 * time.Second
 
 const (
 	notFoundAdvice = "check the address, and that the identity belongs to the same directory. Not found does not mean powered off"
-	roomAdvice     = "Azure currently has no capacity for the machine"
+	capacityAdvice = "Azure currently has no capacity for the machine"
 	versionAdvice  = "this cloud does not support the requested API version: set options.apiVersion to a supported one"
 	roleAdvice     = "assign the identity a role with this action; see docs/providers/azure.md"
 )
@@ -44,10 +44,10 @@ var codes = map[string]struct {
 	"SubscriptionNotFound":              {fencing.NotFound, notFoundAdvice},
 	"ParentResourceNotFound":            {fencing.NotFound, notFoundAdvice},
 	"NotFound":                          {fencing.NotFound, notFoundAdvice},
-	"AllocationFailed":                  {fencing.Busy, roomAdvice},
-	"ZonalAllocationFailed":             {fencing.Busy, roomAdvice},
-	"OverconstrainedAllocationRequest":  {fencing.Busy, roomAdvice},
-	"SkuNotAvailable":                   {fencing.Busy, roomAdvice},
+	"AllocationFailed":                  {fencing.Busy, capacityAdvice},
+	"ZonalAllocationFailed":             {fencing.Busy, capacityAdvice},
+	"OverconstrainedAllocationRequest":  {fencing.Busy, capacityAdvice},
+	"SkuNotAvailable":                   {fencing.Busy, capacityAdvice},
 }
 
 // statuses are for codes that are not in the list.
@@ -59,7 +59,7 @@ var statuses = map[int]fencing.FailureKind{
 }
 
 // explain puts an error of the SDK into words without secrets.
-func explain(what string, err error, secret string, now time.Time) *providers.Problem {
+func explain(op string, err error, secret string, now time.Time) *providers.Problem {
 	var done *providers.Problem
 	if errors.As(err, &done) {
 		return done
@@ -67,10 +67,10 @@ func explain(what string, err error, secret string, now time.Time) *providers.Pr
 	var api *azcore.ResponseError
 	if !errors.As(err, &api) {
 		kind, words := providers.ExplainHTTP(err)
-		return providers.Problemf(kind, "%s: %s", what, providers.WithoutSecrets(words, secret))
+		return providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, secret))
 	}
 	code := api.ErrorCode
-	p := providers.Problemf(fencing.Failed, "%s: HTTP status %d, %s", what, api.StatusCode, code)
+	p := providers.Problemf(fencing.Failed, "%s: HTTP status %d, %s", op, api.StatusCode, code)
 	if kind, ok := statuses[api.StatusCode]; ok {
 		p.Kind = kind
 	}

@@ -74,14 +74,14 @@ func States[T ~string](t *testing.T, name string, words ...T) {
 func optionsTable(t *testing.T, defaults any) string {
 	t.Helper()
 	v := reflect.ValueOf(defaults)
-	said := fieldComments(t, v.Type().Name())
+	comments := fieldComments(t, v.Type().Name())
 	table := "| Option | Default | Description |\n|---|---|---|\n"
 	for i := range v.NumField() {
 		f := v.Type().Field(i)
-		if said[f.Name] == "" {
+		if comments[f.Name] == "" {
 			t.Errorf("the option %s has no comment", f.Name)
 		}
-		table += fmt.Sprintf("| `%s` | %s | %s |\n", f.Tag.Get("json"), inWords(v.Field(i).Interface()), said[f.Name])
+		table += fmt.Sprintf("| `%s` | %s | %s |\n", f.Tag.Get("json"), formatDefault(v.Field(i).Interface()), comments[f.Name])
 	}
 	return table
 }
@@ -93,7 +93,7 @@ func fieldComments(t *testing.T, typeName string) map[string]string {
 	if err != nil {
 		t.Fatal(err)
 	}
-	said := map[string]string{}
+	comments := map[string]string{}
 	for _, name := range files {
 		file, err := parser.ParseFile(token.NewFileSet(), name, nil, parser.ParseComments)
 		if err != nil {
@@ -106,13 +106,13 @@ func fieldComments(t *testing.T, typeName string) map[string]string {
 			}
 			if fields, ok := spec.Type.(*ast.StructType); ok {
 				for _, f := range fields.Fields.List {
-					said[f.Names[0].Name] = strings.Join(strings.Fields(f.Doc.Text()), " ")
+					comments[f.Names[0].Name] = strings.Join(strings.Fields(f.Doc.Text()), " ")
 				}
 			}
 			return false
 		})
 	}
-	return said
+	return comments
 }
 
 func pagePath(name string) string { return filepath.Join("..", "..", "docs", "providers", name+".md") }
@@ -127,7 +127,7 @@ func pageOf(t *testing.T, name string) string {
 }
 
 // inWords is a default as the pages show it.
-func inWords(v any) string {
+func formatDefault(v any) string {
 	if reflect.ValueOf(v).IsZero() && reflect.TypeOf(v).Kind() != reflect.Bool {
 		return "none"
 	}

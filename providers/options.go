@@ -1,0 +1,41 @@
+package providers
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"time"
+)
+
+// What every driver begins with.
+
+// noDeadline bounds a call whose context has no deadline.
+const defaultTimeout = 30 * time.Second
+
+// Bounded gives a deadline to a context that has none.
+func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
+	if _, ok := ctx.Deadline(); ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, defaultTimeout)
+}
+
+// DecodeOptions reads a provider entry's options into a struct that holds the defaults. A field
+// that the struct does not have is an error.
+func DecodeOptions(raw json.RawMessage, into any) error {
+	if len(bytes.TrimSpace(raw)) == 0 {
+		return nil
+	}
+	d := json.NewDecoder(bytes.NewReader(raw))
+	d.DisallowUnknownFields()
+	if err := d.Decode(into); err != nil {
+		return fmt.Errorf("options: %w", err)
+	}
+	if _, err := d.Token(); !errors.Is(err, io.EOF) {
+		return errors.New("options: more than one JSON value")
+	}
+	return nil
+}
