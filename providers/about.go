@@ -1,20 +1,19 @@
 package providers
 
-// About says what a driver is for and what it can prove, for people who choose one
-// (`nodefence providers`). It decides nothing.
+// About describes a driver's capabilities for `nodefence providers`. It affects no decision.
 type About struct {
-	// Machines are those that it is for.
+	// Machines names the kinds of machine that the driver supports.
 	Machines string `json:"machines"`
-	// Identity is by what it proves which machine answers.
+	// Identity names the identifiers that prove which machine responded.
 	Identity string `json:"identity"`
-	// SteadyOff: a machine that restarts never reads Off on the way.
+	// SteadyOff is set if a restarting machine never reads Off.
 	SteadyOff bool `json:"steadyOff"`
-	// PowerOff and PowerOn: it can do so, and not only read.
+	// PowerOff and PowerOn are set if the driver supports these commands.
 	PowerOff bool `json:"powerOff"`
 	PowerOn  bool `json:"powerOn"`
-	// Batch: many machines are read with one call.
+	// Batch is set if one call reads many machines.
 	Batch bool `json:"batch"`
-	// ToRead and ToPowerOff are the least privileges that suffice.
+	// ToRead and ToPowerOff are the minimum privileges.
 	ToRead     string `json:"toRead"`
 	ToPowerOff string `json:"toPowerOff"`
 }

@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// Addressed is a driver that can tell of an address by its form that it will not work.
+// Addressed is a driver that can validate the syntax of an address.
 type Addressed interface {
-	// CheckAddress tells what is wrong with a Machine.Address, and asks nobody.
+	// CheckAddress validates a Machine.Address without sending a request.
 	CheckAddress(address string) error
 }
 
-// ServerAddress gives host and port of a Machine.Address that names an API over HTTPS: a host, host:port, or a URL
-// without a path. port counts where it has none. The errors name the product and an example, and do not repeat the
-// address: it may hold a password.
+// ServerAddress returns host:port for the address of an HTTPS API: a host, host:port, or a URL
+// without a path. port is the default port. Errors name the product and an example, but never the
+// address, which may contain a password.
 func ServerAddress(address, port, product, example string) (string, error) {
 	if !strings.Contains(address, "://") {
 		address = "https://" + address

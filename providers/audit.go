@@ -2,29 +2,26 @@ package providers
 
 import "context"
 
-// Weakness is something by which others could get at a machine, or learn the
-// credentials, while nodefence itself works. It never keeps a machine from being
-// fenced: people are told, with a remedy.
+// Weakness is a security finding that could expose a machine or its credentials. It is reported
+// with a remedy, and never prevents fencing.
 type Weakness struct {
-	// Name is how docs/checks.md calls it.
+	// Name is the finding's name in docs/checks.md.
 	Name string `json:"name"`
-	// Message says what is weak, and what somebody could do with it.
+	// Message describes the weakness and its impact.
 	Message string `json:"message"`
-	// Remedy says what to do.
-	Remedy string `json:"remedy"`
-	// Inherent weaknesses belong to the protocol: no setting of the endpoint ends them.
+	Remedy  string `json:"remedy"`
+	// Inherent is set if the weakness is part of the protocol, so that no setting removes it.
 	Inherent bool `json:"inherent,omitempty"`
 }
 
-// Auditor is a driver that can tell how weak the way to a machine is.
+// Auditor is a driver that can find weaknesses in a management path.
 type Auditor interface {
-	// Audit looks at the driver's settings, and asks the endpoint only what it tells
-	// everybody: it does not log in, sends no credentials and tries no door that is
-	// not made for asking. What was found before an error counts all the same.
+	// Audit checks the driver's settings and the endpoint's public information. It does not log in,
+	// send credentials or attempt an exploit. Weaknesses returned with an error are valid.
 	Audit(ctx context.Context, m Machine) ([]Weakness, error)
 }
 
-// Audit asks the driver, if it can tell.
+// Audit returns the driver's findings, or none if it is not an Auditor.
 func Audit(ctx context.Context, d Driver, m Machine) ([]Weakness, error) {
 	if a, ok := d.(Auditor); ok {
 		return a.Audit(ctx, m)
@@ -32,21 +29,21 @@ func Audit(ctx context.Context, d Driver, m Machine) ([]Weakness, error) {
 	return nil, nil
 }
 
-// Unverified is the weakness of an endpoint that need not prove itself.
+// Unverified is the weakness of an endpoint whose certificate is not verified.
 var Unverified = Weakness{
 	Name:    "Unverified",
 	Message: "the certificate is not verified: an attacker who impersonates the endpoint can steal the password and report the machine as off",
 	Remedy:  "replace tls.insecureSkipVerify with tls.caFile, or with the fingerprint that `nodefence pin` prints",
 }
 
-// Recorded is the weakness of an endpoint that may be spoken to without forward secrecy.
+// Recorded is the weakness of a connection that may lack forward secrecy.
 var Recorded = Weakness{
 	Name:    "RecordedTraffic",
 	Message: "RSA key exchange is allowed: an attacker who records the traffic and later obtains the endpoint's key can read the password",
 	Remedy:  "update the BMC's firmware, and remove tls.allowRSAKeyExchange",
 }
 
-// Weaknesses tells what is weak in how a machine's endpoint proves itself and what is sent to it.
+// Weaknesses returns the weaknesses of the TLS settings for one machine.
 func (t TLS) Weaknesses(m Machine) (found []Weakness) {
 	if t.Insecure && t.Fingerprint == "" && m.Fingerprint == "" {
 		found = append(found, Unverified)

@@ -8,47 +8,44 @@ import (
 	"time"
 )
 
-// DefaultGather is how long the first question of a Batch waits for others.
+// DefaultGather is how long the first Get of a batch waits for others.
 const DefaultGather = 50 * time.Millisecond
 
-// ErrNoAnswer is what Batch.Get gives for a key that the call's answer lacks.
+// ErrNoAnswer is returned by Batch.Get for a key that the response lacks.
 var ErrNoAnswer = errors.New("the response does not include the machine")
 
-// Batch answers many questions with few calls, for APIs that tell of many machines at
-// once and throttle who asks for each: a failing zone has all its machines read within
-// the same second.
+// Batch combines lookups into few calls, for rate-limited APIs that describe many machines at once:
+// when a zone fails, all its machines are read within a second.
 //
-// Questions of one group that arrive within Gather go into one call. No question joins a
-// call that has been sent: what the call says would be older than the question. Each
-// caller gets its own answer or error, and waits no longer than its own context allows;
-// the call goes on while anybody waits for it.
+// Lookups of one group that arrive within Gather share a call. A lookup never joins a call that has
+// been sent, because the response could predate it. Each caller gets its own result and waits only
+// as long as its own context allows. The call continues while any caller is waiting.
 //
-// G is what the questions of one call have in common, such as region and credentials; K
-// names one thing; V is what is said of it.
+// G is what the lookups of one call have in common, such as region and credentials. K identifies an
+// item, and V describes it.
 type Batch[G, K comparable, V any] struct {
-	// Ask makes the call. No key is there twice.
+	// Ask makes the call. keys contains no duplicates.
 	Ask func(ctx context.Context, group G, keys []K) (map[K]V, error)
-	// Divides tells whether an error may be about some of the keys only, as when one that
-	// does not exist makes the call fail for all. They are then asked in halves, until
-	// those that are to blame stand alone.
+	// Divides reports whether an error may concern only some keys, as when one unknown key fails
+	// the whole call. The keys are then bisected until the failing ones are isolated.
 	Divides func(error) bool
-	// Most is how many keys a call may have.
+	// Most is the maximum number of keys in a call.
 	Most int
-	// Gather is how long the first question waits for others; DefaultGather when zero.
+	// Gather is how long the first Get waits for others. Zero means DefaultGather.
 	Gather time.Duration
 
 	mu   sync.Mutex
 	open map[G]*batchCall[K, V]
 }
 
-// batchCall is one call, from its first question to its answer.
+// batchCall is one call and the lookups that share it.
 type batchCall[K comparable, V any] struct {
-	ctx     context.Context // ends when nobody waits any more
+	ctx     context.Context // cancelled when the last caller leaves
 	cancel  context.CancelFunc
 	send    *time.Timer
 	keys    []K
 	waiting int
-	done    chan struct{} // closed when answers is complete
+	done    chan struct{} // closed when results is complete
 	results map[K]batchResult[V]
 }
 
@@ -57,7 +54,7 @@ type batchResult[V any] struct {
 	err   error
 }
 
-// Get gives what the API says of one key.
+// Get returns the API's result for one key.
 func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 	var none V
 	if err := ctx.Err(); err != nil {
@@ -74,7 +71,7 @@ func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 	}
 }
 
-// join puts the question into the group's open call, or begins one.
+// join adds key to the group's open call, and opens one if necessary.
 func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K, V] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -107,7 +104,7 @@ func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K,
 	return c
 }
 
-// leave ends the call when its last caller goes.
+// leave cancels the call when its last caller leaves.
 func (b *Batch[G, K, V]) leave(group G, c *batchCall[K, V]) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -122,7 +119,7 @@ func (b *Batch[G, K, V]) leave(group G, c *batchCall[K, V]) {
 	}
 }
 
-// run makes the call. From here on nobody joins it.
+// run closes the call to new lookups and makes it.
 func (b *Batch[G, K, V]) run(group G, c *batchCall[K, V]) {
 	b.mu.Lock()
 	if b.open[group] == c {

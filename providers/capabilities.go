@@ -8,52 +8,50 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// What the driver of a cloud or hypervisor can do besides, where Kubernetes or the cloud
-// itself knows what an operator would otherwise have to configure.
+// This file defines the optional interfaces of cloud and hypervisor drivers, and their shared
+// validation.
 
-// Ambient is a driver that finds credentials by itself where none are configured, as
-// clouds give them to what runs in them. Machine.Credentials are then empty.
+// Ambient is a driver that finds credentials in its environment if none are configured.
+// Machine.Credentials is then empty.
 type Ambient interface {
-	// AmbientCredentials says where they come from, in words for people.
+	// AmbientCredentials describes where the credentials come from.
 	AmbientCredentials() string
 }
 
-// Namer is a driver whose machines the cloud names in the spec.providerID of their Nodes.
-// That field can be set once and never changed, while a kubelet may write its own Node's
-// annotations and labels at any time: so it says which machine a Node's is, wherever the
-// address comes from.
+// Namer is a driver whose machines are named by their Nodes' spec.providerID. That field can be set
+// only once, whereas a kubelet can change its Node's annotations and labels. It therefore
+// identifies the machine, wherever the address comes from.
 type Namer interface {
-	// InstanceID gives the machine's identifier, in the form in which readings have it, or
-	// nothing when the providerID names no machine of this driver.
+	// InstanceID returns the machine's identifier as readings report it, or "" if providerID names
+	// no machine of this driver.
 	InstanceID(providerID string) string
 }
 
-// Managed is a driver that asks one server about many machines, and not each machine's own BMC. When such a
-// server is wrong, it may be wrong about all of them at once (S6).
+// Managed is a driver that queries one server about many machines, instead of each machine's BMC.
+// Such a server can be wrong about all of them at once (S6).
 type Managed interface {
-	// ManagedBy names that server, for people.
+	// ManagedBy returns that server's name for messages.
 	ManagedBy() string
 }
 
-// Holder is a driver whose machines may read Off for a while and run again, by what the cloud or the
-// hypervisor does of itself, or because its record lags behind.
+// Holder is a driver whose machines can read Off temporarily, because the platform restarts them or
+// its records lag.
 type Holder interface {
-	// LeastHold is how long the Off readings of a machine must span at least, whatever proof.hold says
-	// (S1). A longer proof.hold counts. It is not about a power-off of our own.
+	// LeastHold returns the minimum proof window (S1). A longer proof.hold takes precedence. It
+	// does not apply after nodefence's own power-off.
 	LeastHold() time.Duration
 }
 
-// Keyed is a driver whose credentials are one document, such as a kubeconfig, instead of a
-// user name and a password. Machine.Credentials then have the document as Password, and its
-// key as Username.
+// Keyed is a driver whose credentials are one document, such as a kubeconfig. Machine.Credentials
+// then has the document as Password and its key as Username.
 type Keyed interface {
-	// CredentialsKey is the key that holds the document in a Secret, and the name of its file
-	// in a directory.
+	// CredentialsKey returns the document's key in a Secret, which is also its file name in a
+	// directory.
 	CredentialsKey() string
 }
 
-// CheckEndpoint tells what is wrong with an option that says where an API is. The error does not
-// repeat it: it may hold a password.
+// CheckEndpoint validates an option that contains an API's URL. The error omits the URL, which may
+// contain a password.
 func CheckEndpoint(option, endpoint, example string, insecure bool) error {
 	u, err := url.Parse(endpoint)
 	switch {
@@ -65,7 +63,7 @@ func CheckEndpoint(option, endpoint, example string, insecure bool) error {
 	return nil
 }
 
-// CheckCallsPerSecond tells what is wrong with the option callsPerSecond.
+// CheckCallsPerSecond validates the option callsPerSecond.
 func CheckCallsPerSecond(calls float64) error {
 	if calls < 0.1 || calls > 1000 {
 		return fmt.Errorf("options.callsPerSecond: %v is not between 0.1 and 1000", calls)
@@ -73,8 +71,8 @@ func CheckCallsPerSecond(calls float64) error {
 	return nil
 }
 
-// NamedByAddress tells what is wrong with a machine of an API that all share, and that needs
-// nothing but the address to find it. what is how the API calls a machine.
+// NamedByAddress validates a machine of a shared API that identifies machines by address alone.
+// what is the API's term for a machine.
 func (m Machine) NamedByAddress(what string) error {
 	switch {
 	case m.System != "":

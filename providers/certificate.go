@@ -11,28 +11,28 @@ import (
 	"net"
 )
 
-// Certified is a driver whose machines prove themselves with a certificate.
+// Certified is a driver whose endpoints authenticate with a TLS certificate.
 type Certified interface {
-	// TLSEndpoint gives host and port at which a machine's address is served.
+	// TLSEndpoint returns the host and port that serve a machine's address.
 	TLSEndpoint(address string) (string, error)
 }
 
-// HostKeyed is a driver whose endpoints may prove themselves with the key of an SSH host. Fingerprints are as
-// ssh-keygen prints them, SHA256:….
+// HostKeyed is a driver whose endpoints can authenticate with an SSH host key. Fingerprints have
+// ssh-keygen's format, SHA256:….
 type HostKeyed interface {
-	// ShownHostKey connects, and tells of the key that the host shows. It is not trusted: nobody logs in.
+	// ShownHostKey returns the key that the host presents. It does not trust the key or log in.
 	ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error)
-	// PinnedHostKeys gives the configured fingerprints by address, to be read only; none where it takes more than
-	// these and a password to reach the machines.
+	// PinnedHostKeys returns the configured fingerprints by address. The map is read-only, and
+	// empty if fingerprints and a password are not enough to reach the machines.
 	PinnedHostKeys() map[string]string
 }
 
-// ShownCertificates connects and gives the certificates that the endpoint shows, its own
-// first. They are looked at and not trusted: after the handshake nothing is sent.
+// ShownCertificates returns the certificates that the endpoint presents, leaf first. It does not
+// verify them, and sends nothing after the handshake.
 func ShownCertificates(ctx context.Context, endpoint string) ([]*x509.Certificate, error) {
 	var shown []*x509.Certificate
 	cfg := &tls.Config{
-		MinVersion:         tls.VersionTLS12, // as for every driver (TLS.Config)
+		MinVersion:         tls.VersionTLS12, // as in TLS.Config
 		CipherSuites:       suitesWithRSA(),  // nothing secret is sent
 		InsecureSkipVerify: true,
 		VerifyPeerCertificate: func(raw [][]byte, _ [][]*x509.Certificate) error {
@@ -50,15 +50,15 @@ func ShownCertificates(ctx context.Context, endpoint string) ([]*x509.Certificat
 	if err == nil {
 		_ = conn.Close()
 	}
-	// An endpoint that wants a certificate of ours ends the handshake after it has
-	// shown its own, which is all that is asked for.
+	// An endpoint that requires a client certificate aborts the handshake, but only after
+	// presenting its own.
 	if len(shown) > 0 {
 		return shown, nil
 	}
 	return nil, noCertificate(ctx, err)
 }
 
-// noCertificate says why nothing was shown.
+// noCertificate explains why the endpoint presented no certificate.
 func noCertificate(ctx context.Context, err error) error {
 	var noTLS tls.RecordHeaderError
 	var alert tls.AlertError
@@ -76,7 +76,7 @@ func noCertificate(ctx context.Context, err error) error {
 	return err
 }
 
-// FingerprintOf is the certificate's SHA-256, as Machine.Fingerprint takes it.
+// FingerprintOf returns the certificate's SHA-256 in the format of Machine.Fingerprint.
 func FingerprintOf(cert *x509.Certificate) string {
 	sum := sha256.Sum256(cert.Raw)
 	return hex.EncodeToString(sum[:])

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// CleanRaw makes text from outside fit for a record: valid UTF-8, one line,
-// printable, at most fencing.MaxRawLength bytes.
+// CleanRaw converts untrusted text to one printable line of valid UTF-8, of at most
+// fencing.MaxRawLength bytes.
 func CleanRaw(s string) string {
 	var b strings.Builder
 	space := false

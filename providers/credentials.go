@@ -2,12 +2,12 @@ package providers
 
 import "log/slog"
 
-// Credentials are a name and a password. However they are printed, only the name
-// shows (S13).
+// Credentials are a username and a password. Every printed form hides the password (S13).
 type Credentials struct {
 	Username string
 	Password string
-	// Doubt says why they may not be what was meant, or is empty. It holds nothing of them, and is told with a refusal.
+	// Doubt explains why the credentials may be mistyped, or is empty. It quotes none of them, and
+	// is reported when a login is rejected.
 	Doubt string
 }
 

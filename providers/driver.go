@@ -1,11 +1,9 @@
-// Package providers speaks to machines out of band: the interface that every
-// driver implements, the registry of drivers, and what drivers share
-// (credentials, TLS, HTTP, cleaning of raw answers).
+// Package providers defines the interface for out-of-band access to machines, and the code that
+// drivers share: credentials, TLS, HTTP, batching and rate limits.
 //
-// What lives here: nothing of any vendor. Each driver has a folder of its own
-// below this one, imports this package and fencing, and no other driver. What
-// must not: decisions. A driver maps what a machine says to a fencing.Reading
-// and judges nothing; package fencing does.
+// It contains nothing vendor-specific. Each driver has its own package below this one, and imports
+// no other driver. A driver converts a response to a fencing.Reading and makes no decisions;
+// package fencing does.
 package providers
 
 import (
@@ -16,51 +14,45 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Driver reads the power and the identity of machines, and powers them off and on.
+// Driver reads the power state and identity of machines, and powers them off and on.
 //
-// A driver is safe for concurrent use. Every call ends by the context's deadline,
-// closes what it opened on every path, and keeps the credentials to itself: they
-// appear in no error, log line or reading (S13).
+// A driver is safe for concurrent use. Every call returns by the context's deadline and closes what
+// it opened. Credentials appear in no error, log line or reading (S13).
 //
-// A driver that keeps something open between calls is an io.Closer, too, and ends it by
-// itself when it is not used.
+// A driver that keeps something open between calls also implements io.Closer, and closes idle
+// resources by itself.
 type Driver interface {
-	// Read asks the machine for its power state, identity and hints in one
-	// exchange. It never fails: what could not be read is a Reading whose Power
-	// is Unknown and whose Failure says why. AskedAt is taken before the first
-	// byte is sent, AnsweredAt after the last one was received.
+	// Read queries the machine's power state, identity and hints in one exchange. A failure is a
+	// Reading with Power Unknown and a Failure. AskedAt is taken before the first byte is sent, and
+	// AnsweredAt after the last byte is received.
 	//
-	// A driver may retry a transport error within the context's deadline, but
-	// then AskedAt is the time of the request that was answered.
+	// A driver may retry within the context's deadline. AskedAt is then the time of the request
+	// that succeeded.
 	Read(ctx context.Context, m Machine) fencing.Reading
 
-	// PowerOff forces the machine off, now, without asking its operating system.
-	// It proves the identity first, on the same connection and session as the
-	// command (S5), and sends nothing when it cannot; then the error is an
-	// *Error of kind WrongMachine, Ambiguous or whatever stood in the way.
+	// PowerOff forces the machine off immediately, without a graceful shutdown. It first proves the
+	// identity, on the same connection and session as the command (S5). If it cannot, it sends
+	// nothing and returns an *Error, for example of kind WrongMachine or Ambiguous.
 	//
-	// A nil error says that the command was accepted, not that the machine is
-	// off: only readings asked for afterwards may prove that (S1). It is
-	// idempotent: the refusal of a machine that is off already is no error. It
+	// A nil error means that the command was accepted. Only later readings can prove that the
+	// machine is off (S1). PowerOff is idempotent: it is no error if the machine is already off. It
 	// never restarts, cycles or deletes a machine.
 	PowerOff(ctx context.Context, m Machine) error
 
-	// PowerOn starts a machine that is off. Identity, errors and what a nil error
-	// says are those of PowerOff: accepted, not yet on. It is idempotent: the
-	// refusal of a machine that is on already is no error. It never restarts a
-	// machine that runs.
+	// PowerOn starts a machine that is off. It proves the identity and reports errors as PowerOff
+	// does. It is idempotent, and never restarts a running machine.
 	PowerOn(ctx context.Context, m Machine) error
 }
 
-// Machine is how a driver finds the machine of one Node and knows it again.
+// Machine describes how to reach and identify the machine of one Node.
 type Machine struct {
 	// Node is the Node's name, for messages.
 	Node string
-	// Address is the endpoint: a host, host:port or URL, as the driver's page
-	// says. IPv6 literals are bracketed when a port follows.
+	// Address is the endpoint: a host, host:port or URL, as documented on the driver's page. An
+	// IPv6 literal needs brackets if a port follows.
 	Address string
-	// System names the machine behind an endpoint that has several (for Redfish
-	// the path of its ComputerSystem). Empty: the one that has the identity.
+	// System selects one of several machines behind an endpoint, such as the path of a Redfish
+	// ComputerSystem. If it is empty, the driver selects by identity.
 	System string
 	// Fingerprint, when set, pins the endpoint's certificate: the SHA-256 of its
 	// DER form, 64 hexadecimal digits, colons allowed. It overrides the
@@ -68,32 +60,30 @@ type Machine struct {
 	Fingerprint string
 	// Expected is the identity that the machine must have.
 	Expected fencing.Expectation
-	// Strangers are those of fencing.Access, as they were known while the Node was well.
+	// Strangers is fencing.Access.Strangers from when the Node was last healthy.
 	Strangers string
-	// AllowUnproved is set when the group's policy accepts a machine whose
-	// identity cannot be proved (S3); one that mismatches is never accepted.
+	// AllowUnproved is set if the group's policy accepts an unproved identity (S3). A mismatch is
+	// never accepted.
 	AllowUnproved bool
-	// Credentials are what to log in with.
-	Credentials Credentials
+	Credentials   Credentials
 }
 
-// Settings are what a driver is made from: one provider entry of the
-// configuration.
+// Settings are one provider entry of the configuration.
 type Settings struct {
 	// Name is the provider's name in the configuration.
 	Name string
-	// TLS says how endpoints prove themselves.
+	// TLS configures how endpoints are verified.
 	TLS TLS
-	// Options is the entry's `options` as JSON, or nil. The driver decodes it
-	// strictly: an unknown or misspelt field is an error that names its path.
+	// Options is the entry's `options` as JSON, or nil. The driver must reject an unknown field
+	// with an error that names it.
 	Options json.RawMessage
 	// Now is the clock for AskedAt and AnsweredAt. It is never nil.
 	Now func() time.Time
 }
 
-// Factory makes a driver, or says what in its settings is wrong.
+// Factory returns a driver, or an error that names the invalid setting.
 type Factory func(Settings) (Driver, error)
 
-// Registry holds the drivers by the name that the configuration uses. There is
-// no global one: package providers/all builds it.
+// Registry maps the driver names of the configuration to their factories. Package providers/all
+// builds it.
 type Registry map[string]Factory

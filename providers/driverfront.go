@@ -7,18 +7,18 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Front is the side of a driver that callers see: it turns what an endpoint has said into a
-// Reading, and what went wrong into an Error that says where.
+// Front implements what drivers have in common towards their callers. It converts a response into a
+// Reading, and a failure into an Error that names the machine.
 type Front struct {
-	// Provider is the provider's name in the configuration, and Driver the driver's.
+	// Provider and Driver are the names in the configuration.
 	Provider, Driver string
 	Now              func() time.Time
-	// Address tells what is wrong with a machine's address. One that cannot be used is never
-	// shown: it may hold a password.
+	// Address validates a machine's address. An invalid address is never shown, because it may
+	// contain a password.
 	Address func(string) error
 }
 
-// Said is what an endpoint has said of one machine.
+// Said is what an endpoint reported about one machine.
 type Said struct {
 	Identity fencing.Identity
 	Power    fencing.PowerState
@@ -26,12 +26,11 @@ type Said struct {
 	Doubt error
 	Hints fencing.Hints
 	Raw   string
-	// AskedAt and AnsweredAt are those of the call that told it, which may have been made for
-	// others, too.
+	// AskedAt and AnsweredAt are the times of the call, which other readings may have shared.
 	AskedAt, AnsweredAt time.Time
 }
 
-// Read makes a reading of what ask finds out. The context that ask gets has a deadline.
+// Read converts the result of query into a reading. query gets a context with a deadline.
 func (f Front) Read(ctx context.Context, m Machine, query func(context.Context) (Said, error)) fencing.Reading {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
@@ -56,7 +55,7 @@ func (f Front) Read(ctx context.Context, m Machine, query func(context.Context) 
 	return r
 }
 
-// Command runs what changes a machine's power, with a deadline, and says where it failed.
+// Command runs a power command with a deadline, and converts its failure into an *Error.
 func (f Front) Command(ctx context.Context, m Machine, op string, run func(context.Context) error) error {
 	ctx, cancel := Bounded(ctx)
 	defer cancel()
@@ -66,16 +65,16 @@ func (f Front) Command(ctx context.Context, m Machine, op string, run func(conte
 	return nil
 }
 
-// Fail says where an error was.
+// Fail wraps err in an Error that names the operation and the machine.
 func (f Front) Fail(m Machine, op string, err error) *Error {
 	p := ProblemOf(err)
 	if p.Kind == fencing.Unauthorized && m.Credentials.Doubt != "" {
-		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, as long messages lose their end
+		p.Text = "the login was rejected; " + m.Credentials.Doubt + " (" + p.Text + ")" // first, because long messages are truncated
 	}
 	return &Error{Kind: p.Kind, Op: op, Node: m.Node, Address: f.Shown(m), RetryAfter: p.RetryAfter, Throttled: p.Throttled, Err: p}
 }
 
-// Shown is a machine's address as it may be shown.
+// Shown returns the machine's address in a form that is safe to display.
 func (f Front) Shown(m Machine) string {
 	if f.Address != nil && f.Address(m.Address) != nil {
 		return "(unusable address)"

@@ -11,38 +11,36 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Error is a failure of a driver, classified for decisions and metrics.
+// Error is a driver failure, classified for decisions and metrics.
 type Error struct {
-	// Kind is one of the closed set of package fencing.
 	Kind fencing.FailureKind
-	// Op is what was tried, such as "read power state".
+	// Op is the operation that failed, such as "read power state".
 	Op string
-	// Node and Address are where.
+	// Node and Address identify the machine.
 	Node, Address string
-	// RetryAfter is how long the endpoint asked to be left alone, or zero.
+	// RetryAfter is the pause that the endpoint requested, or zero.
 	RetryAfter time.Duration
 	// Throttled is set if a rate limit rejected the request (fencing.Failure.Throttled).
 	Throttled bool
-	// Err is the cause. It holds no secrets: drivers build it from parts that
-	// cannot contain any.
+	// Err is the cause. Drivers build it only from parts that contain no secrets.
 	Err error
 }
 
-// Error says what failed, on which node and machine, and why.
+// Error returns the node, machine, operation and cause.
 func (e *Error) Error() string {
 	return fmt.Sprintf("node %s, machine at %s: %s: %s: %v", e.Node, e.Address, e.Op, e.Kind, e.Err)
 }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *Error) Unwrap() error { return e.Err }
 
-// Failure is the error in the form that a Reading carries.
+// Failure converts the error for a Reading.
 func (e *Error) Failure() fencing.Failure {
 	return fencing.Failure{Kind: e.Kind, Message: CleanRaw(e.Op + ": " + e.Err.Error()), RetryAfter: e.RetryAfter, Throttled: e.Throttled}
 }
 
-// FailureOf gives any error the form that a Reading carries; an error that no
-// driver classified is classified by what the network says.
+// FailureOf converts any error for a Reading. It classifies errors other than *Error with
+// ClassifyNetwork.
 func FailureOf(err error) fencing.Failure {
 	var e *Error
 	if errors.As(err, &e) {
@@ -51,8 +49,8 @@ func FailureOf(err error) fencing.Failure {
 	return fencing.Failure{Kind: ClassifyNetwork(err), Message: CleanRaw(err.Error())}
 }
 
-// ClassifyNetwork tells an endpoint that did not answer in time from one that
-// cannot be reached; everything else is Failed.
+// ClassifyNetwork returns TimedOut or Unreachable for such network errors, and Failed for any other
+// error.
 func ClassifyNetwork(err error) fencing.FailureKind {
 	var netErr net.Error
 	var dns *net.DNSError

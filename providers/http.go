@@ -21,46 +21,43 @@ import (
 
 // Limits of the shared HTTP client.
 const (
-	// DefaultMaxBody bounds an answer's body in bytes. The largest documents
-	// that drivers read have some tens of kilobytes.
+	// DefaultMaxBody bounds a response body, in bytes. The largest documents that drivers read have
+	// tens of kilobytes.
 	DefaultMaxBody = 1 << 20
-	// maxHeader bounds an answer's header.
+	// maxHeader bounds a response header.
 	maxHeader = 64 << 10
-	// maxRetryAfter bounds what an endpoint may ask for: one that asks for a day
-	// would be unwatched for a day.
+	// maxRetryAfter caps Retry-After, so that an endpoint cannot go unwatched for a day.
 	maxRetryAfter = 5 * time.Minute
-	// refusalTime is how long the body of a refusal may take. Its status says it all, and one that
-	// is lost with a body that never ends would have a wrong password tried until the account is
-	// locked.
+	// errorBodyTimeout bounds reading the body of an error response. If an endless body hid the
+	// status, a wrong password would be retried until the account is locked.
 	errorBodyTimeout = time.Second
 )
 
-// ErrBodyTooLong is the cause when an answer does not end within the limit.
+// ErrBodyTooLong is the cause when a response exceeds the size limit.
 var ErrBodyTooLong = errors.New("the response is too long")
 
-// HTTP makes the requests of one exchange with one endpoint. It is made for one call
-// of a driver, or for one session that a driver keeps, and closed with it: so nothing
-// of it lives longer.
+// HTTP is a client for one endpoint. A driver creates it for one call or one session, and closes it
+// afterwards. It guarantees that:
 //
-// What it does for drivers: every request is bound to a context from the dial to
-// the last byte of the body; bodies and headers are bounded; redirects are never
-// followed but handed to the caller; no proxy of the environment sees the
-// credentials; what was asked when is noted by the attempt that was answered;
-// GET and DELETE are tried again when the connection failed, other methods never
-// (a POST may have been carried out although its answer was lost), unless the endpoint
-// speaks HTTP/2 alone and has not understood them.
+//   - the context bounds a request from the dial to the last byte of the body;
+//   - bodies and headers have a size limit;
+//   - redirects are returned to the caller, never followed;
+//   - no proxy from the environment sees the credentials;
+//   - the reported times are those of the attempt that got the response;
+//   - only GET and DELETE are retried after a connection failure, because a POST may have been executed. Any method is
+//     resent if the endpoint supports only HTTP/2 and so did not parse it.
 type HTTP struct {
 	client    *http.Client
 	transport *http.Transport
 	maxBody   int64
 	now       func() time.Time
-	// unanswered: the last request went over a connection that had served another, and nothing has
-	// come back yet. stalled: one ended so.
+	// unanswered is set while a request on a reused connection has no response. stalled is set once
+	// such a request has failed.
 	unanswered, stalled atomic.Bool
 }
 
-// NewHTTP makes a client. cfg is TLS.Config's result; maxBody 0 means
-// DefaultMaxBody; now is Settings.Now.
+// NewHTTP returns a client. cfg comes from TLS.Config, and now is Settings.Now. A maxBody of 0
+// means DefaultMaxBody.
 func NewHTTP(cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	if maxBody <= 0 {
 		maxBody = DefaultMaxBody
@@ -68,7 +65,7 @@ func NewHTTP(cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	t := &http.Transport{
 		DialContext:            (&net.Dialer{}).DialContext, // bounded by the request's context
 		TLSClientConfig:        cfg,
-		DisableCompression:     true, // a small body cannot unfold to a large one
+		DisableCompression:     true, // prevents decompression bombs
 		MaxResponseHeaderBytes: maxHeader,
 		MaxIdleConnsPerHost:    1,
 		IdleConnTimeout:        30 * time.Second,
@@ -82,18 +79,18 @@ func NewHTTP(cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	}
 }
 
-// Answer is what came back for one request.
+// Answer is the response to one request.
 type Answer struct {
 	Status int
-	// Reason is the text beside the status, where some endpoints say what is wrong.
+	// Reason is the status line's reason phrase, in which some endpoints explain an error.
 	Reason string
 	Header http.Header
 	Body   []byte
-	// AskedAt is just before the request that was answered was sent, AnsweredAt
-	// after the last byte of its body.
+	// AskedAt is just before the successful attempt was sent, and AnsweredAt is after the last byte
+	// of the body.
 	AskedAt, AnsweredAt time.Time
-	// TrustedUntil is when the first certificate expires that the trust in the
-	// endpoint rests on; zero where none does.
+	// TrustedUntil is when the verified certificate chain expires, or zero if trust does not rest
+	// on a chain.
 	TrustedUntil time.Time
 }
 
@@ -105,26 +102,24 @@ type Request struct {
 	Body   []byte
 }
 
-// SendError is an exchange without a complete answer.
+// SendError is a request that got no complete response.
 type SendError struct {
-	// Sent is set when the request was written: the endpoint may have acted on
-	// it.
+	// Sent is set if the request was written, so that the endpoint may have executed it.
 	Sent bool
-	// Err is the cause.
-	Err error
+	Err  error
 }
 
 func (e *SendError) Error() string { return e.Err.Error() }
 
-// Unwrap gives the cause.
+// Unwrap returns the cause.
 func (e *SendError) Unwrap() error { return e.Err }
 
-// Do makes one request and reads the answer whole. A status of any kind is an
-// answer; an error is always a *SendError.
+// Do sends one request and reads the whole response. Every HTTP status is an Answer, and every
+// error is a *SendError.
 func (h *HTTP) Do(ctx context.Context, r Request) (Answer, error) {
 	a, err := h.do(ctx, r)
 	if err != nil && ctx.Err() == nil && requiresHTTP2(err) && h.useHTTP2() {
-		a, err = h.do(ctx, r) // whatever it was, the endpoint has not understood it
+		a, err = h.do(ctx, r) // the endpoint did not parse the first attempt
 	}
 	Record(ctx, func() Exchange {
 		e := Exchange{Question: r.Method, Status: a.Status, Header: a.Header, Body: a.Body, Silent: err != nil, Took: a.AnsweredAt.Sub(a.AskedAt)}
@@ -138,14 +133,14 @@ func (h *HTTP) Do(ctx context.Context, r Request) (Answer, error) {
 
 func (h *HTTP) do(ctx context.Context, r Request) (Answer, error) {
 	var a Answer
-	var sent atomic.Bool // the transport writes in a goroutine of its own
+	var sent atomic.Bool // the transport writes from its own goroutine
 	connected := false   // in this attempt
 	trace := &httptrace.ClientTrace{
 		WroteHeaders:         func() { sent.Store(true) },
 		GotFirstResponseByte: func() { h.unanswered.Store(false) },
 		GotConn: func(c httptrace.GotConnInfo) {
 			h.unanswered.Store(c.Reused)
-			if connected { // the transport asks again when a connection from before was dropped
+			if connected { // the transport resends if a reused connection was dropped
 				a.AskedAt = h.now()
 			}
 			connected = true
@@ -171,10 +166,10 @@ func (h *HTTP) do(ctx context.Context, r Request) (Answer, error) {
 		a.Body, err = h.read(resp)
 		a.AnsweredAt = h.now()
 		if refused && ctx.Err() == nil {
-			return nil // with what there is of its body
+			return nil // the body may be partial
 		}
 		if err == nil {
-			err = ctx.Err() // a body that the deadline cuts off may look complete
+			err = ctx.Err() // a body truncated by the deadline can look complete
 		}
 		return err
 	})
@@ -195,13 +190,13 @@ func (h *HTTP) do(ctx context.Context, r Request) (Answer, error) {
 	}
 	resp, err := c.Do(req)
 	if resp != nil {
-		_ = resp.Body.Close() // already closed by read; a second time does no harm
+		_ = resp.Body.Close() // read has usually closed it already
 	}
 	if err != nil {
 		if h.unanswered.Load() {
 			h.stalled.Store(true)
 		}
-		// The context's own error says best what happened.
+		// The context's error is the more specific cause.
 		if ctxErr := ctx.Err(); ctxErr != nil {
 			err = fmt.Errorf("%w (%s)", ctxErr, err.Error())
 		}
@@ -210,7 +205,7 @@ func (h *HTTP) do(ctx context.Context, r Request) (Answer, error) {
 	return a, nil
 }
 
-// Close drops the connections.
+// Close closes idle connections.
 func (h *HTTP) Close() { h.transport.CloseIdleConnections() }
 
 func body(b []byte) any {
@@ -220,9 +215,8 @@ func body(b []byte) any {
 	return bytes.NewReader(b)
 }
 
-// retryable: only what failed on the way, and only where a second time changes
-// nothing. A refusal of trust or an answer is final: the next reading is the
-// next attempt.
+// retryable reports whether err is a transport failure of an idempotent request. TLS verification
+// failures and responses are final until the next reading.
 func retryable(ctx context.Context, method string, err error) bool {
 	if err == nil || ctx.Err() != nil || method != http.MethodGet && method != http.MethodDelete {
 		return false
@@ -232,8 +226,7 @@ func retryable(ctx context.Context, method string, err error) bool {
 	}
 	var op *net.OpError
 	if errors.As(err, &op) && op.Op == "dial" {
-		// Nobody listens, or nobody knows the name: waiting for that is not the
-		// business of a single request.
+		// A refused connection or an unknown name is unlikely to change within one request.
 		return false
 	}
 	var noTLS tls.RecordHeaderError
@@ -243,8 +236,8 @@ func retryable(ctx context.Context, method string, err error) bool {
 	return errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || errors.As(err, &op)
 }
 
-// RetryAfter reads a Retry-After header (RFC 9110 section 10.2.3), in seconds or
-// as a date. What is not understood is zero; more than five minutes are five.
+// RetryAfter parses a Retry-After header (RFC 9110 section 10.2.3), in seconds or as a date. It
+// returns zero for an invalid value, and at most 5 minutes.
 func RetryAfter(h http.Header, now time.Time) time.Duration {
 	text := strings.TrimSpace(h.Get("Retry-After"))
 	if text == "" {

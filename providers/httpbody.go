@@ -9,10 +9,10 @@ import (
 	"strings"
 )
 
-// read gives an answer's body, whole and bounded. An error comes with what was read before it.
+// read returns the whole response body, within the size limit. With an error, it returns the part
+// that was read.
 //
-// Nobody asks for compression, and some services compress all the same: HPE's iLO 5 sends those
-// parts of its tree that never change as it keeps them.
+// Some services compress without being asked to. HPE's iLO 5 does so for its static resources.
 func (h *HTTP) read(resp *http.Response) ([]byte, error) {
 	defer func() { _ = resp.Body.Close() }()
 	b, err := h.bounded(resp.Body)
@@ -24,11 +24,11 @@ func (h *HTTP) read(resp *http.Response) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("the response cannot be decompressed: %w", err)
 	}
-	resp.Header.Del("Content-Encoding") // for who hands the answer on
+	resp.Header.Del("Content-Encoding") // for callers that forward the response
 	return h.bounded(unpacked)
 }
 
-// bounded reads to the end, and no more than an answer may have.
+// bounded reads r to the end, or fails at the size limit.
 func (h *HTTP) bounded(r io.Reader) ([]byte, error) {
 	b, err := io.ReadAll(io.LimitReader(r, h.maxBody+1))
 	if err == nil && int64(len(b)) > h.maxBody {

@@ -13,8 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ExplainTLS tells whether an error is a refusal of trust, and puts it in words
-// that say what to do.
+// ExplainTLS returns a message with a remedy if err is a TLS verification failure.
 func ExplainTLS(err error) (string, bool) {
 	var (
 		unknown  x509.UnknownAuthorityError
@@ -46,20 +45,20 @@ func ExplainTLS(err error) (string, bool) {
 	return "", false
 }
 
-// isAlert tells whether one end sent a TLS alert. Package crypto/tls has no public
-// type for it over TCP, only these operations.
+// isAlert reports whether either side sent a TLS alert. Over TCP, crypto/tls exposes no type for
+// alerts, only these operation names.
 func isAlert(err error) bool {
 	var op *net.OpError
 	return errors.As(err, &op) && (op.Op == "remote error" || op.Op == "local error")
 }
 
-// noCommonCipher tells whether the endpoint found nothing that it could agree to (alert 40 of RFC
-// 5246 section 7.2.2).
+// noCommonCipher reports whether the endpoint sent handshake_failure (alert 40, RFC 5246 section
+// 7.2.2).
 func noCommonCipher(err error) bool {
 	return isAlert(err) && strings.Contains(err.Error(), "tls: handshake failure")
 }
 
-// pinWords is the part of the error that names the certificate which was shown.
+// pinMessage returns the part of the error that names the presented certificate.
 func pinMessage(err error) string {
 	text := err.Error()
 	if i := strings.Index(text, ErrFingerprint.Error()); i >= 0 {
@@ -68,8 +67,8 @@ func pinMessage(err error) string {
 	return ErrFingerprint.Error()
 }
 
-// ExplainHTTP classifies an error of HTTP.Do, and puts it in words. The words
-// may quote the endpoint: callers remove secrets from them.
+// ExplainHTTP classifies and describes an error of HTTP.Do. The message may quote the endpoint, so
+// callers must remove secrets from it.
 func ExplainHTTP(err error) (fencing.FailureKind, string) {
 	if words, ok := ExplainTLS(err); ok {
 		return fencing.Untrusted, words
@@ -94,8 +93,8 @@ func ExplainHTTP(err error) (fencing.FailureKind, string) {
 	return fencing.Failed, err.Error()
 }
 
-// isMalformed: package net/http has no type for this, only its words. They
-// change the kind of a failure, never whether it is one.
+// isMalformed matches error text, because net/http has no type for these errors. A wrong match
+// changes only the kind of the failure.
 func isMalformed(err error) bool {
 	text := err.Error()
 	return strings.Contains(text, "malformed") || strings.Contains(text, "server response headers exceeded")

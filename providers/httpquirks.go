@@ -8,19 +8,19 @@ import (
 	"time"
 )
 
-// Manners are what endpoints have shown of how they must be spoken to, where that is not as the
-// standards have it. The zero value has seen nothing.
+// Manners remembers which endpoints need workarounds for nonstandard HTTP behaviour. The zero value
+// is ready to use.
 type Manners struct {
 	mu sync.Mutex
-	// alone has, by endpoint, until when each request gets a connection of its own.
+	// noKeepAliveUntil records, by endpoint, until when each request uses a new connection.
 	noKeepAliveUntil map[string]time.Time
 }
 
-// aloneFor is long enough to get through an outage, and short enough for an endpoint that was
-// only slow once: a TLS handshake is the most that many BMCs can be asked for.
+// noKeepAliveFor outlasts an outage, but ends for an endpoint that was slow only once, because TLS
+// handshakes are expensive for many BMCs.
 const noKeepAliveFor = time.Hour
 
-// HTTP makes a client for an endpoint, as NewHTTP does, that minds its manners.
+// HTTP is like NewHTTP, but applies the endpoint's workarounds.
 func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func() time.Time) *HTTP {
 	h := NewHTTP(cfg, maxBody, now)
 	m.mu.Lock()
@@ -29,13 +29,13 @@ func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func
 	return h
 }
 
-// Silent is to be called when an endpoint has not answered in time. Some answer the first request
-// of a connection, say nothing of closing it, and never answer a second one.
+// Silent records that an endpoint timed out. Some endpoints respond only to the first request of a
+// connection, without announcing that they close it.
 func (m *Manners) Silent(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if !h.unanswered.Load() && !h.stalled.Load() {
-		delete(m.noKeepAliveUntil, endpoint) // it keeps silent on a new connection, too
+		delete(m.noKeepAliveUntil, endpoint) // a new connection timed out too
 		return
 	}
 	if m.noKeepAliveUntil == nil {
@@ -44,14 +44,14 @@ func (m *Manners) Silent(endpoint string, h *HTTP) {
 	m.noKeepAliveUntil[endpoint] = h.now().Add(noKeepAliveFor)
 }
 
-// settings is how package net/http quotes the first frame of HTTP/2 (RFC 9113 sections 3.4 and 6.5):
-// a length of three bytes, the type 4, no flags. It has no type for this error.
+// http2SettingsFrame matches how net/http quotes the first HTTP/2 frame (RFC 9113 sections 3.4 and
+// 6.5): a 3-byte length, type 4 and no flags. The error has no type.
 var http2SettingsFrame = regexp.MustCompile(`malformed HTTP response "\\x00\\x00(\\x[0-9a-f]{2}|\\.|[^\\])\\x04\\x00`)
 
-// speaksHTTP2 tells whether an endpoint has answered HTTP/1.1 as one does that knows only HTTP/2.
+// requiresHTTP2 reports whether the endpoint responded to HTTP/1.1 with an HTTP/2 frame.
 func requiresHTTP2(err error) bool { return http2SettingsFrame.MatchString(err.Error()) }
 
-// useHTTP2 goes over to HTTP/2, unless that was done before.
+// useHTTP2 switches to HTTP/2. It returns false if the client has already switched.
 func (h *HTTP) useHTTP2() bool {
 	if h.transport.Protocols != nil {
 		return false

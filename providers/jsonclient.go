@@ -10,16 +10,16 @@ import (
 	"net/http"
 )
 
-// ErrNoJSON is the cause when something other than the API answers, or when an answer ends
-// half-way. SDKs take some of that for an answer that says nothing.
+// ErrNoJSON is the cause when a response is truncated or does not come from the API. SDKs treat
+// some such responses as empty results.
 var ErrNoJSON = errors.New("the response is not JSON: it is truncated, or came from a proxy instead of the API")
 
-// maxJSON bounds one answer of a cloud. A list of many machines has some megabytes.
+// maxJSON bounds a cloud API's response. A long list of machines has a few megabytes.
 const maxJSON = 16 << 20
 
-// NewJSONClient makes an HTTP client for the SDK of a cloud whose API speaks JSON: answers are
-// whole and of bounded size, and redirects, which could take credentials elsewhere, are not
-// followed. It uses the proxy of the environment, as the SDKs do.
+// NewJSONClient returns an HTTP client for the SDK of a JSON API. Responses are complete and
+// bounded in size. Redirects are not followed, because they could leak credentials. Like the SDKs,
+// it uses the proxy from the environment.
 func NewJSONClient(cfg *tls.Config) *http.Client {
 	t := http.DefaultTransport.(*http.Transport).Clone()
 	t.TLSClientConfig = cfg

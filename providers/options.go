@@ -10,12 +10,10 @@ import (
 	"time"
 )
 
-// What every driver begins with.
-
-// noDeadline bounds a call whose context has no deadline.
+// defaultTimeout bounds a call whose context has no deadline.
 const defaultTimeout = 30 * time.Second
 
-// Bounded gives a deadline to a context that has none.
+// Bounded returns a context that has a deadline: ctx's own, or a default.
 func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	if _, ok := ctx.Deadline(); ok {
 		return context.WithCancel(ctx)
@@ -23,8 +21,8 @@ func Bounded(ctx context.Context) (context.Context, context.CancelFunc) {
 	return context.WithTimeout(ctx, defaultTimeout)
 }
 
-// DecodeOptions reads a provider entry's options into a struct that holds the defaults. A field
-// that the struct does not have is an error.
+// DecodeOptions decodes a provider's options into a struct that contains the defaults. An unknown
+// field is an error.
 func DecodeOptions(raw json.RawMessage, into any) error {
 	if len(bytes.TrimSpace(raw)) == 0 {
 		return nil

@@ -6,27 +6,27 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Target is a machine that a power command is meant for, as the endpoint has just told of it.
+// Target is the machine of a power command, as the endpoint has just described it.
 type Target struct {
-	// Name is how messages call it.
+	// Name is the machine's name in messages.
 	Name     string
 	Identity fencing.Identity
-	// Proof says what would prove the identity where nothing does.
+	// Proof is the remedy for an unproved identity.
 	Proof string
-	// Against is why the command would fail, or do what nobody wants.
+	// Against is why the command would fail or do harm, or nil.
 	Against error
-	// Done: the machine is where the command leads.
+	// Done is set if the machine is already in the requested state.
 	Done bool
-	// Repeat: what is done may be a moment of a restart, and so the command is sent all the same.
+	// Repeat sends the command even if Done is set, because the state may be a moment in a restart.
 	Repeat bool
-	// Send gives the command to this machine, and no other, once.
+	// Send sends the command once, to exactly this machine.
 	Send func(context.Context) error
 }
 
-// Switch is how every power command goes: look which machine it is and how it is, send the
-// command once, and let the state decide when it was refused or its answer was lost. look
-// asks by the same credentials and session by which the command is sent (S5), and shares no
-// call with others.
+// Switch runs a power command: it looks up the machine's identity and state, then sends the command
+// once. If the command is rejected or its response is lost, a second lookup decides the result.
+// look must use the command's credentials and session (S5), and must not share a call with other
+// lookups.
 func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, error)) error {
 	t, err := look(ctx)
 	if err != nil {
@@ -46,9 +46,10 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 	p := ProblemOf(err)
 	switch p.Kind {
 	case fencing.Unauthorized, fencing.Forbidden, fencing.Misconfigured, fencing.WrongMachine:
-		return p // it was not carried out, whatever the state is
+		return p // not executed, whatever the state is
 	}
-	// A machine is refused what it already is, and a new one may have its name by now.
+	// Some endpoints reject a command for the current state. Compare the identity, because a new
+	// machine may have taken the name.
 	if now, err := look(ctx); err == nil && now.Done && now.Identity == t.Identity {
 		return nil
 	}
@@ -58,7 +59,7 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 	return p
 }
 
-// forbids finds what stands against the command before it is sent (S3, S5).
+// precheck returns why the command must not be sent (S3, S5), or nil.
 func (t Target) precheck(m Machine) *Problem {
 	match, why := m.Expected.Match(t.Identity)
 	switch {
@@ -76,5 +77,5 @@ func (t Target) precheck(m Machine) *Problem {
 	return nil
 }
 
-// ByProviderID is the Proof of machines that the cloud names in the Nodes' spec.providerID.
+// ByProviderID is the Target.Proof for machines that a Node's spec.providerID names.
 const ByProviderID = "set the Node's spec.providerID, or the machine's instanceID"

@@ -10,16 +10,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Problem is a failure inside a driver, with its kind. It is text only: an error chain could
-// carry secrets along.
+// Problem is a classified failure inside a driver. It wraps no error, because an error chain could
+// contain secrets.
 type Problem struct {
 	Kind fencing.FailureKind
 	Text string
-	// Code is the endpoint's own word or number for it, or empty.
+	// Code is the endpoint's error code, or empty.
 	Code string
-	// Refused is set when the endpoint itself has said no, so that nothing was done.
+	// Refused is set if the request was certainly not executed.
 	Refused bool
-	// RetryAfter is how long the endpoint asked to be left alone, or zero.
+	// RetryAfter is the pause that the endpoint requested, or zero.
 	RetryAfter time.Duration
 	// Throttled is set if a rate limit rejected the request (fencing.Failure.Throttled).
 	Throttled bool
@@ -27,19 +27,19 @@ type Problem struct {
 
 func (p *Problem) Error() string { return p.Text }
 
-// Problemf makes a problem.
+// Problemf returns a Problem with a formatted text.
 func Problemf(kind fencing.FailureKind, format string, args ...any) *Problem {
 	return &Problem{Kind: kind, Text: fmt.Sprintf(format, args...)}
 }
 
-// Refusedf makes a problem of which it is known that nothing was done.
+// Refusedf is like Problemf, for a request that was certainly not executed.
 func Refusedf(kind fencing.FailureKind, format string, args ...any) *Problem {
 	p := Problemf(kind, format, args...)
 	p.Refused = true
 	return p
 }
 
-// ProblemOf gives any error of a driver the form of a problem, which is the caller's own.
+// ProblemOf converts any error to a Problem. The result is a copy that the caller may change.
 func ProblemOf(err error) *Problem {
 	var p *Problem
 	switch {
@@ -52,7 +52,7 @@ func ProblemOf(err error) *Problem {
 	return Problemf(fencing.Failed, "%v", err)
 }
 
-// KindOf is the kind of a driver's failure, and NoFailure without one.
+// KindOf returns the kind of a driver's error, or NoFailure for nil.
 func KindOf(err error) fencing.FailureKind {
 	if err == nil {
 		return fencing.NoFailure
@@ -60,7 +60,7 @@ func KindOf(err error) fencing.FailureKind {
 	return ProblemOf(err).Kind
 }
 
-// WithoutSecrets takes secrets out of what an endpoint or a library has said.
+// WithoutSecrets removes secrets from the message of an endpoint or a library.
 func WithoutSecrets(text string, secrets ...string) string {
 	for _, s := range secrets {
 		if s != "" {

@@ -10,11 +10,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Budget keeps the questions to an API below what its accounts may ask. An account that is
-// throttled is throttled for everybody who uses it, by whatever tool, so it is better to
-// ask less than to be refused.
+// Budget keeps requests below an API's rate limit per account. Throttling affects every client of
+// the account, so it is better to send less than to be rejected.
 type Budget struct {
-	// PerSecond is how many calls an account has, and Burst how many it may make at once.
+	// PerSecond is an account's sustained request rate, and Burst its bucket size.
 	PerSecond float64
 	Burst     int
 
@@ -24,22 +23,22 @@ type Budget struct {
 
 type account struct {
 	calls       *rate.Limiter
-	pausedUntil time.Time // until then it is left in peace
+	pausedUntil time.Time
 }
 
-// mostWait is how long a call waits for its turn. What would take longer is better tried
-// again later than asked when its caller's time is nearly over.
+// maxWait bounds the wait in Take. A request that would wait longer is better retried later than
+// sent close to its deadline.
 const maxWait = time.Second
 
-// spent is what Take gives when the account has no call left for now.
+// rateLimited returns the error for a request that the budget does not allow yet.
 func rateLimited(retryAfter time.Duration) *Problem {
 	p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
 	p.RetryAfter, p.Throttled = retryAfter, true
 	return p
 }
 
-// Take waits for a call of the account. When there is none soon, the error is a *Problem of
-// kind Busy that says when to try again.
+// Take waits until the account may send a request. If that would take too long, it returns a
+// *Problem of kind Busy with RetryAfter set.
 func (b *Budget) Take(ctx context.Context, name string) error {
 	a := b.account(name)
 	b.mu.Lock()
@@ -65,7 +64,7 @@ func (b *Budget) Take(ctx context.Context, name string) error {
 	}
 }
 
-// Rest leaves an account in peace that the API has throttled.
+// Rest pauses the requests of a throttled account for d. It never shortens a pause.
 func (b *Budget) Rest(name string, d time.Duration) {
 	a := b.account(name)
 	b.mu.Lock()

@@ -6,28 +6,28 @@ import (
 	"time"
 )
 
-// Exchange is one question to an endpoint and its answer.
+// Exchange is one request to an endpoint and its response.
 type Exchange struct {
-	// Question is "GET /redfish/v1/Systems/1", or a command in the driver's words.
+	// Question is a request such as "GET /redfish/v1/Systems/1", or a driver's name for a command.
 	Question string
 	Status   int
 	Header   http.Header
 	Body     []byte
-	// Silent: there was no complete answer.
+	// Silent is set if there was no complete response.
 	Silent bool
 	Took   time.Duration
 }
 
 type recorder struct{}
 
-// Recording gives a context within which what drivers exchange with endpoints is handed to note, with
-// all secrets that are in the answers. note may be called by several goroutines.
+// Recording returns a context in which drivers pass each exchange to note, including any secrets in
+// the response. note may be called concurrently.
 func Recording(ctx context.Context, note func(Exchange)) context.Context {
 	return context.WithValue(ctx, recorder{}, note)
 }
 
-// Record hands an exchange to whoever records the context. Mostly that is nobody, and then it is not
-// even put together.
+// Record passes an exchange to the context's recorder. Without a recorder, it does not call
+// exchange.
 func Record(ctx context.Context, exchange func() Exchange) {
 	if note, ok := ctx.Value(recorder{}).(func(Exchange)); ok {
 		note(exchange())

@@ -10,16 +10,16 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// closeTime is how long Close waits for those who still use what is to be ended.
+// closeTimeout is how long Close waits for values that are in use.
 const closeTimeout = 3 * time.Second
 
-// Kept keeps what a driver opens, such as a session, from one call to the next: one for each
-// key, for one caller at a time. The zero value of T is nothing.
+// Kept caches one value per key, such as a session, between a driver's calls. One caller at a time
+// uses a value. The zero value of T means that nothing is cached.
 type Kept[K, T comparable] struct {
-	// For is how long something is kept that nobody uses; when zero, no longer than a call.
+	// For is how long an unused value is cached. Zero means for one call only.
 	For time.Duration
-	// End is called once for each that is kept no longer. It does not outstay its context,
-	// nor take more than a moment without a deadline.
+	// End is called once for each evicted value. It must return by its context's deadline, or
+	// promptly if there is none.
 	End func(context.Context, T)
 
 	mu     sync.Mutex
@@ -27,20 +27,20 @@ type Kept[K, T comparable] struct {
 	closed bool
 }
 
-// place is where callers with the same key wait for each other.
+// slot serializes the callers of one key.
 type slot[T any] struct {
-	// turn is full while somebody has it. All below belongs to them, but for users.
+	// lock is full while held. It guards open, idle and due.
 	lock chan struct{}
 	open T
-	// idle ends what is open, and not before due: a timer may fire just when it is stopped.
+	// idle evicts open, but not before due, because a timer can fire while it is being stopped.
 	idle *time.Timer
 	due  time.Time
-	// users have the turn or wait for it; Kept.mu guards them.
+	// users counts the callers that hold or wait for lock. Kept.mu guards it.
 	users int
 }
 
-// Use waits for the turn, and gives do what is kept, or nothing. What do returns is kept.
-// An error says that do was not called, because the turn did not come in time.
+// Use locks the key, calls do with the cached or zero value, and caches the result. It returns an
+// error, without calling do, if ctx ends first.
 func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 	p := k.enter(key)
 	defer k.leave(key, p)
@@ -53,7 +53,7 @@ func (k *Kept[K, T]) Use(ctx context.Context, key K, do func(T) T) error {
 	}
 }
 
-// UseNow is Use for what must not wait, and tells whether do was called.
+// UseNow is like Use, but does not wait for the lock. It reports whether it called do.
 func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 	p := k.enter(key)
 	defer k.leave(key, p)
@@ -66,7 +66,7 @@ func (k *Kept[K, T]) UseNow(ctx context.Context, key K, do func(T) T) bool {
 	}
 }
 
-// take calls do in its turn, and ends that.
+// useLocked calls do and then unlocks the slot.
 func (k *Kept[K, T]) useLocked(ctx context.Context, key K, p *slot[T], do func(T) T) {
 	defer func() { <-p.lock }()
 	if p.idle != nil {
@@ -106,8 +106,7 @@ func (k *Kept[K, T]) enter(key K) *slot[T] {
 	return p
 }
 
-// leave gives a place up with its last user when nothing is kept there: keys come and go,
-// as passwords do.
+// leave deletes an empty slot with its last user, because keys change, for example with a password.
 func (k *Kept[K, T]) leave(key K, p *slot[T]) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -118,7 +117,7 @@ func (k *Kept[K, T]) leave(key K, p *slot[T]) {
 	}
 }
 
-// expire ends what nobody has used for long enough.
+// expire evicts the key's value if it has been idle for long enough.
 func (k *Kept[K, T]) expire(key K) {
 	p := k.enter(key)
 	defer k.leave(key, p)
@@ -135,8 +134,8 @@ func (k *Kept[K, T]) expire(key K) {
 	}
 }
 
-// Close ends all that is kept, and what is in use when its callers have done with it. It
-// waits for them a while. What is used afterwards is kept no longer than a call.
+// Close evicts all values, and waits up to closeTimeout for those in use. Afterwards, values are
+// cached for one call only.
 func (k *Kept[K, T]) Close() {
 	ctx, cancel := context.WithTimeout(context.Background(), closeTimeout)
 	defer cancel()
@@ -147,7 +146,7 @@ func (k *Kept[K, T]) Close() {
 	var wg sync.WaitGroup
 	for _, key := range keys {
 		wg.Go(func() {
-			_ = k.Use(ctx, key, func(open T) T { return open }) // who uses it now ends it
+			_ = k.Use(ctx, key, func(open T) T { return open }) // on a timeout, the current user evicts it
 		})
 	}
 	wg.Wait()

@@ -18,20 +18,20 @@ const (
 	HeaderSignature = "Nodefence-Signature"
 )
 
-// signatureVersion is in what is signed.
+// signatureVersion is part of the signed text.
 const signatureVersion = 1
 
-// Sign gives the signature of one message: HMAC-SHA-256 in hexadecimal digits. What the
-// message is (question, answer or event) is signed, too, so that none can stand for another.
+// Sign returns the HMAC-SHA-256 of a message in hexadecimal. The message type (question, answer or
+// event) is signed too, so that one type cannot be replayed as another.
 func Sign(key, what, at, nonce string, body []byte) string {
 	h := hmac.New(sha256.New, []byte(key))
-	_, _ = fmt.Fprintf(h, "nodefence-webhook-%d %s\n%s\n%s\n", signatureVersion, what, at, nonce) // a hash takes everything
+	_, _ = fmt.Fprintf(h, "nodefence-webhook-%d %s\n%s\n%s\n", signatureVersion, what, at, nonce) // writing to a hash cannot fail
 	_, _ = h.Write(body)
 	return hex.EncodeToString(h.Sum(nil))
 }
 
-// SignedHeader gives the headers that prove who has sent a body: the user name is the key's
-// name, the password the key.
+// SignedHeader returns the headers that authenticate body. The username is the key's name, and the
+// password is the key.
 func SignedHeader(c Credentials, what, nonce string, now time.Time, body []byte) http.Header {
 	at := strconv.FormatInt(now.Unix(), 10)
 	return http.Header{HeaderKey: {c.Username}, HeaderTime: {at}, HeaderNonce: {nonce}, HeaderSignature: {Sign(c.Password, what, at, nonce, body)}}

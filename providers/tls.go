@@ -13,29 +13,27 @@ import (
 	"time"
 )
 
-// TLS says how an endpoint proves that it is the right one. The zero value
-// verifies against the system's roots.
+// TLS configures how an endpoint is verified. The zero value uses the system's roots.
 type TLS struct {
 	// CA is a PEM bundle that is used instead of the system's roots.
 	CA []byte
 	// Fingerprint pins the certificate instead (see Machine.Fingerprint).
 	Fingerprint string
-	// Insecure turns verification off. Only an explicit setting of the operator
-	// may set it.
+	// Insecure disables verification. Only explicit configuration may set it.
 	Insecure bool
-	// AllowRSAKeyExchange offers the cipher suites without forward secrecy, too: whoever has
-	// recorded the traffic and later gets the endpoint's key can read the passwords in it.
+	// AllowRSAKeyExchange also offers cipher suites without forward secrecy. An attacker who
+	// records the traffic and later obtains the endpoint's key can then read the passwords.
 	AllowRSAKeyExchange bool
 }
 
-// rsaKeyExchange are the suites that crypto/tls speaks and does not offer by itself, without those
-// whose encryption is broken.
+// rsaKeyExchange lists the RSA suites that crypto/tls supports but does not offer by default,
+// except those with broken ciphers.
 var rsaKeyExchange = []uint16{
 	tls.TLS_RSA_WITH_AES_128_GCM_SHA256, tls.TLS_RSA_WITH_AES_256_GCM_SHA384,
 	tls.TLS_RSA_WITH_AES_128_CBC_SHA, tls.TLS_RSA_WITH_AES_256_CBC_SHA,
 }
 
-// suitesWithRSA are those that are offered anyway, and rsaKeyExchange.
+// suitesWithRSA returns the default suites and rsaKeyExchange.
 func suitesWithRSA() []uint16 {
 	ids := slices.Clone(rsaKeyExchange)
 	for _, s := range tls.CipherSuites() {
@@ -44,12 +42,11 @@ func suitesWithRSA() []uint16 {
 	return ids
 }
 
-// ErrFingerprint is the cause when an endpoint shows another certificate than
-// the pinned one.
+// ErrFingerprint is the cause when the presented certificate is not the pinned one.
 var ErrFingerprint = errors.New("the certificate does not match the pinned fingerprint")
 
-// Config gives the client configuration for one machine: TLS 1.2 or newer, and
-// the machine's own pin before the provider's settings.
+// Config returns the client configuration for one machine, with TLS 1.2 or newer. The machine's pin
+// overrides the provider's settings.
 func (t TLS) Config(m Machine) (*tls.Config, error) {
 	cfg := &tls.Config{MinVersion: tls.VersionTLS12}
 	if t.AllowRSAKeyExchange {
@@ -65,8 +62,7 @@ func (t TLS) Config(m Machine) (*tls.Config, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Verification by the roots is replaced by the comparison with the pin,
-		// which is stricter: exactly one certificate passes.
+		// The pin replaces chain verification and is stricter: exactly one certificate passes.
 		cfg.InsecureSkipVerify = true
 		cfg.VerifyConnection = func(s tls.ConnectionState) error { return checkPin(s, want) }
 	case t.Insecure:
@@ -83,11 +79,11 @@ func (t TLS) Config(m Machine) (*tls.Config, error) {
 	return cfg, nil
 }
 
-// errNegativeSerial is the cause when a certificate that is not pinned is no valid one.
+// errNegativeSerial is the cause when an unpinned certificate has a negative serial number.
 var errNegativeSerial = errors.New("the certificate's serial number is negative")
 
-// checkSerials refuses what crypto/x509 would refuse if go.mod did not have it read such
-// certificates: some BMCs make them for themselves, and one that is pinned proves as much as any.
+// checkSerials restores the check that go.mod disables in crypto/x509. Some BMCs generate
+// certificates with negative serial numbers, which are acceptable only if pinned.
 func checkSerials(s tls.ConnectionState) error {
 	for _, cert := range s.PeerCertificates {
 		if cert.SerialNumber.Sign() < 0 {
@@ -108,9 +104,8 @@ func checkPin(s tls.ConnectionState, want []byte) error {
 	return nil
 }
 
-// TrustedUntil is when a verified connection's trust ends: with the first certificate
-// that expires in the chain that lasts longest. It is zero where the date of no
-// certificate counts, as with a pinned one.
+// TrustedUntil returns the first expiry in the longest-lived verified chain. It is zero if no chain
+// was verified, as with a pinned certificate.
 func TrustedUntil(s *tls.ConnectionState) (until time.Time) {
 	if s == nil {
 		return time.Time{}
@@ -129,8 +124,8 @@ func TrustedUntil(s *tls.ConnectionState) (until time.Time) {
 	return until
 }
 
-// ParseFingerprint reads the SHA-256 of a certificate: 64 hexadecimal digits,
-// colons allowed, in any case.
+// ParseFingerprint parses a certificate's SHA-256: 64 hexadecimal digits in either case, with
+// optional colons.
 func ParseFingerprint(s string) ([]byte, error) {
 	b, err := hex.DecodeString(strings.ReplaceAll(strings.TrimSpace(s), ":", ""))
 	if err != nil || len(b) != sha256.Size {

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// OwnUUID gives the UUID that a machine tells of itself, or nothing when nobody has programmed it:
-// then its bytes are all the same, or were counted up, as the 01, 02, 03 and so on of OpenBMC.
+// OwnUUID returns uuid, or "" if it was never programmed. The bytes of such a UUID are equal or
+// sequential, like OpenBMC's 01, 02, 03.
 func OwnUUID(uuid string) string {
 	u, err := hex.DecodeString(strings.ReplaceAll(uuid, "-", ""))
 	if err != nil || len(u) != 16 {
@@ -23,7 +23,7 @@ func OwnUUID(uuid string) string {
 	return uuid
 }
 
-// counted tells whether each byte is as much more than the one before it.
+// sequential reports whether consecutive bytes differ by a constant.
 func sequential(u []byte) bool {
 	for i := range u[2:] {
 		if u[i+2]-u[i+1] != u[1]-u[0] {

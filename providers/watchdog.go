@@ -1,8 +1,8 @@
 package providers
 
-// Watchdog is a driver that knows nothing of a machine's power, and proves that a boot has ended: its readings fill
-// fencing.Reading.Watchdog. A machine's address is the name of its node.
+// Watchdog is a driver that proves that a boot has ended instead of reading power. Its readings set
+// fencing.Reading.Watchdog, and a machine's address is its node's name.
 type Watchdog interface {
-	// ProvesEnded marks it.
+	// ProvesEnded is a marker method.
 	ProvesEnded()
 }

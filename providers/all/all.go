@@ -1,5 +1,4 @@
-// Package all is the registry of every driver. There is no other: a driver that
-// is not named here does not exist.
+// Package all is the only registry of drivers.
 package all
 
 import (
@@ -24,7 +23,7 @@ import (
 	"github.com/nodefence/nodefence/providers/webhook"
 )
 
-// Registry gives the drivers by the names that the configuration uses.
+// Registry returns the drivers by their names in the configuration.
 func Registry() providers.Registry {
 	return providers.Registry{
 		"aws":        aws.New,
@@ -48,7 +47,7 @@ func Registry() providers.Registry {
 	}
 }
 
-// About describes the same drivers.
+// About returns the descriptions of the same drivers.
 func About() map[string]providers.About {
 	return map[string]providers.About{
 		"aws":        aws.About,

@@ -23,33 +23,32 @@ import (
 )
 
 const (
-	// mostIDs is how many instances one call asks for. EC2 takes 1,000
-	// (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-pagination.html); fewer
-	// keep the answer small and quick.
+	// maxBatch bounds the instances in one call. EC2 accepts 1,000
+	// (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-pagination.html), but a small
+	// response is faster.
 	maxBatch = 200
-	// mostPages bounds an answer in parts; EC2 gives one for instances asked by ID.
+	// maxPages bounds pagination. EC2 returns one page for a query by ID.
 	maxPages = 20
-	// maxBody bounds one answer: an instance has some 10 kB.
+	// maxBody bounds one response. An instance takes about 10 kB.
 	maxBody = 16 << 20
-	// burst is how many calls may be made at once.
+	// burst is the size of the request bucket.
 	burst = 20
 )
 
-// access is who asks, and where. Questions of one access go into one call. Zones are kept
-// apart because a call fails as a whole while one of the zones that it asks about is
-// disturbed (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html),
-// and that is when the others' machines have to be read.
+// access groups the readings that can share a call. Zones are separate because a call that includes
+// a disrupted zone fails entirely
+// (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_DescribeInstances.html).
 type access struct {
 	region, zone string
 	creds        providers.Credentials
 }
 
-// api makes the calls. It keeps the SDK's client out of interfaces (a paginator is one):
-// only so can the linker leave out what is never called, which is nearly all of it.
+// api calls EC2. It never stores the SDK's client in an interface, such as a paginator, so that the
+// linker can drop the unused operations.
 type api struct {
 	opts options
 	http *awshttp.BuildableClient
-	// login is for where the credentials come from, such as STS.
+	// login is the client for credential sources such as STS.
 	login       *awshttp.BuildableClient
 	now         func() time.Time
 	budget      *providers.Budget
@@ -59,7 +58,7 @@ type api struct {
 	base *aws.Config
 }
 
-// client gives the SDK's client for an access. Making one costs next to nothing.
+// client returns a new SDK client, which is cheap. It stores the time of each request in asked.
 func (a *api) client(ctx context.Context, acc access, asked *time.Time) (*ec2.Client, error) {
 	cfg, err := a.config(ctx, acc.region)
 	if err != nil {
@@ -84,8 +83,8 @@ func (a *api) client(ctx context.Context, acc access, asked *time.Time) (*ec2.Cl
 	}), nil
 }
 
-// config reads what the environment says: the chain of credentials, FIPS and dual-stack
-// endpoints. The credentials themselves are fetched, kept and renewed by the SDK.
+// config loads the environment's credential chain and its FIPS and dual-stack settings. The SDK
+// fetches, caches and renews the credentials.
 func (a *api) config(ctx context.Context, region string) (aws.Config, error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -99,8 +98,7 @@ func (a *api) config(ctx context.Context, region string) (aws.Config, error) {
 	return a.base.Copy(), nil
 }
 
-// onceMore asks again at once when the connection failed. What EC2 answers stands: the
-// next reading is the next attempt.
+// retryConnection retries once after a connection failure, but never after a response.
 var retryConnection = retry.NewStandard(func(o *retry.StandardOptions) {
 	o.MaxAttempts = 2
 	o.RateLimiter = ratelimit.None
@@ -108,7 +106,7 @@ var retryConnection = retry.NewStandard(func(o *retry.StandardOptions) {
 	o.Retryables = []retry.IsErrorRetryable{retry.NoRetryCanceledError{}, retry.RetryableConnectionError{}}
 })
 
-// describe asks for instances, all of one zone.
+// describe queries instances of one zone.
 func (a *api) describe(ctx context.Context, acc access, ids []string) (map[string]instance, error) {
 	const op = "DescribeInstances"
 	if err := a.budget.Take(ctx, acc.account()); err != nil {
@@ -131,7 +129,7 @@ func (a *api) describe(ctx context.Context, acc access, ids []string) (map[strin
 			first = asked
 		}
 		if _, ok := middleware.GetRequestIDMetadata(out.ResultMetadata); !ok {
-			// To the SDK a log-in page is an answer without instances.
+			// The SDK parses a login page as a response without instances.
 			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no request ID, so it came from a proxy and not from EC2", op)
 		}
 		for _, r := range out.Reservations {
@@ -152,9 +150,9 @@ func (a *api) describe(ctx context.Context, acc access, ids []string) (map[strin
 	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
-// stop stops an instance as fast as EC2 can: SkipOsShutdown leaves out the guest's own
-// shutdown, which may hang, and Force ends a stop that is stuck. With dryRun, EC2 only
-// says whether it would (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StopInstances.html).
+// stop stops an instance as fast as possible. SkipOsShutdown skips the guest's shutdown, which can
+// hang, and Force ends a stuck stop. With dryRun, EC2 only checks the request
+// (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StopInstances.html).
 func (a *api) stop(ctx context.Context, acc access, id string, dryRun bool) error {
 	c, err := a.client(ctx, acc, new(time.Time))
 	if err != nil {
@@ -166,17 +164,17 @@ func (a *api) stop(ctx context.Context, acc access, id string, dryRun bool) erro
 	return a.failed(ctx, "StopInstances", err, acc)
 }
 
-// once is for commands: one whose answer was lost may have been carried out, and sent
-// again it could hit a machine that somebody has just started.
+// noRetry disables retries for commands. A command whose response was lost may have been executed,
+// and a repeat could hit a machine that someone has just started.
 func noRetry(o *ec2.Options) { o.Retryer = aws.NopRetryer{} }
 
-// failed explains an error, and leaves a throttled account in peace.
+// failed converts an SDK error, and pauses a throttled account.
 func (a *api) failed(ctx context.Context, op string, err error, acc access) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // what the deadline cuts off looks like half an answer
+		return ctx.Err() // a response truncated by the deadline looks malformed
 	}
 	p := explain(op, err, acc.creds.Password, a.now())
 	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
@@ -185,20 +183,19 @@ func (a *api) failed(ctx context.Context, op string, err error, acc access) erro
 	return p
 }
 
-// account is by what EC2 counts calls: access key and region
+// account returns the key of EC2's rate limit: region and access key
 // (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
 func (acc access) account() string { return acc.region + " " + acc.creds.Username }
 
-// stamping notes when the request was sent that was answered, and bounds the answer.
+// stamping records when each attempt is sent, and bounds the response.
 type stamping struct {
 	to  *awshttp.BuildableClient
 	now func() time.Time
 	at  *time.Time
 }
 
-// Do sends one request; the SDK calls it for each attempt. It closes the request's body as
-// soon as the answer begins. Where the transport has not come to the body's end by then,
-// that ends the connection in the middle of the answer: so it gets a copy.
+// Do sends one attempt with a copy of the request body. The SDK closes the body when the response
+// begins, which would abort the connection if the transport were still reading it.
 func (s stamping) Do(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		body, err := io.ReadAll(r.Body)

@@ -1,10 +1,6 @@
-// Package aws reads EC2 instances, and stops and starts them, through the EC2 API.
-//
-// What lives here: driver.go is the driver, api.go the calls by github.com/aws/aws-sdk-go-v2,
-// options.go the configuration and addresses. All understanding of what EC2 says is in
-// parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that terminates or reboots.
+// Package aws reads, stops and starts EC2 instances through github.com/aws/aws-sdk-go-v2. It never
+// terminates or reboots one. The pure functions in parse.go and errors.go interpret EC2's
+// responses.
 package aws
 
 import (
@@ -26,7 +22,7 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "aws"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Amazon EC2 instances", Identity: "instance ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "ec2:DescribeInstances", ToPowerOff: "ec2:StopInstances, ec2:StartInstances",
@@ -39,7 +35,7 @@ type driver struct {
 	batch *providers.Batch[access, string, instance]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for one provider entry. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options, s.TLS.Insecure)
 	if err != nil {
@@ -57,8 +53,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}, nil
 }
 
-// loginClient trusts the configured CA beside the system's roots: a proxy that opens TLS does so for
-// STS, too, and a private endpoint of EC2 says nothing about STS. Without a CA it is the SDK's own.
+// loginClient returns a client that trusts ca in addition to the system's roots. A TLS-intercepting
+// proxy also intercepts STS, whereas a private EC2 endpoint's CA does not cover STS.
 func loginClient(ca []byte) *awshttp.BuildableClient {
 	if len(ca) == 0 {
 		return awshttp.NewBuildableClient()
@@ -73,13 +69,13 @@ func loginClient(ca []byte) *awshttp.BuildableClient {
 	})
 }
 
-// AmbientCredentials: without a Secret, the SDK finds the pod's role or the host's
+// AmbientCredentials describes the SDK's credential chain
 // (https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html).
 func (*driver) AmbientCredentials() string {
 	return "the pod's role (IRSA or EKS Pod Identity), the instance profile, or the environment"
 }
 
-// InstanceID reads the last part of aws:///ZONE/i-….
+// InstanceID returns the last part of aws:///ZONE/i-….
 func (*driver) InstanceID(providerID string) string {
 	p, err := parseAddress(providerID, "any")
 	if err != nil {
@@ -88,15 +84,14 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "the EC2 API" }
 
-// LeastHold: EC2's answers may be older than the question, and an instance that was started a moment
-// ago still be called stopped
+// LeastHold allows for eventual consistency: EC2 can report a just-started instance as stopped
 // (https://docs.aws.amazon.com/ec2/latest/devguide/eventual-consistency.html).
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks for the instance, in one call with others that are asked for at the same time.
+// Read queries the instance, batched with concurrent readings.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m)
 	return r
@@ -111,7 +106,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, i
 }
 
-// find gives the machine's instance, if it is where it should be. get makes the call.
+// find returns the machine's instance through get, and checks its zone and account.
 func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, access, string) (instance, error)) (instance, access, error) {
 	p, acc, err := d.locate(m)
 	if err != nil {
@@ -119,7 +114,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	}
 	i, err := get(ctx, acc, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
-		// So EC2 answers for the instances of other accounts.
+		// EC2 omits the instances of other accounts.
 		err = providers.Problemf(fencing.NotFound, "EC2 in %s did not return %s: %s", p.region, p.id, notFoundAdvice)
 	}
 	if err != nil {
@@ -128,7 +123,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	return i, acc, i.checkLocation(p, d.opts.Account)
 }
 
-// alone asks for one instance in a call of its own.
+// getOne queries one instance without batching.
 func (d *driver) getOne(ctx context.Context, acc access, id string) (instance, error) {
 	found, err := d.api.describe(ctx, acc, []string{id})
 	if err != nil {
@@ -141,7 +136,7 @@ func (d *driver) getOne(ctx context.Context, acc access, id string) (instance, e
 	return i, nil
 }
 
-// Survey reads as Read does, and has EC2 say whether it would stop the instance.
+// Survey reads the instance, and checks with a dry run whether EC2 would stop it.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -152,11 +147,11 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if i.instanceStore {
 		return r, fencing.Access{PowerOff: fencing.Denied, Account: instanceStoreMessage}
 	}
-	_, acc, _ := d.locate(m) // it was good for the reading
+	_, acc, _ := d.locate(m) // the reading has validated m
 	return r, permission(d.api.stop(ctx, acc, i.id, true))
 }
 
-// permission reads the answer to a dry run.
+// permission interprets the result of a dry run.
 func permission(err error) fencing.Access {
 	var p *providers.Problem
 	if !errors.As(err, &p) {
@@ -185,7 +180,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", d.api.start, fencing.On, fencing.PoweringOn)
 }
 
-// command changes the instance's power, unless it is in one of the states that this leads to.
+// command calls send unless the instance is already in one of the states in to.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
@@ -199,5 +194,5 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

@@ -14,12 +14,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// throttledFor is how long a throttled account is left alone when EC2 does not say: an
-// empty bucket is full again after it
-// (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
+// throttledFor is the default pause of a throttled account, after which an empty bucket is full
+// again (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
 const throttledFor = 5 * time.Second
 
-// codes are the error codes that say more than that it failed, with what to do
+// codes maps EC2's error codes to a kind and a remedy
 // (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/errors-overview.html).
 var codes = map[string]struct {
 	kind   fencing.FailureKind
@@ -47,7 +46,7 @@ var codes = map[string]struct {
 
 const notFoundAdvice = "check the region and account. EC2 stops listing a terminated instance within an hour. Not found does not mean powered off"
 
-// explain puts an error of the SDK into words without secrets.
+// explain converts an SDK error to a Problem without secrets.
 func explain(op string, err error, secret string, now time.Time) *providers.Problem {
 	var done *providers.Problem
 	if errors.As(err, &done) {
@@ -82,7 +81,7 @@ func explain(op string, err error, secret string, now time.Time) *providers.Prob
 	return p
 }
 
-// explainNetwork is for what is no answer of EC2.
+// explainNetwork converts an error that is not an EC2 error response.
 func explainNetwork(op string, err error, secret string) *providers.Problem {
 	var unreadable *smithy.DeserializationError
 	kind, words := providers.ExplainHTTP(err)
@@ -93,7 +92,7 @@ func explainNetwork(op string, err error, secret string) *providers.Problem {
 	return providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, secret))
 }
 
-// blamesSome tells whether the error may be about some of the instances only.
+// mayAffectSome reports whether err may concern only some instances of a call.
 func mayAffectSome(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && strings.HasPrefix(p.Code, "InvalidInstanceID.")

@@ -28,10 +28,10 @@ type options struct {
 
 var (
 	accountForm = regexp.MustCompile(`^[0-9]{12}$`)
-	// instanceForm: IDs have 17 digits since 2016, and older ones have 8.
+	// instanceForm matches IDs with 17 digits, or with 8 from before 2016.
 	instanceForm = regexp.MustCompile(`^i-([0-9a-f]{8}|[0-9a-f]{17})$`)
-	// zoneForm: the name of a zone begins with its region's, also that of a local zone
-	// (us-west-2-lax-1a).
+	// zoneForm splits a zone into its region and a suffix. It also matches local zones such as
+	// us-west-2-lax-1a.
 	zoneForm = regexp.MustCompile(`^([a-z]+(?:-[a-z]+)+-[0-9]+)([a-z0-9-]*)$`)
 )
 
@@ -55,7 +55,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 	return o, providers.CheckEndpoint("endpoint", o.Endpoint, "https://vpce-0123-abcd.ec2.eu-west-1.vpce.amazonaws.com", insecure)
 }
 
-// place is where an instance is to be found.
+// location is a parsed address.
 type location struct {
 	region string
 	zone   string // empty when the address names none
@@ -64,7 +64,7 @@ type location struct {
 
 var errAddress = errors.New("use aws:///ZONE/i-…, as in a Node's spec.providerID, or REGION/i-…")
 
-// parseAddress reads Machine.Address.
+// parseAddress parses Machine.Address. region is the default.
 func parseAddress(address, region string) (location, error) {
 	parts := strings.Split(strings.TrimPrefix(address, "aws:///"), "/")
 	p := location{region: region, id: parts[len(parts)-1]}
@@ -86,7 +86,7 @@ func parseAddress(address, region string) (location, error) {
 	return p, nil
 }
 
-// splitZone gives the region of a zone or region, and the zone if it is one.
+// splitZone returns the region of a zone or region name, and the name itself if it is a zone.
 func splitZone(name string) (region, zone string) {
 	m := zoneForm.FindStringSubmatch(name)
 	if m == nil {
@@ -98,7 +98,7 @@ func splitZone(name string) (region, zone string) {
 	return m[1], zone
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address and credentials.
 func (d *driver) locate(m providers.Machine) (location, access, error) {
 	p, err := parseAddress(m.Address, d.opts.Region)
 	shared := m.NamedByAddress("an instance")

@@ -12,19 +12,20 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// instance is what EC2 says of one instance, as far as it counts.
+// instance contains the relevant fields of an EC2 instance.
 type instance struct {
 	id, zone, account string
 	power             fencing.PowerState
-	// state and reason are EC2's own words.
+	// state and reason are EC2's unmodified values.
 	state, reason string
 	launched      time.Time
-	// outdated is the last start, where this is what was true before it.
+	// outdated is the latest known launch time, if this response predates it.
 	outdated time.Time
-	// instanceStore: the root device goes with the host, so that it cannot be stopped.
+	// instanceStore is set if the root device is local to the host. Such an instance cannot be
+	// stopped.
 	instanceStore bool
 	spot          bool
-	// group is the Auto Scaling group that it belongs to.
+	// group is the instance's Auto Scaling group.
 	group string
 
 	askedAt, answeredAt time.Time
@@ -55,11 +56,10 @@ func parseInstance(i types.Instance, account string) instance {
 	return out
 }
 
-// powerOf gives the power state. The states are those of
-// https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_InstanceState.html and what
-// they mean is in
-// https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/ec2-instance-lifecycle.html.
-// A word that is not among them is Unknown.
+// powerOf maps the states of
+// https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_InstanceState.html as described in
+// https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/ec2-instance-lifecycle.html. Any other state
+// is Unknown.
 func powerOf(i types.Instance) fencing.PowerState {
 	if i.State == nil {
 		return fencing.Unknown
@@ -77,18 +77,17 @@ func powerOf(i types.Instance) fencing.PowerState {
 		}
 		return fencing.Off
 	case types.InstanceStateNameTerminated:
-		// Deleted for good and never started again. EC2 tells it of that very instance
-		// ID, which no other instance ever gets.
+		// Termination is permanent, and EC2 never reuses an instance ID.
 		return fencing.Off
 	}
 	return fencing.Unknown
 }
 
-// mayResume tells whether a stopped instance may come back with its old memory (S12). One
-// that was hibernated is called stopped, too, and only the reason tells
-// (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StateReason.html). There is
-// no reason of its own for a Spot Instance that was hibernated because it was interrupted:
-// where hibernation is possible, only a plain stop through the API is certain.
+// mayResume reports whether a stopped instance may resume with its memory (S12). Only the state
+// reason distinguishes hibernation
+// (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/API_StateReason.html), and an interrupted
+// Spot Instance has no such reason. If hibernation is possible, only a plain stop through the API
+// is certain.
 func mayResume(i types.Instance) bool {
 	reason := ""
 	if i.StateReason != nil {
@@ -104,7 +103,7 @@ func mayResume(i types.Instance) bool {
 	return canHibernate || i.InstanceLifecycle == types.InstanceLifecycleTypeSpot
 }
 
-// raw says in one line what counted, and what may start or replace the instance.
+// raw summarizes the state, and what may start or replace the instance.
 func (i instance) raw() string {
 	words := []string{fmt.Sprintf("%s is %q", i.id, i.state)}
 	if i.reason != "" {
@@ -122,11 +121,11 @@ func (i instance) raw() string {
 	return strings.Join(words, ", ")
 }
 
-// said is all that counts for a reading.
+// observation converts the instance for a reading.
 func (i instance) observation() providers.Said {
 	s := providers.Said{
 		Identity: fencing.Identity{InstanceID: i.id}, Power: i.power, Raw: i.raw(), AskedAt: i.askedAt, AnsweredAt: i.answeredAt,
-		Hints: fencing.Hints{LastReset: i.launched}, // a start is a launch; a reboot is none
+		Hints: fencing.Hints{LastReset: i.launched}, // a start changes the launch time; a reboot does not
 	}
 	switch {
 	case !i.outdated.IsZero():
@@ -137,7 +136,7 @@ func (i instance) observation() providers.Said {
 	return s
 }
 
-// against finds why an instance cannot be stopped.
+// commandBlocker returns why the instance cannot be stopped, or nil.
 func (i instance) commandBlocker(off bool) error {
 	switch {
 	case off && i.power == fencing.Suspended:
@@ -148,8 +147,7 @@ func (i instance) commandBlocker(off bool) error {
 	return nil
 }
 
-// belongs tells what is wrong with an instance that answers: it must be where the address
-// says, and the configured account's.
+// checkLocation checks that the instance is in the address's zone and the configured account.
 func (i instance) checkLocation(p location, account string) error {
 	switch {
 	case p.zone != "" && i.zone != "" && i.zone != p.zone:

@@ -12,18 +12,19 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// watchStart bounds how long a start is watched for a refusal, and lookAgain is the first pause.
+// startWatchTimeout bounds how long start watches for an abort. startPollInterval is its first
+// pause.
 const (
 	startWatchTimeout = 10 * time.Second
 	startPollInterval = 500 * time.Millisecond
 )
 
-// failedStart is the reason of an instance that EC2 has begun to start and has given up. That is how
-// KMS refuses the key of an encrypted volume: StartInstances itself is accepted
+// failedStart is the state reason of an aborted start. If KMS denies the key of an encrypted
+// volume, EC2 accepts StartInstances and then aborts
 // (https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/troubleshooting-launch.html).
 const failedStart = "Client.InternalError"
 
-// start starts a stopped instance, and listens for a while whether EC2 gives up.
+// start starts a stopped instance, and briefly watches whether EC2 aborts the start.
 func (a *api) start(ctx context.Context, acc access, id string) error {
 	c, err := a.client(ctx, acc, new(time.Time))
 	if err != nil {
@@ -34,7 +35,7 @@ func (a *api) start(ctx context.Context, acc access, id string) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, startWatchTimeout)
 	defer cancel()
-	begun := false // before that, EC2 may tell of an earlier start
+	begun := false // until then, the reason may be that of an earlier start
 	for wait := startPollInterval; ; wait *= 2 {
 		select {
 		case <-ctx.Done():
@@ -43,7 +44,7 @@ func (a *api) start(ctx context.Context, acc access, id string) error {
 		}
 		found, err := a.describe(ctx, acc, []string{id})
 		if err != nil {
-			return nil //nolint:nilerr // it was accepted, and readings tell the rest
+			return nil //nolint:nilerr // accepted; readings show the result
 		}
 		switch i := found[id]; {
 		case i.power == fencing.PoweringOn:
@@ -57,16 +58,16 @@ func (a *api) start(ctx context.Context, acc access, id string) error {
 	}
 }
 
-// starts remembers the last start that EC2 has told of each instance. Its answers may be older than
-// earlier ones (https://docs.aws.amazon.com/ec2/latest/devguide/eventual-consistency.html), and then
-// one that runs is called stopped.
+// launchTimes remembers each instance's latest launch time. EC2's responses can arrive out of order
+// (https://docs.aws.amazon.com/ec2/latest/devguide/eventual-consistency.html), and then report a
+// running instance as stopped.
 type launchTimes struct {
 	mu   sync.Mutex
 	last map[string]time.Time
 }
 
-// see notes when an instance was started last, or finds that the answer is from before that. That one
-// is terminated is never taken back.
+// markStale records the launch time, and sets the power to Unknown if the response predates the
+// latest launch. Termination is final.
 func (s *launchTimes) markStale(i instance) instance {
 	s.mu.Lock()
 	defer s.mu.Unlock()

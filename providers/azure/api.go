@@ -17,17 +17,17 @@ import (
 )
 
 const (
-	// few is how many machines of a scale set are asked for one by one. A list has all
-	// machines of the set, which may be a thousand.
+	// maxSingleGets is the largest batch that is read individually. A list returns the whole scale
+	// set.
 	maxSingleGets = 5
-	// mostPages bounds a list; a scale set has at most 1,000 machines.
+	// maxPages bounds a list. A scale set has at most 1,000 machines.
 	maxPages = 50
-	// burst is how many calls may be made at once.
+	// burst is the size of the request bucket.
 	burst = 20
 )
 
-// api makes the calls. Each gets a client of its own, which costs next to nothing, because
-// those of the SDK make callers wait for each other's log-in.
+// api calls Resource Manager. Each call creates an SDK client, which is cheap, because a shared
+// client makes callers wait for each other's login.
 type api struct {
 	opts   options
 	send   policy.Transporter
@@ -36,7 +36,7 @@ type api struct {
 	budget *providers.Budget
 }
 
-// asking is one call: who asks, and when the request was sent that was answered.
+// request contains the login and options of one call, and the time when it was sent.
 type request struct {
 	login *login
 	opts  *arm.ClientOptions
@@ -54,8 +54,7 @@ func (a *api) newRequest(c providers.Credentials) *request {
 	return q
 }
 
-// clientOptions: nothing is tried twice, neither a power command whose answer was lost nor a
-// password; the next reading is the next attempt.
+// clientOptions disables the SDK's retries, which could repeat a power command or a wrong password.
 func clientOptions(o options, send policy.Transporter) policy.ClientOptions {
 	return policy.ClientOptions{
 		Cloud: o.cloudConfig(), Transport: send, Retry: policy.RetryOptions{MaxRetries: -1},
@@ -63,7 +62,7 @@ func clientOptions(o options, send policy.Transporter) policy.ClientOptions {
 	}
 }
 
-// get asks for one machine.
+// get queries one machine.
 func (a *api) get(ctx context.Context, c providers.Credentials, p location) (machine, error) {
 	if err := a.budget.Take(ctx, account(c, p.subscription)); err != nil {
 		return machine{}, err
@@ -99,19 +98,19 @@ func (a *api) get(ctx context.Context, c providers.Credentials, p location) (mac
 	return m, nil
 }
 
-// fleet is what the questions of one call have in common: a scale set, and who asks.
+// scaleSet groups the readings that can share a call.
 type scaleSet struct {
 	subscription, group, set string
 	creds                    providers.Credentials
 }
 
-// found is what is said of one machine of a scale set.
+// memberResult is the result for one machine of a scale set.
 type memberResult struct {
 	machine machine
 	err     error
 }
 
-// members asks for machines of one scale set.
+// members queries machines of one scale set.
 func (a *api) members(ctx context.Context, f scaleSet, names []string) (map[string]memberResult, error) {
 	if len(names) > maxSingleGets {
 		return a.list(ctx, f)
@@ -131,7 +130,7 @@ func (a *api) members(ctx context.Context, f scaleSet, names []string) (map[stri
 
 func (f scaleSet) member(name string) location { return location{f.subscription, f.group, f.set, name} }
 
-// list asks for all machines of a scale set.
+// list queries all machines of a scale set.
 func (a *api) list(ctx context.Context, f scaleSet) (map[string]memberResult, error) {
 	const op = "list the scale set instances"
 	q := a.newRequest(f.creds)
@@ -175,8 +174,8 @@ func (a *api) list(ctx context.Context, f scaleSet) (map[string]memberResult, er
 	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
-// stop powers a machine off without asking its operating system. The machine keeps its host.
-// Azure says that it has begun, and nobody waits here for the end: readings tell it.
+// stop powers a machine off without a graceful shutdown. The machine keeps its host. stop does not
+// wait for the operation; readings show its result.
 func (a *api) stop(ctx context.Context, c providers.Credentials, p location) error {
 	q := a.newRequest(c)
 	var err error
@@ -216,11 +215,11 @@ func (a *api) start(ctx context.Context, c providers.Credentials, p location) er
 	return a.failed(ctx, "start the machine", err, c, p)
 }
 
-// grants asks what the caller may do to a machine.
+// grants returns the caller's permissions on a machine.
 func (a *api) grants(ctx context.Context, c providers.Credentials, p location) ([]grant, error) {
 	const op = "read the permissions"
 	q := a.newRequest(c)
-	q.opts.APIVersion = "" // that is another API
+	q.opts.APIVersion = "" // the option applies only to the Compute API
 	client, err := arm.NewClient("nodefence/azure", "v1.0.0", q.login, q.opts)
 	if err != nil {
 		return nil, a.failed(ctx, op, err, c, p)
@@ -251,13 +250,13 @@ func (a *api) grants(ctx context.Context, c providers.Credentials, p location) (
 	return answer.Value, nil
 }
 
-// failed explains an error, and leaves a throttled subscription in peace.
+// failed converts an SDK error, and pauses a throttled subscription.
 func (a *api) failed(ctx context.Context, op string, err error, c providers.Credentials, p location) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // what the deadline cuts off looks like half an answer
+		return ctx.Err() // a response truncated by the deadline looks malformed
 	}
 	why := explain(op, err, c.Password, a.now())
 	if why.Kind == fencing.Busy && why.RetryAfter > 0 {
@@ -266,13 +265,13 @@ func (a *api) failed(ctx context.Context, op string, err error, c providers.Cred
 	return why
 }
 
-// account is by what Azure counts calls: subscription and identity
+// account returns the key of Azure's rate limit: subscription and identity
 // (https://learn.microsoft.com/azure/azure-resource-manager/management/request-limits-and-throttling).
 func account(c providers.Credentials, subscription string) string {
 	return subscription + " " + c.Username
 }
 
-// stamping notes when the request was sent that was answered.
+// stamping records when each request is sent.
 type stamping struct {
 	to  policy.Transporter
 	now func() time.Time

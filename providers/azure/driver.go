@@ -1,11 +1,6 @@
-// Package azure reads Azure virtual machines, also those of scale sets, and powers them off
-// and on, through the Azure Resource Manager.
-//
-// What lives here: driver.go is the driver, api.go the calls by the Azure SDK for Go, login.go
-// the tokens for them, options.go the configuration and addresses. All understanding of what
-// Azure says is in parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, restarts or hibernates.
+// Package azure reads Azure virtual machines and scale set instances, and powers them off and on,
+// through the Azure SDK for Go. It never deletes, restarts or hibernates one. The pure functions in
+// parse.go and errors.go interpret Azure's responses.
 package azure
 
 import (
@@ -22,7 +17,7 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "azure"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Azure virtual machines and scale set instances, including AKS", Identity: "resource ID and SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead:     "Microsoft.Compute/virtualMachines/read, …/virtualMachineScaleSets/virtualMachines/read",
@@ -36,7 +31,7 @@ type driver struct {
 	batch *providers.Batch[scaleSet, string, memberResult]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for one provider entry. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options, s.TLS.Insecure)
 	if err != nil {
@@ -60,13 +55,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}, nil
 }
 
-// AmbientCredentials: without a Secret, the SDK finds the pod's identity or the host's
+// AmbientCredentials describes the SDK's credential chain
 // (https://learn.microsoft.com/azure/developer/go/sdk/authentication/credential-chains).
 func (*driver) AmbientCredentials() string {
 	return "the pod's workload identity, the host's managed identity, the environment, or the az command line"
 }
 
-// InstanceID is the resource ID, in small letters.
+// InstanceID returns the resource ID in lower case.
 func (*driver) InstanceID(providerID string) string {
 	p, err := parseAddress(providerID)
 	if err != nil {
@@ -75,14 +70,14 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id()
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "the Azure Compute API" }
 
-// LeastHold: Microsoft does not say which states a machine goes through that is moved to another host.
+// LeastHold allows for a move to another host, whose intermediate states Microsoft does not
+// document.
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks for the machine, and for one of a scale set in one call with others that are
-// asked for at the same time.
+// Read queries the machine. Concurrent readings of one scale set are batched.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m)
 	return r
@@ -97,7 +92,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, v
 }
 
-// find reads the machine, together with others where that saves calls.
+// find returns the machine, through a batch if it belongs to a scale set.
 func (d *driver) find(ctx context.Context, m providers.Machine) (machine, error) {
 	p, err := d.locate(m)
 	if err != nil {
@@ -116,7 +111,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine) (machine, error)
 	return f.machine, f.err
 }
 
-// Survey reads as Read does, and asks which actions the identity has been given.
+// Survey reads the machine, and checks whether the identity may power it off.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -127,7 +122,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if v.hibernates {
 		return r, fencing.Access{PowerOff: fencing.Denied, Account: hibernationMessage}
 	}
-	p, _ := d.locate(m) // it was good for the reading
+	p, _ := d.locate(m) // the reading has validated m
 	action := "Microsoft.Compute/virtualMachines/powerOff/action"
 	if p.set != "" {
 		action = "Microsoft.Compute/virtualMachineScaleSets/virtualMachines/powerOff/action"
@@ -154,8 +149,8 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", d.api.start, fencing.On, fencing.PoweringOn)
 }
 
-// command changes the machine's power, unless it is in one of the states that this leads to:
-// any operation makes Azure say "updating" for a while, and a reading say Unknown.
+// command calls send unless the machine is already in one of the states in to. Even a redundant
+// operation makes Azure report "updating" for a while, which reads as Unknown.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, providers.Credentials, location) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		p, err := d.locate(m)
@@ -177,5 +172,5 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

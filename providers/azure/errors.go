@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// throttledFor is how long a throttled subscription is left alone when Azure does not say.
+// throttledFor is the minimum pause of a throttled subscription.
 const throttledFor = 5 * time.Second
 
 const (
@@ -24,7 +24,7 @@ const (
 	roleAdvice     = "assign the identity a role with this action; see docs/providers/azure.md"
 )
 
-// codes are the error codes that say more than the HTTP status, with what to do
+// codes maps Azure's error codes to a kind and a remedy
 // (https://learn.microsoft.com/azure/azure-resource-manager/troubleshooting/common-deployment-errors).
 var codes = map[string]struct {
 	kind   fencing.FailureKind
@@ -50,7 +50,7 @@ var codes = map[string]struct {
 	"SkuNotAvailable":                   {fencing.Busy, capacityAdvice},
 }
 
-// statuses are for codes that are not in the list.
+// statuses classifies errors whose code is not in codes.
 var statuses = map[int]fencing.FailureKind{
 	http.StatusUnauthorized:       fencing.Unauthorized,
 	http.StatusForbidden:          fencing.Forbidden,
@@ -58,7 +58,7 @@ var statuses = map[int]fencing.FailureKind{
 	http.StatusServiceUnavailable: fencing.Busy,
 }
 
-// explain puts an error of the SDK into words without secrets.
+// explain converts an SDK error to a Problem without secrets.
 func explain(op string, err error, secret string, now time.Time) *providers.Problem {
 	var done *providers.Problem
 	if errors.As(err, &done) {
@@ -99,7 +99,7 @@ func explain(op string, err error, secret string, now time.Time) *providers.Prob
 	return p
 }
 
-// decode reads an answer that the SDK has read before.
+// decode parses a response body that the SDK has already read.
 func decode(r *http.Response, into any) error {
 	body, err := runtime.Payload(r)
 	if err != nil {

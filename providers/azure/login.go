@@ -17,23 +17,23 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// soon is how long before its end a token is renewed.
+// renewBefore is how long before its expiry a token is renewed.
 const renewBefore = 5 * time.Minute
 
-// login gets the tokens of one identity, and keeps the last one. The SDK's own credentials
-// wait for each other without regard to anybody's deadline, and some keep nothing: so here
-// one asks at a time, and who has no time left goes.
+// login fetches and caches the token of one identity. The SDK's credentials block each other
+// regardless of deadlines, and some cache nothing, so login serializes them with a cancellable
+// lock.
 type login struct {
 	secret string
 	make   func(policy.ClientOptions) (azcore.TokenCredential, error)
 	opts   policy.ClientOptions
-	lock   chan struct{} // holds one value while somebody asks; guards what follows
+	lock   chan struct{} // full while held; guards the fields below
 	cred   azcore.TokenCredential
 	net    *errorRecorder
 	token  azcore.AccessToken
 }
 
-// logins are those of all identities that are in use, by their user name.
+// logins contains the login of each identity in use, by username.
 type logins struct {
 	opts options
 	send policy.Transporter
@@ -42,8 +42,7 @@ type logins struct {
 	known map[string]*login
 }
 
-// of gives the login for the credentials of a machine. A secret that was changed makes a new
-// one.
+// of returns the login for c. A changed secret gets a new login.
 func (l *logins) of(c providers.Credentials) *login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -63,14 +62,14 @@ func (l *logins) of(c providers.Credentials) *login {
 	return made
 }
 
-// ambient is what the SDK finds by itself.
+// ambient returns the SDK's default credential chain.
 func (l *logins) ambient(o policy.ClientOptions) (azcore.TokenCredential, error) {
 	return azidentity.NewDefaultAzureCredential(&azidentity.DefaultAzureCredentialOptions{
 		ClientOptions: o, TenantID: l.opts.Tenant, DisableInstanceDiscovery: l.opts.Authority != "",
 	})
 }
 
-// GetToken is what the SDK's clients call before each request.
+// GetToken implements azcore.TokenCredential.
 func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azcore.AccessToken, error) {
 	select {
 	case l.lock <- struct{}{}:
@@ -100,7 +99,7 @@ func (l *login) GetToken(ctx context.Context, o policy.TokenRequestOptions) (azc
 	return token, nil
 }
 
-// refused explains why there is no token.
+// refused converts a login error to a Problem.
 func (l *login) refused(err error) *providers.Problem {
 	var failed *azidentity.AuthenticationFailedError
 	switch {
@@ -121,13 +120,13 @@ func (l *login) refused(err error) *providers.Problem {
 		Description string `json:"error_description"`
 	}
 	if decode(failed.RawResponse, &answer) == nil && answer.Description != "" {
-		// What follows is for Microsoft's support.
+		// The rest is only useful to Microsoft's support.
 		words, _, _ = strings.Cut(answer.Description, " Trace ID:")
 	}
 	return providers.Problemf(kind, "Azure rejected the login: %s", providers.WithoutSecrets(words, l.secret))
 }
 
-// witness remembers why a request failed: the SDK's errors of a log-in have it as text only.
+// errorRecorder keeps the last transport error, which the SDK's login errors contain only as text.
 type errorRecorder struct {
 	to  policy.Transporter
 	err error

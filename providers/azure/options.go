@@ -35,14 +35,14 @@ var clouds = map[string]cloud.Configuration{
 	"public": cloud.AzurePublic, "china": cloud.AzureChina, "government": cloud.AzureGovernment,
 }
 
-// settledVersion is what is asked for in clouds that get new versions of the API years after the public
-// one. Kubernetes' own cloud provider asks for the same
-// (https://github.com/kubernetes-sigs/cloud-provider-azure): where there are nodes, it is there.
+// sovereignAPIVersion is the default in sovereign clouds, which get new API versions years late. It
+// is available wherever there are nodes, because
+// https://github.com/kubernetes-sigs/cloud-provider-azure uses it.
 const sovereignAPIVersion = "2022-03-01"
 
 var versionForm = regexp.MustCompile(`^[0-9]{4}-[0-9]{2}-[0-9]{2}(-preview)?$`)
 
-// version is the API version to ask for, or nothing for the SDK's own.
+// version returns the API version to request, or "" for the SDK's own.
 func (o options) version() string {
 	if o.APIVersion == "" && o.Cloud != "public" {
 		return sovereignAPIVersion
@@ -50,7 +50,7 @@ func (o options) version() string {
 	return o.APIVersion
 }
 
-// tenantForm is an ID or a domain.
+// tenantForm matches an ID or a domain.
 var tenantForm = regexp.MustCompile(`^(?i)([0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}|[a-z0-9-]+(\.[a-z0-9-]+)+)$`)
 
 func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
@@ -84,7 +84,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 	return o, nil
 }
 
-// where gives the SDK the places to ask and to log in at.
+// cloudConfig returns the Resource Manager and login endpoints for the SDK.
 func (o options) cloudConfig() cloud.Configuration {
 	known := clouds[o.Cloud]
 	manager := known.Services[cloud.ResourceManager]
@@ -101,21 +101,21 @@ func (o options) cloudConfig() cloud.Configuration {
 	return c
 }
 
-// place is where a virtual machine is to be found.
+// location is a parsed address.
 type location struct {
 	subscription, group string
-	// set is the scale set that it belongs to, or empty. name is its number there.
+	// set is the machine's scale set, or empty. In a scale set, name is the instance number.
 	set, name string
 }
 
-// addressForm is a resource ID, with or without what Kubernetes puts before it.
+// addressForm matches a resource ID, with or without the provider ID's prefix.
 var addressForm = regexp.MustCompile(`(?i)^(?:azure://)?/subscriptions/([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12})/resourceGroups/([-\w.()]{1,90})` +
 	`/providers/Microsoft\.Compute/(?:virtualMachineScaleSets/([-\w.]{1,64})/)?virtualMachines/([-\w.]{1,64})$`)
 
 var errAddress = errors.New("the address does not name a virtual machine: use azure:///subscriptions/…/resourceGroups/…/providers/Microsoft.Compute/virtualMachines/…, as in a Node's spec.providerID")
 
-// parseAddress reads Machine.Address. Azure's names have no case, and its answers and
-// Kubernetes write them in different ones.
+// parseAddress parses Machine.Address into lower case. Azure's names are case-insensitive, and
+// Azure and Kubernetes spell them differently.
 func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
@@ -124,7 +124,7 @@ func parseAddress(address string) (location, error) {
 	return location{subscription: strings.ToLower(m[1]), group: strings.ToLower(m[2]), set: strings.ToLower(m[3]), name: strings.ToLower(m[4])}, nil
 }
 
-// scope is the resource on which roles can be given: a scale set has its machines' roles.
+// scope returns the resource that has the machine's role assignments: the machine or its scale set.
 func (p location) scope() string {
 	id := "/subscriptions/" + p.subscription + "/resourcegroups/" + p.group + "/providers/microsoft.compute/"
 	if p.set != "" {
@@ -133,7 +133,7 @@ func (p location) scope() string {
 	return id + "virtualmachines/" + p.name
 }
 
-// id is the machine's resource ID, in small letters: the form in which readings have it.
+// id returns the resource ID in lower case, as readings report it.
 func (p location) id() string {
 	if p.set != "" {
 		return p.scope() + "/virtualmachines/" + p.name
@@ -141,7 +141,7 @@ func (p location) id() string {
 	return p.scope()
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address and credentials.
 func (d *driver) locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a virtual machine")

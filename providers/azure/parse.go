@@ -12,25 +12,24 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// machine is what Azure says of one virtual machine, as far as it counts.
+// machine contains the relevant fields of a virtual machine.
 type machine struct {
-	// id is the resource ID in small letters; uuid is the machine's own, which its SMBIOS
-	// has, too.
+	// id is the resource ID in lower case. uuid is the vmId, which equals the SMBIOS UUID.
 	id, uuid string
 	status   status
-	// hibernates: it was made with hibernation enabled.
+	// hibernates is set if hibernation is enabled.
 	hibernates bool
-	// older: it was told by an older version of the API, which may keep silent about hibernation.
+	// oldAPI is set if the API version may not report the hibernation state.
 	oldAPI bool
 
 	askedAt, answeredAt time.Time
 }
 
-// status are the codes of an instance view
+// status contains the codes of an instance view
 // (https://learn.microsoft.com/azure/virtual-machines/states-billing).
 type status struct {
 	power, provisioning, hibernation string
-	// twice is set when there are two different codes of a kind.
+	// twice is set if two codes of one kind conflict.
 	twice bool
 }
 
@@ -90,8 +89,7 @@ func parseStatus(all []*armcompute.InstanceViewStatus) (s status) {
 	return s
 }
 
-// power gives the power state, or why there is none. Azure calls it the last known one. A
-// word that is not documented is Unknown.
+// power returns the power state, or why it is Unknown. Azure documents it as the last known state.
 func (m machine) power() (fencing.PowerState, error) {
 	s := m.status
 	// Failed operations carry their code: failed/AllocationFailed.
@@ -115,17 +113,17 @@ func (m machine) power() (fencing.PowerState, error) {
 	}
 	switch {
 	case s.hibernation != "", m.hibernates && (s.power == "stopped" || m.oldAPI):
-		// Its memory is on its disk (S12). A guest that hibernates by itself is stopped,
-		// and nothing tells it from one that was powered off
+		// Its memory may be on its disk (S12). A guest that hibernates itself is "stopped", just
+		// like one that was powered off
 		// (https://learn.microsoft.com/azure/virtual-machines/hibernate-resume).
 		return fencing.Suspended, nil
 	case provisioning == "succeeded", provisioning == "failed" && s.power == "deallocated":
 		return fencing.Off, nil
 	case provisioning == "failed":
-		// Stopped means that it still has its host, and the last operation on it went wrong.
+		// A stopped machine still has its host, and its last operation failed.
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "the machine is reported as stopped, but its last operation failed (%s): deallocate it, or reapply its state", s.provisioning)
 	}
-	// A machine that is being started is called stopped for a moment.
+	// A starting machine is briefly reported as stopped.
 	return fencing.Unknown, providers.Problemf(fencing.Busy, "the machine is reported as %s while an operation is in progress (%q)", s.power, s.provisioning)
 }
 
@@ -133,7 +131,7 @@ func (m machine) identity() fencing.Identity {
 	return fencing.Identity{InstanceID: m.id, UUID: m.uuid}
 }
 
-// said is all that counts for a reading.
+// observation converts the machine for a reading.
 func (m machine) observation() providers.Said {
 	power, doubt := m.power()
 	return providers.Said{Identity: m.identity(), Power: power, Doubt: doubt, Raw: m.raw(), AskedAt: m.askedAt, AnsweredAt: m.answeredAt}
@@ -147,7 +145,7 @@ func (s status) String() string {
 	return strings.Join(words, ", ")
 }
 
-// raw says in one line what counted.
+// raw summarizes the state.
 func (m machine) raw() string {
 	words := m.status.String()
 	if m.hibernates {
@@ -163,8 +161,8 @@ type grant struct {
 	NotActions []string `json:"notActions"`
 }
 
-// allowed tells whether one of the grants has the action: a role's exceptions take nothing
-// from what another role gives.
+// allowed reports whether any grant includes the action. One role's NotActions do not restrict
+// another role.
 func allowed(grants []grant, action string) bool {
 	for _, g := range grants {
 		if covers(g.Actions, action) && !covers(g.NotActions, action) {

@@ -15,16 +15,15 @@ import (
 )
 
 const (
-	// mostNames is how many instances one call asks for: their names are in its URL.
+	// maxBatch bounds the instances in one call, whose names must fit in the URL.
 	maxBatch = 50
-	// mostPages bounds an answer in parts.
 	maxPages = 20
-	// burst is how many calls may be made at once.
+	// burst is the size of the request bucket.
 	burst = 20
 )
 
-// api has the methods that are used
-// (https://cloud.google.com/compute/docs/reference/rest/v1/instances).
+// api implements the required methods of
+// https://cloud.google.com/compute/docs/reference/rest/v1/instances.
 type api struct {
 	rest   *rest
 	budget *providers.Budget
@@ -40,13 +39,13 @@ func newAPI(o options, client *http.Client, now func() time.Time) *api {
 	}
 }
 
-// zone is what the questions of one call have in common.
+// zone groups the readings that can share a call.
 type zone struct {
 	project, name string
 	creds         providers.Credentials
 }
 
-// find asks for instances of one zone.
+// find queries instances of one zone.
 func (a *api) find(ctx context.Context, z zone, names []string) (map[string]instance, error) {
 	if len(names) > 1 {
 		return a.list(ctx, z, names)
@@ -58,7 +57,7 @@ func (a *api) find(ctx context.Context, z zone, names []string) (map[string]inst
 	return map[string]instance{names[0]: one}, nil
 }
 
-// get asks for one instance.
+// get queries one instance.
 func (a *api) get(ctx context.Context, z zone, name string) (instance, error) {
 	const op = "instances.get"
 	if err := a.budget.Take(ctx, z.account()); err != nil {
@@ -77,12 +76,12 @@ func (a *api) get(ctx context.Context, z zone, name string) (instance, error) {
 	return out, nil
 }
 
-// has tells whether an answer is about the instance of that name in the zone.
+// has reports whether r describes the named instance in this zone.
 func (z zone) has(r resource, name string) bool {
 	return r.Name == name && r.ID != "" && strings.HasSuffix(r.SelfLink, "/projects/"+z.project+"/zones/"+z.name+"/instances/"+name)
 }
 
-// list asks for several instances. Those that do not exist are left out.
+// list queries several instances, and omits those that do not exist.
 func (a *api) list(ctx context.Context, z zone, names []string) (map[string]instance, error) {
 	const op = "instances.list"
 	terms := make([]string, len(names))
@@ -123,21 +122,21 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
 }
 
-// stop stops an instance. Google signals its operating system and, a short time later, ends it
-// by force; a longer graceful shutdown, where one is set up, is left out
-// (https://cloud.google.com/compute/docs/instances/graceful-shutdown-overview). What becomes
-// of the data on a local SSD is not decided here.
+// stop stops an instance. Google signals the guest and forces it off shortly afterwards; a
+// configured graceful shutdown is skipped
+// (https://cloud.google.com/compute/docs/instances/graceful-shutdown-overview). stop does not
+// decide whether to discard a local SSD.
 func (a *api) stop(ctx context.Context, z zone, number string) error {
 	return a.command(ctx, z, number, "stop", url.Values{"noGracefulShutdown": {"true"}})
 }
 
-// start starts an instance that is stopped.
+// start starts a stopped instance.
 func (a *api) start(ctx context.Context, z zone, number string) error {
 	return a.command(ctx, z, number, "start", nil)
 }
 
-// command sends one, once, and reads the answer, which may already tell how it ended. The
-// instance is named by its number, which the API takes in place of the name.
+// command sends a command once, and returns any error that the operation already reports. The API
+// accepts the numeric ID in place of the name.
 func (a *api) command(ctx context.Context, z zone, number, verb string, query url.Values) error {
 	op := "instances." + verb
 	var result operation
@@ -159,7 +158,7 @@ func (a *api) command(ctx context.Context, z zone, number, verb string, query ur
 
 const stopPermission = "compute.instances.stop"
 
-// mayStop asks whether the account may stop the instance.
+// mayStop reports whether the account may stop the instance.
 func (a *api) mayStop(ctx context.Context, z zone, name string) (bool, error) {
 	var has permissions
 	_, err := a.rest.call(ctx, z, request{verb: http.MethodPost, path: "/" + name + "/testIamPermissions", body: permissions{[]string{stopPermission}}}, &has)
@@ -169,10 +168,10 @@ func (a *api) mayStop(ctx context.Context, z zone, name string) (bool, error) {
 	return slices.Contains(has.Permissions, stopPermission), nil
 }
 
-// failed explains an error, and leaves a throttled project in peace.
+// failed converts an error, and pauses a throttled project.
 func (a *api) failed(ctx context.Context, op string, err error, z zone) error {
 	if ctx.Err() != nil {
-		return ctx.Err() // what the deadline cuts off looks like half an answer
+		return ctx.Err() // a response truncated by the deadline looks malformed
 	}
 	p := explain(op, err, z.creds.Password)
 	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
@@ -181,5 +180,5 @@ func (a *api) failed(ctx context.Context, op string, err error, z zone) error {
 	return p
 }
 
-// account is by what Google counts calls (https://cloud.google.com/compute/api-quota).
+// account returns the key of Google's rate limit (https://cloud.google.com/compute/api-quota).
 func (z zone) account() string { return z.project + " " + z.creds.Username }

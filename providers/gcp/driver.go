@@ -1,11 +1,6 @@
-// Package gcp reads Compute Engine instances, and stops and starts them, through Google's
-// Compute API.
-//
-// What lives here: driver.go is the driver, api.go the calls, rest.go how they are made,
-// login.go the tokens for them, by Google's own library, and options.go the configuration and
-// addresses. What the states mean is in parse.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, resets or suspends.
+// Package gcp reads, stops and starts Compute Engine instances through Google's REST API. It never
+// deletes, resets or suspends one. Google's library handles only the login (decision 25). The pure
+// functions in parse.go interpret the states.
 package gcp
 
 import (
@@ -22,7 +17,7 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "gcp"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Google Compute Engine instances, including GKE", Identity: "project, zone, name and numeric ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "compute.instances.get, compute.instances.list", ToPowerOff: "compute.instances.stop, compute.instances.start",
@@ -34,7 +29,7 @@ type driver struct {
 	batch *providers.Batch[zone, string, instance]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for one provider entry. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options, s.TLS.Insecure)
 	if err != nil {
@@ -54,13 +49,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}, nil
 }
 
-// AmbientCredentials: without a Secret, the SDK finds the pod's identity or the host's
+// AmbientCredentials describes the SDK's credential chain
 // (https://cloud.google.com/docs/authentication/application-default-credentials).
 func (*driver) AmbientCredentials() string {
 	return "Application Default Credentials: the pod's workload identity, the node's service account, or gcloud's"
 }
 
-// InstanceID reads gce://PROJECT/ZONE/NAME.
+// InstanceID returns PROJECT/ZONE/NAME for gce://PROJECT/ZONE/NAME.
 func (*driver) InstanceID(providerID string) string {
 	p, err := parseAddress(providerID)
 	if err != nil {
@@ -69,14 +64,14 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id()
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "the Compute Engine API" }
 
-// LeastHold: Google starts instances again by itself after a failure of their host, and managed
-// instance groups start those that somebody stopped.
+// LeastHold allows for automatic restarts: by Google after a host failure, and by managed instance
+// groups after a stop.
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks for the instance, in one call with others that are asked for at the same time.
+// Read queries the instance, batched with concurrent readings.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m)
 	return r
@@ -100,7 +95,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 
 func zoneOf(p location, m providers.Machine) zone { return zone{p.project, p.zone, m.Credentials} }
 
-// Survey reads as Read does, and asks whether the account may stop the instance.
+// Survey reads the instance, and checks whether the account may stop it.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -111,7 +106,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if i.localSSD {
 		return r, fencing.Access{PowerOff: fencing.Denied, Account: localSSDMessage}
 	}
-	p, _ := locate(m) // it was good for the reading
+	p, _ := locate(m) // the reading has validated m
 	switch may, err := d.api.mayStop(ctx, zoneOf(p, m), p.name); {
 	case err != nil:
 		return r, fencing.Access{}
@@ -133,7 +128,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", d.api.start, fencing.On, fencing.PoweringOn)
 }
 
-// command changes the instance's power, unless it is in one of the states that this leads to.
+// command calls send unless the instance is already in one of the states in to.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, zone, string) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		p, err := locate(m)
@@ -145,12 +140,13 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 			return providers.Target{
 				Name: i.name, Identity: i.identity(p), Proof: providers.ByProviderID,
 				Against: i.commandBlocker(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),
-				// By its number: a group that repairs itself makes a new instance of the same name.
+				// Use the numeric ID, because an instance group can recreate an instance under the
+				// same name.
 				Send: func(ctx context.Context) error { return send(ctx, zoneOf(p, m), i.number) },
 			}, err
 		})
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

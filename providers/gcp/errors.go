@@ -6,7 +6,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// explain says what failed, in words without secrets.
+// explain converts err to a Problem that names op and contains no secrets.
 func explain(op string, err error, secret string) *providers.Problem {
 	var p *providers.Problem
 	if !errors.As(err, &p) {

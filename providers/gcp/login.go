@@ -15,20 +15,19 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// scope is what a token is for; what it permits, the roles of the account say.
+// scope is the OAuth scope. The account's roles determine the actual permissions.
 const scope = "https://www.googleapis.com/auth/compute"
 
-// login gets the tokens of one identity. The SDK keeps and renews them, but lets callers wait
-// for each other without regard to anybody's deadline: so here one asks at a time, and who has
-// no time left goes.
+// login fetches the tokens of one identity. The SDK caches and renews them, but blocks callers
+// regardless of their deadlines, so login serializes them with a cancellable lock.
 type login struct {
 	user, key string
 	client    *http.Client
-	lock      chan struct{} // holds one value while somebody asks; guards creds
+	lock      chan struct{} // full while held; guards creds
 	creds     *auth.Credentials
 }
 
-// logins are those of all identities that are in use, by their user name.
+// logins contains the login of each identity in use, by username.
 type logins struct {
 	client *http.Client
 
@@ -36,7 +35,7 @@ type logins struct {
 	known map[string]*login
 }
 
-// of gives the login for the credentials of a machine. A key that was changed makes a new one.
+// of returns the login for c. A changed key gets a new login.
 func (l *logins) of(c providers.Credentials) *login {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -48,7 +47,7 @@ func (l *logins) of(c providers.Credentials) *login {
 	return made
 }
 
-// token gives one that is valid.
+// token returns a valid access token.
 func (l *login) token(ctx context.Context) (string, error) {
 	select {
 	case l.lock <- struct{}{}:
@@ -73,7 +72,7 @@ func (l *login) token(ctx context.Context) (string, error) {
 	return t.Value, nil
 }
 
-// find makes the SDK's credentials.
+// find returns the SDK's credentials for the key file, or the ambient ones.
 func (l *login) find(ctx context.Context) (*auth.Credentials, error) {
 	opts := &credentials.DetectOptions{Scopes: []string{scope}, Client: l.client, DisableAsyncRefresh: true}
 	if l.user == "" {
@@ -96,8 +95,8 @@ func (l *login) find(ctx context.Context) (*auth.Credentials, error) {
 	return creds, nil
 }
 
-// ambient is what the SDK finds by itself. Outside of Google's cloud it may look for a
-// metadata server for some seconds, whatever the context says.
+// ambient returns Application Default Credentials. Outside Google Cloud, the SDK can probe for a
+// metadata server for seconds without a context.
 func ambient(ctx context.Context, opts *credentials.DetectOptions) (*auth.Credentials, error) {
 	type result struct {
 		creds *auth.Credentials
@@ -119,7 +118,7 @@ func ambient(ctx context.Context, opts *credentials.DetectOptions) (*auth.Creden
 	}
 }
 
-// noToken explains why there is none.
+// explainLogin converts a login error to a Problem.
 func explainLogin(err error, key string) *providers.Problem {
 	var answer *auth.Error
 	if !errors.As(err, &answer) || answer.Response == nil {

@@ -33,16 +33,16 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 	return o, providers.CheckEndpoint("endpoint", o.Endpoint, "https://compute-example.p.googleapis.com/compute/v1/", insecure)
 }
 
-// place is where an instance is to be found.
+// location is a parsed address.
 type location struct{ project, zone, name string }
 
-// addressForm is gce://PROJECT/ZONE/NAME. Old projects belong to a domain (example.com:name), and those
-// of sovereign clouds to one, too; the zones of these begin with u- (u-france-east1-a).
+// addressForm matches gce://PROJECT/ZONE/NAME. Old projects and those of sovereign clouds have a
+// domain prefix (example.com:name). Sovereign zones begin with u- (u-france-east1-a).
 var addressForm = regexp.MustCompile(`^gce://((?:[a-z0-9.-]+:)?[a-z][a-z0-9-]{4,28}[a-z0-9])/((?:u-)?[a-z]+-[a-z]+[0-9]+-[a-z0-9]+)/([a-z](?:[a-z0-9-]{0,61}[a-z0-9])?)$`)
 
 var errAddress = errors.New("the address does not name an instance: use gce://PROJECT/ZONE/NAME, as in a Node's spec.providerID")
 
-// parseAddress reads Machine.Address.
+// parseAddress parses Machine.Address.
 func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
@@ -51,10 +51,10 @@ func parseAddress(address string) (location, error) {
 	return location{project: m[1], zone: m[2], name: m[3]}, nil
 }
 
-// id is the form in which readings have it.
+// id returns the instance ID as readings report it.
 func (p location) id() string { return p.project + "/" + p.zone + "/" + p.name }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address and credentials.
 func locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("an instance")

@@ -9,16 +9,16 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// instance is what Compute Engine says of one instance, as far as it counts.
+// instance contains the relevant fields of a Compute Engine instance.
 type instance struct {
 	name string
-	// number is the ID that no other instance ever gets, while a name can be used again.
+	// number is the numeric ID. Unlike the name, it is never reused.
 	number string
 	power  fencing.PowerState
-	// status and message are Google's own words.
+	// status and message are Google's unmodified values.
 	status, message string
 	started         time.Time
-	// localSSD: it has a disk that goes with its host, and cannot be stopped just so.
+	// localSSD is set if a disk is local to the host, which prevents a plain stop.
 	localSSD          bool
 	spot, autoRestart bool
 
@@ -39,14 +39,12 @@ func parseInstance(r resource) instance {
 	return out
 }
 
-// powerOf gives the power state. The words are those of
-// https://cloud.google.com/compute/docs/reference/rest/v1/instances, and what they mean is in
-// https://cloud.google.com/compute/docs/instances/instance-lifecycle. A word that is not here
-// is Unknown, and so are two that are documented:
+// powerOf maps the statuses of https://cloud.google.com/compute/docs/reference/rest/v1/instances as
+// described in https://cloud.google.com/compute/docs/instances/instance-lifecycle. Any other status
+// is Unknown, including two documented ones:
 //
-//   - REPAIRING: the host has failed, and the instance comes back in any of the other states.
-//   - STOPPED: the reference lists it, and the life cycle, in which a stopped instance is
-//     TERMINATED, does not know it.
+//   - REPAIRING: the host has failed, and the instance can return in any state.
+//   - STOPPED: only the reference lists it. In the lifecycle, a stopped instance is TERMINATED.
 func powerOf(status string) fencing.PowerState {
 	switch status {
 	case "PENDING", "PROVISIONING", "STAGING":
@@ -63,7 +61,7 @@ func powerOf(status string) fencing.PowerState {
 	return fencing.Unknown
 }
 
-// doubt says why the state is Unknown.
+// unknownCause returns why the state is Unknown, or nil.
 func (i instance) unknownCause() error {
 	if i.power != fencing.Unknown {
 		return nil
@@ -77,7 +75,7 @@ func (i instance) unknownCause() error {
 	return providers.Problemf(fencing.Malformed, "%s has the unrecognized status %q; update nodefence", i.name, i.status)
 }
 
-// said is all that counts for a reading.
+// observation converts the instance for a reading.
 func (i instance) observation(p location) providers.Said {
 	return providers.Said{
 		Identity: i.identity(p), Power: i.power, Doubt: i.unknownCause(), Hints: fencing.Hints{LastReset: i.started}, Raw: i.raw(),
@@ -85,7 +83,7 @@ func (i instance) observation(p location) providers.Said {
 	}
 }
 
-// against finds why an instance cannot be stopped or started.
+// commandBlocker returns why the instance cannot be stopped or started, or nil.
 func (i instance) commandBlocker(off bool) error {
 	switch {
 	case off && i.localSSD && i.power != fencing.Off:
@@ -96,13 +94,13 @@ func (i instance) commandBlocker(off bool) error {
 	return nil
 }
 
-// identity has the number as the serial number: the Node does not tell it, so it is learned
-// while the Node is well, and from then on it is part of what the machine must be.
+// identity reports the numeric ID as the serial number. The Node lacks that ID, so nodefence learns
+// it while the Node is healthy and requires it afterwards.
 func (i instance) identity(p location) fencing.Identity {
 	return fencing.Identity{InstanceID: p.id(), Serial: i.number}
 }
 
-// raw says in one line what counted, and what may start the instance.
+// raw summarizes the state, and what may start the instance.
 func (i instance) raw() string {
 	words := []string{fmt.Sprintf("%s (%s) is %q", i.name, i.number, i.status)}
 	if i.message != "" {

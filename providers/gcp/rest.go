@@ -15,11 +15,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// publicEndpoint is where everybody asks.
 const publicEndpoint = "https://compute.googleapis.com/compute/v1/"
 
-// rest speaks the API's JSON. Google's own client for it adds 15 MB to the binary, most of it
-// for gRPC, which this API does not need; what is called here are five methods.
+// rest is a minimal client for the Compute Engine API. See decision 25.
 type rest struct {
 	endpoint string
 	client   *http.Client
@@ -27,7 +25,7 @@ type rest struct {
 	logins   *logins
 }
 
-// resource is an instance as the API tells of it, as far as it is asked for.
+// resource contains the requested fields of an instance.
 type resource struct {
 	ID          string `json:"id"`
 	Name        string `json:"name"`
@@ -44,17 +42,16 @@ type resource struct {
 	} `json:"scheduling"`
 }
 
-// fields are all that is asked of an instance. Its metadata are left out: people keep secrets
-// there.
+// fields selects the fields of resource. It excludes metadata, which can contain secrets.
 const fields = "id,name,selfLink,status,statusMessage,lastStartTimestamp,disks/type,scheduling(automaticRestart,provisioningModel)"
 
-// page is a part of a list of instances.
+// page is one page of an instance list.
 type page struct {
 	Items []resource `json:"items"`
 	Next  string     `json:"nextPageToken"`
 }
 
-// operation is the answer to a command.
+// operation is the response to a command.
 type operation struct {
 	Error struct {
 		Errors []struct {
@@ -64,12 +61,12 @@ type operation struct {
 	} `json:"error"`
 }
 
-// permissions are both the question and the answer of testIamPermissions.
+// permissions is the request and the response of testIamPermissions.
 type permissions struct {
 	Permissions []string `json:"permissions"`
 }
 
-// refusal is the API's error.
+// errorBody is the API's error response.
 type errorBody struct {
 	Error struct {
 		Message string `json:"message"`
@@ -82,13 +79,14 @@ type errorBody struct {
 // request is one call of a method on the instances of a zone.
 type request struct {
 	verb string
-	// path is what follows …/instances, from the slash on.
+	// path follows …/instances, and starts with a slash.
 	path  string
 	query url.Values
 	body  any
 }
 
-// call makes one request, once, and decodes its answer. It tells when the request was sent.
+// call sends one request without retrying, and decodes the response. It returns when the request
+// was sent.
 func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time, error) {
 	token, err := r.logins.of(z.creds).token(ctx)
 	if err != nil {
@@ -102,7 +100,7 @@ func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time
 		}
 		body = bytes.NewReader(text)
 	}
-	// Project, zone and name have been checked: they need no escape.
+	// Project, zone and name are validated, so they need no escaping.
 	where := strings.TrimSuffix(r.endpoint, "/") + "/projects/" + z.project + "/zones/" + z.name + "/instances" + q.path
 	if len(q.query) > 0 {
 		where += "?" + q.query.Encode()
@@ -132,13 +130,12 @@ func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time
 	return at, nil
 }
 
-// throttledFor is how long a throttled project is left alone when Google does not say. Its
-// quotas are for a minute.
+// throttledFor is the minimum pause of a throttled project. Google's quotas are per minute.
 const throttledFor = 10 * time.Second
 
 const notFoundAdvice = "check the address. Google stops listing a deleted instance immediately. Not found does not mean powered off"
 
-// statuses say what an HTTP status means, with what to do
+// statuses maps HTTP statuses to a kind and a remedy
 // (https://cloud.google.com/compute/docs/troubleshooting/troubleshooting-api-errors).
 var statuses = map[int]struct {
 	kind   fencing.FailureKind
@@ -151,15 +148,15 @@ var statuses = map[int]struct {
 	http.StatusServiceUnavailable: {fencing.Busy, "this is temporary"},
 }
 
-// throttling are reasons that come with the status 403.
+// throttling contains the reasons that make a 403 a rate limit error.
 var throttling = map[string]bool{"rateLimitExceeded": true, "userRateLimitExceeded": true, "quotaExceeded": true}
 
-// refused explains an answer that is not the one that was asked for.
+// explainStatus converts an error response to a Problem.
 func explainStatus(resp *http.Response, text []byte, now time.Time) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "HTTP status %d", resp.StatusCode)
 	var body errorBody
 	if json.Unmarshal(text, &body) != nil || body.Error.Message == "" {
-		// A page of a proxy says nothing about an instance.
+		// A proxy's error page proves nothing about an instance.
 		p.Text += ", with a body that is not a Google API error"
 		return p
 	}

@@ -14,27 +14,28 @@ import (
 )
 
 const (
-	// mostIDs is how many servers are asked for at once.
+	// maxBatch bounds the servers in one batch.
 	maxBatch = 500
-	// perPage is the most that Hetzner gives at once
-	// (https://docs.hetzner.cloud/reference/cloud#pagination), and mostPages bounds the list.
+	// perPage is Hetzner's largest page size
+	// (https://docs.hetzner.cloud/reference/cloud#pagination).
 	perPage  = 50
 	maxPages = 200
-	// maxBody bounds one answer: a server has some 5 kB.
+	// maxBody bounds one response. A server takes about 5 kB.
 	maxBody = 4 << 20
-	// A project has 3,600 calls an hour, and gets one back each second
-	// (https://docs.hetzner.cloud/reference/cloud#rate-limiting). Some are left to others.
+	// A project's bucket holds 3,600 requests and refills by one per second
+	// (https://docs.hetzner.cloud/reference/cloud#rate-limiting). The driver leaves some for other
+	// clients.
 	callsPerSecond = 0.8
 	callBurst      = 1000
 )
 
-// cloud makes the calls to Hetzner Cloud.
+// cloud calls the Hetzner Cloud API.
 type cloud struct {
 	endpoint string
 	now      func() time.Time
 	budget   *providers.Budget
-	// transport keeps the connections. It goes by the proxy of the environment if there is
-	// one, which sees nothing of what TLS protects.
+	// transport pools connections. It uses the proxy from the environment, which cannot read TLS
+	// traffic.
 	transport *http.Transport
 }
 
@@ -43,14 +44,14 @@ func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
 	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
 		MaxIdleConnsPerHost: 4, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-		DisableCompression: true, // a small body cannot unfold to a large one
+		DisableCompression: true, // prevents decompression bombs
 	}}
 }
 
-// call makes one request. It is never made again by itself, and follows no redirect.
+// call sends one request, without retries or redirects.
 func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, path string, into any) (*hcloud.Response, time.Time, error) {
 	var asked time.Time
-	if method == http.MethodGet { // a command is worth a refusal
+	if method == http.MethodGet { // commands bypass the budget
 		if err := c.budget.Take(ctx, creds.Password); err != nil {
 			return nil, asked, err
 		}
@@ -65,7 +66,7 @@ func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, p
 	)
 	r, err := client.NewRequest(ctx, method, path, nil)
 	if err != nil {
-		// The SDK says only that the token cannot be sent.
+		// The SDK fails here only if the token is not a valid header value.
 		return nil, asked, providers.Problemf(fencing.Misconfigured, "the API token (password) contains invalid characters")
 	}
 	resp, err := client.Do(r, into)
@@ -82,9 +83,8 @@ func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, p
 	return resp, asked, nil
 }
 
-// servers asks for servers by their IDs. One that is not there is left out. Hetzner gives
-// one server or all of the project: several are found in the list, because an account may
-// ask only once a second on average.
+// servers queries servers by ID, and omits those that do not exist. The API returns one server or
+// the whole project, so several are taken from the list to save requests.
 func (c *cloud) servers(ctx context.Context, creds providers.Credentials, ids []int64) (map[int64]server, error) {
 	if len(ids) == 1 {
 		return c.server(ctx, creds, ids[0])
@@ -137,14 +137,14 @@ func (c *cloud) server(ctx context.Context, creds providers.Credentials, id int6
 	return map[int64]server{id: s}, nil
 }
 
-// act gives a command: poweroff, which cuts the power, or poweron
+// sendAction sends poweroff, which cuts the power, or poweron
 // (https://docs.hetzner.cloud/reference/cloud#server-actions-power-off-a-server).
 func (c *cloud) sendAction(ctx context.Context, creds providers.Credentials, id int64, action string) error {
 	_, _, err := c.call(ctx, creds, http.MethodPost, fmt.Sprintf("/servers/%d/actions/%s", id, action), nil)
 	return err
 }
 
-// stamping notes when the request was sent, and bounds the answer.
+// stamping records when each request is sent, and bounds the response.
 type stamping struct {
 	to  http.RoundTripper
 	now func() time.Time

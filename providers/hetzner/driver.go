@@ -1,13 +1,7 @@
-// Package hetzner reads, stops and starts the servers of Hetzner Cloud, and reads Hetzner's
-// dedicated servers, as far as their webservice, Robot, tells of them.
-//
-// What lives here: driver.go is the driver, cloud.go the calls to Hetzner Cloud by
-// github.com/hetznercloud/hcloud-go/v2, robot.go those to Robot, options.go the
-// configuration and addresses. All understanding of what Hetzner says is in parse.go and
-// problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, rebuilds, resets or
-// reboots.
+// Package hetzner reads, stops and starts Hetzner Cloud servers through
+// github.com/hetznercloud/hcloud-go/v2, and reads dedicated servers through Robot. It never
+// deletes, rebuilds, resets or reboots one. The pure functions in parse.go and errors.go interpret
+// Hetzner's responses.
 package hetzner
 
 import (
@@ -24,7 +18,7 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "hetzner"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Hetzner Cloud servers; dedicated servers are read-only", Identity: "server ID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "an API token with Read permission", ToPowerOff: "an API token with Read & Write permission",
@@ -37,7 +31,7 @@ type driver struct {
 	batch *providers.Batch[providers.Credentials, int64, server]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for one provider entry. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options, s.TLS.Insecure)
 	if err != nil {
@@ -56,8 +50,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}, nil
 }
 
-// InstanceID is the whole providerID: a cloud server and a dedicated one may have the same
-// number.
+// InstanceID returns the whole provider ID, because a cloud server and a dedicated server can have
+// the same number.
 func (*driver) InstanceID(providerID string) string {
 	p, err := parseAddress(providerID)
 	if err != nil {
@@ -66,14 +60,13 @@ func (*driver) InstanceID(providerID string) string {
 	return p.String()
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "Hetzner's API" }
 
-// LeastHold: Hetzner does not say whether a server that is reset reads off on the way.
+// LeastHold allows for a reset. Hetzner does not document whether a server reads off during one.
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks for the server. Questions to Hetzner Cloud go into one call with others that
-// are asked for at the same time.
+// Read queries the server. Concurrent readings of cloud servers are batched.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
 		p, s, err := d.find(ctx, m, d.batch.Get)
@@ -81,7 +74,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 	})
 }
 
-// find gives the machine's server. get asks Hetzner Cloud.
+// find returns the machine's server. It uses get for cloud servers.
 func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, providers.Credentials, int64) (server, error)) (location, server, error) {
 	p, err := locate(m)
 	if err != nil {
@@ -98,7 +91,7 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	return p, s, err
 }
 
-// alone asks Hetzner Cloud for one server in a call of its own.
+// getOne queries one cloud server without batching.
 func (d *driver) getOne(ctx context.Context, creds providers.Credentials, id int64) (server, error) {
 	found, err := d.cloud.servers(ctx, creds, []int64{id})
 	if err != nil {
@@ -111,8 +104,8 @@ func (d *driver) getOne(ctx context.Context, creds providers.Credentials, id int
 	return s, nil
 }
 
-// Survey reads as Read does, and tells of what can never be powered off. What a token
-// permits, Hetzner tells only to who tries.
+// Survey reads the server, and reports that a dedicated server cannot be powered off. Hetzner has
+// no way to check a token's permissions.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	r := d.Read(ctx, m)
 	if p, err := parseAddress(m.Address); r.Failed() || !powerOff || err != nil || !p.dedicated {
@@ -121,8 +114,8 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: dedicatedMessage}
 }
 
-// dedicatedWords say why a dedicated server is left alone: cutting its power without ever
-// being able to prove it would stop its workloads, and free nothing.
+// dedicatedMessage explains why dedicated servers are not powered off: without a proof, that would
+// stop the workloads but not fail them over.
 const dedicatedMessage = "it is a dedicated server, and Hetzner Robot cannot prove that it is off after a power-off"
 
 // PowerOff cuts the power of a cloud server.
@@ -153,5 +146,5 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

@@ -14,13 +14,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// throttledFor is how long a throttled project is left alone. It gets a call back each
-// second (https://docs.hetzner.cloud/reference/cloud#rate-limiting).
+// throttledFor is the pause of a throttled project, which regains one request per second
+// (https://docs.hetzner.cloud/reference/cloud#rate-limiting).
 const throttledFor = 5 * time.Second
 
 const notFoundAdvice = "check the project or account. Hetzner stops listing a deleted server immediately. Not found does not mean powered off"
 
-// codes are the error codes that say more than that it failed, with what to do
+// codes maps Hetzner's error codes to a kind and a remedy
 // (https://docs.hetzner.cloud/reference/cloud#errors).
 var codes = map[hcloud.ErrorCode]struct {
 	kind   fencing.FailureKind
@@ -37,7 +37,7 @@ var codes = map[hcloud.ErrorCode]struct {
 	hcloud.ErrorCodeResourceUnavailable: {fencing.Busy, "Hetzner currently has no capacity for the server"},
 }
 
-// explainCloud puts an error of the SDK into words without secrets.
+// explainCloud converts an SDK error to a Problem without secrets.
 func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err error, secret string) *providers.Problem {
 	var api hcloud.Error
 	var syntax *json.SyntaxError
@@ -46,7 +46,7 @@ func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err err
 	p := &providers.Problem{Kind: fencing.Failed}
 	switch {
 	case ctx.Err() != nil:
-		// What the deadline cuts off looks like half an answer.
+		// A response truncated by the deadline looks malformed.
 		p.Kind = fencing.TimedOut
 		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &api):

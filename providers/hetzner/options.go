@@ -38,13 +38,13 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 	return o, nil
 }
 
-// place is which server it is.
+// location is a parsed address.
 type location struct {
 	dedicated bool
 	id        int64
 }
 
-// String gives the providerID.
+// String returns the provider ID.
 func (p location) String() string {
 	if p.dedicated {
 		return fmt.Sprintf("hrobot://%d", p.id)
@@ -52,12 +52,12 @@ func (p location) String() string {
 	return fmt.Sprintf("hcloud://%d", p.id)
 }
 
-// addressForm: what Hetzner's cloud controller manager writes into spec.providerID
-// (https://github.com/hetznercloud/hcloud-cloud-controller-manager). hcloud://bm-… is how a
-// fork of it used to name dedicated servers.
+// addressForm matches the provider IDs of
+// https://github.com/hetznercloud/hcloud-cloud-controller-manager. A fork used hcloud://bm-… for
+// dedicated servers.
 var addressForm = regexp.MustCompile(`^(hcloud://|hrobot://|hcloud://bm-)([1-9][0-9]{0,17})$`)
 
-// parseAddress reads Machine.Address, which is a providerID.
+// parseAddress parses Machine.Address, which is a provider ID.
 func parseAddress(address string) (location, error) {
 	m := addressForm.FindStringSubmatch(address)
 	if m == nil {
@@ -67,7 +67,7 @@ func parseAddress(address string) (location, error) {
 	return location{dedicated: m[1] != "hcloud://", id: id}, err
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address and credentials.
 func locate(m providers.Machine) (location, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a server")

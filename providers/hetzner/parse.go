@@ -10,18 +10,18 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// server is what Hetzner says of one server, as far as it counts. The SDK's own type would
-// need every other field of the answer, too.
+// server contains the relevant fields of a server. The SDK's type would require all other fields
+// too.
 type server struct {
 	ID     int64  `json:"id"`
 	Status string `json:"status"`
-	// Locked: Hetzner is at work on it, or has taken it from its owner.
+	// Locked is set while an action is running, or if Hetzner has blocked the server.
 	Locked bool `json:"locked"`
 
 	askedAt, answeredAt time.Time
 }
 
-// power gives the power state, or what stands against knowing it.
+// power returns the power state, or why it is Unknown.
 func (s server) power(p location) (fencing.PowerState, error) {
 	if p.dedicated {
 		return s.dedicatedPower(p)
@@ -36,7 +36,7 @@ func (s server) power(p location) (fencing.PowerState, error) {
 		return fencing.PoweringOff, nil
 	case hcloud.ServerStatusOff:
 		if s.Locked {
-			// What is under way may be its start.
+			// The running action may be a start.
 			return fencing.Unknown, providers.Problemf(fencing.Busy, "%s is off but locked by a Hetzner action in progress. If this persists, check the Hetzner Console", p)
 		}
 		return fencing.Off, nil
@@ -48,9 +48,9 @@ func (s server) power(p location) (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized status %q; update nodefence", p, s.Status)
 }
 
-// dedicatedPower reads operating_status. The documentation has two words for it, running
-// and not supported (https://robot.hetzner.com/doc/webservice/en.html#get-reset-server-number),
-// and none for a server that is off: nothing that Robot says can prove that.
+// dedicatedPower interprets operating_status. Robot documents only "running" and "not supported"
+// (https://robot.hetzner.com/doc/webservice/en.html#get-reset-server-number), so no value proves
+// that a server is off.
 func (s server) dedicatedPower(p location) (fencing.PowerState, error) {
 	switch s.Status {
 	case "running":
@@ -62,7 +62,7 @@ func (s server) dedicatedPower(p location) (fencing.PowerState, error) {
 		"Check the server yourself; only if it is off, run nodefence confirm-off", s.Status, p)
 }
 
-// said is all that counts for a reading.
+// observation converts the server for a reading.
 func (s server) observation(p location) providers.Said {
 	power, doubt := s.power(p)
 	return providers.Said{
@@ -70,7 +70,7 @@ func (s server) observation(p location) providers.Said {
 	}
 }
 
-// raw says in one line what counted.
+// raw summarizes the state.
 func (s server) raw(p location) string {
 	text := fmt.Sprintf("%s is %q", p, s.Status)
 	if s.Locked {

@@ -16,17 +16,17 @@ import (
 )
 
 const (
-	// An account may ask for 500 servers an hour
-	// (https://robot.hetzner.com/doc/webservice/en.html#get-reset-server-number), with
-	// whatever tool. A fifth is left to others.
+	// An account may send 500 of these requests per hour
+	// (https://robot.hetzner.com/doc/webservice/en.html#get-reset-server-number). The driver leaves
+	// a fifth for other clients.
 	robotPerHour = 400
 	robotBurst   = 50
-	// lockout is how long Robot blocks an address after three refused log-ins. So a refused
-	// password is not shown again before it is over.
+	// lockout is how long Robot blocks an address after three failed logins. The driver does not
+	// resend a rejected password for that long.
 	lockout = 10 * time.Minute
 )
 
-// robot asks Robot's webservice, which only reads here. There is no SDK of Hetzner's for it.
+// robot is a read-only client for the Robot web service, for which Hetzner has no SDK.
 type robot struct {
 	endpoint string
 	tls      *tls.Config
@@ -45,7 +45,7 @@ func newRobot(endpoint string, cfg *tls.Config, now func() time.Time) *robot {
 	}
 }
 
-// server asks for the operating status of a server.
+// server queries a server's operating status.
 func (r *robot) server(ctx context.Context, creds providers.Credentials, number int64) (server, error) {
 	if err := r.checkLockout(creds); err != nil {
 		return server{}, err
@@ -85,7 +85,7 @@ func (r *robot) server(ctx context.Context, creds providers.Credentials, number 
 	return s, nil
 }
 
-// permit tells whether Robot would listen.
+// checkLockout returns an error if Robot rejected the credentials within the lockout time.
 func (r *robot) checkLockout(creds providers.Credentials) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -97,8 +97,7 @@ func (r *robot) checkLockout(creds providers.Credentials) error {
 	return nil
 }
 
-// parseRobot reads an answer. Robot has codes of its own for what went wrong, and 403 for
-// who asks too often.
+// parseRobot parses a response. Robot has its own error codes, and uses 403 for its rate limit.
 func parseRobot(op string, status int, body []byte, number int64) (server, *providers.Problem) {
 	var out struct {
 		Reset struct {

@@ -14,10 +14,10 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// scheme begins the spec.providerID that Nutanix' cloud controller, Cluster API and OpenShift set.
+// scheme is the provider ID prefix of Nutanix's cloud controller, Cluster API and OpenShift.
 const scheme = "nutanix://"
 
-// mostName is the longest name that the API takes for a virtual machine, in characters.
+// maxNameLength is the API's limit for a virtual machine's name, in characters.
 const maxNameLength = 80
 
 var uuidForm = regexp.MustCompile(`^[0-9A-Fa-f]{8}(-[0-9A-Fa-f]{4}){3}-[0-9A-Fa-f]{12}$`)
@@ -31,13 +31,13 @@ func checkAddress(address string) error {
 	return err
 }
 
-// wanted names a virtual machine by its UUID, or else by its name.
+// selector identifies a virtual machine by UUID or by name.
 type selector struct {
 	id   uuid.UUID
 	name string
 }
 
-// parseSystem reads Machine.System: a provider ID, a UUID or a name.
+// parseSystem parses Machine.System: a provider ID, a UUID or a name.
 func parseSystem(system string) (selector, error) {
 	id := strings.TrimPrefix(system, scheme)
 	switch {
@@ -52,7 +52,8 @@ func parseSystem(system string) (selector, error) {
 	return selector{name: system}, nil
 }
 
-// filter selects the machine in OData. Some guests see their UUID with its first three fields swapped.
+// filter returns the OData filter for the machine. Some guests see their UUID with the first three
+// fields byte-swapped.
 func (w selector) filter() string {
 	if w.name != "" {
 		return "name eq '" + strings.ReplaceAll(w.name, "'", "''") + "'"
@@ -64,7 +65,7 @@ func (w selector) filter() string {
 	return fmt.Sprintf("extId eq '%s' or extId eq '%s'", w.id, swapped)
 }
 
-// among gives the machines that are meant: no filter is relied on.
+// matches returns the selected machines. It does not rely on the server's filtering.
 func (w selector) matches(all []vm) []vm {
 	return slices.DeleteFunc(slices.Clone(all), func(v vm) bool {
 		if w.name != "" {
@@ -81,7 +82,7 @@ func (w selector) String() string {
 	return "the UUID " + w.id.String()
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address, selector and credentials.
 func locate(m providers.Machine) (access, selector, error) {
 	host, err := parseAddress(m.Address)
 	var w selector

@@ -21,23 +21,24 @@ const (
 	clustersPath = "/api/clustermgmt/v4.0/config/clusters"
 	tasksPath    = "/api/prism/v4.0/config/tasks"
 
-	// keyHeader carries the API key of a service account. As a user name it says that the password is one.
+	// keyHeader carries a service account's API key. As a username, it marks the password as an API
+	// key.
 	keyHeader = "X-ntnx-api-key"
 
-	// pageSize is the most that the API gives at once, and mostPages bounds a list.
+	// pageSize is the API's largest page size.
 	pageSize = 100
 	maxPages = 10
-	// maxBody bounds one answer, in bytes: a page of machines with all their disks.
+	// maxBody bounds one response, in bytes: a page of machines with all their disks.
 	maxBody = 8 << 20
 )
 
-// access is a Prism Central, and who asks it.
+// access is a Prism Central and the credentials for it.
 type access struct {
 	host, fingerprint string
 	creds             providers.Credentials
 }
 
-// header gives the one by which each request logs in.
+// header returns the authentication header of each request.
 func (a access) header() (name, prefix, secret string) {
 	if strings.EqualFold(a.creds.Username, keyHeader) {
 		return keyHeader, "", a.creds.Password
@@ -45,8 +46,8 @@ func (a access) header() (name, prefix, secret string) {
 	return "Authorization", "Basic ", base64.StdEncoding.EncodeToString([]byte(a.creds.Username + ":" + a.creds.Password))
 }
 
-// rests keeps accounts from asking that were just refused or throttled. All machines have the same
-// account, and their readings together would lock it within seconds.
+// backoffs pauses accounts that were just rejected or throttled. All machines share the account, so
+// their readings would lock it within seconds.
 type backoffs struct {
 	mu sync.Mutex
 	of map[access]backoff
@@ -79,13 +80,13 @@ func (r *backoffs) check(acc access, now time.Time) error {
 	return p
 }
 
-// talk is the exchange of one reading or command.
+// client makes the requests of one reading or command.
 type client struct {
 	http     *providers.HTTP
 	acc      access
 	backoffs *backoffs
 	now      func() time.Time
-	// trustedUntil is that of the last answer.
+	// trustedUntil is that of the last response.
 	trustedUntil time.Time
 }
 
@@ -100,7 +101,7 @@ func (d *driver) newClient(acc access) (*client, error) {
 	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), acc: acc, backoffs: &d.backoffs, now: d.front.Now}, nil
 }
 
-// answer is the envelope of all that the API says. An empty list has no data.
+// envelope wraps every response of the API. An empty list has no data.
 type envelope[T any] struct {
 	Data     T `json:"data"`
 	Metadata struct {
@@ -109,7 +110,7 @@ type envelope[T any] struct {
 	etag string
 }
 
-// call makes one request. what names it for people.
+// call makes one request. op names it in messages.
 func call[T any](ctx context.Context, t *client, op, method, path string, more map[string]string) (envelope[T], error) {
 	name, prefix, secret := t.acc.header()
 	header := http.Header{"Accept": {"application/json"}, "Content-Type": {"application/json"}}
@@ -141,14 +142,14 @@ func call[T any](ctx context.Context, t *client, op, method, path string, more m
 	return body, nil
 }
 
-// clean takes the secrets out of what an endpoint has said.
+// clean removes secrets from an endpoint's message.
 func (t *client) clean(text string) string {
 	_, _, secret := t.acc.header()
 	return providers.WithoutSecrets(text, secret, t.acc.creds.Password)
 }
 
-// list gives all that one of the filters selects, or everything without any. What a list lacks counts
-// as not being there, so one that is not known to be whole is an error.
+// list returns the items that match any filter, or all items if there is none. An incomplete list
+// is an error, because callers treat a missing item as nonexistent.
 func list[T any](ctx context.Context, t *client, op, path string, filters ...string) ([]T, error) {
 	path += fmt.Sprintf("?$limit=%d", pageSize)
 	if len(filters) > 0 {

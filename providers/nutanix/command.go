@@ -13,15 +13,15 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// taskTime is how long a command's task is watched for a refusal.
+// taskWatchTimeout is how long a command's task is watched for a failure.
 const taskWatchTimeout = 3 * time.Second
 
-// PowerOff forces the machine off: the guest is not asked.
+// PowerOff forces the machine off without a graceful shutdown.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", "power-off", fencing.Off)
 }
 
-// PowerOn starts it.
+// PowerOn starts the machine.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", "power-on", fencing.On)
 }
@@ -46,15 +46,15 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			}
 			return providers.Target{
 				Name: s.Name, Identity: s.identity(m.Expected), Proof: providers.ByProviderID, Against: against, Done: power == to,
-				Repeat: to == fencing.Off, // the record may lag behind, and a shorter hold follows
+				Repeat: to == fencing.Off, // the record may be stale, and a shorter proof window follows
 				Send:   func(ctx context.Context) error { return t.send(ctx, s.vm, action) },
 			}, cmp.Or(err, s.err)
 		})
 	})
 }
 
-// send gives a command. The API wants the ETag of the machine, which no list has, and an ID by which
-// it knows a request that comes twice.
+// send sends a command. The API requires the machine's ETag, which lists omit, and a request ID for
+// deduplication.
 func (t *client) send(ctx context.Context, v vm, action string) error {
 	path := vmsPath + "/" + url.PathEscape(v.ID)
 	now, err := call[vm](ctx, t, "read the virtual machine", http.MethodGet, path, nil)
@@ -76,14 +76,14 @@ func (t *client) send(ctx context.Context, v vm, action string) error {
 	return t.watch(ctx, begun.Data)
 }
 
-// watch gives a task a moment to fail: what the cluster has against a command, only the task tells.
+// watch briefly polls the task, because only the task reports that the cluster rejected a command.
 func (t *client) watch(ctx context.Context, begun reference) error {
 	ctx, cancel := context.WithTimeout(ctx, taskWatchTimeout)
 	defer cancel()
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
 		select {
 		case <-ctx.Done():
-			return nil // it was accepted; only readings can tell the rest
+			return nil // accepted; readings show the result
 		case <-time.After(wait):
 		}
 		a, err := call[task](ctx, t, "read the task", http.MethodGet, tasksPath+"/"+url.PathEscape(begun.ID), nil)

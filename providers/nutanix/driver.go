@@ -1,11 +1,7 @@
-// Package nutanix reads virtual machines of Nutanix AHV, and powers them off and on, through
-// version 4.0 of Prism Central's API (https://developers.nutanix.com/api-reference).
-//
-// What lives here: driver.go is the driver, api.go the wire, look.go the questions of a reading,
-// command.go those of a command, address.go how machines are named. All understanding of what
-// Prism Central says is in parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, migrates or restarts.
+// Package nutanix reads Nutanix AHV virtual machines, and powers them off and on, through version
+// 4.0 of the Prism Central API (https://developers.nutanix.com/api-reference). It never deletes,
+// migrates or restarts one. It does not use Nutanix's SDK (decision 25). The pure functions in
+// parse.go and errors.go interpret the responses.
 package nutanix
 
 import (
@@ -20,17 +16,17 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "nutanix"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Nutanix AHV virtual machines", Identity: "VM UUID, BIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "the Prism Viewer role", ToPowerOff: "a role with the VM power-off and power-on operations",
 }
 
 const (
-	// mostMachines is how many are read together. Their filter has to fit into a URL.
+	// maxBatch bounds the machines in one batch, whose filter must fit in a URL.
 	maxBatch = 20
-	// gather is how long a reading waits for others. It takes up to five calls, and Prism Central
-	// throttles who makes some dozens a second.
+	// gather is how long a reading waits for others. A reading takes up to five calls, and Prism
+	// Central limits their rate.
 	gather = 250 * time.Millisecond
 )
 
@@ -41,14 +37,14 @@ type driver struct {
 	batch    *providers.Batch[batchGroup, selector, vmStatus]
 }
 
-// question is what the readings of one batch have in common.
+// batchGroup groups the readings that can share calls.
 type batchGroup struct {
 	access
-	// ahead: machines that run are looked at as closely as those that are off.
+	// survey verifies running machines as thoroughly as those that are off.
 	survey bool
 }
 
-// New makes the driver from one provider entry, which has no options. It asks nobody anything.
+// New returns the driver for one provider entry, which has no options. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &struct{}{}); err != nil {
 		return nil, err
@@ -58,7 +54,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return d, nil
 }
 
-// InstanceID reads nutanix://UUID.
+// InstanceID returns the UUID in nutanix://UUID.
 func (*driver) InstanceID(providerID string) string {
 	id, ok := strings.CutPrefix(providerID, scheme)
 	if !ok || !uuidForm.MatchString(id) {
@@ -67,29 +63,29 @@ func (*driver) InstanceID(providerID string) string {
 	return strings.ToLower(id)
 }
 
-// TLSEndpoint is where Prism Central shows its certificate.
+// TLSEndpoint implements providers.Certified.
 func (*driver) TLSEndpoint(address string) (string, error) { return parseAddress(address) }
 
-// Audit looks at how Prism Central proves itself.
+// Audit reports weak TLS settings.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	return d.tls.Weaknesses(m), nil
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "Prism Central" }
 
-// LeastHold: a power cycle reads OFF on the way, and Prism Central's copy of what a cluster knows lags
-// behind, by a time that the API does not tell.
+// LeastHold allows for a power cycle, which reads OFF, and for Prism Central's records, which lag
+// behind the clusters by an unreported time.
 func (*driver) LeastHold() time.Duration { return time.Minute }
 
-// Read asks for the virtual machine, together with others that are asked for at the same time.
+// Read queries the virtual machine, batched with concurrent readings.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m, false)
 	return r
 }
 
-// Survey reads as Read does, and finds what would keep the machine from being proved off. What an
-// account may do, Prism Central tells only those who may read all roles.
+// Survey reads the machine, and reports what would prevent proving it off. It does not check
+// permissions, which would require access to all roles.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fencing.Reading, fencing.Access) {
 	r, s := d.read(ctx, m, true)
 	if r.Failed() {
@@ -127,5 +123,5 @@ func (d *driver) fetch(ctx context.Context, q batchGroup, all []selector) (map[s
 	return t.lookup(ctx, all, q.survey)
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

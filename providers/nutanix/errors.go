@@ -10,13 +10,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// So long an account rests at least when it was refused, and when it was throttled.
+// The minimum pauses after a rejected login and after throttling.
 const (
 	unauthorizedBackoff = time.Minute
 	throttledFor        = time.Second
 )
 
-// messages are how the API says what went wrong.
+// messages is the API's list of errors.
 type messages []struct {
 	Code    string `json:"code"`
 	Message string `json:"message"`
@@ -34,7 +34,7 @@ func malformed(op string) error {
 	return providers.Problemf(fencing.Malformed, "%s: the response is not a valid Prism Central response", op)
 }
 
-// refused puts an answer that is no success into words, which may quote it.
+// explainStatus converts an error response to a Problem, whose text may quote it.
 func explainStatus(op string, a providers.Answer, now time.Time) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "%s: %d %s", op, a.Status, http.StatusText(a.Status))
 	p.Refused = a.Status < http.StatusInternalServerError
@@ -42,7 +42,7 @@ func explainStatus(op string, a providers.Answer, now time.Time) *providers.Prob
 	var body envelope[struct {
 		Error messages `json:"error"`
 	}]
-	_ = json.Unmarshal(a.Body, &body) // what stands before the API refuses in other forms
+	_ = json.Unmarshal(a.Body, &body) // gateways use other error formats
 	words := body.Data.Error.String()
 	switch {
 	case a.Status == http.StatusUnauthorized:

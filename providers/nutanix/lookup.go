@@ -10,13 +10,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// underWay selects the tasks that are at work, or about to be.
+// activeTasks selects the tasks that have not finished.
 var activeTasks = []string{
 	"status eq Prism.Config.TaskStatus'QUEUED'", "status eq Prism.Config.TaskStatus'RUNNING'", "status eq Prism.Config.TaskStatus'CANCELING'",
 }
 
-// look finds the machines and their clusters. It looks closer at those that are called off, and with
-// ahead at all.
+// lookup finds the machines and their clusters. It verifies those that are OFF, or all if survey is
+// set.
 func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[selector]vmStatus, error) {
 	askedAt := t.now()
 	vms, err := t.vms(ctx, all)
@@ -57,8 +57,8 @@ func (t *client) vms(ctx context.Context, all []selector) ([]vm, error) {
 	return list[vm](ctx, t, "list virtual machines", vmsPath, filters...)
 }
 
-// lookCloser asks for the tasks, and then for the machines once more: a task that has just ended may have
-// started one. This time they are asked for by name, which finds their copies, too.
+// verifyOff lists the active tasks and then the machines again, because a task that has just
+// finished may have started one. It lists them by name, which also finds their copies.
 func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 	if len(all) == 0 {
 		return nil
@@ -89,7 +89,8 @@ func (t *client) verifyOff(ctx context.Context, all []*vmStatus) error {
 	return nil
 }
 
-// clusters asks for each that has one of the machines. One that cannot be read does not hide the others.
+// clusters reads the cluster of each machine and of its copies. One unreadable cluster does not
+// affect the others.
 func (t *client) clusters(ctx context.Context, all []vmStatus) map[string]cluster {
 	found := map[string]cluster{}
 	for _, s := range all {

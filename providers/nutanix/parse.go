@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The words of vmm.v4.ahv.config.PowerState.
+// The values of vmm.v4.ahv.config.PowerState.
 const (
 	on           = "ON"
 	off          = "OFF"
@@ -23,23 +23,23 @@ type reference struct {
 	ID string `json:"extId"`
 }
 
-// vm is what counts of vmm.v4.ahv.config.Vm.
+// vm contains the relevant fields of vmm.v4.ahv.config.Vm.
 type vm struct {
 	reference
 	Name    string    `json:"name"`
 	BIOS    string    `json:"biosUuid"`
 	State   string    `json:"powerState"`
 	Cluster reference `json:"cluster"`
-	// Host runs it. Where one ran that is off, nothing tells.
+	// Host runs the machine. The API does not report the last host of a machine that is off.
 	Host reference `json:"host"`
 }
 
-// cluster is what counts of clustermgmt.v4.config.Cluster.
+// cluster contains the relevant fields of clustermgmt.v4.config.Cluster.
 type cluster struct {
 	reference
 	Name   string `json:"name"`
 	Config struct {
-		// Available: Prism Central is in contact with it.
+		// Available is set while Prism Central is in contact with the cluster.
 		Available bool `json:"isAvailable"`
 	} `json:"config"`
 
@@ -48,7 +48,7 @@ type cluster struct {
 	err error
 }
 
-// host is what counts of clustermgmt.v4.config.Host.
+// host contains the relevant fields of clustermgmt.v4.config.Host.
 type host struct {
 	reference
 	Name       string `json:"hostName"`
@@ -58,32 +58,32 @@ type host struct {
 	} `json:"hypervisor"`
 }
 
-// task is what counts of prism.v4.config.Task.
+// task contains the relevant fields of prism.v4.config.Task.
 type task struct {
 	Operation string      `json:"operation"`
 	Status    string      `json:"status"`
 	Entities  []reference `json:"entitiesAffected"`
-	// Affected is how many there are, which may be more than are listed.
+	// Affected counts the entities, and can exceed len(Entities).
 	Affected int      `json:"numberOfEntitiesAffected"`
 	Errors   messages `json:"errorMessages"`
 	Legacy   string   `json:"legacyErrorMessage"`
 }
 
-// sighting is all that Prism Central has said of one virtual machine.
+// vmStatus is everything that Prism Central reported about one virtual machine.
 type vmStatus struct {
 	vm
-	// doing are the operations under way, and namesakes the other machines of its name.
+	// operations are the active tasks, and namesakes are other machines with the same name.
 	operations []string
 	namesakes  []vm
-	// clusters has its own, and those of the namesakes, by their IDs.
+	// clusters contains the clusters of the machine and its namesakes, by ID.
 	clusters map[string]cluster
-	// err is why nothing is known of it.
+	// err is why the machine could not be read.
 	err error
 
 	askedAt, answeredAt, trustedUntil time.Time
 }
 
-// only gives the one machine that is meant.
+// findOne returns the selected machine, or an error unless there is exactly one.
 func findOne(w selector, all []vm) (vm, error) {
 	found := w.matches(all)
 	switch len(found) {
@@ -96,8 +96,8 @@ func findOne(w selector, all []vm) (vm, error) {
 	return vm{}, providers.Problemf(fencing.Ambiguous, "%d virtual machines have %s: set `system` to the UUID", len(found), w)
 }
 
-// doneTo names the tasks that may be about a machine. The API has no list of operations, so none is
-// known to leave a machine off.
+// activeOperations returns the tasks that may affect v. The API does not enumerate operations, so
+// any of them may start the machine.
 func activeOperations(v vm, tasks []task) (operations []string) {
 	for _, t := range tasks {
 		if slices.Contains(t.Entities, v.reference) || t.Affected > len(t.Entities) {
@@ -107,7 +107,7 @@ func activeOperations(v vm, tasks []task) (operations []string) {
 	return operations
 }
 
-// power gives the power state, or why there is none.
+// power returns the power state, or why it is Unknown.
 func (s vmStatus) power() (fencing.PowerState, error) {
 	if err := s.stale(s.vm); err != nil {
 		return fencing.Unknown, err
@@ -131,8 +131,8 @@ func (s vmStatus) power() (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %q", s.Name, s.State)
 }
 
-// stale tells why the record of a machine proves nothing: Prism Central goes on showing the last that it
-// has heard.
+// stale returns an error if v's record may be outdated. Prism Central keeps showing the last known
+// state.
 func (s vmStatus) stale(v vm) error {
 	c := s.clusters[v.Cluster.ID]
 	switch {
@@ -153,20 +153,20 @@ func (s vmStatus) stale(v vm) error {
 
 func (h host) connected() bool { return h.Hypervisor.Connection == "CONNECTED" }
 
-// settled tells whether a host neither runs machines unseen, nor has any that HA is yet to start
+// settled reports whether the host has no unobserved machines and none that HA has yet to start
 // (clustermgmt.v4.config.HypervisorState).
 func (h host) settled() bool {
 	switch h.Hypervisor.State {
 	case "ENTERED_MAINTENANCE_MODE":
-		return true // it was emptied, and may be restarting
+		return true // it is empty, and may be restarting
 	case "ACROPOLIS_NORMAL", "ENTERING_MAINTENANCE_MODE", "RESERVING_FOR_HA_FAILOVER", "RESERVED_FOR_HA_FAILOVER", "HA_HEALING_SOURCE", "HA_HEALING_TARGET":
 		return h.connected()
 	}
 	return false
 }
 
-// elsewhere tells why the Node may run although its machine is called off: on a host that is cut off,
-// or in the copy that a failover to another cluster has made, which has another UUID and the same name.
+// checkRunningElsewhere returns an error if the Node may be running although its machine is OFF: on
+// a disconnected host, or in a failover copy, which has the same name and another UUID.
 func (s vmStatus) checkRunningElsewhere() error {
 	for _, v := range append([]vm{s.vm}, s.namesakes...) {
 		if v.ID != s.ID && (v.State != off || s.stale(v) != nil) {
@@ -183,8 +183,8 @@ func (s vmStatus) checkRunningElsewhere() error {
 	return nil
 }
 
-// identity gives the machine's. A provider ID has the UUID with which the machine was made; after a
-// failover only its BIOS UUID may still be that one.
+// identity returns the machine's identity. A provider ID contains the original UUID, which after a
+// failover can survive only as the BIOS UUID.
 func (v vm) identity(expected fencing.Expectation) fencing.Identity {
 	id := fencing.Identity{UUID: strings.ToLower(cmp.Or(v.BIOS, v.ID)), InstanceID: strings.ToLower(v.ID)}
 	if fencing.SameUUID(id.UUID, expected.InstanceID) {
@@ -193,7 +193,7 @@ func (v vm) identity(expected fencing.Expectation) fencing.Identity {
 	return id
 }
 
-// said is all that counts for a reading.
+// observation converts the status for a reading.
 func (s vmStatus) observation(expected fencing.Expectation) providers.Said {
 	power, doubt := s.power()
 	raw := fmt.Sprintf("%s (%s) in the cluster %s is %q", s.Name, s.ID, s.clusters[s.Cluster.ID].Name, s.State)

@@ -16,35 +16,34 @@ import (
 )
 
 const (
-	// microversion is the first that tells host_status, of 2016
+	// microversion is the first that reports host_status, from 2016
 	// (https://docs.openstack.org/nova/latest/reference/api-microversion-history.html).
 	microversion = "2.16"
-	// mostIDs is how many servers are asked for at once.
+	// maxBatch bounds the servers in one batch.
 	maxBatch = 500
-	// mostSingly is up to how many are asked for one by one. More are found in the list of
-	// all servers of the project, because Nova lets only administrators ask for some.
+	// maxSingleGets is the largest batch that is read individually. Larger batches list the whole
+	// project, because only administrators can filter by ID.
 	maxSingleGets = 8
-	// perPage and mostPages bound that list. Nova gives 1,000 at most, or as many as the
-	// cloud allows.
+	// perPage and maxPages bound that list. Nova's default page limit is 1,000.
 	perPage  = 500
 	maxPages = 100
-	// maxBody bounds one answer: a server has some 3 kB.
+	// maxBody bounds one response. A server takes about 3 kB.
 	maxBody = 16 << 20
 )
 
-// access is who asks, and where. Questions of one access go into one call.
+// access groups the readings that can share a call.
 type access struct {
 	region string
 	creds  providers.Credentials
 }
 
-// api makes the calls.
+// api calls Keystone and Nova.
 type api struct {
 	opts     options
 	insecure bool
 	now      func() time.Time
-	// transport keeps the connections. It goes by the proxy of the environment if there is
-	// one, which sees nothing of what TLS protects.
+	// transport pools connections. It uses the proxy from the environment, which cannot read TLS
+	// traffic.
 	transport *http.Transport
 
 	mu       sync.Mutex
@@ -57,13 +56,13 @@ func newAPI(o options, cfg *tls.Config, insecure bool, now func() time.Time) *ap
 		transport: &http.Transport{
 			Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
 			MaxIdleConnsPerHost: maxSingleGets, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-			DisableCompression: true, // a small body cannot unfold to a large one
+			DisableCompression: true, // prevents decompression bombs
 		},
 	}
 }
 
-// client makes the SDK's client for one exchange. It shares nothing but connections with
-// others, follows no redirect and never tries again by itself.
+// client returns an SDK client for one exchange. It shares only connections, and neither follows
+// redirects nor retries.
 func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.ServiceClient {
 	return &gophercloud.ServiceClient{
 		Endpoint: endpoint,
@@ -74,8 +73,8 @@ func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.Serv
 	}
 }
 
-// do makes one call to Nova. One that is refused because the token has ended is made once
-// more with a new one: it has not been carried out.
+// do makes one call to Nova. After a 401 it logs in and retries once, because the rejected call was
+// not executed.
 func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercloud.ServiceClient) error) (asked time.Time, err error) {
 	var refused *session
 	for {
@@ -102,9 +101,9 @@ func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercl
 	}
 }
 
-// servers asks for servers by their IDs. One that is not there is left out.
+// servers queries servers by ID, and omits those that do not exist.
 func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string]server, error) {
-	// A secret that is refused is shown once, and not for each server.
+	// Log in first, so that a wrong secret is sent once and not for each server.
 	if _, err := a.session(ctx, acc.creds, nil); err != nil {
 		return nil, err
 	}
@@ -147,7 +146,7 @@ func (a *api) get(ctx context.Context, acc access, id string) (server, error) {
 	return s, err
 }
 
-// list goes through the project's servers until those that are wanted are found.
+// list pages through the project's servers until it has found all ids.
 func (a *api) list(ctx context.Context, acc access, ids []string) (map[string]server, error) {
 	const op = "GET servers/detail"
 	wanted := make(map[string]bool, len(ids))
@@ -160,8 +159,8 @@ func (a *api) list(ctx context.Context, acc access, ids []string) (map[string]se
 		var page []server
 		last := true
 		asked, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
-			// The SDK's pager would follow the link to the next page, which behind many a
-			// load balancer begins with http://, and send the token there.
+			// The SDK's pager would send the token to the next page's link, which is often http://
+			// behind a load balancer.
 			return nova.List(c, nova.ListOpts{Limit: perPage, Marker: marker}).EachPage(ctx, func(_ context.Context, p pagination.Page) (bool, error) {
 				next, err := p.NextPageURL()
 				last = next == ""
@@ -200,7 +199,7 @@ func (a *api) start(ctx context.Context, acc access, id string) error {
 	return err
 }
 
-// stamping notes when the request was sent, and bounds the answer.
+// stamping records when each request is sent, and bounds the response.
 type stamping struct {
 	to  http.RoundTripper
 	now func() time.Time

@@ -1,12 +1,6 @@
-// Package openstack reads the servers of an OpenStack cloud, and stops and starts them,
-// through Nova, its compute service.
-//
-// What lives here: driver.go is the driver, api.go the calls by
-// github.com/gophercloud/gophercloud/v2, session.go the log-in at Keystone, options.go the
-// configuration and addresses. All understanding of what Nova says is in parse.go and
-// problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, rebuilds or reboots.
+// Package openstack reads, stops and starts Nova servers through
+// github.com/gophercloud/gophercloud/v2. It never deletes, rebuilds or reboots one. The pure
+// functions in parse.go and errors.go interpret Nova's responses.
 package openstack
 
 import (
@@ -22,7 +16,7 @@ import (
 // name is the driver's name in configuration and readings.
 const name = "openstack"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "OpenStack (Nova) servers", Identity: "server ID", SteadyOff: true, PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "an application credential with the reader role", ToPowerOff: "an application credential with the member role",
@@ -36,7 +30,7 @@ type driver struct {
 	batch       *providers.Batch[access, string, server]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for one provider entry. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options, s.TLS.Insecure)
 	if err != nil {
@@ -53,7 +47,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}, nil
 }
 
-// InstanceID reads the last part of openstack:///UUID or openstack://REGION/UUID.
+// InstanceID returns the last part of openstack:///UUID or openstack://REGION/UUID.
 func (*driver) InstanceID(providerID string) string {
 	p, err := parseProviderID(providerID)
 	if err != nil {
@@ -62,13 +56,14 @@ func (*driver) InstanceID(providerID string) string {
 	return p.id
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy implements providers.Managed.
 func (*driver) ManagedBy() string { return "Nova" }
 
-// LeastHold: what restarts servers that fail, such as Masakari, stops them first.
+// LeastHold allows for services such as Masakari, which stop a failed server before they restart
+// it.
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks for the server, in one call with others that are asked for at the same time.
+// Read queries the server, batched with concurrent readings.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m)
 	return r
@@ -95,7 +90,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, s
 }
 
-// find gives the machine's server. get makes the call.
+// find returns the machine's server through get.
 func (d *driver) find(ctx context.Context, m providers.Machine, get func(context.Context, access, string) (server, error)) (server, access, error) {
 	p, acc, err := d.locate(m)
 	if err != nil {
@@ -103,13 +98,13 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	}
 	s, err := get(ctx, acc, p.id)
 	if errors.Is(err, providers.ErrNoAnswer) {
-		// So Nova answers for the servers of other projects.
+		// Nova omits the servers of other projects.
 		err = providers.Problemf(fencing.NotFound, "Nova has no server %s: %s", p.id, notFoundAdvice)
 	}
 	return s, acc, err
 }
 
-// alone asks for one server in a call of its own.
+// getOne queries one server without batching.
 func (d *driver) getOne(ctx context.Context, acc access, id string) (server, error) {
 	found, err := d.api.servers(ctx, acc, []string{id})
 	if err != nil {
@@ -122,8 +117,8 @@ func (d *driver) getOne(ctx context.Context, acc access, id string) (server, err
 	return s, nil
 }
 
-// Survey reads as Read does, and finds what is locked, and what is hidden from the account. What
-// else its role permits, Nova tells only to who tries.
+// Survey reads the server, and checks for a lock and for access to its action history. Nova has no
+// way to check other permissions.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -132,20 +127,20 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		return r, fencing.Access{}
 	}
 	d.lastHealthy.note(s.ID, r.AskedAt)
-	_, acc, _ := d.locate(m) // it was good for the reading
+	_, acc, _ := d.locate(m) // the reading has validated m
 	if err := d.api.checkActionsAccess(ctx, acc, s.ID); err != nil {
 		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read the server's action history", err).Failure()
 		return r, fencing.Access{}
 	}
-	// Who is told host_status is an administrator, for whom a lock is none.
+	// An account that sees host_status is an administrator, and can override a lock.
 	if !powerOff || !s.Locked || s.Host.present {
 		return r, fencing.Access{}
 	}
 	return r, fencing.Access{PowerOff: fencing.Denied, Account: "the server is locked, so only an administrator can stop it: unlock it (`openstack server unlock`)"}
 }
 
-// PowerOff stops the server. Nova asks the guest first, and cuts the power when it has not
-// gone off within the time that its image or the cloud allows: no call leaves that out.
+// PowerOff stops the server. Nova always attempts a graceful shutdown first, and cuts the power
+// after the timeout of the image or the cloud.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", d.api.stop, func(s server, power fencing.PowerState) bool {
 		return power == fencing.Off || s.Task.text == taskPoweringOff
@@ -159,8 +154,8 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	})
 }
 
-// command changes the server's power, unless done tells that it is where this leads, or on the
-// way: Nova refuses to stop one that is stopped.
+// command calls send unless done reports that the server is in or entering the requested state.
+// Nova rejects stopping a stopped server.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, done func(server, fencing.PowerState) bool) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
@@ -178,5 +173,5 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress implements providers.Addressed.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

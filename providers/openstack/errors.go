@@ -16,18 +16,18 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// throttledFor is how long a cloud that throttles is left alone when it does not say.
+// throttledFor is the default pause after a Busy response.
 const throttledFor = 5 * time.Second
 
 const notFoundAdvice = "check the region and the application credential's project. Nova stops listing a deleted server even if it is still running on an unreachable host. Not found does not mean powered off"
 
-// Codes of problems, which are HTTP statuses.
+// Values of Problem.Code, which are HTTP statuses.
 const (
 	unauthorized = "401"
 	notFound     = "404"
 )
 
-// statuses are the answers that say more than that it failed, with what to do.
+// statuses maps HTTP statuses to a kind and a remedy.
 var statuses = map[int]struct {
 	kind   fencing.FailureKind
 	advice string
@@ -41,7 +41,7 @@ var statuses = map[int]struct {
 	http.StatusServiceUnavailable:    {fencing.Busy, "this is temporary"},
 }
 
-// explain puts an error of the SDK into words without secrets.
+// explain converts an SDK error to a Problem without secrets.
 func explain(ctx context.Context, op string, err error, now time.Time, secrets ...string) *providers.Problem {
 	var done *providers.Problem
 	var answer gophercloud.ErrUnexpectedResponseCode
@@ -50,7 +50,7 @@ func explain(ctx context.Context, op string, err error, now time.Time, secrets .
 	case errors.As(err, &done):
 		return done
 	case ctx.Err() != nil:
-		// What the deadline cuts off looks like half an answer.
+		// A response truncated by the deadline looks malformed.
 		p.Kind = fencing.TimedOut
 		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &answer):
@@ -88,8 +88,8 @@ func explainStatus(op string, answer gophercloud.ErrUnexpectedResponseCode, now 
 	return p
 }
 
-// message takes the words out of an error's body: OpenStack wraps them in an object whose
-// name depends on the error.
+// message extracts the text of an error response. OpenStack wraps it in an object whose name
+// depends on the error.
 func message(body []byte) string {
 	var wrapped map[string]struct {
 		Message string `json:"message"`
@@ -121,8 +121,8 @@ func isNotFound(err error) bool {
 	return errors.As(err, &p) && p.Code == notFound
 }
 
-// blamesSome tells whether the error may be about some of the servers only: Nova fails for
-// all of a list when it cannot reach the part of the cloud that keeps one.
+// mayAffectSome reports whether err may concern only some servers. Nova fails a whole list if it
+// cannot reach the cell of one server.
 func mayAffectSome(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code == "500"

@@ -13,27 +13,27 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// An evacuation gives a server a new host while Nova cannot reach the old one. From then on Nova
-// tells of the new one only, where the server may be stopped from the beginning, while its old
-// self may go on writing. Nova leaves it to people to have powered off the old host before
-// (https://docs.openstack.org/api-ref/compute/#evacuate-server-evacuate-action). So a server that
-// was evacuated since its Node was last well is not proved off.
+// An evacuation moves a server to a new host while Nova cannot reach the old one. Nova then reports
+// only the new host, where the server may be stopped while the old copy is still writing. Nova
+// relies on the operator to power off the old host
+// (https://docs.openstack.org/api-ref/compute/#evacuate-server-evacuate-action). A server that was
+// evacuated since its Node was last healthy is therefore not proved off.
 
-// action is one thing that was done to a server
+// action is an entry in a server's history
 // (https://docs.openstack.org/api-ref/compute/#list-actions-for-server).
 type action struct {
 	Name  string `json:"action"`
 	Start string `json:"start_time"`
 }
 
-// actionTime is how Nova writes times, which are those of UTC.
+// actionTime is Nova's time format, in UTC.
 const actionTime = "2006-01-02T15:04:05.999999"
 
-// settled is how long after an evacuation a Node must have been well to be that of the new host:
-// Kubernetes calls one well that fell silent within the minute, and clocks differ.
+// evacuationMargin is how long after an evacuation a healthy Node proves that the server runs on
+// the new host. Kubernetes notices a failure up to a minute late, and clocks differ.
 const evacuationMargin = 5 * time.Minute
 
-// wells knows when the Node of each server was last well.
+// lastHealthy records when each server's Node was last healthy.
 type lastHealthy struct {
 	mu sync.Mutex
 	at map[string]time.Time
@@ -54,7 +54,7 @@ func (w *lastHealthy) last(id string) time.Time {
 	return w.at[id]
 }
 
-// leftBehind finds why a server that is called off may still run on the host that it had.
+// checkEvacuation returns an error if the server may still be running on a previous host.
 func checkEvacuation(actions []action, healthyAt time.Time) error {
 	for _, a := range actions {
 		if a.Name != "evacuate" {
@@ -69,7 +69,7 @@ func checkEvacuation(actions []action, healthyAt time.Time) error {
 	return nil
 }
 
-// actions asks what was done to a server.
+// actions returns a server's history.
 func (a *api) actions(ctx context.Context, acc access, id string) ([]action, error) {
 	const op = "GET os-instance-actions"
 	var out struct {
@@ -91,8 +91,8 @@ func (a *api) actions(ctx context.Context, acc access, id string) ([]action, err
 	return *out.Actions, nil
 }
 
-// mayList tells whether the account may see what was done to a server: if not, it can never be
-// proved off, and that must be known before it matters (S14).
+// checkActionsAccess returns an error if the account may not read the server's history. The server
+// could then never be proved off, which must be reported in advance (S14).
 func (a *api) checkActionsAccess(ctx context.Context, acc access, id string) error {
 	_, err := a.actions(ctx, acc, id)
 	var p *providers.Problem

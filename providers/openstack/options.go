@@ -49,7 +49,7 @@ func parseOptions(raw json.RawMessage, insecure bool) (options, error) {
 	return o, nil
 }
 
-// versioned ends an endpoint with its version, and a slash as the SDK wants it.
+// versioned appends version if the endpoint has none, and the slash that the SDK requires.
 func versioned(endpoint, version string) string {
 	endpoint = strings.TrimRight(endpoint, "/")
 	if !hasVersion.MatchString(endpoint) {
@@ -58,10 +58,10 @@ func versioned(endpoint, version string) string {
 	return endpoint + "/"
 }
 
-// hasVersion: older clouds put the project after the version of the compute service.
+// hasVersion also matches older clouds, which put the project after the version.
 var hasVersion = regexp.MustCompile(`/v[0-9]+(\.[0-9]+)?(/|$)`)
 
-// place is where a server is to be found.
+// location is a parsed address.
 type location struct {
 	region string // empty when the address names none
 	id     string
@@ -69,8 +69,8 @@ type location struct {
 
 var errAddress = errors.New("the address does not name a server: use openstack:///UUID or openstack://REGION/UUID, as in a Node's spec.providerID, or REGION/UUID")
 
-// parseProviderID reads what the cloud's controller writes into spec.providerID
-// (https://github.com/kubernetes/cloud-provider-openstack).
+// parseProviderID parses the provider IDs of
+// https://github.com/kubernetes/cloud-provider-openstack.
 func parseProviderID(text string) (location, error) {
 	rest, ok := strings.CutPrefix(text, "openstack://")
 	region, id, split := strings.Cut(rest, "/")
@@ -80,7 +80,7 @@ func parseProviderID(text string) (location, error) {
 	return location{region: region, id: id}, nil
 }
 
-// parseAddress reads Machine.Address.
+// parseAddress parses Machine.Address.
 func parseAddress(address string) (location, error) {
 	switch {
 	case strings.Contains(address, "://"):
@@ -91,7 +91,7 @@ func parseAddress(address string) (location, error) {
 	return parseProviderID("openstack:///" + address)
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's address and credentials.
 func (d *driver) locate(m providers.Machine) (location, access, error) {
 	p, err := parseAddress(m.Address)
 	shared := m.NamedByAddress("a server")

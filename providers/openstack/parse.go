@@ -10,20 +10,19 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// server is what Nova says of one server, as far as it counts
+// server contains the relevant fields of a Nova server
 // (https://docs.openstack.org/api-ref/compute/#show-server-details).
 type server struct {
 	ID string `json:"id"`
-	// Status is Nova's summary for people. It hides what counts: only the three states
-	// below together say whether a server is off.
+	// Status is a summary for display. Only VM, Task and Power together show whether a server is
+	// off.
 	Status string `json:"status"`
-	// VM is what was last done to the server, Task what is being done to it now.
+	// VM is the result of the last operation, and Task is the operation in progress.
 	VM   optionalString `json:"OS-EXT-STS:vm_state"`
 	Task optionalString `json:"OS-EXT-STS:task_state"`
-	// Power is what the hypervisor said last.
+	// Power is the hypervisor's last report.
 	Power *int `json:"OS-EXT-STS:power_state"`
-	// Host tells how Nova's service on the hypervisor does. Most clouds tell it to
-	// administrators only.
+	// Host is the state of the host's compute service. Most clouds show it only to administrators.
 	Host optionalString `json:"host_status"`
 	// Locked servers can be stopped by administrators only.
 	Locked bool `json:"locked"`
@@ -31,19 +30,19 @@ type server struct {
 	askedAt, answeredAt time.Time
 }
 
-// word is a text that may be null, or missing, which is not the same.
+// optionalString distinguishes a null field from a missing one.
 type optionalString struct {
 	present bool
 	text    string
 }
 
-// UnmarshalJSON is called only for a field that is there.
+// UnmarshalJSON marks the field as present.
 func (w *optionalString) UnmarshalJSON(b []byte) error {
 	w.present = true
 	return json.Unmarshal(b, &w.text) // null leaves it empty
 }
 
-// What the hypervisor says: the values of OS-EXT-STS:power_state.
+// The values of OS-EXT-STS:power_state.
 const (
 	powerNone      = 0
 	powerRunning   = 1
@@ -55,15 +54,15 @@ const (
 
 const taskPoweringOff = "powering-off"
 
-// starting are the tasks that end with a running server. In the middle of them it may be
-// shut down (https://docs.openstack.org/nova/latest/reference/vm-states.html).
+// starting contains the tasks that end with a running server, during which it can read as shut down
+// (https://docs.openstack.org/nova/latest/reference/vm-states.html).
 var starting = map[string]bool{
 	"powering-on": true, "spawning": true, "unshelving": true, "restoring": true,
 	"rebooting": true, "reboot_pending": true, "reboot_started": true,
 	"rebooting_hard": true, "reboot_pending_hard": true, "reboot_started_hard": true,
 }
 
-// power gives the power state, or what stands against knowing it.
+// power returns the power state, or why it is Unknown.
 func (s server) power() (fencing.PowerState, error) {
 	switch {
 	case !s.VM.present || !s.Task.present || s.Power == nil:
@@ -71,7 +70,8 @@ func (s server) power() (fencing.PowerState, error) {
 	case s.stale():
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova's record of %s may be stale: the compute service on its host is %q instead of UP; ask the cloud's operator about that host", s.ID, s.Host.text)
 	case s.VM.text == "paused", s.VM.text == "suspended":
-		// The memory is kept (S12). The hypervisor calls a suspended server shut down.
+		// The memory is preserved (S12), although the hypervisor reports a suspended server as shut
+		// down.
 		return fencing.Suspended, nil
 	}
 	switch *s.Power {
@@ -95,8 +95,8 @@ func (s server) power() (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %d; update nodefence", s.ID, *s.Power)
 }
 
-// shutDown judges a server that the hypervisor calls shut down. It is off only if Nova has
-// nothing in hand with it and agrees.
+// shutDown interprets the hypervisor's "shut down". The server is Off only if Nova agrees and has
+// no task for it.
 func (s server) shutDown() (fencing.PowerState, error) {
 	switch task := s.Task.text; {
 	case starting[task]:
@@ -108,27 +108,26 @@ func (s server) shutDown() (fencing.PowerState, error) {
 	}
 	switch s.VM.text {
 	case "stopped", "shelved", "shelved_offloaded":
-		// Shelving powers off, and keeps nothing of the memory
+		// Shelving powers off and discards the memory
 		// (https://docs.openstack.org/api-ref/compute/#shelve-server-shelve-action).
 		return fencing.Off, nil
 	case "active", "resized", "rescued":
-		// It went off by itself. Nova makes sure of it, and then calls it stopped.
+		// The server stopped by itself. Nova will confirm that and then report it as stopped.
 		return fencing.PoweringOff, nil
 	}
-	// A server in ERROR, or a deleted one, may have been given up while its host was out
-	// of reach.
+	// Nova may have abandoned a deleted or failed server while its host was unreachable.
 	return fencing.Unknown, providers.Problemf(fencing.Failed, "Nova reports %s as %s, which does not prove that it is off: check the server, and stop it (`openstack server stop`)", s.ID, s.Status)
 }
 
-// stale tells whether the record may be older than it looks. UP is the only good word:
-// MAINTENANCE hides whether the service runs. A server that is shelved away has no host.
+// stale reports whether the record may be outdated. Only UP is safe, because MAINTENANCE hides
+// whether the service is running. An offloaded server has no host.
 func (s server) stale() bool {
 	noHost := s.Host.text == "" && (s.VM.text == "shelved_offloaded" || s.VM.text == "building")
 	return s.Host.present && s.Host.text != "UP" && !noHost
 }
 
-// said is all that counts for a reading. There is no hint of the last reset: launched_at stays
-// as it is when a server is stopped and started again.
+// observation converts the server for a reading. It has no LastReset, because a stop and start does
+// not change launched_at.
 func (s server) observation() providers.Said {
 	power, doubt := s.power()
 	return providers.Said{
@@ -136,7 +135,7 @@ func (s server) observation() providers.Said {
 	}
 }
 
-// raw says in one line what counted.
+// raw summarizes the state.
 func (s server) raw() string {
 	words := []string{fmt.Sprintf("%s is %s", s.ID, s.Status), fmt.Sprintf("vm_state %q", s.VM.text)}
 	if s.Power != nil {

@@ -14,27 +14,26 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// renewBefore is how long before its end a token is replaced: a call that is under way
-// needs it to the last.
+// renewBefore is how long before its expiry a token is replaced, so that it outlasts a call.
 const renewBefore = time.Minute
 
-// session is one log-in at Keystone: a token, and where the cloud's services are.
+// session is a Keystone token with its service catalog.
 type session struct {
 	token   string
 	expires time.Time
 	catalog []tokens.CatalogEntry
 }
 
-// sessions keeps the newest session of one application credential. Keystone's tokens last
-// for hours, and a log-in costs as much as a reading.
+// sessionSlot caches the session of one application credential. Tokens last for hours, and a login
+// costs as much as a reading.
 type sessionSlot struct {
-	// turn holds one token: who has it may log in. Others wait, and find the result.
+	// lock is full while held, so that concurrent callers share one login.
 	lock   chan struct{}
 	newest *session
 }
 
-// session gives a session that is good, and logs in if there is none. refused is one that
-// the cloud no longer takes, or nil.
+// session returns a valid session, and logs in if necessary. refused is a session that the cloud
+// has rejected, or nil.
 func (a *api) session(ctx context.Context, creds providers.Credentials, refused *session) (*session, error) {
 	a.mu.Lock()
 	k := a.sessions[creds]
@@ -60,7 +59,7 @@ func (a *api) session(ctx context.Context, creds providers.Credentials, refused 
 	return s, err
 }
 
-// logIn gets a token by an application credential
+// logIn gets a token for an application credential
 // (https://docs.openstack.org/api-ref/identity/v3/#authenticating-with-an-application-credential).
 func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session, error) {
 	const op = "log in at Keystone"
@@ -71,7 +70,7 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 	if out.Err != nil {
 		p := explain(ctx, op, out.Err, a.now(), creds.Password)
 		if p.Code == notFound {
-			// So Keystone answers for a credential that it does not have.
+			// Keystone responds with 404 to an unknown credential.
 			p.Kind = fencing.Unauthorized
 			p.Text += "; the application credential does not exist, or options.authURL does not point to Keystone"
 		}
@@ -94,7 +93,7 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 	return s, nil
 }
 
-// compute finds Nova's address in the catalog of a session.
+// compute returns Nova's URL from the session's catalog.
 func (s *session) compute(region, iface string, insecure bool) (string, error) {
 	var found, regions []string
 	for _, service := range s.catalog {

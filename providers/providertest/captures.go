@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/providers/capture"
 )
 
-// Captures has a driver read what real endpoints have answered: the files in testdata/captures, each
-// with what a person has verified to be right. also looks at more, and may be nil.
+// Captures replays the files in testdata/captures to a driver, and compares each result with the
+// file's verified expectation. also makes further checks, and may be nil.
 func Captures(t *testing.T, driver string, factory providers.Factory, also func(*testing.T, capture.Played)) {
 	t.Helper()
 	files, err := filepath.Glob("testdata/captures/*.json")

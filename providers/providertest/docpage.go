@@ -25,8 +25,8 @@ const (
 	optionsEnd   = "<!-- end of options -->\n"
 )
 
-// Page checks the driver's page, NAME.md in docs/providers, against the code: the table of options is made from it, and there
-// is no kind of failure that does not occur. defaults is the driver's options as they are when nothing is configured.
+// Page checks docs/providers/NAME.md against the code: the option table must be current, and every
+// listed failure kind must exist. defaults is the driver's options struct with its default values.
 func Page(t *testing.T, name string, defaults any) {
 	t.Helper()
 	page := pageOf(t, name)
@@ -53,8 +53,8 @@ func Page(t *testing.T, name string, defaults any) {
 	}
 }
 
-// States checks that the driver's page says what becomes of each state that the vendor's list has. words
-// are that list, from the vendor's own SDK where it has one: what it gains is missing on the page then.
+// States checks that the driver's page maps each of the vendor's states. Take words from the
+// vendor's SDK if possible, so that a new state fails the test.
 func States[T ~string](t *testing.T, name string, words ...T) {
 	t.Helper()
 	_, states, ok := strings.Cut(pageOf(t, name), "\n## Interpret power states\n")
@@ -63,14 +63,14 @@ func States[T ~string](t *testing.T, name string, words ...T) {
 		t.Fatal(`the page has no section "Interpret power states", or the list is empty`)
 	}
 	for _, w := range words {
-		// A state stands in a row of a table, alone or in a list.
+		// The state must appear in a table row, alone or in a list.
 		if row := regexp.MustCompile(`(?m)^\|.*[ ` + "`" + `(:]` + regexp.QuoteMeta(string(w)) + `[ ` + "`" + `),:;]`); !row.MatchString(states) {
 			t.Errorf("the page does not say what becomes of the state %q", w)
 		}
 	}
 }
 
-// optionsTable has a row for each option: its name, its default, and what the code says of it.
+// optionsTable returns a Markdown table with each option's name, default and doc comment.
 func optionsTable(t *testing.T, defaults any) string {
 	t.Helper()
 	v := reflect.ValueOf(defaults)
@@ -86,7 +86,7 @@ func optionsTable(t *testing.T, defaults any) string {
 	return table
 }
 
-// fieldComments gives what the code in this folder says of the fields of a type.
+// fieldComments returns the doc comments of the fields of a type in the current directory.
 func fieldComments(t *testing.T, typeName string) map[string]string {
 	t.Helper()
 	files, err := filepath.Glob("*.go")
@@ -126,16 +126,16 @@ func pageOf(t *testing.T, name string) string {
 	return string(body)
 }
 
-// inWords is a default as the pages show it.
+// formatDefault formats a default value for the option table.
 func formatDefault(v any) string {
 	if reflect.ValueOf(v).IsZero() && reflect.TypeOf(v).Kind() != reflect.Bool {
 		return "none"
 	}
-	b, _ := json.Marshal(v) // options are made of what JSON can say
+	b, _ := json.Marshal(v) // options are always valid JSON values
 	return "`" + strings.ReplaceAll(strings.Trim(string(b), `"`), ",", ", ") + "`"
 }
 
-// FailureKinds are the names of all kinds of failures.
+// FailureKinds returns the names of all failure kinds.
 func FailureKinds() (names []string) {
 	for k := fencing.NoFailure + 1; k <= fencing.Failed; k++ {
 		names = append(names, k.String())

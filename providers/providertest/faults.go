@@ -9,8 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// faults are what may stand between a driver and its machine, with the kinds of
-// failure that say so.
+// faults lists each fault with the failure kinds that may report it.
 var faults = []struct {
 	name  Capability
 	kinds []fencing.FailureKind
@@ -24,9 +23,8 @@ var faults = []struct {
 	{Busy, []fencing.FailureKind{fencing.Busy, fencing.Failed}},
 }
 
-// testFaults: a reading that failed is Unknown, says why, and comes by the
-// deadline (S2). When the fault is over, the driver reads again: nothing of it
-// stays behind.
+// testFaults checks that a failed reading is Unknown, has a cause and returns by the deadline (S2).
+// The driver must recover when the fault ends.
 func testFaults(t *testing.T, h Harness) {
 	for _, f := range faults {
 		for _, truth := range []fencing.PowerState{fencing.On, fencing.Off} {
@@ -45,11 +43,10 @@ func testFaults(t *testing.T, h Harness) {
 					t.Errorf("reported as a rate limit, although the endpoint may have restarted (S1): %s", r.Failure.Message)
 				}
 				if f.name == Closed {
-					return // the harness need not be able to open the same port again
+					return // the harness may be unable to reopen the port
 				}
 				s.end.Play(Healthy)
-				// What the endpoint opened for answers that nobody could read is
-				// its own.
+				// Sessions whose responses were unreadable are not the driver's leak.
 				s.sessionsBefore = s.sessions()
 				s.timeout = s.h.Timeout
 				s.allowOpenSessions = false
@@ -61,7 +58,7 @@ func testFaults(t *testing.T, h Harness) {
 	}
 }
 
-// testSlow: slow is read if the time allows it, and is TimedOut if not.
+// testSlow checks that a slow endpoint is read within the deadline, and is TimedOut beyond it.
 func testSlow(t *testing.T, h Harness) {
 	h.needs(t, Slow)
 	s := start(t, h)
@@ -78,9 +75,8 @@ func testSlow(t *testing.T, h Harness) {
 	s.end.Delay(0)
 }
 
-// testOldAnswers: an answer that was under way while the machine was switched on
-// again is as old as its question. A reading that says Off may not claim to have
-// been asked after the machine was on.
+// testOldAnswers starts the machine while a response is in flight. An Off reading must not be dated
+// after the start.
 func testOldAnswers(t *testing.T, h Harness) {
 	h.needs(t, Slow)
 	s := start(t, h)
@@ -106,7 +102,7 @@ func testOldAnswers(t *testing.T, h Harness) {
 	s.end.Delay(0)
 }
 
-// testCancelled: who no longer wants an answer does not wait for one.
+// testCancelled checks that a cancelled call returns promptly.
 func testCancelled(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.allowOpenSessions = true
@@ -144,9 +140,8 @@ func testCancelled(t *testing.T, h Harness) {
 	s.end.Play(Healthy)
 }
 
-// testConcurrent: one driver serves many callers, and nothing of one machine
-// gets into another's reading. Endpoints have few sessions, hence no more than
-// three callers each.
+// testConcurrent checks that concurrent readings of one driver do not mix up machines. Endpoints
+// have few sessions, so each gets only three callers.
 func testConcurrent(t *testing.T, h Harness) {
 	var all []*subject
 	for i := range 4 {

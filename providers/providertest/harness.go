@@ -9,26 +9,23 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Harness is what a driver's test brings to the suite.
+// Harness adapts a driver and its test endpoint to the suite.
 type Harness struct {
-	// Start makes a machine as the spec says, an endpoint in front of it, and a
-	// driver that can speak to it. It cleans up by t.Cleanup.
+	// Start creates the machine in spec, an endpoint and a driver. It cleans up with t.Cleanup.
 	Start func(t *testing.T, spec Spec) *Endpoint
-	// Lacks lists what the harness cannot play, each with the reason why. A
-	// test that needs it is skipped with that reason; anything not listed here
-	// must work.
+	// Lacks lists what the harness cannot simulate, with the reason. Tests that need it are
+	// skipped; everything else must work.
 	Lacks map[Capability]string
-	// Timeout is enough for one healthy call; 5 s when zero.
+	// Timeout is enough for one healthy call. Zero means 5 s.
 	Timeout time.Duration
-	// Impatient is the deadline that is given to calls that are bound to fail
-	// by it; 400 ms when zero. It must leave time for a healthy call.
+	// Impatient is the deadline for calls that are expected to time out. It must allow a healthy
+	// call. Zero means 400 ms.
 	Impatient time.Duration
-	// Slack is how long after its context's end a call may return; 200 ms when
-	// zero.
+	// Slack is how late a call may return after its context ends. Zero means 200 ms.
 	Slack time.Duration
 }
 
-// Spec is the machine and the accounts that the suite wants.
+// Spec describes the machine and accounts that Harness.Start must create.
 type Spec struct {
 	// UUID and Serial are the machine's, as a Node would report them.
 	UUID, Serial string
@@ -36,84 +33,79 @@ type Spec struct {
 	Operator, Reader providers.Credentials
 }
 
-// Endpoint is one machine behind one endpoint, and the strings on which the
-// suite plays. Functions whose capability the harness lacks may be nil.
+// Endpoint is one machine behind one endpoint, with the suite's controls. A function may be nil if
+// the harness lacks its capability.
 type Endpoint struct {
-	// Driver speaks to the endpoint.
 	Driver providers.Driver
-	// Machine holds Address and, as needed, System and Fingerprint. The suite
-	// fills in the rest.
+	// Machine has Address and, if needed, System and Fingerprint. The suite fills in the rest.
 	Machine providers.Machine
-	// Identity is what the machine tells of itself; when empty, the spec's UUID and
-	// serial number.
+	// Identity is the identity that the machine reports. If empty, it is the spec's UUID and serial
+	// number.
 	Identity fencing.Identity
-	// Set brings the machine truly into a state, at once: On, Off, and as the
-	// capabilities allow PoweringOff and Suspended.
+	// Set immediately changes the machine's real state: to On, Off and, if supported, PoweringOff
+	// or Suspended.
 	Set func(fencing.PowerState)
-	// Get is the machine's true state.
+	// Get returns the machine's real state.
 	Get func() fencing.PowerState
-	// Play makes the endpoint misbehave; Healthy heals it.
+	// Play injects a fault. Healthy removes it.
 	Play func(Capability)
-	// Delay holds back every answer (or packet) of the endpoint for so long.
+	// Delay delays every response or packet of the endpoint.
 	Delay func(time.Duration)
-	// LogIns counts attempts to log in so far, the refused ones included.
+	// LogIns counts login attempts, including rejected ones.
 	LogIns func() int
 	// Sessions counts the sessions that are open on the endpoint.
 	Sessions func() int
-	// Commands counts requests so far that would change the machine's power,
-	// whether the endpoint carried them out or refused them.
+	// Commands counts power commands, including rejected ones.
 	Commands func() int
 }
 
-// Capability names something that a harness may be unable to play.
+// Capability names something that a harness may be unable to simulate.
 type Capability string
 
-// The faults, played by Endpoint.Play.
+// The faults that Endpoint.Play injects.
 const (
 	// Healthy ends every fault.
 	Healthy Capability = "healthy"
-	// Hangs: the endpoint takes requests and never answers one.
+	// Hangs accepts requests and never responds.
 	Hangs Capability = "hangs"
-	// HangsLater: it lets in (session, TLS, first answer), and then never
-	// answers.
+	// HangsLater stops responding after the handshake, login or first response.
 	HangsLater Capability = "hangs later"
-	// Closed: nothing listens at the address any more.
+	// Closed stops listening at the address.
 	Closed Capability = "closed"
-	// Garbage: it answers with noise.
+	// Garbage responds with noise.
 	Garbage Capability = "garbage"
-	// Truncated: its answers end half-way.
+	// Truncated sends incomplete responses.
 	Truncated Capability = "truncated"
-	// NoState: it answers well, without a power state.
+	// NoState omits the power state from valid responses.
 	NoState Capability = "no state"
-	// NoIdentity: it answers well, and has no identity to tell.
+	// NoIdentity omits the identity from valid responses.
 	NoIdentity Capability = "no identity"
-	// Busy: it answers that it is not ready.
+	// Busy responds that the endpoint is not ready.
 	Busy Capability = "busy"
-	// RefusesWhenOff: it refuses to power off a machine that is off, and to power on
-	// one that is on.
+	// RefusesWhenOff rejects a command for the state that the machine already has.
 	RefusesWhenOff Capability = "refuses when off"
 )
 
-// What else a harness may lack.
+// Other capabilities that a harness may lack.
 const (
-	// Slow: Endpoint.Delay.
+	// Slow means that Endpoint.Delay works.
 	Slow Capability = "slow"
-	// PoweringOff and Suspended: Endpoint.Set takes these states.
+	// PoweringOff and Suspended mean that Endpoint.Set accepts these states.
 	PoweringOff Capability = "powering off"
 	Suspended   Capability = "suspended"
-	// Accounts: the endpoint checks passwords.
+	// Accounts means that the endpoint checks passwords.
 	Accounts Capability = "accounts"
-	// Privileges: the endpoint has accounts that may only read.
+	// Privileges means that the endpoint has read-only accounts.
 	Privileges Capability = "privileges"
-	// TellsPermission: the driver finds out whether its account may power off.
+	// TellsPermission means that the driver can check its permission to power off.
 	TellsPermission Capability = "tells permission"
-	// CountsLogIns, CountsSessions and CountsCommands: the counters.
+	// CountsLogIns, CountsSessions and CountsCommands mean that these counters work.
 	CountsLogIns   Capability = "counts log-ins"
 	CountsSessions Capability = "counts sessions"
 	CountsCommands Capability = "counts commands"
-	// UUID: the driver's machines identify themselves by an SMBIOS UUID.
+	// UUID means that machines report an SMBIOS UUID.
 	UUID Capability = "uuid"
-	// Identity: the driver can tell which machine answers at all.
+	// Identity means that the driver can identify machines.
 	Identity Capability = "identity"
 )
 
@@ -123,8 +115,8 @@ var capabilities = []Capability{
 	UUID, Identity,
 }
 
-// checked is the harness with its defaults, after a look at its list: a typo in
-// Lacks would hide a test.
+// checked returns the harness with its defaults. It validates Lacks, where a typo would hide a
+// test.
 func (h Harness) checked(t *testing.T) Harness {
 	t.Helper()
 	for c, reason := range h.Lacks {
@@ -149,7 +141,7 @@ func orDefault(d, otherwise time.Duration) time.Duration {
 	return d
 }
 
-// needs skips a test whose capabilities the harness lacks, with the reason.
+// needs skips the test, with the reason, if the harness lacks a capability.
 func (h Harness) needs(t *testing.T, caps ...Capability) {
 	t.Helper()
 	for _, c := range caps {

@@ -7,12 +7,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// another is another machine's identity.
 var otherIdentity = fencing.Expectation{Identity: fencing.Identity{
 	UUID: "9b2e7f04-1c3d-4a5b-8e6f-70819243a5b6", Serial: "OTHER-1", InstanceID: "other-1",
 }}
 
-// testIdentityOrders: whichever byte order the Node reports, it is the machine.
+// testIdentityOrders checks that a UUID matches in every byte order.
 func testIdentityOrders(t *testing.T, h Harness) {
 	h.needs(t, Identity, UUID)
 	s := start(t, h)
@@ -25,7 +24,7 @@ func testIdentityOrders(t *testing.T, h Harness) {
 	}
 }
 
-// byteOrders gives a UUID in the orders in which Nodes report it.
+// byteOrders returns a UUID in each byte order that Nodes report.
 func byteOrders(uuid string) map[string]string {
 	h := strings.ReplaceAll(uuid, "-", "")
 	reverse := func(s string) string {
@@ -48,16 +47,15 @@ func byteOrders(uuid string) map[string]string {
 	}
 }
 
-// testWrongMachine: another machine's answer is reported as what it is, and it
-// is never powered off, whatever the policy allows.
+// testWrongMachine checks that another machine is reported as a mismatch, and is never powered off
+// under any policy.
 func testWrongMachine(t *testing.T, h Harness) {
 	h.needs(t, Identity)
 	s := start(t, h)
 	s.m.Expected = otherIdentity
 	for _, allow := range []bool{false, true} {
 		s.m.AllowUnproved = allow
-		// A driver that looks for the machine by its identity may say that there
-		// is none; then it must not have picked another.
+		// A driver that selects by identity may find no machine, but must not pick another.
 		r := s.read(t)
 		if match, _ := s.m.Expected.Match(r.Identity); match != fencing.IdentityMismatch && r.Power != fencing.Unknown {
 			t.Errorf("another machine reads %v with identity %+v (%v)", r.Power, r.Identity, match)
@@ -73,8 +71,8 @@ func testWrongMachine(t *testing.T, h Harness) {
 	}
 }
 
-// testNoIdentity: a machine that cannot be told from another is read, and
-// powered off only where the policy accepts that (S3, S5).
+// testNoIdentity checks that an unidentifiable machine is read, but powered off only if the policy
+// allows that (S3, S5).
 func testNoIdentity(t *testing.T, h Harness) {
 	if h.Lacks[Identity] == "" {
 		h.needs(t, NoIdentity)

@@ -14,11 +14,11 @@ import (
 	"testing"
 )
 
-// connection is the number of requests that have come over one.
+// connection is the context key for a connection's request count.
 type connection struct{}
 
-// OneRequestEach stands before an https endpoint, and answers the first request of each connection
-// alone: any other waits until its client gives up. It gives its own address.
+// OneRequestEach starts a proxy for an HTTPS endpoint and returns its URL. The proxy responds only
+// to the first request of each connection; later requests hang.
 func OneRequestEach(t testing.TB, endpoint string) string {
 	t.Helper()
 	to, err := url.Parse(endpoint)
@@ -30,7 +30,7 @@ func OneRequestEach(t testing.TB, endpoint string) string {
 	proxy.Transport, proxy.ErrorLog = transport, log.New(io.Discard, "", 0)
 	srv := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if n, _ := r.Context().Value(connection{}).(*atomic.Int32); n.Add(1) > 1 {
-			_, _ = io.Copy(io.Discard, r.Body) // or the server would not see that the client has gone
+			_, _ = io.Copy(io.Discard, r.Body) // otherwise the server misses the client's disconnect
 			<-r.Context().Done()
 			return
 		}

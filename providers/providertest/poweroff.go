@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// testPowerOff: the machine goes off, and then reads off.
+// testPowerOff checks that the machine powers off and then reads Off.
 func testPowerOff(t *testing.T, h Harness) {
 	s := start(t, h)
 	if err := s.powerOff(t); err != nil {
@@ -16,7 +16,7 @@ func testPowerOff(t *testing.T, h Harness) {
 	s.awaitOff(t)
 }
 
-// testPowerOffWhenOff: off is off; a refusal for that reason is no error.
+// testPowerOffWhenOff checks that PowerOff is idempotent, even if the endpoint rejects the command.
 func testPowerOffWhenOff(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Set(fencing.Off)
@@ -38,8 +38,7 @@ func testPowerOffWhenOff(t *testing.T, h Harness) {
 	}
 }
 
-// testPowerOffFaults: what stands in the way is an error of a fitting kind, by
-// the deadline.
+// testPowerOffFaults checks that each fault returns a matching error by the deadline.
 func testPowerOffFaults(t *testing.T, h Harness) {
 	for _, f := range faults {
 		t.Run(string(f.name), func(t *testing.T) {
@@ -57,7 +56,7 @@ func testPowerOffFaults(t *testing.T, h Harness) {
 	}
 }
 
-// awaitOff: only readings prove that a machine is off.
+// awaitOff waits for an Off reading, and checks that the machine is really off.
 func (s *subject) awaitOff(t *testing.T) {
 	t.Helper()
 	end := time.Now().Add(s.h.Timeout)

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// testPowerOn: the machine comes on, and one that is on is left as it is.
+// testPowerOn checks that a machine starts, and that a running machine is not restarted.
 func testPowerOn(t *testing.T, h Harness) {
 	s := start(t, h)
 	s.end.Set(fencing.Off)
@@ -30,8 +30,7 @@ func testPowerOn(t *testing.T, h Harness) {
 	}
 }
 
-// testPowerOnRefused: the machine of another node stays off, and so does one for which
-// the account will not do.
+// testPowerOnRefused checks that a machine stays off if its identity or the account is wrong.
 func testPowerOnRefused(t *testing.T, h Harness) {
 	for name, v := range map[string]struct {
 		needs  []Capability
@@ -63,8 +62,7 @@ func testPowerOnRefused(t *testing.T, h Harness) {
 	}
 }
 
-// testPowerOnFaults: what stands in the way is an error of a fitting kind, by the
-// deadline.
+// testPowerOnFaults checks that each fault returns a matching error by the deadline.
 func testPowerOnFaults(t *testing.T, h Harness) {
 	for _, f := range faults {
 		t.Run(string(f.name), func(t *testing.T) {
@@ -83,7 +81,7 @@ func testPowerOnFaults(t *testing.T, h Harness) {
 	}
 }
 
-// awaitOn gives the first reading that says On.
+// awaitOn returns the first On reading.
 func (s *subject) awaitOn(t *testing.T) fencing.Reading {
 	t.Helper()
 	for end := time.Now().Add(s.h.Timeout); ; time.Sleep(20 * time.Millisecond) {

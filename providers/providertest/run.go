@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Run puts a driver through the suite.
+// Run runs the conformance suite.
 func Run(t *testing.T, h Harness) {
 	h = h.checked(t)
 	before := goleak.IgnoreCurrent()
@@ -41,13 +41,13 @@ func Run(t *testing.T, h Harness) {
 	} {
 		t.Run(test.name, func(t *testing.T) { test.run(t, h) })
 	}
-	// After the endpoints are closed, what still runs belongs to the driver.
+	// The endpoints are closed, so remaining goroutines belong to the driver.
 	if err := goleak.Find(before); err != nil {
 		t.Errorf("the driver leaves goroutines behind: %v", err)
 	}
 }
 
-// testPower: the state is read as it is, and as it changes.
+// testPower checks that readings follow the power state.
 func testPower(t *testing.T, h Harness) {
 	s := start(t, h)
 	for _, want := range []fencing.PowerState{fencing.On, fencing.Off, fencing.On} {
@@ -68,8 +68,8 @@ func testPower(t *testing.T, h Harness) {
 	}
 }
 
-// testCycle: within a power cycle a machine is off, and that is what a driver
-// says. Whether it stays off is for others to judge.
+// testCycle checks that a machine reads Off during a power cycle. Whether it stays off is not the
+// driver's decision.
 func testCycle(t *testing.T, h Harness) {
 	s := start(t, h)
 	for range 2 {
@@ -84,7 +84,8 @@ func testCycle(t *testing.T, h Harness) {
 	}
 }
 
-// testTransitional: a machine that shuts down still writes.
+// testTransitional checks that a machine is not Off while it shuts down, because it can still
+// write.
 func testTransitional(t *testing.T, h Harness) {
 	h.needs(t, PoweringOff)
 	s := start(t, h)
@@ -94,7 +95,8 @@ func testTransitional(t *testing.T, h Harness) {
 	}
 }
 
-// testSuspended: a suspended machine resumes with its old memory (S12).
+// testSuspended checks that a suspended machine is not Off, because it resumes with its memory
+// (S12).
 func testSuspended(t *testing.T, h Harness) {
 	h.needs(t, Suspended)
 	s := start(t, h)
@@ -104,8 +106,7 @@ func testSuspended(t *testing.T, h Harness) {
 	}
 }
 
-// testReader: reading needs no more than a read-only account, and such an
-// account cannot power off.
+// testReader checks that a read-only account can read but cannot power off.
 func testReader(t *testing.T, h Harness) {
 	h.needs(t, Accounts, Privileges)
 	s := start(t, h)
@@ -123,8 +124,8 @@ func testReader(t *testing.T, h Harness) {
 	}
 }
 
-// testWrongPassword: refused is said to be refused, and one call costs no more than one
-// attempt, because controllers lock accounts out. A driver may remember a refusal.
+// testWrongPassword checks that a rejected login is Unauthorized. A call may make at most one
+// attempt, because BMCs lock accounts. A driver may cache the rejection.
 func testWrongPassword(t *testing.T, h Harness) {
 	h.needs(t, Accounts)
 	s := start(t, h)

@@ -17,30 +17,29 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// canaryMark is in every password of the suite, and may be nowhere else.
+// canaryMark is in every password of the suite, and must appear in no result.
 const canaryMark = "cAnArY"
 
-// canary makes a password. It fits IPMI's 16 bytes.
+// canary returns a password that fits IPMI's 16 bytes.
 func canary(name string) string { return canaryMark + "-" + name }
 
 var machines atomic.Uint32
 
-// subject is one endpoint under test, with a driver that speaks to it.
+// subject is one endpoint under test, with its driver.
 type subject struct {
 	h    Harness
 	spec Spec
 	end  *Endpoint
 	m    providers.Machine
-	// timeout is what a call gets.
+	// timeout bounds each call.
 	timeout time.Duration
-	// allowMute: the endpoint may be unable to take leave, so sessions that
-	// are left on it are not the driver's fault.
+	// allowOpenSessions is set while a fault can prevent logging out.
 	allowOpenSessions bool
-	// already are the sessions that the endpoint had before the call.
+	// sessionsBefore counts the sessions that were open before the call.
 	sessionsBefore int
 }
 
-// start makes a fresh machine that is on, behind a healthy endpoint.
+// start returns a new running machine behind a healthy endpoint.
 func start(t *testing.T, h Harness) *subject {
 	t.Helper()
 	n := machines.Add(1)
@@ -81,7 +80,7 @@ func (s *subject) readCtx(ctx context.Context, t *testing.T) fencing.Reading {
 	return r
 }
 
-// judge makes one reading and checks what is true of every reading.
+// checkedRead makes one reading and checks the invariants of all readings.
 func (s *subject) checkedRead(ctx context.Context, t *testing.T, d providers.Driver) fencing.Reading {
 	t.Helper()
 	before := time.Now()
@@ -128,7 +127,7 @@ func (s *subject) powerOn(t *testing.T) error {
 	return s.command(ctx, t, "PowerOn", s.end.Driver.PowerOn)
 }
 
-// command gives one command and checks what is true of every one.
+// command sends one command and checks the invariants of all commands.
 func (s *subject) command(ctx context.Context, t *testing.T, name string, do func(context.Context, providers.Machine) error) error {
 	t.Helper()
 	err := do(ctx, s.m)
@@ -141,7 +140,7 @@ func (s *subject) command(ctx context.Context, t *testing.T, name string, do fun
 	return err
 }
 
-// wantError checks that err is an *Error of one of the kinds, which says where.
+// wantError checks that err is an *Error of one of the kinds, and names the machine.
 func (s *subject) wantError(t *testing.T, err error, kinds ...fencing.FailureKind) {
 	t.Helper()
 	var e *providers.Error
@@ -157,7 +156,7 @@ func (s *subject) wantError(t *testing.T, err error, kinds ...fencing.FailureKin
 	}
 }
 
-// KindOf is the kind of a driver's error, and NoFailure for any other.
+// KindOf returns the kind of a *providers.Error, or NoFailure for any other error.
 func KindOf(err error) fencing.FailureKind {
 	var e *providers.Error
 	if errors.As(err, &e) {
@@ -166,7 +165,7 @@ func KindOf(err error) fencing.FailureKind {
 	return fencing.NoFailure
 }
 
-// inTime: every call ends by its deadline, and a little.
+// checkDeadline checks that a call returned by its deadline plus Harness.Slack.
 func (s *subject) checkDeadline(ctx context.Context, t *testing.T, what string, ended time.Time) {
 	t.Helper()
 	deadline, ok := ctx.Deadline()
@@ -175,8 +174,7 @@ func (s *subject) checkDeadline(ctx context.Context, t *testing.T, what string, 
 	}
 }
 
-// noSessions: endpoints have few sessions, and one that has none left answers
-// nobody any more.
+// noSessions checks for leaked sessions. An endpoint that runs out of sessions rejects all clients.
 func (s *subject) noSessions(t *testing.T) {
 	t.Helper()
 	if s.h.Lacks[CountsSessions] != "" || s.allowOpenSessions {
@@ -207,7 +205,7 @@ func (s *subject) commands() int {
 	return s.end.Commands()
 }
 
-// noSecret looks for the canary in every form in which a value may be printed.
+// noSecret checks that no printed form of v contains the canary.
 func noSecret(t *testing.T, what string, v any) {
 	t.Helper()
 	texts := []string{fmt.Sprintf("%v", v), fmt.Sprintf("%+v", v), fmt.Sprintf("%#v", v)}
@@ -225,7 +223,7 @@ func noSecret(t *testing.T, what string, v any) {
 	}
 }
 
-// cleanLine: text from outside goes into records and terminals.
+// cleanLine checks that s is safe for records and terminals.
 func cleanLine(t *testing.T, what, s string) {
 	t.Helper()
 	switch {

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// survey makes one reading by Survey, which promises what Read does.
+// survey makes one reading with Survey, and applies the checks of Read.
 func (s *subject) survey(t *testing.T, d providers.Surveyor, powerOff bool) (fencing.Reading, fencing.Access) {
 	t.Helper()
 	var a fencing.Access
@@ -29,7 +29,7 @@ func (s *subject) survey(t *testing.T, d providers.Surveyor, powerOff bool) (fen
 	return r, a
 }
 
-// surveying reads by Survey, so that the reading goes through the same checks.
+// surveying redirects Read to Survey, so that its readings get the same checks.
 type surveying struct {
 	providers.Driver
 	read func(context.Context, providers.Machine) fencing.Reading
@@ -40,8 +40,8 @@ func (s surveying) Read(ctx context.Context, m providers.Machine) fencing.Readin
 	return s.read(ctx, m)
 }
 
-// testSurvey: a driver that tells what its account may do tells the truth, or
-// nothing, and does nothing to find out.
+// testSurvey checks that a reported permission is correct or unknown, and that finding it sends no
+// command.
 func testSurvey(t *testing.T, h Harness) {
 	s := start(t, h)
 	d, ok := s.end.Driver.(providers.Surveyor)
@@ -79,8 +79,8 @@ func testSurvey(t *testing.T, h Harness) {
 	}
 }
 
-// testSurveyFaults: what stands in the way of a reading is told by the reading; a
-// wrong password costs one attempt here, too.
+// testSurveyFaults checks that the reading reports a fault, and that a wrong password causes one
+// login attempt.
 func testSurveyFaults(t *testing.T, h Harness) {
 	s := start(t, h)
 	d, ok := s.end.Driver.(providers.Surveyor)

@@ -1,7 +1,6 @@
-// Package textfile reads text as people save it: as UTF-8, with a byte order mark or without, or as UTF-16, which
-// Notepad and the > of Windows PowerShell write. Whoever reads a file that a person has made reads it here.
-//
-// What lives here: the encoding, and a bound for the size. What must not: what the text means.
+// Package textfile reads files that users provide, within a size limit. It accepts UTF-8 with or
+// without a byte order mark, and the UTF-16 that Notepad and Windows PowerShell write. It does not
+// interpret the text.
 package textfile
 
 import (
@@ -17,7 +16,8 @@ import (
 	"golang.org/x/text/transform"
 )
 
-// Read gives the text of a file of at most limit bytes as UTF-8, without a byte order mark. The error names the file.
+// Read returns a file of at most limit bytes as UTF-8 without a byte order mark. The error names
+// the file.
 func Read(path string, limit int64) ([]byte, error) {
 	data, err := Bytes(path, limit)
 	if err != nil {
@@ -30,7 +30,7 @@ func Read(path string, limit int64) ([]byte, error) {
 	return text, nil
 }
 
-// ReadFrom is the same for what is open already.
+// ReadFrom is like Read for an open reader.
 func ReadFrom(r io.Reader, limit int64) ([]byte, error) {
 	data, err := bytesFrom(r, limit)
 	if err != nil {
@@ -39,7 +39,7 @@ func ReadFrom(r io.Reader, limit int64) ([]byte, error) {
 	return Decode(data)
 }
 
-// Bytes gives a file of at most limit bytes as it is.
+// Bytes returns a file of at most limit bytes without decoding it.
 func Bytes(path string, limit int64) ([]byte, error) {
 	f, err := os.Open(path)
 	if err != nil {
@@ -66,7 +66,7 @@ func bytesFrom(r io.Reader, limit int64) ([]byte, error) {
 // ErrEncoding is the cause when a text cannot be decoded.
 var ErrEncoding = errors.New("is not UTF-8 text: save it as UTF-8")
 
-// Decode gives a text as UTF-8, without a byte order mark. One that has no such mark is given as it is.
+// Decode returns data as UTF-8 without a byte order mark. Text without a mark keeps its encoding.
 func Decode(data []byte) ([]byte, error) {
 	text, _, err := transform.Bytes(unicode.BOMOverride(transform.Nop), data)
 	if err != nil {
@@ -74,16 +74,17 @@ func Decode(data []byte) ([]byte, error) {
 	}
 	wide := bytes.HasPrefix(data, []byte{0xff, 0xfe}) || bytes.HasPrefix(data, []byte{0xfe, 0xff})
 	switch damaged := wide && bytes.ContainsRune(text, utf8.RuneError); {
-	case damaged, bytes.IndexByte(text[:min(2, len(text))], 0) >= 0: // UTF-16 without its mark, and UTF-32, begin so
+	case damaged, bytes.IndexByte(text[:min(2, len(text))], 0) >= 0: // a leading NUL means UTF-32, or UTF-16 without a mark
 		return nil, ErrEncoding
 	}
-	if bytes.IndexByte(text, '\n') < 0 { // where lines end as they did on the first Macs
+	if bytes.IndexByte(text, '\n') < 0 { // classic Mac OS line endings
 		text = bytes.ReplaceAll(text, []byte("\r"), []byte("\n"))
 	}
 	return text, nil
 }
 
-// Foreign gives the first line of a text that is not UTF-8, from 1; 0 when there is none.
+// Foreign returns the number of the first line that is not valid UTF-8, counting from 1, or 0 if
+// there is none.
 func Foreign(text []byte) int {
 	line := 0
 	for l := range bytes.Lines(text) {
@@ -95,7 +96,8 @@ func Foreign(text []byte) int {
 	return 0
 }
 
-// Plain tells what keeps a library that opens the file itself from reading it as UTF-8.
+// Plain returns an error unless the file starts as UTF-8 without a byte order mark. Use it for
+// files that a library opens itself.
 func Plain(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

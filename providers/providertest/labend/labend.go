@@ -1,7 +1,5 @@
-// Package labend puts the lab's machines and their Redfish service behind the
-// endpoints of the conformance suite, for the drivers that are tested on them.
-//
-// What must not live here: expectations. Those are the suite's and the drivers'.
+// Package labend adapts the lab's machines and Redfish service to the conformance suite. It
+// contains no expectations.
 package labend
 
 import (
@@ -16,7 +14,8 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// SetPower brings a lab machine into a state; its errors say that it is in it.
+// SetPower changes a lab machine's state. It ignores errors, which mean that the machine already
+// has that state.
 func SetPower(m *lab.Machine, p fencing.PowerState) {
 	switch p {
 	case fencing.On:
@@ -30,14 +29,14 @@ func SetPower(m *lab.Machine, p fencing.PowerState) {
 	}
 }
 
-// Power is the state that a lab machine is in.
+// Power returns a lab machine's state.
 func Power(m *lab.Machine) fencing.PowerState {
 	return map[lab.Power]fencing.PowerState{
 		lab.Off: fencing.Off, lab.On: fencing.On, lab.PoweringOff: fencing.PoweringOff, lab.Suspended: fencing.Suspended,
 	}[m.Power()]
 }
 
-// played are the suite's faults as the Redfish service shows them.
+// quirks maps the suite's faults to quirks of the Redfish service.
 var quirks = map[providertest.Capability][]redfishbmc.Quirk{
 	providertest.Healthy:        {},
 	providertest.Hangs:          {redfishbmc.HangForever},
@@ -50,8 +49,8 @@ var quirks = map[providertest.Capability][]redfishbmc.Quirk{
 	providertest.RefusesWhenOff: {redfishbmc.ForceOffRefusedWhenOff(http.StatusConflict), redfishbmc.OnRefusedWhenOn(http.StatusConflict)},
 }
 
-// Redfish starts the lab's Redfish service for one machine. The endpoint lacks what
-// is the driver's: Driver and Machine.
+// Redfish starts the lab's Redfish service for one machine. The caller must set the endpoint's
+// Driver and Machine.
 func Redfish(t testing.TB, spec providertest.Spec, basicAuth bool) (*redfishbmc.BMC, *providertest.Endpoint) {
 	t.Helper()
 	m := lab.New(lab.Config{
@@ -106,5 +105,5 @@ func Count(b *redfishbmc.BMC, match func(redfishbmc.Request) bool) (n int) {
 	return n
 }
 
-// IsCommand tells whether a request asks for an action.
+// IsCommand reports whether r invokes an action.
 func IsCommand(r redfishbmc.Request) bool { return strings.Contains(r.Path, "/Actions/") }

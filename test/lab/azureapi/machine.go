@@ -11,22 +11,22 @@ import (
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/compute/armcompute/v7/fake"
 )
 
-// Machine is one virtual machine, in Azure's words.
+// Machine is one virtual machine.
 type Machine struct {
 	// Set is its scale set, and Name then its number in it.
 	Set, Name string
 	UUID      string
 	// Codes are those of its instance view, such as PowerState/running.
 	Codes []string
-	// Hibernates: it was made with hibernation enabled.
+	// Hibernates is set if hibernation is enabled.
 	Hibernates bool
-	// Next are the codes that follow once somebody has seen these.
+	// Next are the codes after the next read.
 	Next []string
-	// Strict refuses to power off what is off and to start what runs.
+	// Strict rejects a command for the current state.
 	Strict bool
 }
 
-// ID is the resource ID, in the case that Azure uses.
+// ID returns the resource ID in Azure's spelling.
 func (m Machine) ID() string {
 	id := "/subscriptions/" + Subscription + "/resourceGroups/" + Group + "/providers/Microsoft.Compute/"
 	if m.Set != "" {
@@ -35,7 +35,7 @@ func (m Machine) ID() string {
 	return id + "virtualMachines/" + m.Name
 }
 
-// Settled are the codes of a machine whose last operation went well.
+// Settled returns the codes of a machine whose last operation succeeded.
 func Settled(power string) []string {
 	return []string{"ProvisioningState/succeeded", "PowerState/" + power}
 }
@@ -51,7 +51,7 @@ func (s *Server) Put(m Machine) {
 	s.machines = append(s.machines, &m)
 }
 
-// Get gives a machine as it truly is.
+// Get returns a machine's real state.
 func (s *Server) Get(set, name string) Machine {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -70,7 +70,7 @@ func (s *Server) find(set, name string) *Machine {
 	return nil
 }
 
-// see gives what somebody who asks is told, and lets time pass.
+// observe returns the statuses, and advances to Next.
 func (m *Machine) observe() (statuses []*armcompute.InstanceViewStatus) {
 	for _, code := range m.Codes {
 		statuses = append(statuses, &armcompute.InstanceViewStatus{Code: to.Ptr(code)})
@@ -86,7 +86,7 @@ func (m *Machine) abilities() *armcompute.AdditionalCapabilities {
 	return &armcompute.AdditionalCapabilities{HibernationEnabled: to.Ptr(m.Hibernates)}
 }
 
-// change powers off or starts, and tells the error code if it cannot.
+// change powers off or starts a machine, or returns an error code.
 func (s *Server) change(group, set, name, through, end string) (status int, code string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -104,7 +104,7 @@ func (s *Server) change(group, set, name, through, end string) (status int, code
 	return 0, ""
 }
 
-// accepted is the answer to a command: it has begun.
+// accepted returns the response to a command: 202, or the error.
 func accepted[T any](status int, code string) (p azfake.PollerResponder[T], e azfake.ErrorResponder) {
 	if code != "" {
 		e.SetResponseError(status, code)
@@ -116,10 +116,10 @@ func accepted[T any](status int, code string) (p azfake.PollerResponder[T], e az
 	return p, e
 }
 
-// graceful stands for a stop that asks the guest, which a silent one never answers.
+// graceful is the error for a graceful stop, which an unresponsive guest never completes.
 const graceful = "the guest does not answer"
 
-// singles are the machines that belong to no scale set.
+// singles returns the fake for standalone machines.
 func (s *Server) singles() *fake.VirtualMachinesServer {
 	return &fake.VirtualMachinesServer{
 		Get: func(_ context.Context, group, name string, o *armcompute.VirtualMachinesClientGetOptions) (r azfake.Responder[armcompute.VirtualMachinesClientGetResponse], e azfake.ErrorResponder) {
@@ -151,7 +151,7 @@ func (s *Server) singles() *fake.VirtualMachinesServer {
 	}
 }
 
-// members are the machines of scale sets.
+// members returns the fake for scale set instances.
 func (s *Server) members() *fake.VirtualMachineScaleSetVMsServer {
 	return &fake.VirtualMachineScaleSetVMsServer{
 		Get: func(_ context.Context, group, set, name string, o *armcompute.VirtualMachineScaleSetVMsClientGetOptions) (r azfake.Responder[armcompute.VirtualMachineScaleSetVMsClientGetResponse], e azfake.ErrorResponder) {

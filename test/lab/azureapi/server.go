@@ -34,16 +34,15 @@ const (
 // Client is an application that may log in.
 type Client struct {
 	ID, Secret string
-	// ReadOnly clients may read machines, and do nothing to them.
+	// ReadOnly clients may only read machines.
 	ReadOnly bool
 }
 
-// Call is one request as the server understood it.
+// Call is one parsed request.
 type Call struct {
-	// Name is LogIn, Get, List, PowerOff, Start or Permissions, or empty for what the SDK
-	// asks before it logs in.
+	// Name is LogIn, Get, List, PowerOff, Start or Permissions, or empty for login discovery.
 	Name string
-	// Path is in small letters.
+	// Path is in lower case.
 	Path, Query string
 	Client      string
 }
@@ -59,7 +58,7 @@ type Server struct {
 	clients []Client
 
 	mu        sync.Mutex
-	lists     map[string]transport // by their paths: each remembers which page comes next
+	lists     map[string]transport // by path; each tracks its next page
 	machines  []*Machine
 	calls     []Call
 	intercept func(http.ResponseWriter, *http.Request, Call) bool
@@ -73,15 +72,15 @@ func Start(clients ...Client) *Server {
 	return s
 }
 
-// URL is the endpoint, for the log-in as well.
+// URL returns the endpoint of both the API and the login.
 func (s *Server) URL() string { return s.http.URL }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
 // PerPage sets how many machines a page of a list has.
@@ -91,21 +90,21 @@ func (s *Server) PerPage(n int) {
 	s.perPage = n
 }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else does.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// Calls gives all calls so far that have a name.
+// Calls returns all named calls so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
 }
 
-// ServeHTTP answers one request.
+// ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	client := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer token-of-")
 	c := Call{Name: nameOf(r), Path: strings.ToLower(r.URL.Path), Query: r.URL.RawQuery, Client: client}
@@ -154,10 +153,11 @@ func nameOf(r *http.Request) string {
 	return "Get"
 }
 
-// laterPage is what the fakes put behind the path of a list, with a number.
+// laterPage is the path suffix of the fakes' later pages, followed by a number.
 const laterPage = "/fake_page_"
 
-// logIn speaks OAuth 2.0 (https://learn.microsoft.com/entra/identity-platform/v2-oauth2-client-creds-grant-flow).
+// logIn implements
+// https://learn.microsoft.com/entra/identity-platform/v2-oauth2-client-creds-grant-flow.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	base := s.http.URL + "/" + Tenant
 	if r.Method == http.MethodGet {
@@ -178,7 +178,8 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	write(w, http.StatusOK, map[string]any{"token_type": "Bearer", "expires_in": 3599, "access_token": "token-of-" + id})
 }
 
-// permissions answers as two roles would: Reader, and one that may do everything but read.
+// permissions returns the Reader role and, unless c is read-only, a role with all Compute actions
+// except delete.
 func (s *Server) permissions(w http.ResponseWriter, c Client) {
 	roles := []map[string][]string{{"actions": {"*/read"}, "notActions": {}}}
 	if !c.ReadOnly {
@@ -187,8 +188,8 @@ func (s *Server) permissions(w http.ResponseWriter, c Client) {
 	write(w, http.StatusOK, map[string]any{"value": roles})
 }
 
-// machine has the SDK's fakes answer. They find out what is asked by a value that the SDK's
-// clients put into the context.
+// machine forwards a request to the SDK's fakes, which dispatch on a context value that the SDK's
+// clients normally set.
 func (s *Server) machine(w http.ResponseWriter, r *http.Request, c Call) {
 	client := "VirtualMachinesClient."
 	method := map[string]string{"Get": "Get", "List": "NewListPager", "PowerOff": "BeginPowerOff", "Start": "BeginStart"}[c.Name]
@@ -229,10 +230,10 @@ func (s *Server) machine(w http.ResponseWriter, r *http.Request, c Call) {
 		w.Header().Set("Azure-AsyncOperation", s.http.URL+"/operations/1")
 	}
 	w.WriteHeader(resp.StatusCode)
-	_, _ = io.Copy(w, resp.Body) // who hung up needs no answer
+	_, _ = io.Copy(w, resp.Body) // the client may have disconnected
 }
 
-// WriteError answers with an error in the Resource Manager's form.
+// WriteError writes an error in Resource Manager's format.
 func WriteError(w http.ResponseWriter, status int, code, message string) {
 	write(w, status, map[string]any{"error": map[string]string{"code": code, "message": message}})
 }
@@ -240,5 +241,5 @@ func WriteError(w http.ResponseWriter, status int, code, message string) {
 func write(w http.ResponseWriter, status int, answer any) {
 	w.Header().Set("Content-Type", "application/json; charset=utf-8")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(answer) // who hung up needs no answer
+	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
 }

@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-// Instance is one EC2 instance, in EC2's words.
+// Instance is one EC2 instance.
 type Instance struct {
 	ID, Zone, Account string
 	// State is pending, running, stopping, stopped, shutting-down or terminated.
@@ -22,14 +22,13 @@ type Instance struct {
 	RootDevice string
 	// Lifecycle is empty, spot or scheduled.
 	Lifecycle string
-	// Hibernates: it was launched with hibernation enabled.
+	// Hibernates is set if hibernation is enabled.
 	Hibernates bool
 	// Group is its Auto Scaling group.
 	Group string
-	// Next is the state that follows once somebody has seen this one.
+	// Next is the state after the next DescribeInstances.
 	Next string
-	// Strict refuses to stop what is stopped and to start what runs, which EC2 does only
-	// with terminated instances.
+	// Strict rejects a command for the current state, which EC2 does only for terminated instances.
 	Strict bool
 }
 
@@ -43,7 +42,7 @@ type fault struct {
 
 var wellFormed = regexp.MustCompile(`^i-[0-9a-f]+$`)
 
-// answer carries out a call that is signed.
+// answer executes an authenticated call.
 func (s *Server) answer(c Call, key Key) (any, *fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -59,7 +58,7 @@ func (s *Server) answer(c Call, key Key) (any, *fault) {
 	return nil, &fault{http.StatusBadRequest, "InvalidAction", "The action " + c.Action + " is not valid for this web service."}
 }
 
-// findAll: one instance that is not there makes the call fail for all.
+// findAll fails the whole call if any instance does not exist.
 func (s *Server) findAll(ids []string) *fault {
 	var missing []string
 	for _, id := range ids {
@@ -104,7 +103,7 @@ func (s *Server) describe(c Call) describeResponse {
 	return out
 }
 
-// change stops or starts.
+// change executes StopInstances or StartInstances.
 func (s *Server) change(c Call, key Key) (any, *fault) {
 	if key.ReadOnly {
 		return nil, &fault{http.StatusForbidden, "UnauthorizedOperation", "You are not authorized to perform this operation. Encoded authorization failure message: c2FtcGxl"}

@@ -26,27 +26,27 @@ import (
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
 )
 
-// Account owns the instances that name no other.
+// Account is the default owner of instances.
 const Account = "123456789012"
 
 // Key is an access key.
 type Key struct {
 	ID, Secret string
-	// ReadOnly keys may describe instances, and do nothing to them.
+	// ReadOnly keys may only describe instances.
 	ReadOnly bool
 }
 
-// Call is one request as the server understood it.
+// Call is one parsed request.
 type Call struct {
 	Action, Region, KeyID string
 	Form                  url.Values
 	// IDs are the instances that it names.
 	IDs []string
-	// Code is the error code that it was answered with, or empty.
+	// Code is the response's error code, or empty.
 	Code string
 }
 
-// DryRun tells whether the call only asks what would happen.
+// DryRun reports whether the call is a dry run.
 func (c Call) DryRun() bool { return c.Form.Get("DryRun") == "true" }
 
 // Server is an EC2 API on loopback, the same for all regions.
@@ -68,15 +68,15 @@ func Start(keys ...Key) *Server {
 	return s
 }
 
-// URL is the endpoint.
+// URL returns the endpoint.
 func (s *Server) URL() string { return s.http.URL }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
 // Put adds an instance, or replaces it.
@@ -89,7 +89,7 @@ func (s *Server) Put(i Instance) {
 	s.instances[i.ID] = &i
 }
 
-// Get gives an instance as it truly is.
+// Get returns an instance's real state.
 func (s *Server) Get(id string) Instance {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -99,30 +99,29 @@ func (s *Server) Get(id string) Instance {
 	return Instance{}
 }
 
-// Paged answers DescribeInstances with one page for each instance, and an empty one before
-// each.
+// Paged makes DescribeInstances return one page per instance, each after an empty page.
 func (s *Server) Paged() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.pages = 1
 }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else
-// does. The call's Code is then not known.
+// Intercept passes each call to f first. If f returns true, it has written the response, and the
+// call's Code stays empty.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// Calls gives all calls so far.
+// Calls returns all calls so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return slices.Clone(s.calls)
 }
 
-// ServeHTTP answers one call.
+// ServeHTTP handles one call.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -134,7 +133,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.mu.Lock()
 	intercept := s.intercept
 	n := len(s.calls)
-	s.calls = append(s.calls, c) // before the client can know of anything
+	s.calls = append(s.calls, c) // before the client sees a response
 	s.mu.Unlock()
 	if intercept != nil && intercept(w, r, c) {
 		return
@@ -165,7 +164,7 @@ func instanceIDs(form url.Values) (ids []string) {
 
 var authorization = regexp.MustCompile(`^AWS4-HMAC-SHA256 Credential=([^/]+)/[0-9]{8}/([^/]+)/ec2/aws4_request, SignedHeaders=([^,]+), Signature=`)
 
-// signer finds out whose key has signed the request, by signing it anew.
+// signer returns the key that signed the request, and verifies the signature by recomputing it.
 func (s *Server) signer(r *http.Request, body []byte, c *Call) (Key, *fault) {
 	got := r.Header.Get("Authorization")
 	m := authorization.FindStringSubmatch(got)
@@ -189,7 +188,7 @@ func (s *Server) signer(r *http.Request, body []byte, c *Call) (Key, *fault) {
 			again.Header[http.CanonicalHeaderKey(name)] = r.Header.Values(name)
 		}
 	}
-	at, _ := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date")) // a wrong one gives another signature
+	at, _ := time.Parse("20060102T150405Z", r.Header.Get("X-Amz-Date")) // an invalid date fails the signature check
 	hash := sha256.Sum256(body)
 	err = v4.NewSigner().SignHTTP(r.Context(), aws.Credentials{AccessKeyID: key.ID, SecretAccessKey: key.Secret},
 		again, hex.EncodeToString(hash[:]), "ec2", c.Region, at)

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// requestID is what every answer is known by, in its header and in its body.
+// requestID is in the header and body of every response.
 const requestID = "8f7724cf-496f-496e-8fe3-example00001"
 
 type describeResponse struct {
@@ -91,7 +91,7 @@ func (i *Instance) item() instanceItem {
 	return out
 }
 
-// WriteError answers with an error in EC2's form
+// WriteError writes an error in EC2's format
 // (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/errors-overview.html).
 func WriteError(w http.ResponseWriter, status int, code, message string) {
 	write(w, status, errorResponse{Code: code, Message: message, RequestID: requestID})
@@ -106,5 +106,5 @@ func write(w http.ResponseWriter, status int, answer any) {
 	w.Header().Set("Content-Type", "text/xml;charset=UTF-8")
 	w.Header().Set("X-Amzn-Requestid", requestID)
 	w.WriteHeader(status)
-	_, _ = w.Write(append([]byte(xml.Header), body...)) // who hung up needs no answer
+	_, _ = w.Write(append([]byte(xml.Header), body...)) // the client may have disconnected
 }

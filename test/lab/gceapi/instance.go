@@ -10,23 +10,23 @@ import (
 	"time"
 )
 
-// Instance is one instance, in Google's words.
+// Instance is one Compute Engine instance.
 type Instance struct {
 	Name string
-	// ID is the number that no other instance ever gets.
+	// ID is the numeric ID, which is never reused.
 	ID     uint64
 	Status string
 	// Started is when it was last started.
 	Started time.Time
-	// LocalSSD: it has a disk that goes with its host.
+	// LocalSSD is set if a disk is local to the host.
 	LocalSSD bool
-	// Next is the status that follows once somebody has seen this one.
+	// Next is the status after the next read.
 	Next string
-	// Strict refuses to stop what is stopped and to start what runs.
+	// Strict rejects a command for the current status.
 	Strict bool
 }
 
-// Link is the URL by which the API calls an instance.
+// Link returns an instance's selfLink.
 func Link(name string) string {
 	return "https://www.googleapis.com/compute/v1/projects/" + Project + "/zones/" + Zone + "/instances/" + name
 }
@@ -42,7 +42,7 @@ func (s *Server) Put(i Instance) {
 	s.instances = append(s.instances, &i)
 }
 
-// Get gives an instance as it truly is.
+// Get returns an instance's real state.
 func (s *Server) Get(name string) Instance {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -52,7 +52,7 @@ func (s *Server) Get(name string) Instance {
 	return Instance{}
 }
 
-// find takes a name or a number, as the API does.
+// find accepts a name or a numeric ID, as the API does.
 func (s *Server) find(name string) *Instance {
 	if n := slices.IndexFunc(s.instances, func(i *Instance) bool { return i.Name == name || strconv.FormatUint(i.ID, 10) == name }); n >= 0 {
 		return s.instances[n]
@@ -60,7 +60,7 @@ func (s *Server) find(name string) *Instance {
 	return nil
 }
 
-// see gives what somebody who asks is told, and lets time pass.
+// observe returns the instance's resource, and advances to Next.
 func (i *Instance) observe() map[string]any {
 	disks := []map[string]string{{"type": "PERSISTENT"}}
 	if i.LocalSSD {
@@ -100,7 +100,7 @@ func (s *Server) answer(w http.ResponseWriter, r *http.Request, call, name strin
 
 var named = regexp.MustCompile(`^\(name = "([a-z0-9-]+)"\)( OR |$)`)
 
-// list takes filters of the one form that is used: (name = "a") OR (name = "b").
+// list supports only filters of the form (name = "a") OR (name = "b").
 func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	var names []string
 	for rest := r.URL.Query().Get("filter"); rest != ""; {
@@ -112,7 +112,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 		names = append(names, m[1])
 		rest = rest[len(m[0]):]
 	}
-	first, _ := strconv.Atoi(r.URL.Query().Get("pageToken")) // none is the first page
+	first, _ := strconv.Atoi(r.URL.Query().Get("pageToken")) // no token means the first page
 	var found []*Instance
 	for _, i := range s.instances {
 		if slices.Contains(names, i.Name) {
@@ -132,7 +132,7 @@ func (s *Server) list(w http.ResponseWriter, r *http.Request) {
 	write(w, http.StatusOK, out)
 }
 
-// permissions gives those of the asked ones that the account has.
+// permissions returns those of the requested permissions that the account has.
 func (*Server) permissions(w http.ResponseWriter, r *http.Request, readOnly bool) {
 	var asked struct {
 		Permissions []string `json:"permissions"`
@@ -148,7 +148,7 @@ func (*Server) permissions(w http.ResponseWriter, r *http.Request, readOnly bool
 	write(w, http.StatusOK, out)
 }
 
-// change stops or starts.
+// change stops or starts the instance.
 func (i *Instance) change(w http.ResponseWriter, r *http.Request, stop bool) {
 	through := "PROVISIONING"
 	to := "RUNNING"

@@ -24,7 +24,7 @@ import (
 	"sync"
 )
 
-// Where all instances are.
+// The project and zone of all instances.
 const (
 	Project = "lab-project"
 	Zone    = "europe-west1-b"
@@ -33,19 +33,19 @@ const (
 // Account is a service account.
 type Account struct {
 	Email string
-	// ReadOnly accounts may read instances, and do nothing to them.
+	// ReadOnly accounts may only read instances.
 	ReadOnly bool
 
 	key *rsa.PrivateKey
 }
 
-// NewAccount makes an account with a key of its own.
+// NewAccount returns an account with a new key.
 func NewAccount(email string, readOnly bool) (Account, error) {
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
 	return Account{Email: email, ReadOnly: readOnly, key: key}, err
 }
 
-// KeyFile is what Google gives for download, with an ID of the key as one likes.
+// KeyFile returns the account's JSON key file with the given key ID.
 func (a Account) KeyFile(s *Server, id string) string {
 	der, err := x509.MarshalPKCS8PrivateKey(a.key)
 	if err != nil {
@@ -61,7 +61,7 @@ func (a Account) KeyFile(s *Server, id string) string {
 	return string(file)
 }
 
-// Call is one request as the server understood it.
+// Call is one parsed request.
 type Call struct {
 	// Name is token, get, list, stop, start or testIamPermissions.
 	Name, Account string
@@ -87,15 +87,15 @@ func Start(accounts ...Account) *Server {
 	return s
 }
 
-// URL is the endpoint.
+// URL returns the endpoint.
 func (s *Server) URL() string { return s.http.URL }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
 // PerPage sets how many instances a page of a list has.
@@ -105,14 +105,14 @@ func (s *Server) PerPage(n int) {
 	s.perPage = n
 }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else does.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.intercept = f
 }
 
-// Calls gives all calls so far.
+// Calls returns all calls so far.
 func (s *Server) Calls() []Call {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -121,7 +121,7 @@ func (s *Server) Calls() []Call {
 
 var path = regexp.MustCompile(`^/projects/([^/]+)/zones/([^/]+)/instances(?:/([^/]+)(?:/(stop|start|testIamPermissions))?)?$`)
 
-// ServeHTTP answers one request.
+// ServeHTTP handles one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	account := strings.TrimPrefix(r.Header.Get("Authorization"), "Bearer token-of-")
 	m := path.FindStringSubmatch(r.URL.Path)
@@ -159,8 +159,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// logIn gives a token for an assertion that is signed with the key of the account that it
-// names.
+// logIn issues a token for an assertion that is signed with its issuer's key.
 func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 	signed, signature, _ := cutLast(r.PostFormValue("assertion"))
 	_, claims, _ := strings.Cut(signed, ".")
@@ -168,7 +167,7 @@ func (s *Server) logIn(w http.ResponseWriter, r *http.Request) {
 		Email string `json:"iss"`
 		Scope string `json:"scope"`
 	}
-	raw, _ := base64.RawURLEncoding.DecodeString(claims) // what is no claim has no account
+	raw, _ := base64.RawURLEncoding.DecodeString(claims) // invalid claims match no account
 	_ = json.Unmarshal(raw, &who)
 	sum := sha256.Sum256([]byte(signed))
 	mark, _ := base64.RawURLEncoding.DecodeString(signature)
@@ -189,7 +188,7 @@ func cutLast(s string) (before, after string, found bool) {
 	return s[:i], s[i+1:], true
 }
 
-// WriteError answers with an error in the API's form.
+// WriteError writes an error in the API's format.
 func WriteError(w http.ResponseWriter, status int, reason, message string) {
 	write(w, status, map[string]any{"error": map[string]any{
 		"code": status, "message": message, "errors": []map[string]string{{"domain": "global", "reason": reason, "message": message}},
@@ -199,5 +198,5 @@ func WriteError(w http.ResponseWriter, status int, reason, message string) {
 func write(w http.ResponseWriter, status int, answer any) {
 	w.Header().Set("Content-Type", "application/json; charset=UTF-8")
 	w.WriteHeader(status)
-	_ = json.NewEncoder(w).Encode(answer) // who hung up needs no answer
+	_ = json.NewEncoder(w).Encode(answer) // the client may have disconnected
 }

@@ -20,23 +20,23 @@ import (
 
 // Token is an API token of the project, or a webservice user of Robot.
 type Token struct {
-	// User is for Robot alone.
+	// User is only for Robot.
 	User, Secret string
 	ReadOnly     bool
 }
 
-// Server is one cloud server, in Hetzner's words.
+// Server is one cloud server.
 type Server struct {
 	ID     int64
 	Status string
 	Locked bool
-	// Next is the status that follows once somebody has seen this one.
+	// Next is the status after the next read.
 	Next string
 }
 
-// Call is one request as Hetzner understood it.
+// Call is one parsed request.
 type Call struct {
-	// Name is "list", "show", "poweroff", "poweron" or "reset", which only asks.
+	// Name is "list", "show", "poweroff", "poweron" or "reset" (Robot's status query).
 	Name string
 	ID   int64
 }
@@ -60,18 +60,18 @@ func Start(tokens ...Token) *Hetzner {
 	return h
 }
 
-// CloudURL and RobotURL are the endpoints.
+// CloudURL returns the Cloud API's endpoint.
 func (h *Hetzner) CloudURL() string { return h.http.URL + "/v1" }
 
-// RobotURL is Robot's endpoint.
+// RobotURL returns Robot's endpoint.
 func (h *Hetzner) RobotURL() string { return h.http.URL }
 
-// CAPEM is what to trust them by.
+// CAPEM returns the certificate to trust.
 func (h *Hetzner) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: h.http.Certificate().Raw})
 }
 
-// Close ends them. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (h *Hetzner) Close() { h.http.Close() }
 
 func (h *Hetzner) locked(f func()) {
@@ -83,7 +83,7 @@ func (h *Hetzner) locked(f func()) {
 // Put adds a cloud server, or replaces it.
 func (h *Hetzner) Put(s Server) { h.locked(func() { h.servers[s.ID] = &s }) }
 
-// Get gives a cloud server as it truly is.
+// Get returns a cloud server's real state.
 func (h *Hetzner) Get(id int64) (s Server) {
 	h.locked(func() {
 		if found := h.servers[id]; found != nil {
@@ -93,24 +93,23 @@ func (h *Hetzner) Get(id int64) (s Server) {
 	return s
 }
 
-// PutDedicated sets what Robot says of a dedicated server.
+// PutDedicated sets a dedicated server's operating status.
 func (h *Hetzner) PutDedicated(number int64, operatingStatus string) {
 	h.locked(func() { h.dedicated[number] = operatingStatus })
 }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else
-// does.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (h *Hetzner) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	h.locked(func() { h.intercept = f })
 }
 
-// Calls gives all calls so far.
+// Calls returns all calls so far.
 func (h *Hetzner) Calls() (calls []Call) {
 	h.locked(func() { calls = slices.Clone(h.calls) })
 	return calls
 }
 
-// ServeHTTP answers one call.
+// ServeHTTP handles one call.
 func (h *Hetzner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	call := parseCall(r)
 	var intercept func(http.ResponseWriter, *http.Request, Call) bool
@@ -161,7 +160,7 @@ func (s *Server) act(name string) {
 	}
 }
 
-// understand names a call by its path.
+// parseCall identifies a call by its path.
 func parseCall(r *http.Request) (call Call) {
 	parts := strings.Split(strings.TrimPrefix(r.URL.Path, "/v1"), "/")
 	if len(parts) > 2 {
@@ -203,7 +202,7 @@ func (h *Hetzner) list(w http.ResponseWriter, r *http.Request) {
 	write(w, http.StatusOK, map[string]any{"servers": servers, "meta": map[string]any{"pagination": pagination}})
 }
 
-// seen tells of a server, which then goes on to its next status.
+// observe returns the server's resource, and advances to Next.
 func (s *Server) observe() map[string]any {
 	out := map[string]any{"id": s.ID, "name": fmt.Sprintf("node-%d", s.ID), "status": s.Status, "locked": s.Locked, "created": "2026-01-02T03:04:05+00:00"}
 	if s.Next != "" {
@@ -213,7 +212,7 @@ func (s *Server) observe() map[string]any {
 	return out
 }
 
-// robot is GET /reset/{server-number}.
+// robot handles GET /reset/{server-number}.
 func (h *Hetzner) robot(w http.ResponseWriter, r *http.Request, call Call) {
 	user, password, _ := r.BasicAuth()
 	status, ok := h.dedicated[call.ID]
@@ -229,7 +228,7 @@ func (h *Hetzner) robot(w http.ResponseWriter, r *http.Request, call Call) {
 	}
 }
 
-// WriteError answers with an error in the form that both APIs share.
+// WriteError writes an error in the format that both APIs share.
 func WriteError(w http.ResponseWriter, status int, code, message string) {
 	write(w, status, map[string]any{"error": map[string]any{"status": status, "code": code, "message": message}})
 }
@@ -242,5 +241,5 @@ func write(w http.ResponseWriter, status int, answer any) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // who hung up needs no answer
+	_, _ = w.Write(body) // the client may have disconnected
 }

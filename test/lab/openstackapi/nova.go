@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// Server is one server, in Nova's words.
+// Server is one Nova server.
 type Server struct {
 	ID string
 	// VM is OS-EXT-STS:vm_state, Task is OS-EXT-STS:task_state or empty, and Power is
@@ -20,15 +20,15 @@ type Server struct {
 	Host string
 	// Locked servers can be stopped by administrators only.
 	Locked bool
-	// Evacuated is when the server was given another host because Nova could not reach its own.
+	// Evacuated is when the server was evacuated from an unreachable host.
 	Evacuated time.Time
-	// Next is what follows once somebody has seen this state.
+	// Next is the state after the next read.
 	Next *Server
-	// Told changes what is said of the server in the end, for what a cloud says in need.
+	// Told modifies the server's resource before it is sent, to simulate a degraded cloud.
 	Told func(map[string]any)
 }
 
-// statuses are those that people see, by vm_state
+// statuses maps vm_state to status
 // (https://docs.openstack.org/api-guide/compute/server_concepts.html).
 var statuses = map[string]string{
 	"active": "ACTIVE", "building": "BUILD", "stopped": "SHUTOFF", "paused": "PAUSED", "suspended": "SUSPENDED",
@@ -46,7 +46,7 @@ func (c *Cloud) Put(s Server) {
 	})
 }
 
-// Get gives a server as it truly is.
+// Get returns a server's real state.
 func (c *Cloud) Get(id string) (s Server) {
 	c.locked(func() {
 		if found := c.servers[id]; found != nil {
@@ -56,7 +56,7 @@ func (c *Cloud) Get(id string) (s Server) {
 	return s
 }
 
-// nova carries out a call that shows a token.
+// nova executes a Compute API call.
 func (c *Cloud) nova(r *http.Request, call Call) (int, any, *fault) {
 	who, ok := c.tokens[r.Header.Get("X-Auth-Token")]
 	switch s := c.servers[call.ID]; {
@@ -77,7 +77,7 @@ func (c *Cloud) nova(r *http.Request, call Call) (int, any, *fault) {
 	}
 }
 
-// list gives one page of all servers.
+// list returns one page of all servers.
 func (c *Cloud) list(query url.Values, who Credential) (int, any, *fault) {
 	limit, err := strconv.Atoi(query.Get("limit"))
 	if err != nil || limit > c.perPage {
@@ -103,7 +103,7 @@ func (c *Cloud) list(query url.Values, who Credential) (int, any, *fault) {
 	return http.StatusOK, out, nil
 }
 
-// actions are what was done to a server, the newest first.
+// actions returns the server's history, newest first.
 func (s *Server) actions() []map[string]any {
 	action := func(name string, at time.Time) map[string]any {
 		return map[string]any{"action": name, "instance_uuid": s.ID, "request_id": "req-" + name, "start_time": at.UTC().Format("2006-01-02T15:04:05.000000"), "message": nil}
@@ -115,7 +115,7 @@ func (s *Server) actions() []map[string]any {
 	return all
 }
 
-// act stops or starts.
+// act stops or starts the server.
 func (c *Cloud) act(s *Server, name string, who Credential) (int, any, *fault) {
 	refuse := func(why, is string) (int, any, *fault) {
 		return 0, nil, &fault{http.StatusConflict, "conflictingRequest", fmt.Sprintf("Cannot '%s' instance %s while it is in %s %s", name[3:], s.ID, why, is)}
@@ -147,8 +147,7 @@ func (c *Cloud) act(s *Server, name string, who Credential) (int, any, *fault) {
 	return http.StatusAccepted, nil, nil
 }
 
-// seen tells of a server, which then goes on to its next state. One whose host is out of
-// reach stays as it is.
+// observe returns the server's resource, and advances to Next unless the host is unreachable.
 func (s *Server) observe(who Credential) map[string]any {
 	out := map[string]any{
 		"id": s.ID, "name": "node-" + s.ID[:8], "status": statuses[s.VM], "locked": s.Locked,

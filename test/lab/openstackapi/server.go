@@ -29,13 +29,13 @@ type Credential struct {
 	Admin bool
 }
 
-// Call is one request as the cloud understood it.
+// Call is one parsed request.
 type Call struct {
 	// Name is "log in", "list", "show", "os-stop" or "os-start".
 	Name string
-	// ID is the server that it names, Region the one whose endpoint was asked.
+	// ID and Region are the server and region in the path.
 	ID, Region string
-	// Status is what it was answered with, or zero when a test answered.
+	// Status is the response's status, or zero if an interceptor responded.
 	Status int
 }
 
@@ -70,15 +70,15 @@ func Start(credentials ...Credential) *Cloud {
 	return c
 }
 
-// AuthURL is Keystone's address.
+// AuthURL returns Keystone's URL.
 func (c *Cloud) AuthURL() string { return c.http.URL + "/identity/v3" }
 
-// CAPEM is what to trust the cloud by.
+// CAPEM returns the certificate to trust.
 func (c *Cloud) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: c.http.Certificate().Raw})
 }
 
-// Close ends the cloud. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (c *Cloud) Close() { c.http.Close() }
 
 // Regions sets the regions that the catalog has.
@@ -87,19 +87,18 @@ func (c *Cloud) Regions(names ...string) { c.locked(func() { c.regions = names }
 // PerPage sets how many servers the cloud lists at most at once (max_limit).
 func (c *Cloud) PerPage(n int) { c.locked(func() { c.perPage = n }) }
 
-// TokensLive sets how long new tokens are good.
+// TokensLive sets the lifetime of new tokens.
 func (c *Cloud) TokensLive(d time.Duration) { c.locked(func() { c.life = d }) }
 
-// Revoke ends all tokens.
+// Revoke invalidates all tokens.
 func (c *Cloud) Revoke() { c.locked(func() { clear(c.tokens) }) }
 
-// Intercept has f see each call first. When it tells that it has answered, nobody else
-// does.
+// Intercept passes each call to f first. If f returns true, it has written the response.
 func (c *Cloud) Intercept(f func(http.ResponseWriter, *http.Request, Call) bool) {
 	c.locked(func() { c.intercept = f })
 }
 
-// Calls gives all calls so far.
+// Calls returns all calls so far.
 func (c *Cloud) Calls() (calls []Call) {
 	c.locked(func() { calls = slices.Clone(c.calls) })
 	return calls
@@ -117,7 +116,7 @@ type fault struct {
 	name, message string
 }
 
-// ServeHTTP answers one call.
+// ServeHTTP handles one call.
 func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -154,7 +153,7 @@ func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	write(w, status, answer)
 }
 
-// understand names a call by its path and body.
+// parseCall identifies a call by its path and body.
 func parseCall(r *http.Request, body []byte) (call Call) {
 	if r.Method == http.MethodPost && r.URL.Path == "/identity/v3/auth/tokens" {
 		return Call{Name: "log in"}
@@ -182,8 +181,8 @@ func parseCall(r *http.Request, body []byte) (call Call) {
 	return call
 }
 
-// WriteError answers with an error in OpenStack's form; name is that of the object around
-// it, such as itemNotFound.
+// WriteError writes an error in OpenStack's format. name is the wrapping object's name, such as
+// itemNotFound.
 func WriteError(w http.ResponseWriter, status int, name, message string) {
 	write(w, status, map[string]any{name: map[string]any{"code": status, "message": message}})
 }
@@ -200,10 +199,10 @@ func write(w http.ResponseWriter, status int, answer any) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(status)
-	_, _ = w.Write(body) // who hung up needs no answer
+	_, _ = w.Write(body) // the client may have disconnected
 }
 
-// logIn is Keystone's POST /v3/auth/tokens with an application credential.
+// logIn handles Keystone's POST /v3/auth/tokens with an application credential.
 func (c *Cloud) logIn(w http.ResponseWriter, body []byte) (int, any, *fault) {
 	var in struct {
 		Auth struct {

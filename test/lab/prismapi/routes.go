@@ -66,7 +66,7 @@ func (s *Server) hosts(cluster string) (all []object) {
 	return all
 }
 
-// taskID has the form of the real ones: a service in base64, and a UUID.
+// taskID returns an ID in the real format: a service name in base64, and a UUID.
 func taskID(n int) string { return fmt.Sprintf("ZXJnb24=:00000000-0000-4000-8000-%012d", n) }
 
 func (s *Server) tasks() (all []object) {
@@ -117,7 +117,7 @@ func one(w http.ResponseWriter, r *http.Request, all []object) {
 	write(w, http.StatusOK, object{"data": all[at]})
 }
 
-// term is one comparison of an OData filter, of the fields that may be filtered by.
+// term matches one OData comparison of a filterable field.
 var term = regexp.MustCompile(`(extId eq |name eq |status eq Prism\.Config\.TaskStatus)'((?:[^']|'')*)'(?: or |$)`)
 
 func list(w http.ResponseWriter, r *http.Request, all []object) {
@@ -141,7 +141,7 @@ func list(w http.ResponseWriter, r *http.Request, all []object) {
 	write(w, http.StatusOK, answer)
 }
 
-// Refuse answers with an error in the API's form.
+// Refuse writes an error in the API's format.
 func Refuse(w http.ResponseWriter, status int, message string) {
 	write(w, status, object{"data": object{"error": []object{{"message": message, "severity": "ERROR"}}}})
 }

@@ -16,37 +16,37 @@ import (
 	"sync"
 )
 
-// Account may log in. Without a name its password is an API key.
+// Account is a login. If Name is empty, Password is an API key.
 type Account struct {
 	Name, Password string
-	// ReadOnly accounts have the role Prism Viewer alone.
+	// ReadOnly accounts have only the Prism Viewer role.
 	ReadOnly bool
 }
 
-// VM is a virtual machine. Cluster and Host are the IDs of these.
+// VM is a virtual machine. Cluster and Host are IDs.
 type VM struct{ ID, Name, BIOS, State, Cluster, Host string }
 
-// Cluster is one that Prism Central manages. Its ID is its name, too.
+// Cluster is a managed cluster. Its ID is also its name.
 type Cluster struct {
 	ID    string
 	Lost  bool
 	Hosts []Host
 }
 
-// Host is a hypervisor. Its ID is its name, too.
+// Host is a hypervisor. Its ID is also its name.
 type Host struct{ ID, State, Connection string }
 
-// Task is something that is done to a virtual machine, or was.
+// Task is an active or finished operation on a virtual machine.
 type Task struct{ Operation, Status, VM, Error string }
 
-// Records are all that Prism Central knows.
+// Records are Prism Central's database.
 type Records struct {
 	VMs      []VM
 	Clusters []Cluster
 	Tasks    []Task
 }
 
-// Healthy gives a cluster whose hosts ID-1 and ID-2 are well.
+// Healthy returns a cluster with the healthy hosts ID-1 and ID-2.
 func Healthy(id string) Cluster {
 	return Cluster{ID: id, Hosts: []Host{{id + "-1", "ACROPOLIS_NORMAL", "CONNECTED"}, {id + "-2", "ACROPOLIS_NORMAL", "CONNECTED"}}}
 }
@@ -66,30 +66,30 @@ type Server struct {
 func Start(records Records, accounts ...Account) *Server {
 	s := &Server{accounts: accounts, records: records}
 	s.http = httptest.NewUnstartedServer(s.admit(s.routes()))
-	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // clients that go away are part of the tests
+	s.http.Config.ErrorLog = log.New(io.Discard, "", 0) // tests disconnect on purpose
 	s.http.StartTLS()
 	return s
 }
 
-// Addr is host and port.
+// Addr returns the host and port.
 func (s *Server) Addr() string { return s.http.Listener.Addr().String() }
 
-// CAPEM is what to trust it by.
+// CAPEM returns the certificate to trust.
 func (s *Server) CAPEM() []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.http.Certificate().Raw})
 }
 
-// Close ends the server. Whoever hangs must let go when a request's context ends.
+// Close stops the server. A hanging interceptor must return when its request's context ends.
 func (s *Server) Close() { s.http.Close() }
 
-// With lets f read or change the records while no request does.
+// With calls f with exclusive access to the records.
 func (s *Server) With(f func(*Records)) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	f(&s.records)
 }
 
-// Intercept has f see each request first. When it tells that it has answered, nobody else does.
+// Intercept passes each request to f first. If f returns true, it has written the response.
 func (s *Server) Intercept(f func(http.ResponseWriter, *http.Request) bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -103,7 +103,7 @@ func (s *Server) Calls() int {
 	return s.calls
 }
 
-// Commands counts those that would change a machine's power.
+// Commands counts the power commands.
 func (s *Server) Commands() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
