@@ -1,9 +1,11 @@
 package providers
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"maps"
+	"slices"
 	"sync"
 	"time"
 )
@@ -27,7 +29,7 @@ type Batch[G, K comparable, V any] struct {
 	// Ask makes the call. keys contains no duplicates.
 	Ask func(ctx context.Context, group G, keys []K) (map[K]V, error)
 	// Divides reports whether an error may concern only some keys, as when one unknown key fails
-	// the whole call. The keys are then bisected until the failing ones are isolated.
+	// the whole call. The keys are then bisected until the failing ones are isolated. It may be nil.
 	Divides func(error) bool
 	// Most is the maximum number of keys in a call.
 	Most int
@@ -83,18 +85,12 @@ func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K,
 		c = &batchCall[K, V]{done: make(chan struct{})}
 		// The first caller may leave before the others.
 		c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
-		gather := b.Gather
-		if gather == 0 {
-			gather = DefaultGather
-		}
-		c.send = time.AfterFunc(gather, func() { b.run(group, c) })
+		c.send = time.AfterFunc(cmp.Or(b.Gather, DefaultGather), func() { b.run(group, c) })
 		b.open[group] = c
 	}
 	c.waiting++
-	for _, k := range c.keys {
-		if k == key {
-			return c
-		}
+	if slices.Contains(c.keys, key) {
+		return c
 	}
 	c.keys = append(c.keys, key)
 	if len(c.keys) >= b.Most && c.send.Stop() {
@@ -133,7 +129,7 @@ func (b *Batch[G, K, V]) run(group G, c *batchCall[K, V]) {
 
 func (b *Batch[G, K, V]) fetch(ctx context.Context, group G, keys []K) map[K]batchResult[V] {
 	found, err := b.Ask(ctx, group, keys)
-	if err != nil && len(keys) > 1 && ctx.Err() == nil && b.Divides(err) {
+	if err != nil && len(keys) > 1 && ctx.Err() == nil && b.Divides != nil && b.Divides(err) {
 		return b.fetchHalves(ctx, group, keys)
 	}
 	results := make(map[K]batchResult[V], len(keys))

@@ -20,6 +20,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 const (
@@ -29,8 +30,6 @@ const (
 	maxBatch = 200
 	// maxPages bounds pagination. EC2 returns one page for a query by ID.
 	maxPages = 20
-	// maxBody bounds one response. An instance takes about 10 kB.
-	maxBody = 16 << 20
 	// burst is the size of the request bucket.
 	burst = 20
 )
@@ -75,7 +74,7 @@ func (a *api) client(ctx context.Context, acc access, asked *time.Time) (*ec2.Cl
 	}
 	return ec2.NewFromConfig(cfg, func(o *ec2.Options) {
 		o.Region = acc.region
-		o.HTTPClient = stamping{a.http, a.now, asked}
+		o.HTTPClient = cloudapi.Stamper{Send: a.send, Now: a.now, SentAt: asked}
 		o.Retryer = retryConnection
 		if a.opts.Endpoint != "" {
 			o.BaseEndpoint = &a.opts.Endpoint
@@ -187,16 +186,9 @@ func (a *api) failed(ctx context.Context, op string, err error, acc access) erro
 // (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
 func (acc access) account() string { return acc.region + " " + acc.creds.Username }
 
-// stamping records when each attempt is sent, and bounds the response.
-type stamping struct {
-	to  *awshttp.BuildableClient
-	now func() time.Time
-	at  *time.Time
-}
-
-// Do sends one attempt with a copy of the request body. The SDK closes the body when the response
-// begins, which would abort the connection if the transport were still reading it.
-func (s stamping) Do(r *http.Request) (*http.Response, error) {
+// send sends one attempt with a copy of the request body. The SDK closes the body when the response begins, which would
+// abort the connection if the transport were still reading it.
+func (a *api) send(r *http.Request) (*http.Response, error) {
 	if r.Body != nil {
 		body, err := io.ReadAll(r.Body)
 		if err != nil {
@@ -205,10 +197,5 @@ func (s stamping) Do(r *http.Request) (*http.Response, error) {
 		r = r.WithContext(r.Context())
 		r.Body = io.NopCloser(bytes.NewReader(body))
 	}
-	*s.at = s.now()
-	resp, err := s.to.Do(r)
-	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)
-	}
-	return resp, err
+	return a.http.Do(r)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/aws"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/ec2api"
 )
@@ -48,10 +49,7 @@ func truth(i ec2api.Instance) fencing.PowerState {
 	return fencing.Unknown
 }
 
-func hang(_ http.ResponseWriter, r *http.Request, _ ec2api.Call) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
-}
+var hang = drivertest.Hang[ec2api.Call]
 
 // answers gives everybody the same answer.
 func answers(status int, body string) func(http.ResponseWriter, *http.Request, ec2api.Call) bool {
@@ -99,22 +97,13 @@ func play(s *ec2api.Server, id string, c providertest.Capability) {
 	}
 }
 
-// accounts holds the server of each test: all machines of an account are behind one API.
-var accounts = map[*testing.T]*ec2api.Server{}
-
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-	s := accounts[t]
-	if s == nil {
-		s = ec2api.Start(
+	s := drivertest.Server(t, func() *ec2api.Server {
+		return ec2api.Start(
 			ec2api.Key{ID: spec.Operator.Username, Secret: spec.Operator.Password},
 			ec2api.Key{ID: spec.Reader.Username, Secret: spec.Reader.Password, ReadOnly: true},
 		)
-		accounts[t] = s
-		t.Cleanup(func() {
-			delete(accounts, t)
-			s.Close()
-		})
-	}
+	})
 	id := "i-0" + strings.ReplaceAll(spec.UUID, "-", "")[16:]
 	s.Put(ec2api.Instance{ID: id, Zone: zone, State: "running", Launched: time.Now().Add(-time.Hour)})
 	count := func(match func(ec2api.Call) bool) (n int) {
@@ -134,18 +123,9 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 			i.State, i.Reason, i.Next = words[p][0], words[p][1], ""
 			s.Put(i)
 		},
-		Get:  func() fencing.PowerState { return truth(s.Get(id)) },
-		Play: func(c providertest.Capability) { play(s, id, c) },
-		Delay: func(d time.Duration) {
-			s.Intercept(func(_ http.ResponseWriter, r *http.Request, _ ec2api.Call) bool {
-				select {
-				case <-time.After(d):
-					return false
-				case <-r.Context().Done():
-					return true
-				}
-			})
-		},
+		Get:    func() fencing.PowerState { return truth(s.Get(id)) },
+		Play:   func(c providertest.Capability) { play(s, id, c) },
+		Delay:  func(d time.Duration) { s.Intercept(drivertest.Delay[ec2api.Call](d, nil)) },
 		LogIns: func() int { return count(func(ec2api.Call) bool { return true }) },
 		Commands: func() int {
 			return count(func(c ec2api.Call) bool { return c.Action != "DescribeInstances" && !c.DryRun() })

@@ -17,6 +17,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // name is the driver's name in configuration and readings.
@@ -123,19 +124,6 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	return i, acc, i.checkLocation(p, d.opts.Account)
 }
 
-// getOne queries one instance without batching.
-func (d *driver) getOne(ctx context.Context, acc access, id string) (instance, error) {
-	found, err := d.api.describe(ctx, acc, []string{id})
-	if err != nil {
-		return instance{}, err
-	}
-	i, ok := found[id]
-	if !ok {
-		return instance{}, providers.ErrNoAnswer
-	}
-	return i, nil
-}
-
 // Survey reads the instance, and checks with a dry run whether EC2 would stop it.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
@@ -184,7 +172,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			i, acc, err := d.find(ctx, m, d.getOne)
+			i, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			return providers.Target{
 				Name: i.id, Identity: fencing.Identity{InstanceID: i.id}, Proof: providers.ByProviderID,
 				Against: i.commandBlocker(slices.Contains(to, fencing.Off)), Done: slices.Contains(to, i.power),

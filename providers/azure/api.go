@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 const (
@@ -48,7 +49,7 @@ func (a *api) newRequest(c providers.Credentials) *request {
 	q.opts = &arm.ClientOptions{
 		// Registering resource providers would change the subscription.
 		DisableRPRegistration: true,
-		ClientOptions:         clientOptions(a.opts, stamping{a.send, a.now, &q.at}),
+		ClientOptions:         clientOptions(a.opts, cloudapi.Stamper{Send: a.send.Do, Now: a.now, SentAt: &q.at}),
 	}
 	q.opts.APIVersion = a.opts.version()
 	return q
@@ -58,7 +59,6 @@ func (a *api) newRequest(c providers.Credentials) *request {
 func clientOptions(o options, send policy.Transporter) policy.ClientOptions {
 	return policy.ClientOptions{
 		Cloud: o.cloudConfig(), Transport: send, Retry: policy.RetryOptions{MaxRetries: -1},
-		InsecureAllowCredentialWithHTTP: false,
 	}
 }
 
@@ -269,17 +269,4 @@ func (a *api) failed(ctx context.Context, op string, err error, c providers.Cred
 // (https://learn.microsoft.com/azure/azure-resource-manager/management/request-limits-and-throttling).
 func account(c providers.Credentials, subscription string) string {
 	return subscription + " " + c.Username
-}
-
-// stamping records when each request is sent.
-type stamping struct {
-	to  policy.Transporter
-	now func() time.Time
-	at  *time.Time
-}
-
-// Do sends one request.
-func (s stamping) Do(r *http.Request) (*http.Response, error) {
-	*s.at = s.now()
-	return s.to.Do(r)
 }

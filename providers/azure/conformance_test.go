@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/azure"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/azureapi"
 )
@@ -50,11 +51,7 @@ func truth(m azureapi.Machine) fencing.PowerState {
 
 type intercept = func(http.ResponseWriter, *http.Request, azureapi.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ azureapi.Call) bool {
-	_, _ = io.Copy(io.Discard, r.Body) // only then does the server see that the client goes
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
-}
+var hang = drivertest.Hang[azureapi.Call]
 
 // answers gives the same answer to all who ask for machines.
 func answers(status int, body string) intercept {
@@ -102,23 +99,14 @@ func play(s *azureapi.Server, m azureapi.Machine, c providertest.Capability) {
 	}
 }
 
-// accounts holds the server of each test: all machines are behind one API.
-var accounts = map[*testing.T]*azureapi.Server{}
-
 // start makes a machine of a scale set or, when set is empty, one of its own.
 func start(t *testing.T, spec providertest.Spec, set string) *providertest.Endpoint {
-	s := accounts[t]
-	if s == nil {
-		s = azureapi.Start(
+	s := drivertest.Server(t, func() *azureapi.Server {
+		return azureapi.Start(
 			azureapi.Client{ID: spec.Operator.Username, Secret: spec.Operator.Password},
 			azureapi.Client{ID: spec.Reader.Username, Secret: spec.Reader.Password, ReadOnly: true},
 		)
-		accounts[t] = s
-		t.Cleanup(func() {
-			delete(accounts, t)
-			s.Close()
-		})
-	}
+	})
 	m := azureapi.Machine{Set: set, Name: "vm" + spec.UUID[30:], UUID: spec.UUID, Codes: codes[fencing.On]}
 	s.Put(m)
 	count := func(names ...string) (n int) {
@@ -141,17 +129,7 @@ func start(t *testing.T, spec providertest.Spec, set string) *providertest.Endpo
 		Get:  func() fencing.PowerState { return truth(s.Get(m.Set, m.Name)) },
 		Play: func(c providertest.Capability) { play(s, m, c) },
 		Delay: func(d time.Duration) {
-			s.Intercept(func(_ http.ResponseWriter, r *http.Request, c azureapi.Call) bool {
-				if c.Name != "Get" {
-					return false
-				}
-				select {
-				case <-time.After(d):
-					return false
-				case <-r.Context().Done():
-					return true
-				}
-			})
+			s.Intercept(drivertest.Delay(d, func(c azureapi.Call) bool { return c.Name == "Get" }))
 		},
 		LogIns:   func() int { return count("LogIn") },
 		Commands: func() int { return count("PowerOff", "Start") },

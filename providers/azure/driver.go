@@ -51,7 +51,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
-		batch: &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Divides: func(error) bool { return false }, Most: 1000},
+		batch: &providers.Batch[scaleSet, string, memberResult]{Ask: a.members, Most: 1000},
 	}, nil
 }
 

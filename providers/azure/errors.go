@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // throttledFor is the minimum pause of a throttled subscription.
@@ -66,8 +67,7 @@ func explain(op string, err error, secret string, now time.Time) *providers.Prob
 	}
 	var api *azcore.ResponseError
 	if !errors.As(err, &api) {
-		kind, words := providers.ExplainHTTP(err)
-		return providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, secret))
+		return cloudapi.TransportProblem(op, err, secret)
 	}
 	code := api.ErrorCode
 	p := providers.Problemf(fencing.Failed, "%s: HTTP status %d, %s", op, api.StatusCode, code)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // renewBefore is how long before its expiry a token is renewed.
@@ -106,8 +107,7 @@ func (l *login) refused(err error) *providers.Problem {
 	case !errors.As(err, &failed):
 		return providers.Problemf(fencing.Unauthorized, "no Azure credentials found: assign a workload identity to the pod's ServiceAccount, or configure a Secret for the provider: %s", providers.WithoutSecrets(err.Error(), l.secret))
 	case failed.RawResponse == nil && l.net.err != nil:
-		kind, words := providers.ExplainHTTP(l.net.err)
-		return providers.Problemf(kind, "log in to Azure: %s", providers.WithoutSecrets(words, l.secret))
+		return cloudapi.TransportProblem("log in to Azure", l.net.err, l.secret)
 	case failed.RawResponse == nil:
 		return providers.Problemf(fencing.Failed, "log in to Azure: %s", providers.WithoutSecrets(err.Error(), l.secret))
 	}

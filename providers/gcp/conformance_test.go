@@ -15,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/gcp"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/gceapi"
 )
@@ -49,11 +50,7 @@ func truth(i gceapi.Instance) fencing.PowerState {
 
 type intercept = func(http.ResponseWriter, *http.Request, gceapi.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ gceapi.Call) bool {
-	_, _ = io.Copy(io.Discard, r.Body) // only then does the server see that the client goes
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
-}
+var hang = drivertest.Hang[gceapi.Call]
 
 // answers gives the same answer to all who ask for instances.
 func answers(status int, body string) intercept {
@@ -170,20 +167,12 @@ func newAccount(t testing.TB, email string, readOnly bool) gceapi.Account {
 
 var known = map[string]gceapi.Account{}
 
-// labs holds the server of each test: all instances are behind one API.
-var labs = map[*testing.T]*lab{}
-
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-	l := labs[t]
-	if l == nil {
-		l = &lab{spec: spec, operator: newAccount(t, spec.Operator.Username, false), reader: newAccount(t, spec.Reader.Username, true), stranger: newAccount(t, "", true)}
+	l := drivertest.Server(t, func() *lab {
+		l := &lab{spec: spec, operator: newAccount(t, spec.Operator.Username, false), reader: newAccount(t, spec.Reader.Username, true), stranger: newAccount(t, "", true)}
 		l.Server = gceapi.Start(l.operator, l.reader)
-		labs[t] = l
-		t.Cleanup(func() {
-			delete(labs, t)
-			l.Close()
-		})
-	}
+		return l
+	})
 	i := gceapi.Instance{Name: "node-" + spec.UUID[30:], ID: uint64(len(l.Calls())) + 1<<62, Status: "RUNNING", Started: time.Now().Add(-time.Hour)}
 	l.Put(i)
 	count := func(names ...string) (n int) {
@@ -206,17 +195,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Get:  func() fencing.PowerState { return truth(l.Get(i.Name)) },
 		Play: func(c providertest.Capability) { play(l.Server, i.Name, c) },
 		Delay: func(d time.Duration) {
-			l.Intercept(func(_ http.ResponseWriter, r *http.Request, c gceapi.Call) bool {
-				if c.Name != "get" {
-					return false
-				}
-				select {
-				case <-time.After(d):
-					return false
-				case <-r.Context().Done():
-					return true
-				}
-			})
+			l.Intercept(drivertest.Delay(d, func(c gceapi.Call) bool { return c.Name == "get" }))
 		},
 		LogIns:   func() int { return count("token") },
 		Commands: func() int { return count("stop", "start") },

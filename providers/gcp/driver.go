@@ -45,7 +45,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	a := newAPI(o, providers.NewJSONClient(cfg), s.Now)
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, api: a,
-		batch: &providers.Batch[zone, string, instance]{Ask: a.find, Divides: func(error) bool { return false }, Most: maxBatch},
+		batch: &providers.Batch[zone, string, instance]{Ask: a.find, Most: maxBatch},
 	}, nil
 }
 

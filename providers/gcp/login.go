@@ -13,6 +13,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // scope is the OAuth scope. The account's roles determine the actual permissions.
@@ -122,8 +123,7 @@ func ambient(ctx context.Context, opts *credentials.DetectOptions) (*auth.Creden
 func explainLogin(err error, key string) *providers.Problem {
 	var answer *auth.Error
 	if !errors.As(err, &answer) || answer.Response == nil {
-		kind, words := providers.ExplainHTTP(err)
-		return providers.Problemf(kind, "log in to Google: %s", providers.WithoutSecrets(words, key))
+		return cloudapi.TransportProblem("log in to Google", err, key)
 	}
 	kind := fencing.Unauthorized
 	if answer.Temporary() {

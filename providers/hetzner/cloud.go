@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 const (
@@ -20,8 +21,6 @@ const (
 	// (https://docs.hetzner.cloud/reference/cloud#pagination).
 	perPage  = 50
 	maxPages = 200
-	// maxBody bounds one response. A server takes about 5 kB.
-	maxBody = 4 << 20
 	// A project's bucket holds 3,600 requests and refills by one per second
 	// (https://docs.hetzner.cloud/reference/cloud#rate-limiting). The driver leaves some for other
 	// clients.
@@ -34,18 +33,13 @@ type cloud struct {
 	endpoint string
 	now      func() time.Time
 	budget   *providers.Budget
-	// transport pools connections. It uses the proxy from the environment, which cannot read TLS
 	// traffic.
 	transport *http.Transport
 }
 
 func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
 	budget := &providers.Budget{PerSecond: callsPerSecond, Burst: callBurst}
-	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: &http.Transport{
-		Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
-		MaxIdleConnsPerHost: 4, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-		DisableCompression: true, // prevents decompression bombs
-	}}
+	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: cloudapi.NewTransport(cfg)}
 }
 
 // call sends one request, without retries or redirects.
@@ -59,10 +53,7 @@ func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, p
 	client := hcloud.NewClient(
 		hcloud.WithEndpoint(c.endpoint), hcloud.WithToken(creds.Password), hcloud.WithApplication("nodefence", ""),
 		hcloud.WithRetryOpts(hcloud.RetryOpts{MaxRetries: 0}),
-		hcloud.WithHTTPClient(&http.Client{
-			Transport:     stamping{c.transport, c.now, &asked},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		}),
+		hcloud.WithHTTPClient(cloudapi.Stamper{Send: c.transport.RoundTrip, Now: c.now, SentAt: &asked}.Client()),
 	)
 	r, err := client.NewRequest(ctx, method, path, nil)
 	if err != nil {
@@ -127,7 +118,7 @@ func (c *cloud) server(ctx context.Context, creds providers.Credentials, id int6
 	s := out.Server
 	s.askedAt, s.answeredAt = asked, c.now()
 	switch {
-	case isNotFound(err):
+	case providers.KindOf(err) == fencing.NotFound:
 		return nil, nil
 	case err != nil:
 		return nil, err
@@ -142,21 +133,4 @@ func (c *cloud) server(ctx context.Context, creds providers.Credentials, id int6
 func (c *cloud) sendAction(ctx context.Context, creds providers.Credentials, id int64, action string) error {
 	_, _, err := c.call(ctx, creds, http.MethodPost, fmt.Sprintf("/servers/%d/actions/%s", id, action), nil)
 	return err
-}
-
-// stamping records when each request is sent, and bounds the response.
-type stamping struct {
-	to  http.RoundTripper
-	now func() time.Time
-	at  *time.Time
-}
-
-// RoundTrip sends one request.
-func (s stamping) RoundTrip(r *http.Request) (*http.Response, error) {
-	*s.at = s.now()
-	resp, err := s.to.RoundTrip(r)
-	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)
-	}
-	return resp, err
 }

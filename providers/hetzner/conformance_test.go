@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/hetzner"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/hetznerapi"
 )
@@ -35,10 +36,7 @@ var statuses = map[fencing.PowerState]string{fencing.On: "running", fencing.Off:
 
 type interceptor = func(http.ResponseWriter, *http.Request, hetznerapi.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ hetznerapi.Call) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
-}
+var hang = drivertest.Hang[hetznerapi.Call]
 
 // answers gives everybody the same answer.
 func answers(status int, body string) interceptor {
@@ -89,19 +87,10 @@ func play(h *hetznerapi.Hetzner, id int64, what providertest.Capability) {
 	}
 }
 
-// projects holds the API of each test: all machines of a project are behind one.
-var projects = map[*testing.T]*hetznerapi.Hetzner{}
-
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-	h := projects[t]
-	if h == nil {
-		h = hetznerapi.Start(hetznerapi.Token{Secret: spec.Operator.Password}, hetznerapi.Token{Secret: spec.Reader.Password, ReadOnly: true})
-		projects[t] = h
-		t.Cleanup(func() {
-			delete(projects, t)
-			h.Close()
-		})
-	}
+	h := drivertest.Server(t, func() *hetznerapi.Hetzner {
+		return hetznerapi.Start(hetznerapi.Token{Secret: spec.Operator.Password}, hetznerapi.Token{Secret: spec.Reader.Password, ReadOnly: true})
+	})
 	id, err := strconv.ParseInt(spec.Serial[2:], 10, 64)
 	if err != nil {
 		t.Fatal(err)
@@ -122,17 +111,8 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 			}
 			return fencing.Unknown
 		},
-		Play: func(what providertest.Capability) { play(h, id, what) },
-		Delay: func(d time.Duration) {
-			h.Intercept(func(_ http.ResponseWriter, r *http.Request, _ hetznerapi.Call) bool {
-				select {
-				case <-time.After(d):
-					return false
-				case <-r.Context().Done():
-					return true
-				}
-			})
-		},
+		Play:   func(what providertest.Capability) { play(h, id, what) },
+		Delay:  func(d time.Duration) { h.Intercept(drivertest.Delay[hetznerapi.Call](d, nil)) },
 		LogIns: func() int { return len(h.Calls()) },
 		Commands: func() (n int) {
 			for _, c := range h.Calls() {

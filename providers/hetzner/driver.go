@@ -13,6 +13,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // name is the driver's name in configuration and readings.
@@ -45,7 +46,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, cloud: c, robot: newRobot(o.RobotURL, cfg, s.Now),
 		batch: &providers.Batch[providers.Credentials, int64, server]{
-			Ask: c.servers, Divides: func(error) bool { return false }, Most: maxBatch,
+			Ask: c.servers, Most: maxBatch,
 		},
 	}, nil
 }
@@ -91,19 +92,6 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	return p, s, err
 }
 
-// getOne queries one cloud server without batching.
-func (d *driver) getOne(ctx context.Context, creds providers.Credentials, id int64) (server, error) {
-	found, err := d.cloud.servers(ctx, creds, []int64{id})
-	if err != nil {
-		return server{}, err
-	}
-	s, ok := found[id]
-	if !ok {
-		return server{}, providers.ErrNoAnswer
-	}
-	return s, nil
-}
-
 // Survey reads the server, and reports that a dedicated server cannot be powered off. Hetzner has
 // no way to check a token's permissions.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
@@ -131,7 +119,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			p, s, err := d.find(ctx, m, d.getOne)
+			p, s, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			power, _ := s.power(p)
 			t := providers.Target{
 				Name: p.String(), Identity: fencing.Identity{InstanceID: p.String()}, Proof: providers.ByProviderID,

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // throttledFor is the pause of a throttled project, which regains one request per second
@@ -67,9 +68,7 @@ func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err err
 	case errors.As(err, &syntax), errors.As(err, &wrongType), errors.As(err, &long):
 		p.Kind, p.Text = fencing.Malformed, op+": the response came from a proxy or another service instead of Hetzner's API: "+err.Error()
 	default:
-		kind, words := providers.ExplainHTTP(err)
-		p.Kind = kind
-		p.Text = op + ": " + words
+		p = cloudapi.TransportProblem(op, err)
 	}
 	if p.Kind == fencing.Busy {
 		p.RetryAfter = throttledFor

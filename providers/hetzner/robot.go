@@ -5,7 +5,6 @@ import (
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"net/http"
 	"sync"
@@ -13,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 const (
@@ -64,8 +64,7 @@ func (r *robot) server(ctx context.Context, creds providers.Credentials, number 
 		},
 	})
 	if err != nil {
-		kind, words := providers.ExplainHTTP(err)
-		return server{}, providers.Problemf(kind, "%s: %s", op, providers.WithoutSecrets(words, creds.Password))
+		return server{}, cloudapi.TransportProblem(op, err, creds.Password)
 	}
 	s, p := parseRobot(op, a.Status, a.Body, number)
 	if p != nil {
@@ -135,9 +134,4 @@ func parseRobot(op string, status int, body []byte, number int64) (server, *prov
 		return fail(fencing.Malformed, "the response has no operating status")
 	}
 	return server{ID: number, Status: out.Reset.Status}, nil
-}
-
-func isNotFound(err error) bool {
-	var p *providers.Problem
-	return errors.As(err, &p) && p.Kind == fencing.NotFound
 }

@@ -50,7 +50,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS}
-	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Divides: func(error) bool { return false }, Most: maxBatch, Gather: gather}
+	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Most: maxBatch, Gather: gather}
 	return d, nil
 }
 

@@ -13,6 +13,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 const (
@@ -27,8 +28,6 @@ const (
 	// perPage and maxPages bound that list. Nova's default page limit is 1,000.
 	perPage  = 500
 	maxPages = 100
-	// maxBody bounds one response. A server takes about 3 kB.
-	maxBody = 16 << 20
 )
 
 // access groups the readings that can share a call.
@@ -42,7 +41,6 @@ type api struct {
 	opts     options
 	insecure bool
 	now      func() time.Time
-	// transport pools connections. It uses the proxy from the environment, which cannot read TLS
 	// traffic.
 	transport *http.Transport
 
@@ -53,24 +51,15 @@ type api struct {
 func newAPI(o options, cfg *tls.Config, insecure bool, now func() time.Time) *api {
 	return &api{
 		opts: o, insecure: insecure, now: now, sessions: map[providers.Credentials]*sessionSlot{},
-		transport: &http.Transport{
-			Proxy: http.ProxyFromEnvironment, TLSClientConfig: cfg, ForceAttemptHTTP2: true,
-			MaxIdleConnsPerHost: maxSingleGets, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
-			DisableCompression: true, // prevents decompression bombs
-		},
+		transport: cloudapi.NewTransport(cfg),
 	}
 }
 
 // client returns an SDK client for one exchange. It shares only connections, and neither follows
 // redirects nor retries.
 func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.ServiceClient {
-	return &gophercloud.ServiceClient{
-		Endpoint: endpoint,
-		ProviderClient: &gophercloud.ProviderClient{TokenID: token, HTTPClient: http.Client{
-			Transport:     stamping{a.transport, a.now, asked},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		}},
-	}
+	client := cloudapi.Stamper{Send: a.transport.RoundTrip, Now: a.now, SentAt: asked}.Client()
+	return &gophercloud.ServiceClient{Endpoint: endpoint, ProviderClient: &gophercloud.ProviderClient{TokenID: token, HTTPClient: *client}}
 }
 
 // do makes one call to Nova. After a 401 it logs in and retries once, because the rejected call was
@@ -197,21 +186,4 @@ func (a *api) stop(ctx context.Context, acc access, id string) error {
 func (a *api) start(ctx context.Context, acc access, id string) error {
 	_, err := a.do(ctx, acc, "os-start", func(c *gophercloud.ServiceClient) error { return nova.Start(ctx, c, id).ExtractErr() })
 	return err
-}
-
-// stamping records when each request is sent, and bounds the response.
-type stamping struct {
-	to  http.RoundTripper
-	now func() time.Time
-	at  *time.Time
-}
-
-// RoundTrip sends one request.
-func (s stamping) RoundTrip(r *http.Request) (*http.Response, error) {
-	*s.at = s.now()
-	resp, err := s.to.RoundTrip(r)
-	if err == nil {
-		resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)
-	}
-	return resp, err
 }

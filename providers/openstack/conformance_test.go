@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
 	"github.com/nodefence/nodefence/providers/openstack"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/openstackapi"
@@ -50,10 +51,7 @@ func truth(s openstackapi.Server) fencing.PowerState {
 
 type interceptor = func(http.ResponseWriter, *http.Request, openstackapi.Call) bool
 
-func hang(_ http.ResponseWriter, r *http.Request, _ openstackapi.Call) bool {
-	<-r.Context().Done()
-	panic(http.ErrAbortHandler) // an empty answer might still be read
-}
+var hang = drivertest.Hang[openstackapi.Call]
 
 // answers gives everybody the same answer.
 func answers(status int, body string) interceptor {
@@ -94,22 +92,13 @@ func play(c *openstackapi.Cloud, id string, what providertest.Capability) {
 	}
 }
 
-// clouds holds the cloud of each test: all machines of a project are behind one API.
-var clouds = map[*testing.T]*openstackapi.Cloud{}
-
 func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
-	c := clouds[t]
-	if c == nil {
-		c = openstackapi.Start(
+	c := drivertest.Server(t, func() *openstackapi.Cloud {
+		return openstackapi.Start(
 			openstackapi.Credential{ID: spec.Operator.Username, Secret: spec.Operator.Password},
 			openstackapi.Credential{ID: spec.Reader.Username, Secret: spec.Reader.Password, ReadOnly: true},
 		)
-		clouds[t] = c
-		t.Cleanup(func() {
-			delete(clouds, t)
-			c.Close()
-		})
-	}
+	})
 	id := spec.UUID
 	set := func(p fencing.PowerState) {
 		s := states[p]
@@ -134,16 +123,7 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		Set:      set,
 		Get:      func() fencing.PowerState { return truth(c.Get(id)) },
 		Play:     func(what providertest.Capability) { play(c, id, what) },
-		Delay: func(d time.Duration) {
-			c.Intercept(func(_ http.ResponseWriter, r *http.Request, _ openstackapi.Call) bool {
-				select {
-				case <-time.After(d):
-					return false
-				case <-r.Context().Done():
-					return true
-				}
-			})
-		},
+		Delay:    func(d time.Duration) { c.Intercept(drivertest.Delay[openstackapi.Call](d, nil)) },
 		LogIns:   func() int { return count("log in") },
 		Commands: func() int { return count("os-stop", "os-start") },
 	}

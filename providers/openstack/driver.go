@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // name is the driver's name in configuration and readings.
@@ -104,19 +105,6 @@ func (d *driver) find(ctx context.Context, m providers.Machine, get func(context
 	return s, acc, err
 }
 
-// getOne queries one server without batching.
-func (d *driver) getOne(ctx context.Context, acc access, id string) (server, error) {
-	found, err := d.api.servers(ctx, acc, []string{id})
-	if err != nil {
-		return server{}, err
-	}
-	s, ok := found[id]
-	if !ok {
-		return server{}, providers.ErrNoAnswer
-	}
-	return s, nil
-}
-
 // Survey reads the server, and checks for a lock and for access to its action history. Nova has no
 // way to check other permissions.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
@@ -159,7 +147,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, done func(server, fencing.PowerState) bool) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			s, acc, err := d.find(ctx, m, d.getOne)
+			s, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			power, _ := s.power()
 			t := providers.Target{
 				Name: s.ID, Identity: fencing.Identity{InstanceID: s.ID}, Proof: providers.ByProviderID, Done: done(s, power),

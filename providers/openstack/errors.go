@@ -14,6 +14,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
 // throttledFor is the default pause after a Busy response.
@@ -58,9 +59,7 @@ func explain(ctx context.Context, op string, err error, now time.Time, secrets .
 	case isNoJSON(err):
 		p.Kind, p.Text = fencing.Malformed, op+": the response came from a proxy or another service instead of OpenStack's API: "+err.Error()
 	default:
-		kind, words := providers.ExplainHTTP(err)
-		p.Kind = kind
-		p.Text = op + ": " + words
+		p = cloudapi.TransportProblem(op, err)
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secrets...)
 	return p
@@ -101,12 +100,7 @@ func message(body []byte) string {
 			}
 		}
 	}
-	const most = 120
-	text := providers.CleanRaw(string(body))
-	if len(text) > most {
-		text = strings.ToValidUTF8(text[:most], "") + "…"
-	}
-	return text
+	return fencing.Truncate(providers.CleanRaw(string(body)), 120)
 }
 
 func isNoJSON(err error) bool {

@@ -2,6 +2,7 @@ package providertest
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -36,7 +37,7 @@ func testFaults(t *testing.T, h Harness) {
 				s.timeout = s.h.Impatient
 				s.allowOpenSessions = true
 				r := s.read(t)
-				if r.Power != fencing.Unknown || !contains(f.kinds, r.Failure.Kind) {
+				if r.Power != fencing.Unknown || !slices.Contains(f.kinds, r.Failure.Kind) {
 					t.Errorf("%v, failure %v (wanted %v): %s", r.Power, r.Failure.Kind, f.kinds, r.Failure.Message)
 				}
 				if r.Failure.Throttled {

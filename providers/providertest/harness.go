@@ -1,6 +1,7 @@
 package providertest
 
 import (
+	"cmp"
 	"slices"
 	"testing"
 	"time"
@@ -128,17 +129,10 @@ func (h Harness) checked(t *testing.T) Harness {
 		}
 		t.Logf("LACKS %s: %s", c, reason)
 	}
-	h.Timeout = Patient(orDefault(h.Timeout, 5*time.Second))
-	h.Impatient = Patient(orDefault(h.Impatient, 400*time.Millisecond))
-	h.Slack = Patient(orDefault(h.Slack, 200*time.Millisecond))
+	h.Timeout = Patient(cmp.Or(h.Timeout, 5*time.Second))
+	h.Impatient = Patient(cmp.Or(h.Impatient, 400*time.Millisecond))
+	h.Slack = Patient(cmp.Or(h.Slack, 200*time.Millisecond))
 	return h
-}
-
-func orDefault(d, otherwise time.Duration) time.Duration {
-	if d == 0 {
-		return otherwise
-	}
-	return d
 }
 
 // needs skips the test, with the reason, if the harness lacks a capability.

@@ -149,7 +149,7 @@ func (s *subject) wantError(t *testing.T, err error, kinds ...fencing.FailureKin
 		t.Errorf("no error where one of %v is expected", kinds)
 	case !errors.As(err, &e):
 		t.Errorf("%T is no *providers.Error: %v", err, err)
-	case !contains(kinds, e.Kind):
+	case !slices.Contains(kinds, e.Kind):
 		t.Errorf("kind %v where one of %v is expected: %v", e.Kind, kinds, err)
 	case e.Node != s.m.Node || e.Address == "" || e.Op == "" || e.Err == nil:
 		t.Errorf("the error does not say where or what: %#v", e)
@@ -232,8 +232,4 @@ func cleanLine(t *testing.T, what, s string) {
 	case !utf8.ValidString(s), strings.ContainsFunc(s, func(r rune) bool { return !unicode.IsPrint(r) }):
 		t.Errorf("%s is no clean line: %q", what, s)
 	}
-}
-
-func contains(kinds []fencing.FailureKind, k fencing.FailureKind) bool {
-	return slices.Contains(kinds, k)
 }

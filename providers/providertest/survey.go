@@ -24,7 +24,7 @@ func (s *subject) survey(t *testing.T, d providers.Surveyor, powerOff bool) (fen
 	if s.commands() != before {
 		t.Error("a survey sent a power command")
 	}
-	noSecret(t, "what is told of the access", a)
+	noSecret(t, "the reported access", a)
 	cleanLine(t, "Account", a.Account)
 	return r, a
 }
