@@ -270,7 +270,7 @@ func (c Case) PoweredOff() bool {
 // Clone copies the case so that nothing is shared: what is done to the copy leaves
 // the original as it was.
 func (c Case) Clone() Case {
-	c = c.next()
+	c = c.shallowClone()
 	for i := range c.Witnesses {
 		for k, e := range c.Witnesses[i].Readings {
 			own := *e
@@ -282,7 +282,7 @@ func (c Case) Clone() Case {
 
 // next copies the case for a decision. Its readings are shared, because they are most of a
 // case, and nobody changes them.
-func (c Case) next() Case {
+func (c Case) shallowClone() Case {
 	c.Witnesses = slices.Clone(c.Witnesses)
 	for i := range c.Witnesses {
 		if old := c.Witnesses[i].Readings; old != nil {
@@ -301,7 +301,7 @@ func (c Case) next() Case {
 // TakenOver is a stored case as another controller goes on with it: a run of Off goes on, too, but
 // what it has still to prove is measured by the new one's clock alone (S1).
 func (c Case) TakenOver() Case {
-	c = c.next()
+	c = c.shallowClone()
 	for i := range c.Witnesses {
 		w := &c.Witnesses[i]
 		w.Streak.CountedFrom = time.Time{}

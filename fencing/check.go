@@ -28,8 +28,8 @@ func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 //nolint:gocritic // by value on purpose, as Decide
 func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
 	k := &checker{p: p, c: c, o: o}
-	k.takeAnswers()
-	k.granted, k.unasked = c.asked(o)
+	k.addNewReadings()
+	k.granted, k.unasked = c.verifiedRequests(o)
 	k.require(o.Node.Exists, "S4", "the Node does not exist")
 	k.require(c.NodeUID != "" && o.Node.UID == c.NodeUID, "S4", "the Node's UID is %q, but the case is for %q", o.Node.UID, c.NodeUID)
 	switch action {
@@ -96,18 +96,18 @@ func (a readingAge) String() string {
 func (k *checker) checkTaint() {
 	k.require(k.mode(Confirm), "S5", "mode %s does not allow tainting", k.p.Mode)
 	k.require(k.c.State == Tainting && !k.c.Taint.IntendedAt.IsZero(), "S9", "the intent to taint is not stored (state %s)", k.c.State)
-	k.requireSilent()
-	k.requireSight()
+	k.requireUnresponsive()
+	k.requireCurrentView()
 	k.require(!k.o.Node.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.requireNotRemoved()
 	k.require(k.o.Node.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", k.o.Node.BootID, k.c.BootID)
-	if !k.vouched() {
-		k.requireOver()
+	if !k.confirmedOff() {
+		k.requireBootEnded()
 	}
 }
 
 // requireSilent: the node is not Ready and asks for nothing.
-func (k *checker) requireSilent() {
+func (k *checker) requireUnresponsive() {
 	k.require(k.o.Node.NotReady(), "S4", "the node's Ready condition is %s", k.o.Node.Ready)
 	k.requireUntouched()
 }
@@ -121,14 +121,14 @@ func (k *checker) requireUntouched() {
 }
 
 func (k *checker) checkPowerOff() {
-	_, asked := k.word(RequestPowerOff)
+	_, asked := k.validRequest(RequestPowerOff)
 	k.require(k.mode(Fence), "S5", "mode %s does not allow powering off", k.p.Mode)
 	k.require(k.c.State == PoweringOffMachine && !k.c.PowerOff.IntendedAt.IsZero() && k.c.PowerOff.EndedAt.IsZero(), "S9", "the intent to power off is not stored (state %s)", k.c.State)
 	k.require(k.c.PowerOff.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", k.c.PowerOff.Attempts, k.p.PowerOffAttempts)
 	k.requireQuorum()
 	k.require(!k.o.Node.Taint.Present, "S10", "the node already has an out-of-service taint")
-	k.requireSilent()
-	k.requireCalm()
+	k.requireUnresponsive()
+	k.requireNoStorm()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
 	waited := asked || k.ordered()
 	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
@@ -147,7 +147,7 @@ func (k *checker) checkUntaint() {
 		return // S11: withdrawn at once, whatever else holds
 	}
 	k.require(k.c.State == Untainting && !k.c.Taint.UntaintIntendedAt.IsZero(), "S9", "the intent to remove the taint is not stored (state %s)", k.c.State)
-	if k.released() {
+	if k.releaseRequested() {
 		return
 	}
 	since := k.c.ReadySince

@@ -9,11 +9,11 @@ func (k *checker) checkNotReady() {
 	k.require(n.Ready == ReadyTrue, "S4", "the node's Ready condition is %s", n.Ready)
 	k.requireUntouched()
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
-	k.requireSight()
+	k.requireCurrentView()
 	k.require(!n.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", n.BootID, k.c.BootID)
-	if !k.vouched() {
-		k.requireOver()
+	if !k.confirmedOff() {
+		k.requireBootEnded()
 	}
 }
 
@@ -24,9 +24,9 @@ func (k *checker) checkForceDelete() {
 	k.require(k.p.Fast && k.p.Mode != Observe, "S5", "the group's settings do not allow force-deleting pods")
 	k.require(k.c.State == Tainted, "S9", "the case is %s", k.c.State)
 	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
-	k.requireSilent()
+	k.requireUnresponsive()
 	k.require(n.BootID == k.c.boot(), "S11", "the node's boot ID is %q, but was %q", n.BootID, k.c.boot())
-	if !k.vouched() && !k.vouchedForTaint() {
+	if !k.confirmedOff() && !k.taintConfirmed() {
 		k.requireProof()
 	}
 }

@@ -3,7 +3,7 @@ package fencing
 import "time"
 
 // requireSight: it is known who is silent (S6).
-func (k *checker) requireSight() {
+func (k *checker) requireCurrentView() {
 	if k.byForce() {
 		return
 	}
@@ -11,21 +11,21 @@ func (k *checker) requireSight() {
 	b := k.p.Budget
 	k.require(cl.Nodes > 0, "S6", "%d of %d nodes are known", 0, cl.Nodes)
 	unnoticed := Counts{Nodes: cl.Nodes, Late: cl.Unnoticed}
-	k.require(isFew(unnoticed, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes have stopped sending heartbeats, but are still Ready", cl.Unnoticed, cl.Nodes)
+	k.require(withinLimit(unnoticed, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes have stopped sending heartbeats, but are still Ready", cl.Unnoticed, cl.Nodes)
 	sight := k.o.Now.Sub(cl.RegainedAt)
 	k.require(sight >= LateAfter, "S6", "the connection to the API server has been back for %s of the required %s", sight, LateAfter)
 }
 
 // requireCalm: not so many nodes are silent, in the whole cluster or in this one's
 // failure domain, that the network is to be suspected (S6).
-func (k *checker) requireCalm() {
-	k.requireSight()
+func (k *checker) requireNoStorm() {
+	k.requireCurrentView()
 	if k.byForce() {
 		return
 	}
 	cl := k.o.Cluster
 	b := k.p.Budget
-	k.require(isFew(cl.Counts, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes are unresponsive", unexplained(cl.Counts), cl.Nodes)
+	k.require(withinLimit(cl.Counts, b.MaxUnhealthy, b.MaxUnhealthyPercent), "S6", "%d of %d nodes are unresponsive", unexplained(cl.Counts), cl.Nodes)
 	calm := k.o.Now.Sub(cl.StormSeenAt)
 	k.require(calm >= b.Cooldown, "S6", "too many nodes were unresponsive %s ago, and the cooldown is %s", calm, b.Cooldown)
 	if cl.Domain.Name == "" {
@@ -33,18 +33,18 @@ func (k *checker) requireCalm() {
 	}
 	d := cl.Domain
 	per := b.PerDomain
-	k.require(isFew(d.Counts, per.MaxUnhealthy, per.MaxUnhealthyPercent), "S6", "%d of %d nodes in failure domain %s are unresponsive", unexplained(d.Counts), d.Nodes, d.Name)
+	k.require(withinLimit(d.Counts, per.MaxUnhealthy, per.MaxUnhealthyPercent), "S6", "%d of %d nodes in failure domain %s are unresponsive", unexplained(d.Counts), d.Nodes, d.Name)
 	wholeMay := d.Nodes == 1 || per.MaxUnhealthyPercent && per.MaxUnhealthy == 100
 	k.require(unexplained(d.Counts) < d.Nodes || wholeMay, "S6", "all %d nodes in failure domain %s are unresponsive", d.Nodes, d.Name)
 }
 
 // isFew tells whether no more nodes are silent than may be; one always may.
-func isFew(c Counts, most int, percent bool) bool {
+func withinLimit(c Counts, limit int, percent bool) bool {
 	silent := unexplained(c)
 	if percent {
-		return silent <= 1 || silent*100 <= c.Nodes*most
+		return silent <= 1 || silent*100 <= c.Nodes*limit
 	}
-	return silent <= most
+	return silent <= limit
 }
 
 // unexplained counts the unresponsive nodes, except those that were drained or whose machines went off by themselves.
@@ -71,7 +71,7 @@ func (k *checker) requireStarted() {
 // requireWitness: where others are called off, too, one cause may have all their machines called off that run.
 // So the way that proves this one off has called a machine on that is known to run; or, where there is none
 // to ask, the proof has lasted for longer than BMCs need to wake up (S6).
-func (k *checker) requireWitness(s Source, from time.Time, span time.Duration) {
+func (k *checker) requirePathVerified(s Source, from time.Time, span time.Duration) {
 	n := s.Neighbours
 	d := k.o.Cluster.Domain
 	k.require(n.Lying < 2 && (n.Lying == 0 || n.On > 0), "S6", "%s: the same path reports %d running machines as off", s.Provider, n.Lying)
@@ -136,7 +136,7 @@ func (k *checker) requireQuorum() {
 // requireNoDump: no crash dump is destroyed, nor the restart after it interrupted, that
 // there is still time for.
 func (k *checker) requireNoDump() {
-	_, asked := k.word(RequestPowerOff)
+	_, asked := k.validRequest(RequestPowerOff)
 	silent := k.o.Now.Sub(k.c.NotReadySince)
 	said := !asked && !k.o.Node.DumpSeenAt.IsZero() && k.o.Now.Sub(k.o.Node.DumpSeenAt) < dumpFresh+k.p.PowerOffAfter
 	k.require(!said || silent >= k.p.PowerOffAfter+k.p.DumpWait, "S5", "the machine reports that it is writing a crash dump, and the node has been NotReady for only %s", silent)

@@ -11,7 +11,7 @@ func (k *checker) checkPowerOn() {
 	k.require(k.p.Mode == Fence && k.p.Recover == PowerOnAgain, "S5", "mode %s with recover %s does not allow powering on", k.p.Mode, k.p.Recover)
 	k.require(k.c.State == Tainted && !on.IntendedAt.IsZero() && on.EndedAt.IsZero(), "S9", "the intent to power on is not stored (state %s)", k.c.State)
 	k.require(on.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", on.Attempts, k.p.PowerOffAttempts)
-	k.requireSilent()
+	k.requireUnresponsive()
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S4", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
 	k.require(n.Taint.Present && n.Taint.Case == k.c.Name, "S5", "the node does not have this case's taint")
 	k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S5", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
@@ -68,8 +68,8 @@ func (k *checker) requireNeverOn(s Source) {
 		return
 	}
 	for _, e := range w.Readings {
-		dumb := e.Failed() || e.Power == Unknown || e.Power == Off
+		inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off
 		match, _ := s.Expected.Match(e.Identity)
-		k.require(dumb || !k.right(s, match) || !e.AskedAt.After(k.c.Taint.OffSince), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
+		k.require(inconclusive || !k.identityAccepted(s, match) || !e.AskedAt.After(k.c.Taint.OffSince), "S2", "%s reported %s after the machine went off", s.Provider, e.Power)
 	}
 }

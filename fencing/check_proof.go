@@ -8,10 +8,10 @@ import (
 
 // takeAnswers adds to the case what has been answered since it was stored: an answer in hand counts, by
 // whichever way it came (S4).
-func (k *checker) takeAnswers() {
-	k.c = k.c.next()
+func (k *checker) addNewReadings() {
+	k.c = k.c.shallowClone()
 	for _, s := range k.o.Sources {
-		for _, r := range s.answers() {
+		for _, r := range s.newReadings() {
 			w := k.c.witness(s)
 			if n := len(w.Readings); n > 0 && !r.AskedAt.After(w.Readings[n-1].AskedAt) {
 				continue
@@ -40,7 +40,7 @@ func (k *checker) requireProof() {
 		lacks, run := k.lacksProof(s)
 		if len(lacks) == 0 {
 			proofs++
-			k.requireNobodyAgainst(s, run[0])
+			k.requireNoDisagreement(s, run[0])
 		}
 		missing = append(missing, lacks...)
 		if e, ok := k.newest(s); ok {
@@ -72,7 +72,7 @@ func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	lacks.p = k.p
 	lacks.o = k.o
 	if !k.offByUs(s, oldest) {
-		lacks.requireWitness(s, k.countedFrom(s, run), span)
+		lacks.requirePathVerified(s, k.countedFrom(s, run), span)
 	}
 	away := k.troubleAt(s, k.countedFrom(s, run))
 	lacks.require(away.IsZero() || span >= k.p.HoldDomain, "S1", "%s failed at %s and may have restarted; it has reported the machine as off for only %s of the required %s",
@@ -123,16 +123,16 @@ func (k *checker) countedFrom(s Source, run []*Evidence) time.Time {
 
 // requireNobodyAgainst: no other provider said anything but Off of the machine after the first reading of the
 // proof, and none has a chassis that says On and may have restarted (S2): both may lead to the same BMC.
-func (k *checker) requireNobodyAgainst(s Source, oldest *Evidence) {
+func (k *checker) requireNoDisagreement(s Source, oldest *Evidence) {
 	for _, other := range k.o.Sources {
 		w := k.c.Witness(other.Provider)
 		if other.Provider == s.Provider || other.Supply || w == nil {
 			continue
 		}
 		for _, e := range w.Readings {
-			dumb := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
+			inconclusive := e.Failed() || e.Power == Unknown || e.Power == Off && e.Hints.Conflict == ""
 			match, _ := other.Expected.Match(e.Identity)
-			k.require(dumb || match == IdentityMismatch || !e.AskedAt.After(oldest.AnsweredAt), "S2",
+			k.require(inconclusive || match == IdentityMismatch || !e.AskedAt.After(oldest.AnsweredAt), "S2",
 				"%s reported %s after %s first reported Off", other.Provider, strings.TrimSpace(e.Power.String()+" "+e.Hints.Conflict), s.Provider)
 		}
 		run := k.offRun(other)
@@ -154,7 +154,7 @@ func (k *checker) newest(s Source) (Evidence, bool) {
 }
 
 // right: proved, or allowed to be unproved (S3).
-func (k *checker) right(s Source, m IdentityMatch) bool {
+func (k *checker) identityAccepted(s Source, m IdentityMatch) bool {
 	return m == IdentityProved || m == IdentityUnproved && (k.p.AllowUnproved || s.AllowUnproved) && !s.Shared
 }
 
@@ -208,7 +208,7 @@ func (k *checker) offRun(s Source) []*Evidence {
 func (k *checker) cleanOff(s Source, e *Evidence) bool {
 	match, _ := s.Expected.Match(e.Identity)
 	timed := !e.AskedAt.IsZero() && !e.AnsweredAt.Before(e.AskedAt)
-	return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == "" && k.right(s, match) && timed
+	return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == "" && k.identityAccepted(s, match) && timed
 }
 
 // follows tells whether b continues the run that a is part of.
@@ -235,7 +235,7 @@ func (k *checker) requireSeen() {
 		return
 	}
 	match, why := s.Expected.Match(e.Identity)
-	k.require(k.right(s, match), "S3", "%s", why)
+	k.require(k.identityAccepted(s, match), "S3", "%s", why)
 	k.require(!e.Failed(), "S5", "the latest reading failed: %s", e.Failure.Kind)
 	k.require(e.Power == On || e.Power.Transitional(), "S5", "the machine reads %s", e.Power)
 	age := k.o.Now.Sub(e.AskedAt)

@@ -9,14 +9,14 @@ import (
 // asked gives the requests of the case that the API server has as well, by the same persons
 // and for the same. Whoever can write cases could put words into people's mouths: what
 // nobody has asked does not count (S4).
-func (c Case) asked(o Observation) (granted []Granted, unasked []Violation) {
+func (c Case) verifiedRequests(o Observation) (granted []Granted, unasked []Violation) {
 	for _, g := range c.Requests {
-		if !g.bears() {
+		if !g.authorizes() {
 			continue
 		}
-		i := slices.IndexFunc(o.Asked, func(r Request) bool { return g.is(r, c.NodeUID) })
+		i := slices.IndexFunc(o.Asked, func(r Request) bool { return g.matches(r, c.NodeUID) })
 		if i < 0 {
-			unasked = append(unasked, Violation{"S4", fmt.Sprintf("the case records that %s, but the API server has no such request (%s)", g.words(), g.Name)})
+			unasked = append(unasked, Violation{"S4", fmt.Sprintf("the case records that %s, but the API server has no such request (%s)", g.describe(), g.Name)})
 			continue
 		}
 		g.At = o.Asked[i].At
@@ -27,7 +27,7 @@ func (c Case) asked(o Observation) (granted []Granted, unasked []Violation) {
 
 // is tells whether a request is what was granted. When it was asked is the API server's to
 // say, and so is which renewal of the Lease the person had seen who judged the machine.
-func (g Granted) is(r Request, nodeUID string) bool {
+func (g Granted) matches(r Request, nodeUID string) bool {
 	judges := r.Kind == RequestConfirmOff || r.Kind == RequestPowerOff || r.Kind == RequestRetire
 	if r.NodeUID != "" && r.NodeUID != nodeUID || judges && !r.LeaseRenewedAt.IsZero() && !r.LeaseRenewedAt.Equal(g.LeaseRenewedAt) {
 		return false
@@ -39,7 +39,7 @@ func (g Granted) is(r Request, nodeUID string) bool {
 
 // word finds what a person was granted that still counts at the last look: not refuted,
 // not old, and not from before the kubelet's newest renewal (S4).
-func (k *checker) word(kind RequestKind) (Granted, bool) {
+func (k *checker) validRequest(kind RequestKind) (Granted, bool) {
 	var newest Granted
 	found := false
 	for _, r := range k.granted {
@@ -57,28 +57,28 @@ func (k *checker) byForce() bool {
 	if k.c.State == Tainted {
 		return false
 	}
-	off, vouched := k.word(RequestConfirmOff)
-	power, asked := k.word(RequestPowerOff)
-	return vouched && off.Force || asked && power.Force
+	off, confirmed := k.validRequest(RequestConfirmOff)
+	power, asked := k.validRequest(RequestPowerOff)
+	return confirmed && off.Force || asked && power.Force
 }
 
 // mode: the policy's, or a person's for this one machine. Observe gives way to force
 // alone.
 func (k *checker) mode(needed Mode) bool {
-	power, asked := k.word(RequestPowerOff)
+	power, asked := k.validRequest(RequestPowerOff)
 	if asked && (power.Force || k.p.Mode != Observe) {
 		return true
 	}
-	off, vouched := k.word(RequestConfirmOff)
-	return k.p.Mode == Fence || needed == Confirm && (k.p.Mode == Confirm || vouched && off.Force)
+	off, confirmed := k.validRequest(RequestConfirmOff)
+	return k.p.Mode == Fence || needed == Confirm && (k.p.Mode == Confirm || confirmed && off.Force)
 }
 
 // vouched: a person vouches that the machine is off, and no provider has said otherwise
 // since of a machine that may be the node's; by force, whatever they say.
-func (k *checker) vouched() bool {
-	r, vouched := k.word(RequestConfirmOff)
-	if !vouched || r.Force {
-		return vouched
+func (k *checker) confirmedOff() bool {
+	r, confirmed := k.validRequest(RequestConfirmOff)
+	if !confirmed || r.Force {
+		return confirmed
 	}
 	return !k.aliveSince(r.GrantedAt)
 }
@@ -101,7 +101,7 @@ func (k *checker) aliveSince(t time.Time) bool {
 }
 
 // released: a person wants the taint gone, from a node that is Ready, or by force.
-func (k *checker) released() bool {
+func (k *checker) releaseRequested() bool {
 	for _, r := range k.granted {
 		if r.Kind == RequestRelease && r.GrantedAt.After(k.c.Taint.IntendedAt) && (r.Force || k.o.Node.Ready == ReadyTrue) {
 			return true
@@ -122,16 +122,16 @@ func (k *checker) checkDeletion() {
 	due := k.p.DeleteNodeAfter > 0 && k.o.Now.Sub(c.Taint.EvacuatedAt) >= k.p.DeleteNodeAfter
 	k.require(retired || due, "S15", "the node has not been retired, and untaint.deleteNodeAfter is unset or has not elapsed")
 	k.require(!k.o.Node.ControlPlane || retired, "S7", "this is a control plane node, and it has not been retired")
-	k.requireSilent()
+	k.requireUnresponsive()
 	k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(), "S15", "the node is not known to be empty: %d pods and %d volumes remain", len(k.o.Workloads.Leaving), len(k.o.Workloads.Attachments))
-	if !k.vouched() && !k.vouchedForTaint() {
+	if !k.confirmedOff() && !k.taintConfirmed() {
 		k.requireProof()
 	}
 }
 
 // vouchedForTaint: the taint was set on a person's word, and neither the kubelet nor a
 // provider has said otherwise since.
-func (k *checker) vouchedForTaint() bool {
+func (k *checker) taintConfirmed() bool {
 	for _, r := range k.granted {
 		silent := !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)
 		if r.Kind == RequestConfirmOff && k.c.Taint.Provider == "" && silent && (r.Force || !k.aliveSince(r.GrantedAt)) {

@@ -4,7 +4,7 @@ import "slices"
 
 // requireOver: nothing runs on of what the node ran. Its machine is proved off, or a watchdog has ended its boot (S17). What
 // deletes needs requireProof itself (S15).
-func (k *checker) requireOver() {
+func (k *checker) requireBootEnded() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == k.c.Verdict.Provider })
 	if i < 0 {
 		k.requireProof()
@@ -20,18 +20,18 @@ func (k *checker) requireOver() {
 	age := k.o.Now.Sub(e.AskedAt)
 	k.require(age >= 0 && age <= k.p.Freshness, "S17", "%s: the latest reading is %s, and the maximum age is %s", s.Provider, readingAge(age), k.p.Freshness)
 	match, why := s.Expected.Match(e.Identity)
-	k.require(k.right(s, match), "S3", "%s: %s", s.Provider, why)
+	k.require(k.identityAccepted(s, match), "S3", "%s: %s", s.Provider, why)
 	k.require(k.o.Lease.Age(k.o.Now) >= w.Bound, "S4", "the kubelet renewed its Lease %s ago, within the bound of %s", k.o.Lease.Age(k.o.Now), w.Bound)
 	k.require(!k.o.Lease.RenewedAt.After(w.RenewedAt.Add(w.Bound)), "S11", "the kubelet kept sending heartbeats for more than the bound of %s after the agent stopped", w.Bound)
 	for _, other := range k.o.Sources {
 		if !other.Watchdog && !other.Supply && other.Unaddressed == "" {
-			k.requireDumb(other)
+			k.requireNoResponse(other)
 		}
 	}
 }
 
 // requireDumb: a provider was asked and does not answer, and has not left the machine asleep (S12).
-func (k *checker) requireDumb(s Source) {
+func (k *checker) requireNoResponse(s Source) {
 	e, asked := k.newest(s)
 	k.require(e.Failure.Kind != NoFailure, "S17", "%s may still respond, and its reading takes precedence over the watchdog", s.Provider)
 	if !asked {

@@ -36,15 +36,15 @@ type Decision struct {
 //
 //nolint:gocritic // everything comes by value on purpose: nothing is shared with the caller
 func Decide(p Policy, c Case, o Observation) Decision {
-	d := &decider{p: p, c: c.next(), o: o}
+	d := &decider{p: p, c: c.shallowClone(), o: o}
 	switch {
 	case c.State == Closed:
 	case c.State == NoCase:
-		d.consider()
+		d.openIfNeeded()
 	default:
 		d.advance()
 	}
-	d.refuseRest()
+	d.refuseUnanswered()
 	return Decision{Case: d.c, Actions: d.actions, NextAt: d.nextAt, Entries: d.entries, Waiting: d.waiting, Answers: d.answers, Started: d.started, ChassisOn: d.chassisOn}
 }
 
@@ -65,7 +65,7 @@ type decider struct {
 
 // consider opens a case when the node is silent, or when a taint of ours has no
 // case to take care of it.
-func (d *decider) consider() {
+func (d *decider) openIfNeeded() {
 	n := d.o.Node
 	switch {
 	case !n.Exists:
@@ -109,14 +109,14 @@ func (d *decider) advance() {
 		d.c.Group = d.p.Group
 	}
 	d.o.Lease = d.c.inferSent(d.o.Lease)
-	d.distrustClocks()
-	d.setClocks()
+	d.dropFutureTimes()
+	d.trackReadiness()
 	d.noteShutdown()
 	d.endEarly()
 	d.absorbPowerOff()
 	d.absorbPowerOn()
 	falseOff := d.absorbReadings()
-	d.endOutdated()
+	d.voidOutdatedRequests()
 	switch {
 	case !d.o.Node.Exists:
 		d.closeDeleted()
@@ -133,12 +133,12 @@ func (d *decider) advance() {
 		d.distrust(why)
 	}
 	d.setVerdict()
-	if d.hear() {
+	if d.answerRequests() {
 		d.setVerdict()
 	}
 	d.recordDisruption()
 	d.step()
-	d.tellNext()
+	d.updateAnswers()
 	d.watchDetach()
 	d.scheduleReading()
 	d.askNeighbours()
@@ -158,7 +158,7 @@ func (d *decider) absorbReadings() (falseOff string) {
 			continue
 		}
 		known := d.c.witness(s).record().Wrong
-		for _, r := range s.answers() {
+		for _, r := range s.newReadings() {
 			d.c.absorbReading(d.p, d.o, s, *r)
 		}
 		w := d.c.witness(s)
@@ -216,9 +216,9 @@ func (d *decider) step() {
 
 // setClocks keeps our own clocks of Ready and not Ready. Kubernetes' transition
 // time does not serve: a change from Unknown to False resets it (S6).
-func (d *decider) setClocks() {
-	switch speaks := d.c.Taint.on() && d.o.Node.Ready == ReadyFalse && d.leaseFresh() && d.newBoot(); {
-	case !speaks:
+func (d *decider) trackReadiness() {
+	switch heartbeats := d.c.Taint.on() && d.o.Node.Ready == ReadyFalse && d.leaseFresh() && d.newBoot(); {
+	case !heartbeats:
 		d.c.SpeaksSince = time.Time{}
 	case d.c.SpeaksSince.IsZero():
 		d.c.SpeaksSince = d.o.Now
@@ -245,7 +245,7 @@ func (d *decider) setClocks() {
 // distrustClocks drops what lies in the future. It was written by a controller
 // whose clock was ahead of ours, or before ours was set back: readings would not
 // be taken in, and people not be told, until that time comes.
-func (d *decider) distrustClocks() {
+func (d *decider) dropFutureTimes() {
 	c := &d.c
 	for i := range c.Witnesses {
 		w := &c.Witnesses[i]
@@ -311,7 +311,7 @@ func (d *decider) scheduleReading() {
 		return
 	}
 	for i, s := range d.o.Sources {
-		if !d.c.asks(d.p, d.o, i) {
+		if !d.c.shouldRead(d.p, d.o, i) {
 			continue
 		}
 		due := d.o.Now
@@ -343,12 +343,12 @@ func (d *decider) interval(w *Witness, e Evidence) time.Duration {
 	if calm && !d.c.Taint.EvacuatedAt.IsZero() && !d.c.awaitsPower() && !d.deletionDue() {
 		interval = max(interval, calmInterval)
 	}
-	return gently(interval, w.Refusals, e.Failure.RetryAfter)
+	return backOff(interval, w.Refusals, e.Failure.RetryAfter)
 }
 
 // gently lengthens the time between readings of a provider that has refused the credentials that
 // many times in a row, or asks to be left alone.
-func gently(interval time.Duration, refusals int, retryAfter time.Duration) time.Duration {
+func backOff(interval time.Duration, refusals int, retryAfter time.Duration) time.Duration {
 	switch {
 	case refusals >= 6:
 		interval = max(interval, 5*time.Minute)

@@ -106,11 +106,11 @@ func (d *decider) noteDetached() {
 	if t.At.IsZero() || d.o.Now.Before(t.At) || !gone || d.c.Verdict.Kind == VerdictOff {
 		return
 	}
-	d.tellAtOnce(ReasonDetachedUnproved, "volume "+t.Volume+" was detached from the node, but the machine is not proved off: "+d.c.Verdict.Message)
+	d.alertCritical(ReasonDetachedUnproved, "volume "+t.Volume+" was detached from the node, but the machine is not proved off: "+d.c.Verdict.Message)
 }
 
 // tellAtOnce notes what puts data at risk, and tells people.
-func (d *decider) tellAtOnce(r Reason, message string) {
+func (d *decider) alertCritical(r Reason, message string) {
 	d.note(Critical, r, message)
 	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
 }
@@ -161,7 +161,7 @@ func (d *decider) nextDetach() (next forecast, waits string) {
 			next = f
 		}
 	}
-	return next, waiting(keepers, unknown)
+	return next, whyNoDetach(keepers, unknown)
 }
 
 // forecast says when a volume is detached, or which pod keeps it. A volume waits for
@@ -203,7 +203,7 @@ func (f forecast) message() string {
 }
 
 // waiting says why Kubernetes detaches nothing by itself.
-func waiting(keepers, unknown []string) string {
+func whyNoDetach(keepers, unknown []string) string {
 	var parts []string
 	if len(keepers) > 0 {
 		parts = append(parts, fmt.Sprintf("Kubernetes will not detach volumes while their Pod objects exist (%s); if the pods are force-deleted, it detaches the volumes %s later, even if the machine is running",
@@ -246,5 +246,5 @@ func (d *decider) alertDetach(next forecast) {
 		return
 	}
 	d.c.Detach.AlertedAt = d.o.Now
-	d.tellAtOnce(ReasonDetachAhead, next.message()+". The machine is not proved off: "+d.c.Verdict.Message)
+	d.alertCritical(ReasonDetachAhead, next.message()+". The machine is not proved off: "+d.c.Verdict.Message)
 }

@@ -25,7 +25,7 @@ func (d *decider) ordered() bool {
 }
 
 // orderers says in words who asks, after something else.
-func (d *decider) orderers() string {
+func (d *decider) describeOrders() string {
 	words := ""
 	for _, r := range d.o.Orders {
 		words += "; " + cut(r.By) + " requested it"

@@ -6,12 +6,12 @@ package fencing
 
 // callNotReady has the Ready condition of a node set to Unknown whose machine is proved
 // off: the control plane does that when its own grace period is over.
-func (d *decider) callNotReady() {
+func (d *decider) markNotReady() {
 	n := d.o.Node
 	if !d.p.Fast || n.Ready != ReadyTrue || n.Taint.Present || d.c.Verdict.Kind != VerdictOff || d.leaseFresh() || d.modeNow() == Observe {
 		return
 	}
-	if d.blind() != "" || d.leftAlone() || n.BootID != d.c.BootID || !d.wanted() && d.o.Workloads.NothingToMove() {
+	if d.staleView() != "" || d.leftAlone() || n.BootID != d.c.BootID || !d.fencingRequested() && d.o.Workloads.NothingToMove() {
 		return
 	}
 	d.noteFast("the machine is proved off, so nodefence is marking the node NotReady")
@@ -26,7 +26,7 @@ func (d *decider) forceDelete() {
 	if !d.p.Fast || d.p.Mode == Observe || d.o.Workloads.Lingering == 0 || !n.NotReady() || n.BootID != d.c.boot() {
 		return
 	}
-	if d.leftAlone() || d.verdictAnew().Kind != VerdictOff {
+	if d.leftAlone() || d.verdictForDeletion().Kind != VerdictOff {
 		return
 	}
 	d.noteFast("nodefence is force-deleting the terminating pods on the tainted node")

@@ -59,7 +59,7 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 const stuckAfter = 30 * time.Second
 
 // release lets a held case go on.
-func (d *decider) release() {
+func (d *decider) clearHold() {
 	if d.c.Held() {
 		d.note(Info, ReasonReleased, fmt.Sprintf("no longer held for %s", d.c.Hold.Reason))
 	}
@@ -68,7 +68,7 @@ func (d *decider) release() {
 
 // toldLately gives when people were first told of the current hold's reason, if
 // that is not yet time to repeat: a hold that comes and goes is one alert.
-func (d *decider) toldLately() (at time.Time) {
+func (d *decider) lastAnnounced() (at time.Time) {
 	severity := d.c.Hold.Alert(d.o.Now).Severity // what was told for many is not told of this one
 	for _, e := range d.c.Timeline {
 		if e.Reason == d.c.Hold.Reason && e.Severity == severity && strings.HasPrefix(e.Message, HeldPrefix) && d.o.Now.Before(e.At.Add(d.p.AlertEvery)) {
@@ -89,7 +89,7 @@ func (d *decider) announce() {
 	}
 	d.shareAlert()
 	if h.AlertedAt.IsZero() {
-		h.AlertedAt = d.toldLately()
+		h.AlertedAt = d.lastAnnounced()
 	}
 	due := h.AlertedAt.Add(d.p.AlertEvery)
 	if !h.AlertedAt.IsZero() && (d.o.Now.Before(due) || h.quiet()) {
@@ -108,7 +108,7 @@ func (d *decider) announce() {
 }
 
 // outageOf is from how many silent nodes on people are told of an outage once, and not of each node.
-const outageOf = 3
+const minOutageNodes = 3
 
 // aloneFor is how long a case must have been left over from an outage until people are told of it alone:
 // those of an outage end one after the other.
@@ -121,7 +121,7 @@ var ofOutages = []Reason{ReasonUnreachable, ReasonBusy, ReasonProviderFailed, Re
 func (d *decider) shareAlert() {
 	h := &d.c.Hold
 	was := d.c.Hold.Shared
-	many := d.o.Cluster.Silent() >= outageOf
+	many := d.o.Cluster.Silent() >= minOutageNodes
 	switch h.Shared = slices.Contains(ofOutages, h.Reason) && (many || was); {
 	case many || !h.Shared:
 		h.AloneSince = time.Time{}
@@ -208,7 +208,7 @@ func (d *decider) watchKept() {
 	case kept && !d.c.Held():
 		d.holdKept()
 	case !kept && d.c.Hold.Reason == ReasonVolumeKept:
-		d.release()
+		d.clearHold()
 	}
 }
 

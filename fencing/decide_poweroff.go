@@ -9,10 +9,10 @@ import (
 // considerPowerOff powers off a machine that runs although its node is silent,
 // in mode Fence, after its time of grace (S5).
 func (d *decider) considerPowerOff() {
-	if d.kubeletSpeaks() && d.returning() {
+	if d.heartbeatsResumed() && d.returning() {
 		return
 	}
-	if d.modeNow() != Fence || d.kubeletSpeaks() {
+	if d.modeNow() != Fence || d.heartbeatsResumed() {
 		d.holdWhileAlive()
 		return
 	}
@@ -39,13 +39,13 @@ func (d *decider) returning() bool {
 // graceLasts tells whether the machine is not to be powered off yet, though nothing else stands against
 // it. People are told once where that is for the sake of many (S14).
 func (d *decider) graceLasts() bool {
-	_, asked := d.c.counted(RequestPowerOff, d.o)
+	_, asked := d.c.validRequest(RequestPowerOff, d.o)
 	until := d.graceEnds()
 	if !asked {
-		if later, why := d.hidden(); d.o.Now.Before(later) {
+		if later, why := d.networkSuspectedUntil(); d.o.Now.Before(later) {
 			d.hold(ReasonStorm, why)
-			d.wake(later.Add(-lineUp))
-			if !d.o.Now.Before(later.Add(-lineUp)) {
+			d.wake(later.Add(-queueAhead))
+			if !d.o.Now.Before(later.Add(-queueAhead)) {
 				d.waiting = d.waitsNow(false)
 			}
 			d.wake(later)
@@ -68,7 +68,7 @@ func (d *decider) graceLasts() bool {
 // powered off: at the first attempt as at each further one, by the case's clock and by our
 // own, which may be another leader's (S5). A person or a detector who asks for it waits for the Lease alone.
 func (d *decider) graceEnds() time.Time {
-	if _, asked := d.c.counted(RequestPowerOff, d.o); asked {
+	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked {
 		return d.leaseLate()
 	}
 	if d.ordered() {
@@ -132,7 +132,7 @@ func (d *decider) powerOffForbidden(s Source) (Reason, string) {
 }
 
 func (d *decider) intendPowerOff(s Source) {
-	d.release()
+	d.clearHold()
 	d.c.State = PoweringOffMachine
 	d.c.endStreaks()
 	for i := range d.c.Witnesses {
@@ -144,7 +144,7 @@ func (d *decider) intendPowerOff(s Source) {
 	}
 	d.c.PowerOff = PowerOffRecord{Provider: s.Provider, Attempts: attempts, IntendedAt: d.o.Now}
 	d.note(Warning, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and the node has been NotReady since %s%s",
-		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, d.c.NotReadySince.UTC().Format("15:04:05"), d.orderers()))
+		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, d.c.NotReadySince.UTC().Format("15:04:05"), d.describeOrders()))
 	d.actions = append(d.actions, Action{Kind: ActionPowerOff, Provider: s.Provider})
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
 }
@@ -187,7 +187,7 @@ func (d *decider) stepPoweringOff() {
 		d.c.State = Suspected // others need not wait for it; its turn comes again
 		d.wake(d.o.Now.Add(retryAction))
 		return
-	case !d.o.Node.NotReady(), d.heldBlind():
+	case !d.o.Node.NotReady(), d.heldByStaleView():
 		d.wake(over)
 		return
 	default:
@@ -216,7 +216,7 @@ func (d *decider) retryPowerOff() {
 	po := d.c.PowerOff
 	e, _ := d.c.Deciding()
 	due := latest(po.EndedAt.Add(d.p.PowerOffRetry), d.graceEnds())
-	if _, asked := d.c.counted(RequestPowerOff, d.o); !asked {
+	if _, asked := d.c.validRequest(RequestPowerOff, d.o); !asked {
 		due = latest(due, d.startsUntil()) // it may have started anew, and a new leader knows the Lease only since now
 	}
 	if d.o.Now.Before(due) || !e.AskedAt.After(po.EndedAt) {
@@ -228,7 +228,7 @@ func (d *decider) retryPowerOff() {
 		d.wake(due)
 		return
 	}
-	if d.modeNow() != Fence || d.kubeletSpeaks() || d.heldByStorm() {
+	if d.modeNow() != Fence || d.heartbeatsResumed() || d.heldByStorm() {
 		d.c.State = Suspected // the mode was changed meanwhile, or the kubelet speaks: it is not powered off again
 		d.wake(d.o.Now.Add(retryAction))
 		return
@@ -251,11 +251,11 @@ func (d *decider) powerOffFailed() string {
 func (c Case) powerOffFrom(p Policy, sources []Source) int {
 	last := slices.IndexFunc(sources, func(s Source) bool { return s.Provider == c.PowerOff.Provider })
 	if last < 0 {
-		return slices.IndexFunc(sources, Source.switches)
+		return slices.IndexFunc(sources, Source.canSwitch)
 	}
 	used := c.PowerOff.Attempts >= p.PowerOffAttempts
 	if used || c.PowerOff.Failure.Kind.lasting() {
-		if next := slices.IndexFunc(sources[last+1:], Source.switches); next >= 0 {
+		if next := slices.IndexFunc(sources[last+1:], Source.canSwitch); next >= 0 {
 			return last + 1 + next
 		}
 	}
@@ -274,17 +274,17 @@ func (c Case) powerOffBy(p Policy, o Observation) string {
 }
 
 // switches tells whether a machine can be powered off by the source.
-func (s Source) switches() bool { return !s.ReadOnly && s.Unaddressed == "" }
+func (s Source) canSwitch() bool { return !s.ReadOnly && s.Unaddressed == "" }
 
 // nextToPowerOff tells whether a source is to be read because a machine that is on may have
 // to be powered off by it: those before it that could do it do not see the machine.
 func (c Case) nextToPowerOff(p Policy, o Observation, index int) bool {
-	if p.Mode != Fence || c.State != Suspected || !c.Verdict.Kind.alive() || !o.Sources[index].switches() {
+	if p.Mode != Fence || c.State != Suspected || !c.Verdict.Kind.alive() || !o.Sources[index].canSwitch() {
 		return false
 	}
 	return !slices.ContainsFunc(o.Sources[:index], func(s Source) bool {
 		e, ok := c.Witness(s.Provider).Newest()
-		return s.switches() && (!ok || e.hasPower())
+		return s.canSwitch() && (!ok || e.hasPower())
 	})
 }
 
@@ -315,7 +315,7 @@ func (d *decider) powerOffSource() (s Source, found, spent bool) {
 	}
 	lasts := !d.o.Now.Before(d.c.Verdict.Since.Add(d.p.HoldAfter))
 	for i, s := range d.o.Sources[from:] {
-		if !s.switches() {
+		if !s.canSwitch() {
 			continue
 		}
 		e, ok := d.c.Witness(s.Provider).Newest()
@@ -341,7 +341,7 @@ const dumpFresh = 30 * time.Second
 func (d *decider) waitsForDump() bool {
 	seen := d.o.Node.DumpSeenAt
 	latestOff := d.c.NotReadySince.Add(d.p.PowerOffAfter + d.p.DumpWait)
-	if _, asked := d.c.counted(RequestPowerOff, d.o); asked || seen.IsZero() {
+	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked || seen.IsZero() {
 		return false
 	}
 	// Once it is written the machine restarts, which takes its time as any restart.

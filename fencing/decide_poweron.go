@@ -22,11 +22,11 @@ func (c Case) switchedBy(p Policy, o Observation) string {
 // workloads have left. What somebody else has switched off stays off.
 func (d *decider) considerPowerOn() {
 	if d.wantedOff() {
-		d.release() // where it retires, the next reading decides about the deletion
+		d.clearHold() // where it retires, the next reading decides about the deletion
 		return
 	}
 	if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {
-		d.tellWhoIsUnknown()
+		d.holdIfOffByUnknown()
 		return
 	}
 	if d.powerOnUnderWay() || d.leftToOthers() {
@@ -58,7 +58,7 @@ func (d *decider) considerPowerOn() {
 		return
 	}
 	// Somebody else proves it off; the one that has to start it does not answer.
-	last, _ := d.c.Witness(d.c.PowerOff.Provider).lastWord()
+	last, _ := d.c.Witness(d.c.PowerOff.Provider).lastPowerReading()
 	if last.Power == Off && !d.isOffBy(d.c.PowerOff.Provider, last) {
 		last = Evidence{} // of which machine, is not known
 	}
@@ -109,12 +109,12 @@ func (d *decider) seenOn(s Source) bool {
 // tellWhoIsUnknown holds the case of a machine that nodefence meant to switch off and to
 // start again, where it cannot be seen who has switched it off: the controller that sent
 // the command may have died before anybody looked.
-func (d *decider) tellWhoIsUnknown() {
+func (d *decider) holdIfOffByUnknown() {
 	if d.p.Recover == PowerOnAgain && d.p.Mode == Fence && d.c.Verdict.Kind == VerdictOff && d.c.PowerOff.Attempts > 0 && d.c.PowerOn.Attempts == 0 {
 		d.hold(ReasonOffByWhom, "the machine went off during or after nodefence's power-off, but no reading confirmed it in time")
 		return
 	}
-	d.release()
+	d.clearHold()
 }
 
 // leftToOthers tells whether somebody wants the node to be left alone. That is no
@@ -128,12 +128,12 @@ func (d *decider) leftToOthers() bool {
 	if n.NotReady() && !n.Host && claimed == "" && n.Paused == "" && (!n.Cordoned || !d.p.HoldCordoned) && d.o.Workloads.Gone() && d.o.Lease.Exists {
 		return false
 	}
-	d.release()
+	d.clearHold()
 	return true
 }
 
 func (d *decider) intendPowerOn() {
-	d.release()
+	d.clearHold()
 	d.c.endStreaks() // what was read before says nothing of a machine that we start
 	on := &d.c.PowerOn
 	*on = PowerOnRecord{Provider: d.c.PowerOff.Provider, Attempts: on.Attempts + 1, IntendedAt: d.o.Now}

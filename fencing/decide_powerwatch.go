@@ -32,7 +32,7 @@ func (d *decider) wentOff() (provider string, off bool) {
 		if d.p.WatchEvery == 0 || s.Reading == nil || !d.o.Lease.Exists {
 			continue
 		}
-		if e := s.evidence(*s.Reading, nil); e.countsAsOff(d.p, s) && s.disbelieved(nil) == "" {
+		if e := s.evidence(*s.Reading, nil); e.countsAsOff(d.p, s) && s.whyDistrusted(nil) == "" {
 			return s.Provider, true
 		}
 	}
@@ -57,7 +57,7 @@ func (d *decider) watchPower() {
 			continue
 		}
 		last := s.Watched.after(s.Reading)
-		if due := last.AskedAt.Add(gently(d.p.WatchEvery, last.Refusals, last.RetryAfter)); due.After(d.o.Now) {
+		if due := last.AskedAt.Add(backOff(d.p.WatchEvery, last.Refusals, last.RetryAfter)); due.After(d.o.Now) {
 			d.wake(due)
 			continue
 		}

@@ -10,15 +10,15 @@ import (
 // hear grants or refuses what persons have asked, and tells whether the evidence is
 // to be judged anew. One that was granted already is only answered again: the
 // answer may have been lost.
-func (d *decider) hear() (granted bool) {
+func (d *decider) answerRequests() (granted bool) {
 	for _, r := range d.o.Requests {
-		if d.c.took(r.ID) {
+		if d.c.hasGranted(r.ID) {
 			d.answers = append(d.answers, Answer{Request: r.ID, Granted: true, Message: consequence[r.Kind]})
 			continue
 		}
 		if why := d.refusal(r); why != "" {
 			d.answers = append(d.answers, Answer{Request: r.ID, Message: why})
-			d.note(Warning, ReasonRequestRefused, fmt.Sprintf("%s: %s", r.words(), why))
+			d.note(Warning, ReasonRequestRefused, fmt.Sprintf("%s: %s", r.describe(), why))
 			continue
 		}
 		d.grant(r)
@@ -37,7 +37,7 @@ var consequence = map[RequestKind]string{
 }
 
 // tellNext says in the answers what happens next, or what still holds the case.
-func (d *decider) tellNext() {
+func (d *decider) updateAnswers() {
 	next := ""
 	switch c := &d.c; {
 	case c.State == Tainting:
@@ -65,7 +65,7 @@ func (d *decider) grant(r Request) {
 		d.c.Requests = d.c.Requests[n-MaxRequests:]
 	}
 	d.answers = append(d.answers, Answer{Request: r.ID, Granted: true, Message: consequence[r.Kind]})
-	d.note(Warning, ReasonRequestGranted, r.words())
+	d.note(Warning, ReasonRequestGranted, r.describe())
 	if r.Kind == RequestPowerOff && !d.c.PowerOff.EndedAt.IsZero() {
 		d.c.PowerOff = PowerOffRecord{} // the attempts begin anew
 		if d.c.State == PoweringOffMachine {
@@ -75,7 +75,7 @@ func (d *decider) grant(r Request) {
 }
 
 // words say who asked for what, and why.
-func (r Request) words() string {
+func (r Request) describe() string {
 	by := r.By
 	if by == "" {
 		by = "someone"
@@ -97,7 +97,7 @@ func (r Request) words() string {
 }
 
 // refuseRest answers what no case was there to hear.
-func (d *decider) refuseRest() {
+func (d *decider) refuseUnanswered() {
 	if d.c.Open() {
 		return
 	}
@@ -111,7 +111,7 @@ func (d *decider) refuseRest() {
 // endOutdated ends the words of persons that the world has overtaken. A pause is made by
 // somebody who works at the machine: what was asked before it must not strike when it
 // ends.
-func (d *decider) endOutdated() {
+func (d *decider) voidOutdatedRequests() {
 	for i := range d.c.Requests {
 		r := &d.c.Requests[i]
 		acts := r.Kind == RequestConfirmOff || r.Kind == RequestPowerOff
@@ -183,7 +183,7 @@ func (d *decider) refuseOutdated(r Request) string {
 
 // lately is how long an answer that a machine has power stands against a person who says
 // that it has none.
-const lately = time.Minute
+const recentPowerWindow = time.Minute
 
 func (d *decider) refuseConfirmOff(r Request) string {
 	_, retired := d.retired()
@@ -194,11 +194,11 @@ func (d *decider) refuseConfirmOff(r Request) string {
 		return ""
 	case d.p.Mode == Observe:
 		return "the group's mode is Observe; --force overrides this"
-	case d.c.Verdict.speaksAgainstOff():
+	case d.c.Verdict.contradictsOff():
 		return "a provider disagrees: " + d.c.Verdict.Message + "; only if you are certain that the machine is off, override this with --force"
 	}
 	for _, s := range d.o.Sources {
-		if e, ok := d.c.Witness(s.Provider).lastWord(); ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= lately {
+		if e, ok := d.c.Witness(s.Provider).lastPowerReading(); ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow {
 			return fmt.Sprintf("%s reported %s, %s ago; only if you are certain that the machine is off, override this with --force", s.Provider, e.said(), d.o.Now.Sub(e.AskedAt).Round(time.Second))
 		}
 	}
@@ -214,7 +214,7 @@ func (e Evidence) said() string {
 }
 
 // lastWord is the newest reading that says anything about the power.
-func (w *Witness) lastWord() (Evidence, bool) {
+func (w *Witness) lastPowerReading() (Evidence, bool) {
 	if w == nil {
 		return Evidence{}, false
 	}
@@ -228,7 +228,7 @@ func (w *Witness) lastWord() (Evidence, bool) {
 
 // speaksAgainstOff tells whether somebody who can know says that the machine is not
 // off. A supply that is on says nothing of the machine.
-func (v Verdict) speaksAgainstOff() bool {
+func (v Verdict) contradictsOff() bool {
 	return v.Kind.alive() && v.Reason != ReasonSupplied || v.Kind == Contradicted
 }
 

@@ -7,16 +7,16 @@ import (
 
 // untaintAsked takes the taint off because a person wants it gone (S10).
 func (d *decider) untaintAsked() bool {
-	r, asked := d.c.released(d.o)
+	r, asked := d.c.releaseRequest(d.o)
 	if asked {
-		d.intendUntaint(Warning, ReasonUntaintIntended, r.words())
+		d.intendUntaint(Warning, ReasonUntaintIntended, r.describe())
 	}
 	return asked
 }
 
 // released gives the word of a person who wants this taint gone: from a node that is Ready, or
 // by force, whatever the node does.
-func (c Case) released(o Observation) (Granted, bool) {
+func (c Case) releaseRequest(o Observation) (Granted, bool) {
 	r, asked := c.granted(RequestRelease)
 	return r, asked && !r.Void && r.GrantedAt.After(c.Taint.IntendedAt) && (r.Force || o.Node.Ready == ReadyTrue)
 }
@@ -63,7 +63,7 @@ func (d *decider) considerDeletion() bool {
 	if !d.o.Workloads.Gone() || !d.o.Node.NotReady() {
 		return false
 	}
-	if v := d.verdictAnew(); v.Kind != VerdictOff {
+	if v := d.verdictForDeletion(); v.Kind != VerdictOff {
 		return d.holdDeletion(v.Message)
 	}
 	if d.o.Node.BootID != d.c.boot() {
@@ -73,13 +73,13 @@ func (d *decider) considerDeletion() bool {
 		return true
 	}
 	if d.c.Hold.Reason == ReasonRetireWaits {
-		d.release()
+		d.clearHold()
 	}
 	if d.c.DeletionIntendedAt.IsZero() {
 		d.c.DeletionIntendedAt = d.o.Now
 		why := fmt.Sprintf("the machine has been off, with no workloads left on the node, for %s", d.o.Now.Sub(d.c.Taint.EvacuatedAt).Round(time.Second))
 		if r, retired := d.retired(); retired {
-			why = r.words()
+			why = r.describe()
 		}
 		d.note(Warning, ReasonDeletionIntended, why)
 	}
@@ -91,10 +91,10 @@ func (d *decider) considerDeletion() bool {
 
 // verdictAnew judges the evidence as if the node were not tainted yet: what was proved
 // then is no proof for now. It is for what deletes, so only the kinds of proof count that permit that (S15).
-func (d *decider) verdictAnew() Verdict {
-	anew := d.c
-	anew.State = Suspected
-	return anew.judgeBy(d.p, d.o, func(r proofRules) bool { return r.permitsDeletion })
+func (d *decider) verdictForDeletion() Verdict {
+	untainted := d.c
+	untainted.State = Suspected
+	return untainted.judgeBy(d.p, d.o, func(r proofRules) bool { return r.permitsDeletion })
 }
 
 // holdDeletion tells people when a Node that they have retired cannot be deleted, because

@@ -7,8 +7,8 @@ import "time"
 // it is not, which is then no matter of power. While its machine reads Off that
 // is a contradiction and no recovery: the next reading tells (S11).
 func (d *decider) recovered() bool {
-	speaks := d.o.Node.Ready == ReadyTrue || d.o.Node.Ready == ReadyFalse
-	return speaks && !d.c.readsOff() && !d.o.Lease.RenewedAt.Equal(d.c.LeaseRenewedAt) && d.leaseFresh()
+	heartbeats := d.o.Node.Ready == ReadyTrue || d.o.Node.Ready == ReadyFalse
+	return heartbeats && !d.c.readsOff() && !d.o.Lease.RenewedAt.Equal(d.c.LeaseRenewedAt) && d.leaseFresh()
 }
 
 // leaseFresh tells whether the Lease is being renewed, as far as can be seen.
@@ -22,7 +22,7 @@ func (d *decider) leaseLate() time.Time { return d.o.Lease.LateAt(d.p.SuspectAft
 
 // kubeletSpeaks tells whether the Lease is renewed although the node is not Ready:
 // such a machine is not powered off.
-func (d *decider) kubeletSpeaks() bool {
+func (d *decider) heartbeatsResumed() bool {
 	return d.leaseFresh() && !d.o.Lease.RenewedAt.Equal(d.c.LeaseRenewedAt)
 }
 
@@ -47,7 +47,7 @@ func (d *decider) blocked() bool {
 	claimed, until := d.claimedBy()
 	forced := d.c.forced(d.o)
 	// A node on which nothing has to move is nobody's business, unless something was begun.
-	matters := d.c.State != Suspected || d.wanted() || !d.o.Workloads.NothingToMove()
+	matters := d.c.State != Suspected || d.fencingRequested() || !d.o.Workloads.NothingToMove()
 	switch n := d.o.Node; {
 	case n.Taint.Present && n.Taint.Case != d.c.Name:
 		d.hold(ReasonForeignTaint, "the node has an out-of-service taint that this case did not apply")
@@ -56,8 +56,8 @@ func (d *decider) blocked() bool {
 		d.wake(n.PausedUntil.Add(time.Second))
 	case n.Host:
 		d.holdAfter(d.p.HoldAfter, ReasonOwnNode, "the leader is running on this node, and no other replica has taken over")
-	case claimed != "" && !forced && matters && d.o.Now.Before(d.claimTold()):
-		d.wake(d.claimTold())
+	case claimed != "" && !forced && matters && d.o.Now.Before(d.claimsSettledAt()):
+		d.wake(d.claimsSettledAt())
 	case claimed != "" && !forced && matters:
 		d.hold(ReasonClaimed, claimed)
 		d.wake(until.Add(time.Second))
@@ -91,14 +91,14 @@ func (d *decider) stepSuspected() {
 		if !d.c.Held() {
 			d.c.Hold = Hold{}
 		}
-		d.callNotReady()
+		d.markNotReady()
 		d.holdStillReady()
 		return // late, but the control plane still believes in it
-	case d.blocked(), !d.wanted() && d.nothingToMove(), d.heldBlind():
+	case d.blocked(), !d.fencingRequested() && d.nothingToMove(), d.heldByStaleView():
 		return
 	}
 	if d.c.Hold.Reason == ReasonSilentButReady {
-		d.release()
+		d.clearHold()
 	}
 	switch v := d.c.Verdict; {
 	case v.Kind == VerdictOff:
@@ -115,7 +115,7 @@ func (d *decider) stepSuspected() {
 // believedFor is for how long a silent node may be called Ready before people are told: more than
 // twice the 50 s after which Kubernetes ends that (kube-controller-manager
 // --node-monitor-grace-period).
-const believedFor = 2 * time.Minute
+const stillReadyAlertAfter = 2 * time.Minute
 
 // holdStillReady tells people of a node that is silent while nobody calls it not Ready: nothing
 // else would (S14).
@@ -125,7 +125,7 @@ func (d *decider) holdStillReady() {
 		return
 	}
 	// One that comes back may say that it is Ready some seconds before it renews its Lease.
-	if due := latest(latest(d.c.OpenedAt, l.SeenAt), d.c.ReadySince).Add(believedFor); d.o.Now.Before(due) {
+	if due := latest(latest(d.c.OpenedAt, l.SeenAt), d.c.ReadySince).Add(stillReadyAlertAfter); d.o.Now.Before(due) {
 		d.wake(due)
 		return
 	}
@@ -144,7 +144,7 @@ func (d *decider) holdWhileUnproved() {
 			return // held although it was proved: that the proof has to be renewed is no news
 		default:
 			if d.c.longestRun() >= d.p.Readings { // not at each Off of a flapping machine
-				d.release()
+				d.clearHold()
 			}
 		}
 		d.holdForVerdict(d.p.HoldAfter + 2*d.longestWindow())

@@ -13,7 +13,7 @@ func (d *decider) considerTaint() {
 }
 
 func (d *decider) intendTaint() {
-	d.release()
+	d.clearHold()
 	d.c.State = Tainting
 	d.c.Taint = TaintRecord{Effect: d.p.TaintEffect, IntendedAt: d.o.Now}
 	d.recordProof()
@@ -25,7 +25,7 @@ func (d *decider) intendTaint() {
 // stepTainting sees the intended taint through, or withdraws the intent.
 func (d *decider) stepTainting() {
 	n := d.o.Node
-	blind := d.blind()
+	stale := d.staleView()
 	claimed, _ := d.claimedBy()
 	forced := d.c.forced(d.o)
 	switch {
@@ -39,8 +39,8 @@ func (d *decider) stepTainting() {
 		d.withdrawTaint("the node was cordoned")
 	case n.Host:
 		d.withdrawTaint("the leader is running on this node")
-	case blind != "":
-		d.withdrawTaint(blind)
+	case stale != "":
+		d.withdrawTaint(stale)
 	case n.Taint.Present || !n.NotReady() || n.Paused != "" || !d.o.Lease.Exists || d.modeNow() == Observe:
 		d.withdrawTaint("the node's state has changed")
 	case d.c.Verdict.Kind == VerdictOff:
@@ -70,7 +70,7 @@ func (d *decider) taintableSince() time.Time {
 }
 
 func (d *decider) withdrawTaint(why string) {
-	d.release()
+	d.clearHold()
 	d.c.State = Suspected
 	// It may be carried out yet: then what it rested on tells whether the machine ran on (S11).
 	d.c.Taint = TaintRecord{Provider: d.c.Taint.Provider, Proof: d.c.Taint.Proof, OffSince: d.c.Taint.OffSince, LastReset: d.c.Taint.LastReset, Effect: d.c.Taint.Effect, WithdrawnAt: d.o.Now}
@@ -93,18 +93,18 @@ func (d *decider) forgetWithdrawn() {
 
 // seeTaint records that our taint is on the Node.
 func (d *decider) seeTaint() {
-	d.release()
+	d.clearHold()
 	d.c.State = Tainted
 	d.c.Taint.AppliedAt = d.o.Now
 	d.note(Info, ReasonTaintApplied, "the out-of-service taint is applied; "+listing("pods to evict", d.o.Workloads.Leaving)+
-		"; "+listing("volumes to detach", d.o.Workloads.Attachments)+"; "+listing("pods that stay", d.o.Workloads.Staying)+d.c.Disruption.words())
+		"; "+listing("volumes to detach", d.o.Workloads.Attachments)+"; "+listing("pods that stay", d.o.Workloads.Staying)+d.c.Disruption.describe())
 	d.wake(d.o.Now.Add(retryAction))
 }
 
 // seeTaintRemoved records that our taint was on the Node and that somebody else has
 // removed it before it was seen. It is not put back: that would never end (S10).
 func (d *decider) seeTaintRemoved() {
-	d.release()
+	d.clearHold()
 	d.c.State = Tainted
 	d.c.Taint.AppliedAt = d.o.Now
 	d.taintVanished()

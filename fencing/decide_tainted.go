@@ -17,12 +17,12 @@ func (d *decider) stepTainted() {
 	switch {
 	case d.untaintAsked():
 	case n.Ready == ReadyTrue:
-		d.recover(ReasonNodeReady, "the node is Ready again")
+		d.beginRecovery(ReasonNodeReady, "the node is Ready again")
 	case ok && e.AskedAt.After(d.c.Taint.AppliedAt) && d.c.Verdict.Kind.alive():
-		d.recover(ReasonMachineOn, d.c.Verdict.Message)
+		d.beginRecovery(ReasonMachineOn, d.c.Verdict.Message)
 	case d.newBoot():
 		// It was started and fell silent again between two readings: off is proved anew.
-		d.recover(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
+		d.beginRecovery(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
 	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():
 		d.holdWhileStuck()
 	case !d.considerDeletion():
@@ -87,7 +87,7 @@ func (d *decider) leftovers() string {
 // taintVanished deals with a taint that somebody else removed.
 func (d *decider) taintVanished() {
 	if d.o.Node.Ready == ReadyTrue {
-		d.recover(ReasonNodeReady, "the node is Ready again, and someone else has removed the taint")
+		d.beginRecovery(ReasonNodeReady, "the node is Ready again, and someone else has removed the taint")
 		return
 	}
 	d.holdTaintRemoved()
@@ -104,7 +104,7 @@ func (d *decider) holdTaintRemoved() {
 		return
 	}
 	if r, asked := d.c.granted(RequestRelease); asked && r.Force {
-		d.hold(ReasonTaintRemoved, "nodefence will not reapply the taint: "+r.words())
+		d.hold(ReasonTaintRemoved, "nodefence will not reapply the taint: "+r.describe())
 		return
 	}
 	d.hold(ReasonTaintRemoved, "someone else removed the taint while the node was NotReady")

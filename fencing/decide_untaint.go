@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-func (d *decider) recover(r Reason, message string) {
-	d.release()
+func (d *decider) beginRecovery(r Reason, message string) {
+	d.clearHold()
 	d.c.State, d.c.Taint.RecoveringSince = Recovering, d.o.Now
 	d.note(Info, r, message)
 	d.wake(d.o.Now.Add(retryAction))
@@ -23,7 +23,7 @@ func (d *decider) stepRecovering() {
 	case d.untaintAsked():
 		return
 	case d.backSince().IsZero() && d.c.Verdict.Kind == VerdictOff:
-		d.release()
+		d.clearHold()
 		d.c.State = Tainted
 		d.c.Taint.BootID = n.BootID
 		d.recordProof()
@@ -33,7 +33,7 @@ func (d *decider) stepRecovering() {
 		d.holdUntilBack()
 		return
 	}
-	d.release()
+	d.clearHold()
 	d.wake(d.backSince().Add(d.p.StableFor))
 	d.wake(d.backSince().Add(d.p.MaxWait))
 	back := "the node has been Ready"
@@ -97,7 +97,7 @@ func (d *decider) newBoot() bool {
 }
 
 func (d *decider) intendUntaint(s Severity, r Reason, message string) {
-	d.release()
+	d.clearHold()
 	d.c.State = Untainting
 	d.c.Taint.UntaintIntendedAt = d.o.Now
 	d.note(s, r, message)
@@ -112,7 +112,7 @@ func (d *decider) stepUntainting() {
 		d.afterTaint()
 		return
 	}
-	_, asked := d.c.released(d.o)
+	_, asked := d.c.releaseRequest(d.o)
 	switch {
 	case asked:
 	case d.backSince().IsZero():
@@ -128,7 +128,7 @@ func (d *decider) stepUntainting() {
 }
 
 func (d *decider) withdrawUntaint(why string) {
-	d.release()
+	d.clearHold()
 	d.c.State = Recovering
 	d.c.Taint.UntaintIntendedAt = time.Time{}
 	d.note(Warning, ReasonUntaintWithdrawn, why)
@@ -172,9 +172,9 @@ func (d *decider) stepDistrusted() {
 	}
 	over := d.c.Verdict.Since.Add(d.p.DistrustFor)
 	if r, trusted := d.c.granted(RequestTrust); trusted && r.GrantedAt.After(d.c.Verdict.Since) {
-		d.believeAgain(r.words())
+		d.restoreTrust(r.describe())
 	} else if d.p.DistrustFor > 0 && !d.o.Now.Before(over) {
-		d.believeAgain(fmt.Sprintf("it was distrusted for %s, as long as the group says (proof.distrustFor)", d.p.DistrustFor))
+		d.restoreTrust(fmt.Sprintf("it was distrusted for %s, as long as the group says (proof.distrustFor)", d.p.DistrustFor))
 	} else if d.p.DistrustFor > 0 {
 		d.wake(over)
 	}
@@ -182,7 +182,7 @@ func (d *decider) stepDistrusted() {
 
 // believeAgain ends the distrust. A node that is silent still is looked at anew in the same
 // case, which has what happened before.
-func (d *decider) believeAgain(why string) {
+func (d *decider) restoreTrust(why string) {
 	if !d.o.Node.NotReady() {
 		d.close(ReasonClosedTrusted, why)
 		return

@@ -216,7 +216,7 @@ func (i Illness) noDrain(p Patient, c Census) string {
 const (
 	// lateComers is how long after the cordon a pod may have been made and is still evicted: the scheduler learns of a
 	// cordon a moment later, and clocks differ.
-	lateComers = time.Minute
+	cordonLag = time.Minute
 	// drainWithin is how long a drain may take before people are told what is left.
 	drainWithin = 10 * time.Minute
 )
@@ -231,7 +231,7 @@ type Resident struct {
 // Evicted tells whether the pod is asked to leave. One without an owner would be lost, and one that came in spite of
 // the cordon would come again.
 func (r Resident) Evicted(cordonedAt time.Time) bool {
-	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(lateComers))
+	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(cordonLag))
 }
 
 // Left gives how a drain stands with the pods that are still there, so long after its cordon (S14).

@@ -131,7 +131,7 @@ func compareTrue(a, b bool) int {
 }
 
 // words say what is hit, for the timeline; empty before it is known.
-func (r Disruption) words() string {
+func (r Disruption) describe() string {
 	if r.RecordedAt.IsZero() {
 		return ""
 	}

@@ -27,7 +27,7 @@ type Starts struct {
 // while the machine is off.
 func (k Starts) Learn(bootID string, r Reading) Starts {
 	reset := r.Hints.LastReset
-	if bootID == "" || r.Failed() || reset.Before(plausible) {
+	if bootID == "" || r.Failed() || reset.Before(minResetTime) {
 		return k
 	}
 	changed := !k.Reset.IsZero() && !reset.Equal(k.Reset)
@@ -83,7 +83,7 @@ func (d *decider) restarted() (restarted, known bool) {
 		}
 	}
 	switch reset := e.Hints.LastReset; {
-	case reset.Before(plausible), before.Unsteady:
+	case reset.Before(minResetTime), before.Unsteady:
 	case before.BootID != "" && before.BootID == d.c.boot():
 		return !reset.Equal(before.Reset), true
 	case reset.Before(e.AnsweredAt.Add(resetLag)):
@@ -136,7 +136,7 @@ const HiddenFor = 10 * time.Minute
 // hidden says until when no machine is powered off because more have fallen silent together than the
 // budget may power off; zero when they have not. Before Kubernetes detaches their volumes by itself the
 // budget is used all the same, for the most urgent (S16).
-func (d *decider) hidden() (until time.Time, why string) {
+func (d *decider) networkSuspectedUntil() (until time.Time, why string) {
 	n := d.o.Cluster.Lately
 	if n <= d.p.Budget.MaxConcurrent || d.c.forced(d.o) {
 		return time.Time{}, ""
@@ -151,14 +151,14 @@ func (d *decider) hidden() (until time.Time, why string) {
 }
 
 // hides tells whether the machine would be powered off if it were not for that.
-func (d *decider) hides() bool {
-	until, _ := d.hidden()
+func (d *decider) networkSuspected() bool {
+	until, _ := d.networkSuspectedUntil()
 	return d.modeNow() == Fence && d.c.Verdict.Kind.alive() && d.o.Now.Before(until)
 }
 
 // lineUp is how long before its time such a case gets into the line for the budget: all come at the same
 // moment, and the most urgent has to be known by then.
-const lineUp = 15 * time.Second
+const queueAhead = 15 * time.Second
 
 // detachMargin is how long before Kubernetes detaches a volume by itself the budget is used: for a
 // power-off, its proof and the taint.

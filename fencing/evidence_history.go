@@ -106,11 +106,11 @@ func (c *Case) NearProof() bool { return c.State == Suspected && c.readsOff() }
 
 // longestRun is how many readings the longest of the runs of Off has.
 func (c Case) longestRun() int {
-	most := 0
+	longest := 0
 	for i := range c.Witnesses {
-		most = max(most, c.Witnesses[i].Streak.Count)
+		longest = max(longest, c.Witnesses[i].Streak.Count)
 	}
-	return most
+	return longest
 }
 
 // longestWindow returns the longest proof window that any of the paths needs (S1).
@@ -228,7 +228,7 @@ func (w *Witness) lastAnswer() time.Time {
 }
 
 // unsure says what an Off lacks that the chassis does not confirm, or nothing.
-func (w *Witness) unsure() string {
+func (w *Witness) chassisDoubt() string {
 	e, _ := w.Newest()
 	since := w.Streak.CountedFrom // where the machine is read so seldom that a restart may hide between two readings
 	if !w.AwakeSince.IsZero() {
@@ -244,8 +244,8 @@ func (w *Witness) unsure() string {
 
 // noteChassis keeps whether the chassis goes on to say On of a machine that is certainly off.
 func (c *Case) noteChassis(w *Witness, e Evidence) {
-	_, vouched := c.granted(RequestConfirmOff)
-	certain := vouched && c.unverified()
+	_, confirmed := c.granted(RequestConfirmOff)
+	certain := confirmed && c.unverified()
 	switch {
 	case !certain, e.Power != Off, e.Failed(), e.Match == IdentityMismatch:
 	case !e.Hints.ChassisOn:

@@ -32,7 +32,7 @@ type Neighbours struct {
 
 // lie tells whether the way calls machines off that run: two of them, or the only one of which it said
 // anything. One BMC may be wrong by itself.
-func (n Neighbours) lie() bool { return n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 }
+func (n Neighbours) contradicted() bool { return n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 }
 
 // needed reports whether the path must be verified against a healthy machine: other machines read Off too, or a shared
 // server has a healthy machine to be asked about.
@@ -51,7 +51,7 @@ func (d DomainFacts) allSilent() bool {
 }
 
 // disbelieved says why an Off by the source proves nothing at present, or nothing.
-func (s Source) disbelieved(w *Witness) string {
+func (s Source) whyDistrusted(w *Witness) string {
 	wrong := s.WrongSince
 	if w != nil {
 		wrong = w.WrongSince
@@ -59,7 +59,7 @@ func (s Source) disbelieved(w *Witness) string {
 	switch n := s.Neighbours; {
 	case !wrong.IsZero():
 		return fmt.Sprintf("%s reported the machine as off at %s, while its node was healthy, and has not reported it as on since, so its Off readings are not trusted", s.Provider, clock(wrong))
-	case n.lie():
+	case n.contradicted():
 		return fmt.Sprintf("%s reports the machine as off, but the same path (%s) also reports %d running machines as off", s.Provider, n.Way, n.Lying)
 	}
 	return ""
@@ -85,8 +85,8 @@ func (n Neighbours) lacking(since time.Time) string {
 // witnessEvery is how often the same neighbours are asked at first, and witnessSeldom later: a case may be
 // held for days.
 const (
-	witnessEvery  = 15 * time.Second
-	witnessSeldom = time.Minute
+	minNeighbourInterval = 15 * time.Second
+	maxNeighbourInterval = time.Minute
 )
 
 // askNeighbours has the healthy neighbours read until the workloads have moved, because a fault that began with the silent
@@ -96,12 +96,12 @@ func (d *decider) askNeighbours() {
 	if !proving && (d.c.State != Tainted || d.c.unverified() || !d.c.Moving() && !d.deletionDue()) {
 		return
 	}
-	every := min(max(witnessEvery, d.o.Now.Sub(d.c.OpenedAt)/8), witnessSeldom)
+	every := min(max(minNeighbourInterval, d.o.Now.Sub(d.c.OpenedAt)/8), maxNeighbourInterval)
 	for _, s := range d.o.Sources {
 		w := d.c.Witness(s.Provider)
 		n := s.Neighbours
 		e, ok := w.Newest()
-		if !ok || !e.SaysOff() || !n.needed() && !n.lie() || n.Living == 0 {
+		if !ok || !e.SaysOff() || !n.needed() && !n.contradicted() || n.Living == 0 {
 			continue
 		}
 		due := n.AskedAt.Add(every)

@@ -47,7 +47,7 @@ type Source struct {
 }
 
 // answers gives all readings since the last decision, oldest first.
-func (s Source) answers() []*Reading {
+func (s Source) newReadings() []*Reading {
 	if s.Reading == nil {
 		return s.Earlier
 	}

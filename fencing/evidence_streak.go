@@ -55,7 +55,7 @@ func (w *Witness) lacking(p Policy, po PowerOffRecord, o Observation, s Source) 
 	if !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt) {
 		return "the Lease was renewed after the first Off reading"
 	}
-	if why := w.unsure(); why != "" {
+	if why := w.chassisDoubt(); why != "" {
 		return why
 	}
 	if w.offByUs(p, po) {
@@ -105,7 +105,7 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	if s.reportsPower(e) {
 		c.endStreaks() // Whichever path reported Off was wrong, or must start again.
 	}
-	if e.countsAsOff(p, s) && s.disbelieved(w) == "" && c.countsAfterPowerOff(r) {
+	if e.countsAsOff(p, s) && s.whyDistrusted(w) == "" && c.countsAfterPowerOff(r) {
 		w.extendStreak(p, o, last, e)
 	} else {
 		w.Streak = Streak{}
@@ -186,7 +186,7 @@ func (c *Case) compareAgain(p Policy, sources []Source) {
 				w.Streak = Streak{}
 			}
 		}
-		if s.disbelieved(w) != "" {
+		if s.whyDistrusted(w) != "" {
 			w.Streak = Streak{}
 		}
 	}
@@ -210,7 +210,7 @@ func cut(s string) string {
 func (w *Witness) boundReadings() {
 	for len(w.Readings) > MaxReadings {
 		oldest := 0
-		if last, _ := w.lastWord(); last.Power == Suspended && last.AskedAt.Equal(w.Readings[0].AskedAt) {
+		if last, _ := w.lastPowerReading(); last.Power == Suspended && last.AskedAt.Equal(w.Readings[0].AskedAt) {
 			oldest++ // It stays suspended, however long the provider fails to respond (S12).
 		}
 		for oldest < 2 && w.Streak.begins(w.Readings[oldest]) {

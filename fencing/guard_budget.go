@@ -165,12 +165,12 @@ func (d *decider) overBudget() (Reason, string) {
 	domain := d.o.Cluster.Domain
 	why := all.full(b.MaxConcurrent, b.Limit(all.Nodes))
 	inDomain := ""
-	most := b.PerDomain.MaxConcurrent
-	if most == 0 {
-		most = b.MaxConcurrent
+	limit := b.PerDomain.MaxConcurrent
+	if limit == 0 {
+		limit = b.MaxConcurrent
 	}
 	if domain.Name != "" {
-		inDomain = domain.full(most, b.PerDomain.Limit(domain.Nodes))
+		inDomain = domain.full(limit, b.PerDomain.Limit(domain.Nodes))
 	}
 	if why == "" && inDomain != "" {
 		why = "in " + b.PerDomain.named(domain.Name) + ", " + inDomain
@@ -187,12 +187,12 @@ func (d *decider) overBudget() (Reason, string) {
 	}
 	switch {
 	case why != "" && ahead > 0:
-		why += "; " + first.words()
+		why += "; " + first.describe()
 	case why != "":
 	case all.InAction+ahead >= b.MaxConcurrent:
-		why = "this case is waiting for the power-off budget: " + first.words()
-	case near > 0 && domain.InAction+near >= most:
-		why = "this case is waiting for the power-off budget in " + b.PerDomain.named(domain.Name) + ": " + firstNear.words()
+		why = "this case is waiting for the power-off budget: " + first.describe()
+	case near > 0 && domain.InAction+near >= limit:
+		why = "this case is waiting for the power-off budget in " + b.PerDomain.named(domain.Name) + ": " + firstNear.describe()
 	default:
 		d.waiting = Waiting{}
 	}
@@ -207,12 +207,12 @@ func budgetReason(why string) Reason {
 }
 
 // full says why no other case may come into action among the nodes, or nothing.
-func (c Counts) full(mostInAction, mostUnhealthy int) string {
+func (c Counts) full(maxInAction, maxUnhealthy int) string {
 	switch unhealthy := c.unhealthy() + c.Fenced; {
-	case c.InAction >= mostInAction:
-		return fmt.Sprintf("the power-off budget is in use (%d in progress, %d allowed)", c.InAction, mostInAction)
-	case unhealthy > mostUnhealthy:
-		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, and the budget allows %d", unhealthy, c.Nodes, mostUnhealthy)
+	case c.InAction >= maxInAction:
+		return fmt.Sprintf("the power-off budget is in use (%d in progress, %d allowed)", c.InAction, maxInAction)
+	case unhealthy > maxUnhealthy:
+		return fmt.Sprintf("%d of %d nodes are unresponsive or still have an out-of-service taint, and the budget allows %d", unhealthy, c.Nodes, maxUnhealthy)
 	}
 	return ""
 }
@@ -282,7 +282,7 @@ func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Wait
 }
 
 // words say who it is and why.
-func (w *Waiting) words() string {
+func (w *Waiting) describe() string {
 	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, exhausted disruption budgets: %d; unresponsive since %s)",
 		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.FullBudgets, clock(w.Since))
 }

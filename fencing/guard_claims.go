@@ -156,7 +156,7 @@ func claimantNames() []string {
 const claimSettles = 5 * time.Second
 
 // claimTold is when people may be told of the claims.
-func (d *decider) claimTold() (at time.Time) {
+func (d *decider) claimsSettledAt() (at time.Time) {
 	for _, c := range d.o.Node.Claims {
 		if !c.Since.After(d.o.Now) { // another clock's
 			at = latest(at, c.Since.Add(claimSettles))

@@ -152,12 +152,12 @@ func (s Storm) describe(b Budget, seen ClusterView) string {
 	if seen.Holding > 0 || len(seen.Waiting) == 0 {
 		message += fmt.Sprintf("; cases held: %d", seen.Holding)
 	}
-	return message + seen.plea(b, names)
+	return message + seen.describeWaiting(b, names)
 }
 
 // plea says which cases wait for people, and the one command by which somebody can vouch for all of their
 // machines.
-func (seen ClusterView) plea(b Budget, byDomain []string) string {
+func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
 	if len(seen.Waiting) == 0 {
 		return ""
 	}
@@ -180,7 +180,7 @@ func (seen ClusterView) plea(b Budget, byDomain []string) string {
 func clock(t time.Time) string { return t.UTC().Format("15:04:05 MST") }
 
 // blind says why it cannot be known who is silent (S6), or nothing. Then nothing is begun at all.
-func (d *decider) blind() string {
+func (d *decider) staleView() string {
 	b := d.p.Budget
 	cl := d.o.Cluster
 	if d.c.forced(d.o) {
@@ -200,8 +200,8 @@ func (d *decider) blind() string {
 }
 
 // heldBlind holds the case while it cannot be known who is silent.
-func (d *decider) heldBlind() bool {
-	why := d.blind()
+func (d *decider) heldByStaleView() bool {
+	why := d.staleView()
 	if why != "" {
 		d.hold(ReasonStorm, why)
 	}
@@ -216,7 +216,7 @@ func (d *decider) storm() (Reason, string) {
 	}
 	b := d.p.Budget
 	cl := d.o.Cluster
-	if why := d.blind(); why != "" {
+	if why := d.staleView(); why != "" {
 		return ReasonStorm, why
 	}
 	if n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {
@@ -239,8 +239,8 @@ func (d *decider) heldByStorm() bool {
 	switch {
 	case r != "":
 		d.hold(r, why)
-	case d.c.Hold.Reason == ReasonStorm && !d.hides():
-		d.release()
+	case d.c.Hold.Reason == ReasonStorm && !d.networkSuspected():
+		d.clearHold()
 	}
 	return r != ""
 }

@@ -166,10 +166,10 @@ func (l LeaseFacts) Age(now time.Time) time.Duration { return now.Sub(l.SeenAt) 
 const (
 	// usualDuration is a kubelet's default nodeLeaseDurationSeconds. It renews its Lease each
 	// quarter of that time (k8s.io/kubernetes v1.37.2, pkg/kubelet, nodeLeaseRenewIntervalFraction).
-	usualDuration = 40 * time.Second
+	defaultLeaseDuration = 40 * time.Second
 	// leastDuration and mostDuration are believed: whatever a Lease says, a hiccup of the API
 	// server is no silence, and no node is heard of for ever.
-	leastDuration, mostDuration = 8 * time.Second, 10 * usualDuration
+	minLeaseDuration, maxLeaseDuration = 8 * time.Second, 10 * defaultLeaseDuration
 )
 
 // LateAfter is how long the Lease may go without a renewal: for the time given, but not for less
@@ -179,9 +179,9 @@ func (l LeaseFacts) LateAfter(least time.Duration) time.Duration {
 	if l.Duration <= 0 && least > 0 {
 		return least
 	}
-	duration := usualDuration
+	duration := defaultLeaseDuration
 	if l.Duration > 0 {
-		duration = min(max(l.Duration, leastDuration), mostDuration)
+		duration = min(max(l.Duration, minLeaseDuration), maxLeaseDuration)
 	}
 	return max(least, duration*3/8)
 }

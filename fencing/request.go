@@ -87,18 +87,18 @@ type Granted struct {
 
 // counts tells whether a person's word still counts: it is not refuted, the kubelet has
 // not spoken since (S4), and it is not old.
-func (g Granted) counts(o Observation) bool {
+func (g Granted) valid(o Observation) bool {
 	return !g.Void && g.LeaseRenewedAt.Equal(o.Lease.RenewedAt) && o.Now.Sub(g.At) <= RequestLasts
 }
 
 // bears tells whether an action may rest on it.
-func (g Granted) bears() bool { return !g.Void && g.Kind != RequestTrust }
+func (g Granted) authorizes() bool { return !g.Void && g.Kind != RequestTrust }
 
 // Words gives the granted requests that an action may rest on: those that the last look has
 // to find on the API server again (S4).
 func (c Case) Words() (words []Request) {
 	for _, g := range c.Requests {
-		if g.bears() {
+		if g.authorizes() {
 			words = append(words, g.Request)
 		}
 	}
@@ -126,9 +126,9 @@ func (c Case) granted(kind RequestKind) (Granted, bool) {
 }
 
 // counted gives the newest granted request of a kind that still counts.
-func (c Case) counted(kind RequestKind, o Observation) (Granted, bool) {
+func (c Case) validRequest(kind RequestKind, o Observation) (Granted, bool) {
 	for i := len(c.Requests) - 1; i >= 0; i-- {
-		if r := c.Requests[i]; r.Kind == kind && r.counts(o) {
+		if r := c.Requests[i]; r.Kind == kind && r.valid(o) {
 			return r, true
 		}
 	}
@@ -136,6 +136,6 @@ func (c Case) counted(kind RequestKind, o Observation) (Granted, bool) {
 }
 
 // took tells whether the case has granted the request with that ID.
-func (c Case) took(id string) bool {
+func (c Case) hasGranted(id string) bool {
 	return slices.ContainsFunc(c.Requests, func(r Granted) bool { return r.ID == id })
 }

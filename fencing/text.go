@@ -47,11 +47,11 @@ func listing(what string, names []string) string { return listingOf(what, names,
 
 // listingOf is listing where only the first of total names are known.
 func listingOf(what string, names []string, total int) string {
-	const most = 5
+	const limit = 5
 	if total == 0 {
 		return what + ": none"
 	}
-	shown := names[:min(len(names), most)]
+	shown := names[:min(len(names), limit)]
 	text := what + ": " + strings.Join(shown, ", ")
 	if total > len(shown) {
 		text += fmt.Sprintf(" and %d more", total-len(shown))

@@ -206,7 +206,7 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 	}
 	w := v.witness
 	e := v.newest
-	if why := v.source.disbelieved(w); why != "" {
+	if why := v.source.whyDistrusted(w); why != "" {
 		return Verdict{Kind: Unverifiable, Reason: ReasonOffWhileReady, Message: why}
 	}
 	if missing := w.lacking(p, c.PowerOff, o, v.source); missing != "" {

@@ -52,7 +52,7 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: s.Unaddressed}
 		case !ok:
 			v.verdict = Verdict{Kind: Unverifiable, Reason: ReasonNoReading, Message: "the machine's provider has not responded yet"}
-		case c.awaitsReading(v.newest), i > 0 && !c.asks(p, o, i) && o.Now.Sub(v.newest.AskedAt) > p.Freshness:
+		case c.awaitsReading(v.newest), i > 0 && !c.shouldRead(p, o, i) && o.Now.Sub(v.newest.AskedAt) > p.Freshness:
 			continue
 		default:
 			v.verdict = v.judge(p, c, o)
@@ -75,7 +75,7 @@ func (v sourceVerdict) doubtsOff() bool {
 // combine merges the sources' verdicts into one. A wrong machine on any path, or readings that cannot both be true, make
 // the result inconclusive (S2, S3).
 func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
-	if v, found := first(vs, func(v sourceVerdict) bool { return v.verdict.Kind == Misidentified }); found {
+	if v, found := firstVerdict(vs, func(v sourceVerdict) bool { return v.verdict.Kind == Misidentified }); found {
 		return v
 	}
 	if v, found := disagreement(vs); found {
@@ -94,7 +94,7 @@ func combine(p Policy, c Case, vs []sourceVerdict) Verdict {
 		v = Verdict{Kind: Unverifiable, Reason: ReasonOffNotProved, Provider: v.Provider,
 			Message: "the machine reads Off, not yet proved: some providers have not been queried since it went off"}
 	}
-	if doubt, found := first(vs, sourceVerdict.doubtsOff); found && (v.Kind == VerdictOff || v.Reason == ReasonOffNotProved) {
+	if doubt, found := firstVerdict(vs, sourceVerdict.doubtsOff); found && (v.Kind == VerdictOff || v.Reason == ReasonOffNotProved) {
 		return doubt
 	}
 	return v
@@ -112,7 +112,7 @@ func (c Combine) choose(vs []sourceVerdict) Verdict {
 		order = []test{func(v sourceVerdict) bool { return v.alive() || v.saysOff() }, sourceVerdict.supplied}
 	}
 	for _, is := range order {
-		if v, found := first(vs, is); found {
+		if v, found := firstVerdict(vs, is); found {
 			return v
 		}
 	}
@@ -145,7 +145,7 @@ func disagreement(vs []sourceVerdict) (Verdict, bool) {
 }
 
 // first gives the first verdict of which something is so.
-func first(vs []sourceVerdict, is func(sourceVerdict) bool) (Verdict, bool) {
+func firstVerdict(vs []sourceVerdict, is func(sourceVerdict) bool) (Verdict, bool) {
 	for _, v := range vs {
 		if is(v) {
 			return v.verdict, true
@@ -159,7 +159,7 @@ func proved(v sourceVerdict) bool { return v.verdict.Kind == VerdictOff }
 // asks tells whether the source with that index is to be read now. In levels, the
 // next one is asked only when those before it cannot say anything; and the one that
 // switches the machine next is asked in any case, as is one that provides another kind of proof.
-func (c Case) asks(p Policy, o Observation, index int) bool {
+func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	s := o.Sources[index]
 	if s.Unaddressed != "" {
 		return false
@@ -178,8 +178,8 @@ func (c Case) asks(p Policy, o Observation, index int) bool {
 	}
 	for _, before := range o.Sources[:index] {
 		e, ok := c.Witness(before.Provider).Newest()
-		dumb := e.Failed() || e.Power == Unknown || !before.accepts(p, e.Match) || e.SaysOff() && before.disbelieved(c.Witness(before.Provider)) != ""
-		if before.Unaddressed == "" && (!ok || !dumb) {
+		inconclusive := e.Failed() || e.Power == Unknown || !before.accepts(p, e.Match) || e.SaysOff() && before.whyDistrusted(c.Witness(before.Provider)) != ""
+		if before.Unaddressed == "" && (!ok || !inconclusive) {
 			return false
 		}
 	}

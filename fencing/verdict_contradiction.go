@@ -46,7 +46,7 @@ const resetLag = time.Minute
 
 // plausible is the earliest credible reset time. BMCs without a clock report 1970 or their firmware's year, and never
 // change it.
-var plausible = time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
+var minResetTime = time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
 
 // neverReset describes a provider that reports the machine as on, and as last reset before the proof began. A reset time
 // that has changed since the proof is a restart, whatever the provider's clock says.
@@ -60,7 +60,7 @@ func (d *decider) neverReset() string {
 		e, _ := w.Newest()
 		reset := e.Hints.LastReset
 		if e.Power != On || e.Match != IdentityProved || !e.AskedAt.After(t.AppliedAt) ||
-			reset.Before(plausible) || !reset.Before(t.OffSince) || e.AskedAt.Sub(w.onSince()) < resetLag {
+			reset.Before(minResetTime) || !reset.Before(t.OffSince) || e.AskedAt.Sub(w.onSince()) < resetLag {
 			continue
 		}
 		unchanged := reset.Equal(t.LastReset)
@@ -88,7 +88,7 @@ func (w *Witness) onSince() (since time.Time) {
 func (d *decider) distrust(why string) {
 	reason := ReasonContradiction
 	if r, confirmed := d.c.granted(RequestConfirmOff); confirmed && d.c.unverified() {
-		reason, why = ReasonWordRefuted, r.words()+"; however, "+why
+		reason, why = ReasonWordRefuted, r.describe()+"; however, "+why
 	}
 	d.c.State = Distrusted
 	d.c.endStreaks()

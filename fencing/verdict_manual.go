@@ -8,11 +8,11 @@ import (
 // confirmation returns the manual confirmation that the machine is off, while it is valid: until it expires, or for as long
 // as the taint that rests on it stays. A Lease renewal ends it (S4).
 func (c Case) confirmation(o Observation) (Granted, bool) {
-	if r, counts := c.counted(RequestConfirmOff, o); counts || !c.unverified() {
+	if r, counts := c.validRequest(RequestConfirmOff, o); counts || !c.unverified() {
 		return r, counts
 	}
-	r, vouched := c.granted(RequestConfirmOff)
-	return r, vouched && !r.Void && r.LeaseRenewedAt.Equal(o.Lease.RenewedAt)
+	r, confirmed := c.granted(RequestConfirmOff)
+	return r, confirmed && !r.Void && r.LeaseRenewedAt.Equal(o.Lease.RenewedAt)
 }
 
 // confirmedAt returns when the confirmation was granted.
@@ -24,11 +24,11 @@ func (d *decider) confirmedAt() time.Time {
 // withConfirmation lets a manual confirmation replace a proof that no provider can give. It overrides a provider that
 // disagrees only if it is forced.
 func (c Case) withConfirmation(_ Policy, o Observation, v Verdict) Verdict {
-	r, vouched := c.confirmation(o)
-	if !vouched || v.Kind == VerdictOff || v.speaksAgainstOff() && !r.Force {
+	r, confirmed := c.confirmation(o)
+	if !confirmed || v.Kind == VerdictOff || v.contradictsOff() && !r.Force {
 		return v
 	}
-	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; without this confirmation: %s", r.words(), v.Message)}
+	return Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: fmt.Sprintf("%s; without this confirmation: %s", r.describe(), v.Message)}
 }
 
 // forced reports whether an operator has used --force. That overrides the budget, the quorum, other fencers and a cordon,
@@ -37,28 +37,28 @@ func (c Case) forced(o Observation) bool {
 	if c.State == Tainted {
 		return false
 	}
-	off, vouched := c.confirmation(o)
-	power, asked := c.counted(RequestPowerOff, o)
-	return vouched && off.Force || asked && power.Force
+	off, confirmed := c.confirmation(o)
+	power, asked := c.validRequest(RequestPowerOff, o)
+	return confirmed && off.Force || asked && power.Force
 }
 
 // modeNow is how far nodefence may go: as far as the policy says, or as far as a
 // person has asked for this one machine. Mode Observe gives way only to force.
 func (d *decider) modeNow() Mode {
 	mode := d.p.Mode
-	if r, asked := d.c.counted(RequestPowerOff, d.o); asked && (r.Force || mode != Observe) {
+	if r, asked := d.c.validRequest(RequestPowerOff, d.o); asked && (r.Force || mode != Observe) {
 		return Fence
 	}
-	if r, vouched := d.c.confirmation(d.o); vouched && r.Force {
+	if r, confirmed := d.c.confirmation(d.o); confirmed && r.Force {
 		return max(mode, Confirm)
 	}
 	return mode
 }
 
 // wanted reports whether an operator wants the node fenced although it has no workload to fail over.
-func (d *decider) wanted() bool {
+func (d *decider) fencingRequested() bool {
 	_, off := d.c.confirmation(d.o)
-	_, power := d.c.counted(RequestPowerOff, d.o)
+	_, power := d.c.validRequest(RequestPowerOff, d.o)
 	_, retire := d.retired()
 	return off || power || retire
 }

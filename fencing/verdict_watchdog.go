@@ -66,7 +66,7 @@ func (c Case) mayAnswer(s Source) bool {
 	}
 	w := c.Witness(s.Provider)
 	e, asked := w.Newest()
-	last, _ := w.lastWord()
+	last, _ := w.lastPowerReading()
 	return !asked || !e.Failed() || last.Power == Suspended
 }
 

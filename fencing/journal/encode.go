@@ -16,7 +16,7 @@ const zeroTime = "0001-01-01T00:00:00Z"
 
 // encode gives a value as one line of JSON without what is zero.
 func encode(v any) ([]byte, error) {
-	text, err := plain(v)
+	text, err := marshal(v)
 	if err != nil {
 		return nil, err
 	}
@@ -26,12 +26,12 @@ func encode(v any) ([]byte, error) {
 	if err := d.Decode(&tree); err != nil {
 		return nil, err
 	}
-	return plain(prune(tree))
+	return marshal(prune(tree))
 }
 
 // Lines gives a value as several lines of JSON: each is an object with some of its members,
 // and no longer than most unless a single member is. Decode adds one after the other.
-func Lines(v any, most int) ([]string, error) {
+func Lines(v any, maxBytes int) ([]string, error) {
 	text, err := encode(v)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func Lines(v any, most int) ([]string, error) {
 	var lines []string
 	for _, name := range slices.Sorted(maps.Keys(members)) {
 		member := fmt.Sprintf("%q:%s", name, members[name])
-		if last := len(lines) - 1; last >= 0 && len(lines[last])+len(member) < most {
+		if last := len(lines) - 1; last >= 0 && len(lines[last])+len(member) < maxBytes {
 			lines[last] = strings.TrimSuffix(lines[last], "}") + "," + member + "}"
 			continue
 		}
@@ -53,7 +53,7 @@ func Lines(v any, most int) ([]string, error) {
 }
 
 // plain is JSON whose texts stay readable.
-func plain(v any) ([]byte, error) {
+func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
 	e.SetEscapeHTML(false)
@@ -99,7 +99,7 @@ func zero(v any) bool {
 
 // remembered is what decisions look up in a case's timeline: which holds were told, and
 // when, and the last entry. The rest of the words are in the case itself.
-func remembered(timeline []fencing.Entry) []fencing.Entry {
+func trimTimeline(timeline []fencing.Entry) []fencing.Entry {
 	kept := slices.Clone(timeline)
 	for i := range max(0, len(kept)-1) {
 		told, held := strings.CutPrefix(kept[i].Message, "held: ")

@@ -19,13 +19,13 @@ const (
 	// bytes that unpack to gigabytes.
 	maxPlain = 8 << 20
 	// first is how many of a journal's first decisions are always kept.
-	first = 4
+	keptFirst = 4
 )
 
 // Append adds a decision to a journal. Where it becomes too long, old decisions go that
 // changed nothing but words; the first ones stay. One that cannot be read is begun anew.
 func Append(stored []byte, d Decision) ([]byte, error) {
-	d.Case.Timeline = remembered(d.Case.Timeline)
+	d.Case.Timeline = trimTimeline(d.Case.Timeline)
 	line, err := encode(d)
 	if err != nil {
 		return nil, fmt.Errorf("record a decision: %w", err)
@@ -36,7 +36,7 @@ func Append(stored []byte, d Decision) ([]byte, error) {
 	}
 	lines = append(lines, line)
 	for len(lines) > MaxDecisions {
-		lines = thin(lines)
+		lines = dropOne(lines)
 	}
 	for {
 		packed, err := pack(lines)
@@ -46,13 +46,13 @@ func Append(stored []byte, d Decision) ([]byte, error) {
 		if len(lines) == 1 {
 			return nil, nil // one decision that large is not kept
 		}
-		lines = thin(lines)
+		lines = dropOne(lines)
 	}
 }
 
 // thin drops the decision that matters least.
-func thin(lines [][]byte) [][]byte {
-	drop := min(first, len(lines)-2)
+func dropOne(lines [][]byte) [][]byte {
+	drop := min(keptFirst, len(lines)-2)
 	for i := drop; i < len(lines)-1; i++ {
 		var d struct{ Outcome struct{ Actions []string } }
 		if json.Unmarshal(lines[i], &d) != nil || len(d.Outcome.Actions) == 0 {

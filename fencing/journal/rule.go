@@ -24,12 +24,12 @@ func (o Outcome) PartsAt(again Outcome) string {
 	if o.Held == again.Held {
 		return cmp.Or(o.step(again), ruleOfIntents)
 	}
-	return cmp.Or(fencing.Hold{Reason: again.Held}.Rule(), fencing.Hold{Reason: o.Held}.Rule(), o.step(again), ruleOfTelling)
+	return cmp.Or(fencing.Hold{Reason: again.Held}.Rule(), fencing.Hold{Reason: o.Held}.Rule(), o.step(again), ruleOfAlerts)
 }
 
 const (
 	// ruleOfTelling has a case that cannot go on say so.
-	ruleOfTelling = "S14"
+	ruleOfAlerts = "S14"
 	// ruleOfIntents is all that can be said of an action that this version does not know.
 	ruleOfIntents = "S9"
 )

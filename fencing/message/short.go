@@ -30,12 +30,12 @@ func ByUrgency(views []View) []View {
 }
 
 // roomToAct is what a headline keeps free, in characters, for the beginning of what to do.
-const roomToAct = 30
+const minRemedyLength = 30
 
 // Headline says in one line of so many characters at most what matters on a lock screen: the
 // node, what is so, and what to do. What matters least gives way: the node's domain, then the
 // cluster, then the end.
-func (v View) Headline(most int) string {
+func (v View) Headline(limit int) string {
 	var cluster, node, short string
 	if v.Cluster != "" {
 		cluster = "[" + v.Cluster + "] "
@@ -52,7 +52,7 @@ func (v View) Headline(most int) string {
 	line := ""
 	for _, where := range []string{cluster + node, cluster + short, short} {
 		line = where + v.sentence
-		if utf8.RuneCountInString(line)+roomToAct <= most {
+		if utf8.RuneCountInString(line)+minRemedyLength <= limit {
 			break
 		}
 	}
@@ -66,15 +66,15 @@ func (v View) Headline(most int) string {
 			line += " " + todo
 		}
 	}
-	return Cut(line, most)
+	return Cut(line, limit)
 }
 
 // Cut shortens a text to so many characters at most, at the end of a word where there is one.
-func Cut(text string, most int) string {
-	if utf8.RuneCountInString(text) <= most {
+func Cut(text string, limit int) string {
+	if utf8.RuneCountInString(text) <= limit {
 		return text
 	}
-	runes := []rune(text)[:max(0, most-1)]
+	runes := []rune(text)[:max(0, limit-1)]
 	for i := len(runes) - 1; i > len(runes)-20 && i > 0; i-- {
 		if runes[i] == ' ' || runes[i] == '\n' {
 			runes = runes[:i]

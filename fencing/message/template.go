@@ -33,7 +33,7 @@ func Default() *Template { return &Template{template.Must(template.New("").Parse
 func Parse(text string) (*Template, error) {
 	parsed, err := template.New("").Option("missingkey=error").Parse(text)
 	if err != nil {
-		return nil, plain(err)
+		return nil, trimTemplatePrefix(err)
 	}
 	if len(parsed.Templates()) > 1 || parsed.Tree != nil && strings.Contains(parsed.Root.String(), "{{range") {
 		// Neither is of use here, and both may take for ever.
@@ -80,7 +80,7 @@ func (t *Template) Text(v View) (string, error) {
 	if err := t.t.Execute(&out, v); errors.Is(err, errLong) {
 		return "", errLong
 	} else if err != nil {
-		return "", plain(err)
+		return "", trimTemplatePrefix(err)
 	}
 	text := strings.TrimSpace(out.String())
 	switch {
@@ -93,12 +93,14 @@ func (t *Template) Text(v View) (string, error) {
 }
 
 // plain takes the library's prefix off an error.
-func plain(err error) error { return errors.New(strings.TrimPrefix(err.Error(), "template: :")) }
+func trimTemplatePrefix(err error) error {
+	return errors.New(strings.TrimPrefix(err.Error(), "template: :"))
+}
 
 // Grouped writes one message of several notices, for a storm or after a time in which none
 // could be sent, the most urgent first.
 func Grouped(views []View) string {
-	const most = 10
+	const limit = 10
 	nodes := map[string]bool{}
 	for i := range views {
 		nodes[views[i].Node] = true
@@ -106,10 +108,10 @@ func Grouped(views []View) string {
 	delete(nodes, "")
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s about %s\n", count(len(views), "notification"), count(len(nodes), "node"))
-	for _, v := range ByUrgency(views)[:min(most, len(views))] {
+	for _, v := range ByUrgency(views)[:min(limit, len(views))] {
 		fmt.Fprintf(&b, "%s %s\n", v.At.Format("15:04 MST"), v.Title)
 	}
-	if more := len(views) - most; more > 0 {
+	if more := len(views) - limit; more > 0 {
 		fmt.Fprintf(&b, "and %d more\n", more)
 	}
 	return b.String() + "More: kubectl get fencingcases"

@@ -73,7 +73,7 @@ func (n Notice) View(cluster string) View {
 	text, _ := n.Entry.Reason.Text()
 	v := View{
 		Cluster: cluster, Kind: n.Kind, Severity: n.Entry.Severity.String(), Reason: string(n.Entry.Reason),
-		Message: clip(strings.TrimPrefix(n.Entry.Message, fencing.HeldPrefix)), Node: n.Node, Group: n.Group, Channel: n.Channel, At: n.Entry.At.UTC(),
+		Message: oneLine(strings.TrimPrefix(n.Entry.Message, fencing.HeldPrefix)), Node: n.Node, Group: n.Group, Channel: n.Channel, At: n.Entry.At.UTC(),
 		Again: n.Again, Over: n.Over, Remedy: n.Entry.Reason.Remedy(n.Node), firstStep: n.Entry.Reason.FirstStep(n.Node), Impact: n.impact(),
 	}
 	sentence := text.Sentence
@@ -113,7 +113,7 @@ func (n Notice) View(cluster string) View {
 		c := n.Case
 		v.Case, v.State, v.Command = c.Name, c.State.String(), "kubectl describe fencingcase "+c.Name
 		v.Verdict, v.Affected = c.Verdict.Kind.String(), affected(c.Disruption)
-		if e := clip(c.Verdict.Message); e != v.Message {
+		if e := oneLine(c.Verdict.Message); e != v.Message {
 			v.Evidence = e
 		}
 	}
@@ -185,7 +185,7 @@ func count(n int, what string) string {
 }
 
 // clip makes one short line of a text.
-func clip(s string) string {
+func oneLine(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	if len(s) <= maxLine {
 		return s

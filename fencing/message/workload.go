@@ -92,7 +92,7 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 	}
 	n = Notice{Kind: Workload, Node: about.Case.Node, Case: fencing.Case{Name: outage[0].Case.Name}, Namespace: about.Namespace, Workload: about.Kind + " " + about.Name}
 	n.Entry = fencing.Entry{At: at, Severity: fencing.Warning, Reason: order[step]}
-	n.Entry.Message = words(outage, about, order[step])
+	n.Entry.Message = describeOutage(outage, about, order[step])
 	if order[step] == RunsAgain {
 		n.Entry.Severity = fencing.Info
 		n.Over = true
@@ -108,7 +108,7 @@ func OfLostSight(n Notice, now time.Time) Notice {
 	return n
 }
 
-func words(outage []Loss, about Loss, step fencing.Reason) string {
+func describeOutage(outage []Loss, about Loss, step fencing.Reason) string {
 	pods := 0
 	nodes := len(outage)
 	for _, l := range outage {
