@@ -9,192 +9,199 @@ import (
 	"time"
 )
 
-// Bounds of what a case keeps, so that its object stays small however long it
-// lasts.
+// These limits keep a stored case small, however long it lasts.
 const (
-	// MaxReadings is how many of the newest readings of a provider are kept, the one
-	// that began the streak among them.
+	// MaxReadings is how many readings are kept per provider: the newest, and those that began the
+	// streak.
 	MaxReadings = 20
-	// MaxTimeline is how many of the newest timeline entries are kept, beside
-	// the first one.
+	// MaxTimeline is how many timeline entries are kept: the first and the newest.
 	MaxTimeline = 60
 )
 
-// CaseState is where a case stands.
+// CaseState is the stage that a case has reached.
 type CaseState uint8
 
-// The states, in the order of a whole life. The zero value is no case.
+// The states, in their usual order. The zero value means that there is no case.
 const (
 	NoCase CaseState = iota
-	// Suspected: the node is silent; evidence is gathered; nothing is intended.
+	// Suspected means that the node is unresponsive and evidence is being gathered. No action is
+	// intended.
 	Suspected
-	// PoweringOffMachine: a power-off is intended or sent; its proof is awaited.
+	// PoweringOffMachine means that a power-off is intended or sent, and the machine is not proved
+	// off yet.
 	PoweringOffMachine
-	// Tainting: off is proved and the taint is intended.
+	// Tainting means that the machine is proved off and the taint is intended.
 	Tainting
-	// Tainted: the taint is on the Node; workloads are leaving or have left.
+	// Tainted means that the taint was applied, and the workloads are leaving or have left.
 	Tainted
-	// Recovering: the machine or the node is back; the taint waits until nothing
-	// needs it any more.
+	// Recovering means that the machine or the node is back. The taint stays until nothing needs
+	// it.
 	Recovering
-	// Untainting: the removal of the taint is intended.
+	// Untainting means that the removal of the taint is intended.
 	Untainting
-	// Distrusted: the evidence contradicted itself (S11). The taint is withdrawn
-	// and nothing more is done until a person says that the provider may be believed again.
+	// Distrusted means that the evidence was contradicted (S11). The taint is removed, and nothing
+	// else is done until trust is restored.
 	Distrusted
-	// Closed: the end.
+	// Closed is final.
 	Closed
 )
 
 var stateNames = [...]string{"", "Suspected", "PoweringOff", "Tainting", "Tainted", "Recovering", "Untainting", "Distrusted", "Closed"}
 
-// String gives the state's name.
+// String returns the state's name.
 func (s CaseState) String() string { return enumName(stateNames[:], uint8(s), "CaseState") }
 
-// MarshalText gives the state's name.
+// MarshalText returns the state's name.
 func (s CaseState) MarshalText() ([]byte, error) {
 	return enumMarshal(stateNames[:], uint8(s), "case state")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (s *CaseState) UnmarshalText(text []byte) error {
 	v, err := enumParse(stateNames[:], string(text), "case state")
 	*s = CaseState(v)
 	return err
 }
 
-// Case is one incident of one node, from the first doubt to the close. It holds
-// everything that a decision needs from the past, so that a controller that
-// starts anew goes on where the last one was (S9).
+// Case is one incident on one node. It holds all the history that Decide needs, so that a new
+// leader can continue where the last one stopped (S9). Times are by the controller's clock unless
+// stated otherwise.
 type Case struct {
+	// Name, Node and NodeUID never change. A Node with another UID closes the case.
 	Name    string
 	Node    string
 	NodeUID string
-	// BootID is the boot ID that the node had when it fell silent. A node that
-	// returns with it never went off (S11).
+	// BootID is the node's boot ID when the case opened. If the node returns with it, the machine
+	// was never off (S11).
 	BootID string
 	Group  string
 
 	State CaseState
-	// Early is set while the node is still heard of: the power watch has seen its machine
-	// go off.
-	Early    bool
+	// Early is set from when the power watch opens the case until the node is unresponsive or the
+	// case leaves Suspected.
+	Early bool
+	// ClosedAt is set if and only if State is Closed.
 	OpenedAt time.Time
 	ClosedAt time.Time
-	// LeaseRenewedAt is the Lease's renewal time when the case was opened.
+	// LeaseRenewedAt is the Lease's renewal time, by the kubelet's clock, when the case opened. Any
+	// other value in the Lease is a new heartbeat.
 	LeaseRenewedAt time.Time
-	// NotReadySince is our own clock of continuous not-Ready; zero while Ready.
+	// NotReadySince is when the node's current NotReady period was first seen, or zero.
 	NotReadySince time.Time
-	// ReadySince is our own clock of continuous Ready; zero while not.
+	// ReadySince is when its current Ready period was first seen, or zero. At most one of the two
+	// is set.
 	ReadySince time.Time
-	// SpeaksSince is our own clock of a kubelet that renews its Lease from a new boot, whatever it says
-	// of its node; zero while it does not.
+	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with
+	// Ready=False, or zero.
 	SpeaksSince time.Time
-	// ShutdownAt is when the kubelet was seen to announce a graceful shutdown;
-	// zero when it was not.
+	// ShutdownAt is when the kubelet was first seen to announce a graceful shutdown, or zero. It is
+	// never cleared.
 	ShutdownAt time.Time
-	// RestartedAt is when the machine was last seen to have restarted since the node fell silent; zero
-	// when it was not. The readings that told of it may be gone.
+	// RestartedAt is when the verdict last became Rebooting, or zero. It outlasts the readings that
+	// showed the restart.
 	RestartedAt time.Time
 
 	Verdict Verdict
 	Hold    Hold
-	// Witnesses are what each provider has said, in the order in which they were
-	// first asked.
+	// Witnesses has at most one reading history per provider, in the order of their first use.
 	Witnesses []Witness
 	PowerOff  PowerOffRecord
 	PowerOn   PowerOnRecord
 	Taint     TaintRecord
-	// Requests are the newest that persons were granted, oldest first; at most
-	// MaxRequests.
+	// Requests holds the newest granted requests, oldest first, and at most MaxRequests.
 	Requests []Granted
-	// DeletionIntendedAt is when the deletion of the Node was first decided and
-	// stored (S15); zero when it was not.
+	// DeletionIntendedAt is when the deletion of the Node was first decided (S15), or zero.
 	DeletionIntendedAt time.Time
-	// Detach is when Kubernetes will detach volumes by itself (S16).
+	// Detach forecasts when Kubernetes will force-detach volumes (S16). It is zero while the node
+	// is Ready or tainted.
 	Detach Detach
-	// Disruption is what the loss of the node hits.
+	// Disruption records the affected workloads.
 	Disruption Disruption
-	Timeline   []Entry
+	// Timeline is in order of insertion, and has at most MaxTimeline entries.
+	Timeline []Entry
 }
 
-// Evidence is a reading and how its identity compares with the Node's.
+// Evidence is a reading and the result of comparing its identity with the Node's. The match is
+// redone for every decision, and is IdentityUnproved for a failed reading.
 type Evidence struct {
 	Reading
 	Match       IdentityMatch
 	MatchReason string
 }
 
-// Hold says why a case may not go on.
+// Hold says why a case is blocked.
 type Hold struct {
-	// Reason is empty when the case is not held.
+	// Reason is empty if the case is not held.
 	Reason  Reason
 	Message string
-	// Since is when the hold began. Without a Reason it is since when the case
-	// has waited for a verdict that lasts, or zero.
+	// Since is when the hold began. Without a Reason, it is when the case began to wait for a
+	// stable verdict, or zero.
 	Since time.Time
-	// AlertedAt is when people were last told.
+	// AlertedAt is when the hold was last announced, or zero.
 	AlertedAt time.Time
-	// Shared is set when that was by the one alert of an outage, and not by one of the case's own.
+	// Shared is set if an outage's single alert covers the hold.
 	Shared bool
-	// AloneSince is since when the others of that outage are back; zero while they are not.
+	// AloneSince is when the rest of that outage ended, or zero. It is set only with Shared.
 	AloneSince time.Time
 }
 
-// PowerOffRecord is what a case knows of its own power-offs.
+// PowerOffRecord describes the case's latest power-off. It is zero until one is intended.
 type PowerOffRecord struct {
-	// Provider is by which provider the latest goes.
+	// Provider is the provider that sends the command.
 	Provider string
-	// Attempts is how many were intended by that provider.
+	// Attempts counts the attempts through that provider. It restarts at 1 with the next provider.
 	Attempts int
-	// IntendedAt is when the latest was stored, before it was sent (S9).
+	// IntendedAt is when the attempt was decided. It is stored before the command is sent (S9).
 	IntendedAt time.Time
-	// EndedAt is when the latest command ended, or was given up for lost with
-	// the controller that had sent it; zero while it is under way.
+	// EndedAt is when the command ended or its result was declared lost. It is zero while the
+	// command is in progress.
 	EndedAt time.Time
-	// Failure is why the latest was not accepted.
+	// Failure is why the command was not accepted. It is set only with EndedAt.
 	Failure Failure
 }
 
-// TaintRecord is what a case knows of its taint.
+// TaintRecord describes the case's taint. Each time is zero until its event has happened.
 type TaintRecord struct {
-	// Provider is whose readings proved Off.
+	// Provider is the provider that gave the proof. It is empty for a manual confirmation or an
+	// adopted taint.
 	Provider string
 	// Proof is the kind of proof. It is NoProof for an adopted taint, and in cases of earlier versions.
 	Proof ProofKind `json:",omitzero"`
-	// BootID is the boot ID of a node that fell silent again while its taint was on;
-	// empty for one that did not.
+	// BootID replaces Case.BootID if the node rebooted and was proved off again while tainted.
+	// Otherwise it is empty.
 	BootID string
-	// OffSince is when the first reading of the proof was answered, and
-	// LastReset what the provider then gave as the last reset time.
+	// OffSince is the time from which the boot is proved not to have run, and LastReset is the
+	// reset time that the provider reported then.
 	OffSince, LastReset time.Time
-	// Effect is the taint's effect.
+	// Effect is fixed when the taint is intended.
 	Effect TaintEffect
-	// IntendedAt is when the taint was decided and stored, before it was set.
+	// IntendedAt is stored before the Node is patched (S9). It is zero for an adopted or withdrawn
+	// taint.
 	IntendedAt time.Time
-	// WithdrawnAt is when the intent was last given up before the taint was seen. Its patch
-	// may arrive yet: the case counts as in action for ArrivesWithin.
+	// WithdrawnAt is when the intent was withdrawn. The patch may still arrive, so the case stays
+	// in action for ArrivesWithin, after which the field is cleared.
 	WithdrawnAt time.Time
-	// AppliedAt is when it was first seen on the Node.
+	// AppliedAt is when the taint was first seen on the Node.
 	AppliedAt time.Time
-	// EvacuatedAt is when everything that had to leave had left.
+	// EvacuatedAt is when all pods and volumes that had to leave were first seen gone.
 	EvacuatedAt time.Time
-	// StuckAt is when something had not left for too long. From then on the case keeps no place in
-	// the budget.
+	// StuckAt is when the evacuation exceeded Policy.MaxWait. From then on the case does not count
+	// against the budget.
 	StuckAt time.Time
-	// RecoveringSince is when the machine or the node was last found to be back.
+	// RecoveringSince is when the machine or the node last came back.
 	RecoveringSince time.Time
-	// UntaintIntendedAt is when its removal was decided and stored.
+	// UntaintIntendedAt is stored before the taint is removed, and is cleared if that intent is
+	// withdrawn.
 	UntaintIntendedAt time.Time
-	// RemovedAt is when it was first seen to be gone.
+	// RemovedAt is when the taint was first seen gone.
 	RemovedAt time.Time
 }
 
-// boot is the boot ID with which the node was heard of last before its machine was called
-// off. A node that returns with it never went off (S11).
+// boot returns the ID of the boot that the proof is about. If the node returns with it, the machine
+// was never off (S11).
 func (c Case) boot() string { return cmp.Or(c.Taint.BootID, c.BootID) }
 
-// on tells whether the taint is on the Node, as far as the case knows.
+// on reports whether the taint is on the Node, according to the record.
 func (t TaintRecord) on() bool { return !t.AppliedAt.IsZero() && t.RemovedAt.IsZero() }
 
 // Entry is one line of a case's timeline.
@@ -205,30 +212,29 @@ type Entry struct {
 	Message  string
 }
 
-// Held tells whether the case may not go on.
+// Held reports whether the case is blocked.
 func (c Case) Held() bool { return c.Hold.Reason != "" }
 
-// Open tells whether there is a case that is not closed.
+// Open reports whether the case exists and is not closed.
 func (c Case) Open() bool { return c.State != NoCase && c.State != Closed }
 
-// provisionalFor is longer than it takes until a silent node is called not Ready: 50 s since its last
-// renewal, unless kube-controller-manager --node-monitor-grace-period says otherwise.
+// provisionalFor exceeds the 50 s after which Kubernetes marks an unresponsive node NotReady by
+// default (kube-controller-manager --node-monitor-grace-period).
 const provisionalFor = time.Minute
 
-// Provisional tells whether nothing hangs on the decision's case yet: its node is silent but Ready,
-// nobody says that its machine is off, and nobody is to be told anything. Nearly all silences end
-// there, above all when it is the API server that is slow. One that lasts is an incident all the same:
-// the node lifecycle controller, which would call the node not Ready, may be silent, too. Such a case is not
-// stored: a leader that ends takes its readings with it.
+// Provisional reports whether the case need not be stored yet: its node is still Ready, no provider
+// reports Off, and the decision only reads. Most cases end there, especially if the API server is
+// slow. A change of leader loses the readings. A case that lasts is stored anyway, because the node
+// lifecycle controller may be down too.
 func (d Decision) Provisional(now time.Time) bool {
 	c := &d.Case
 	return now.Sub(c.OpenedAt) < provisionalFor && (c.State == Suspected || c.State == Closed) && c.NotReadySince.IsZero() && !c.readsOff() && !c.InAction() && !c.Held() &&
 		len(c.Requests)+len(d.Answers) == 0 && !slices.ContainsFunc(d.Actions, func(a Action) bool { return a.Kind != ActionRead })
 }
 
-// InAction tells whether the case counts against the budget (S6): from the intent to power the machine
-// off until its workloads have left, or until what was given up cannot happen any more. The release of a
-// machine that was off without our doing takes nothing from the cluster, and no place.
+// InAction reports whether the case counts against the budget (S6): from the intent to power off
+// until the workloads have left, and while a withdrawn taint may still arrive. A machine that went
+// off by itself otherwise does not count.
 func (c Case) InAction() bool {
 	switch c.State {
 	case Suspected:
@@ -239,8 +245,9 @@ func (c Case) InAction() bool {
 	return c.PowerOff.Attempts > 0 && c.Moving()
 }
 
-// Moving tells whether workloads wait for what the case does: from the intent until they have left. A taint
-// that somebody else has removed makes nothing leave any more, and what is stuck may be so for days.
+// Moving reports whether a failover is in progress: from the first intent until the workloads have
+// left. It also ends if someone removes the taint, or if the workloads are stuck, which may last
+// for days.
 func (c Case) Moving() bool {
 	switch c.State {
 	case PoweringOffMachine, Tainting:
@@ -251,11 +258,12 @@ func (c Case) Moving() bool {
 	return false
 }
 
-// CalledOff tells whether somebody says that the machine is off, proved or not.
+// CalledOff reports whether the machine reads Off, proved or not, or the case's taint is on the
+// Node.
 func (c Case) CalledOff() bool { return c.Open() && (c.readsOff() || c.Taint.on()) }
 
-// Explained tells whether the node's silence is no sign of a broken network: its machine is proved off, or
-// it was emptied before, and cordoned or shut down (S6).
+// Explained reports whether the node's failure does not suggest a network problem: its machine is
+// proved off, or it was empty and cordoned or shut down (S6).
 func (c Case) Explained(n NodeFacts) bool {
 	parked := c.Hold.Reason == ReasonNothingToMove && (n.Cordoned || !c.ShutdownAt.IsZero())
 	return c.Open() && (c.Verdict.Kind == VerdictOff || c.Taint.on() && !c.Verdict.Kind.alive() || parked)
@@ -267,8 +275,7 @@ func (c Case) PoweredOff() bool {
 	return c.Open() && (c.PowerOff.Attempts > 0 || c.Taint.on() && c.Taint.IntendedAt.IsZero())
 }
 
-// Clone copies the case so that nothing is shared: what is done to the copy leaves
-// the original as it was.
+// Clone returns a deep copy of the case.
 func (c Case) Clone() Case {
 	c = c.shallowClone()
 	for i := range c.Witnesses {
@@ -280,15 +287,15 @@ func (c Case) Clone() Case {
 	return c
 }
 
-// next copies the case for a decision. Its readings are shared, because they are most of a
-// case, and nobody changes them.
+// shallowClone returns a copy that shares only the readings, which are immutable and make up most
+// of a case.
 func (c Case) shallowClone() Case {
 	c.Witnesses = slices.Clone(c.Witnesses)
 	for i := range c.Witnesses {
 		if old := c.Witnesses[i].Readings; old != nil {
-			// With a place for the reading that is taken in next.
+			// Leave room for the next reading.
 			own := append(make([]*Evidence, 0, len(old)+1), old...)
-			// A journal that somebody has edited may have an empty place.
+			// An edited journal may contain null readings.
 			c.Witnesses[i].Readings = slices.DeleteFunc(own, func(e *Evidence) bool { return e == nil })
 		}
 	}
@@ -298,8 +305,8 @@ func (c Case) shallowClone() Case {
 	return c
 }
 
-// TakenOver is a stored case as another controller goes on with it: a run of Off goes on, too, but
-// what it has still to prove is measured by the new one's clock alone (S1).
+// TakenOver returns the case as a new leader must continue it. Streaks continue, but the proof
+// window restarts, because it must be measured on one clock (S1).
 func (c Case) TakenOver() Case {
 	c = c.shallowClone()
 	for i := range c.Witnesses {
@@ -311,10 +318,9 @@ func (c Case) TakenOver() Case {
 	return c
 }
 
-// CaseName is the name of the case of one incident: the same for every
-// controller that sees the same node fall silent after the same renewal, so that
-// two of them cannot open two cases (S8). A paused process or a partition may leave two alive despite the leader's lease:
-// the second one's create fails, and it takes the case that is there.
+// CaseName returns the same name to every controller that sees a node fail after the same renewal
+// (S8). If a paused process or a partition leaves two leaders, the second fails to create the case
+// and uses the existing one.
 func CaseName(node NodeFacts, lease LeaseFacts) string {
 	sum := sha256.Sum256(fmt.Appendf(nil, "%s/%s/%d", node.UID, node.BootID, lease.RenewedAt.UnixMicro()))
 	name := node.Name

@@ -6,24 +6,23 @@ import (
 	"time"
 )
 
-// Violation is a rule of safety that an action would break.
+// Violation is a safety rule that an action would break.
 type Violation struct {
 	// Rule is the rule's number in docs/safety.md.
 	Rule string
-	// Message says what is not as it must be.
+	// Message describes the unmet condition.
 	Message string
 }
 
-// Error names the rule and what breaks it.
+// Error returns the rule and the message.
 func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 
-// Check looks at an irrevocable action once more, just before it is carried out
-// (S4). It takes the case as it was stored and an observation whose Node, Lease
-// and, for ActionPowerOn and ActionUntaint, Workloads were read from the API server itself, not
-// from a cache. Any violation forbids the action.
+// Check is the final safety check before an action (S4). Any violation forbids the action. c must
+// be the stored case. The observation's Node and Lease, and its Workloads for ActionPowerOn and
+// ActionUntaint, must come directly from the API server, not from a cache.
 //
-// It is written apart from Decide, and proves Off from the readings and not from
-// the streak that Decide kept, so that one mistake does not pass both.
+// Check deliberately duplicates Decide's logic, and proves Off from the readings instead of the
+// streak's count, so that a single bug cannot pass both.
 //
 //nolint:gocritic // by value on purpose, as Decide
 func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
@@ -62,8 +61,8 @@ type checker struct {
 	c          Case
 	o          Observation
 	violations []Violation
-	// granted are the case's requests that the API server has, too; unasked is what is to
-	// be said of the others when something is missing without them.
+	// granted holds the case's requests that the API server confirms. unasked describes the others,
+	// and is reported only with another violation.
 	granted []Granted
 	unasked []Violation
 }
@@ -106,13 +105,14 @@ func (k *checker) checkTaint() {
 	}
 }
 
-// requireSilent: the node is not Ready and asks for nothing.
+// requireUnresponsive requires a NotReady node that nodefence may act on.
 func (k *checker) requireUnresponsive() {
 	k.require(k.o.Node.NotReady(), "S4", "the node's Ready condition is %s", k.o.Node.Ready)
 	k.requireUntouched()
 }
 
-// requireUntouched: nobody asks to leave the node alone, and its kubelet can be heard.
+// requireUntouched requires a node that has a Lease, and is not paused, claimed or hosting the
+// leader.
 func (k *checker) requireUntouched() {
 	k.require(!k.o.Node.Host, "S8", "the leader is running on this node")
 	k.require(k.o.Node.Paused == "", "S5", "paused: %s", k.o.Node.Paused)
@@ -144,7 +144,7 @@ func (k *checker) checkUntaint() {
 	n := k.o.Node
 	k.require(!n.Taint.Present || n.Taint.Case == k.c.Name, "S10", "the taint does not belong to this case (it is marked %q)", n.Taint.Case)
 	if k.c.State == Distrusted {
-		return // S11: withdrawn at once, whatever else holds
+		return // The taint is removed unconditionally (S11).
 	}
 	k.require(k.c.State == Untainting && !k.c.Taint.UntaintIntendedAt.IsZero(), "S9", "the intent to remove the taint is not stored (state %s)", k.c.State)
 	if k.releaseRequested() {
@@ -152,12 +152,12 @@ func (k *checker) checkUntaint() {
 	}
 	since := k.c.ReadySince
 	if n.Ready == ReadyFalse && !k.o.Lease.Late(k.o.Now, k.p.SuspectAfter) {
-		since = k.c.SpeaksSince // the taint itself may keep it from being Ready
+		since = k.c.SpeaksSince // The taint itself may keep the node NotReady.
 	}
 	k.require((n.Ready == ReadyTrue || n.Ready == ReadyFalse) && !since.IsZero(), "S10", "the node's Ready condition is %s", n.Ready)
 	ready := k.o.Now.Sub(since)
 	if ready >= k.p.MaxWait {
-		return // overdue: a taint on a live node is itself dangerous
+		return // The removal is overdue: a taint on a running node is dangerous too.
 	}
 	k.require(ready >= k.p.StableFor, "S10", "the node has been back for %s of the required %s", ready, k.p.StableFor)
 	k.require(k.c.BootID != "" && n.BootID != "" && n.BootID != k.c.boot(), "S10", "no reboot is verified: the node's boot ID is %q, and was %q", n.BootID, k.c.boot())

@@ -1,7 +1,7 @@
 package fencing
 
-// checkNotReady: all that a taint needs, but that the control plane has not yet said that
-// the kubelet is silent. Its Lease says so (S4).
+// checkNotReady requires the same as a taint, except that a late Lease replaces the NotReady
+// condition (S4).
 func (k *checker) checkNotReady() {
 	n := k.o.Node
 	k.require(k.p.Fast && k.mode(Confirm), "S5", "the group's settings do not allow marking the node NotReady")
@@ -17,8 +17,8 @@ func (k *checker) checkNotReady() {
 	}
 }
 
-// checkForceDelete: the taint is on that lets Kubernetes do the same, and the machine is
-// proved off still.
+// checkForceDelete requires the case's taint, which lets Kubernetes delete the pods too, and a
+// current proof.
 func (k *checker) checkForceDelete() {
 	n := k.o.Node
 	k.require(k.p.Fast && k.p.Mode != Observe, "S5", "the group's settings do not allow force-deleting pods")

@@ -2,7 +2,7 @@ package fencing
 
 import "time"
 
-// requireSight: it is known who is silent (S6).
+// requireCurrentView requires a reliable view of which nodes are unresponsive (S6).
 func (k *checker) requireCurrentView() {
 	if k.byForce() {
 		return
@@ -16,8 +16,8 @@ func (k *checker) requireCurrentView() {
 	k.require(sight >= LateAfter, "S6", "the connection to the API server has been back for %s of the required %s", sight, LateAfter)
 }
 
-// requireCalm: not so many nodes are silent, in the whole cluster or in this one's
-// failure domain, that the network is to be suspected (S6).
+// requireNoStorm requires the cluster and the node's failure domain to be within their limits, and
+// past the cooldown (S6).
 func (k *checker) requireNoStorm() {
 	k.requireCurrentView()
 	if k.byForce() {
@@ -38,7 +38,8 @@ func (k *checker) requireNoStorm() {
 	k.require(unexplained(d.Counts) < d.Nodes || wholeMay, "S6", "all %d nodes in failure domain %s are unresponsive", d.Nodes, d.Name)
 }
 
-// isFew tells whether no more nodes are silent than may be; one always may.
+// withinLimit reports whether the number of unresponsive nodes is within the limit. A percentage
+// always allows one.
 func withinLimit(c Counts, limit int, percent bool) bool {
 	silent := unexplained(c)
 	if percent {
@@ -50,8 +51,8 @@ func withinLimit(c Counts, limit int, percent bool) bool {
 // unexplained counts the unresponsive nodes, except those that were drained or whose machines went off by themselves.
 func unexplained(c Counts) int { return c.NotReady + c.Late - c.Explained + c.PoweredOff }
 
-// requireStarted: the machine is not starting, as far as its age tells: unless its provider was seen to
-// tell of restarts, and tells of none, enough time has passed for one (S5).
+// requireStarted requires that the machine has had time to boot, unless a provider that is known to
+// report restarts reports none (S5).
 func (k *checker) requireStarted() {
 	silent := k.o.Lease.Age(k.o.Now)
 	if !k.c.ShutdownAt.IsZero() {
@@ -68,9 +69,9 @@ func (k *checker) requireStarted() {
 	k.require(silent >= k.p.StartWithin, "S5", "the node has been unresponsive for %s, and its machine may need %s to start", silent, k.p.StartWithin)
 }
 
-// requireWitness: where others are called off, too, one cause may have all their machines called off that run.
-// So the way that proves this one off has called a machine on that is known to run; or, where there is none
-// to ask, the proof has lasted for longer than BMCs need to wake up (S6).
+// requirePathVerified rules out one fault that reports several running machines as off (S6). The
+// path must have reported a healthy machine as on or, if none is available, the proof must span
+// HoldDomain.
 func (k *checker) requirePathVerified(s Source, from time.Time, span time.Duration) {
 	n := s.Neighbours
 	d := k.o.Cluster.Domain
@@ -85,7 +86,7 @@ func (k *checker) requirePathVerified(s Source, from time.Time, span time.Durati
 	}
 }
 
-// requireUnclaimed: nobody else deals with the node (S8).
+// requireUnclaimed requires that no other controller is handling the node (S8).
 func (k *checker) requireUnclaimed() {
 	if k.byForce() {
 		return
@@ -103,7 +104,8 @@ func (k *checker) requireUnclaimed() {
 	k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned, "S5", "the node is cordoned")
 }
 
-// ordered: a detector asks for a machine that hangs, and has asked in this outage (S5).
+// ordered reports whether a detector has made an order during this case, and the machine is running
+// (S5).
 func (k *checker) ordered() bool {
 	asks := false
 	for _, r := range k.o.Orders {
@@ -112,16 +114,15 @@ func (k *checker) ordered() bool {
 	return asks && k.c.Verdict.Kind == Running
 }
 
-// requireNotRemoved: the taint that is intended was not set already and removed by
-// somebody else (S10).
+// requireNotRemoved forbids reapplying a taint that someone else has removed (S10).
 func (k *checker) requireNotRemoved() {
 	t := k.o.Node.Taint
 	again := t.Removed == k.c.Name && t.RemovedSince.Equal(k.c.Taint.IntendedAt.Truncate(time.Second))
 	k.require(!again, "S10", "someone else removed this case's taint after it was applied")
 }
 
-// requireQuorum: etcd keeps its majority without this machine, another API server is
-// left, and no other machine of the control plane is missing (S7).
+// requireQuorum requires an etcd majority and an API server without this machine, and no other
+// control plane node down (S7).
 func (k *checker) requireQuorum() {
 	if !k.o.Node.ControlPlane || k.byForce() {
 		return
@@ -133,8 +134,7 @@ func (k *checker) requireQuorum() {
 	k.require(q.Busy == "", "S7", "this is a control plane node, and another one, %s, is unhealthy or being fenced", q.Busy)
 }
 
-// requireNoDump: no crash dump is destroyed, nor the restart after it interrupted, that
-// there is still time for.
+// requireNoDump protects a crash dump and the restart after it, for at most DumpWait.
 func (k *checker) requireNoDump() {
 	_, asked := k.validRequest(RequestPowerOff)
 	silent := k.o.Now.Sub(k.c.NotReadySince)

@@ -2,8 +2,8 @@ package fencing
 
 import "slices"
 
-// checkPowerOn: only a machine that we have powered off is started again, and only
-// when it has nothing to lose: off, tainted, empty, and wanted by nobody else.
+// checkPowerOn allows starting only a machine that nodefence powered off, that is still off, whose
+// node is tainted and empty, and that no operator wants off.
 func (k *checker) checkPowerOn() {
 	on := k.c.PowerOn
 	t := k.c.Taint
@@ -23,8 +23,8 @@ func (k *checker) checkPowerOn() {
 	k.requireStillOff()
 }
 
-// requireOffByUs: our own power-off was accepted, and the Off that was proved for the
-// taint is the first one that was seen after it.
+// requireOffByUs requires an accepted power-off, and a proof that began with the first Off after
+// it.
 func (k *checker) requireOffByUs() {
 	po := k.c.PowerOff
 	since := k.c.Taint.OffSince
@@ -35,8 +35,8 @@ func (k *checker) requireOffByUs() {
 	k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt), "S5", "the machine went off by itself, or someone else powered it off")
 }
 
-// requireStillOff: the provider that is to start the machine has just seen the right
-// one off, and nobody has seen it on since it went off.
+// requireStillOff requires a recent Off reading from the provider that will start the machine, and
+// no sign of a start since the proof.
 func (k *checker) requireStillOff() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Provider == k.c.PowerOn.Provider })
 	if i < 0 || k.o.Sources[i].ReadOnly {
@@ -60,8 +60,8 @@ func (k *checker) requireStillOff() {
 	}
 }
 
-// requireNeverOn: none of a source's readings since the machine went off says anything
-// else of it.
+// requireNeverOn requires that the source has not seen the machine with power since the proof
+// began.
 func (k *checker) requireNeverOn(s Source) {
 	w := k.c.Witness(s.Provider)
 	if w == nil || s.Supply {

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// takeAnswers adds to the case what has been answered since it was stored: an answer in hand counts, by
-// whichever way it came (S4).
+// addNewReadings adds the readings that arrived after the case was stored, because any of them may
+// refute the proof (S4).
 func (k *checker) addNewReadings() {
 	k.c = k.c.shallowClone()
 	for _, s := range k.o.Sources {
@@ -18,7 +18,7 @@ func (k *checker) addNewReadings() {
 			}
 			e := Evidence{Reading: *r}
 			if s.ChassisOn && r.Hints.ChassisOn {
-				e.Hints.Conflict = "" // requireAwake asks for more in its place
+				e.Hints.Conflict = "" // requireAwake applies a stricter test instead.
 			}
 			e.Match, e.MatchReason = s.Expected.Match(e.Identity)
 			w.Readings = append(w.Readings, &e)
@@ -26,8 +26,8 @@ func (k *checker) addNewReadings() {
 	}
 }
 
-// requireProof proves Off from the readings (S1, S2, S3, S4): by all providers, or
-// by one with no other against it, as the policy has it.
+// requireProof requires a proof of Off from the readings (S1 to S4): by every provider, or by one
+// without disagreement, according to Policy.Combine.
 func (k *checker) requireProof() {
 	sources := slices.DeleteFunc(slices.Clone(k.o.Sources), func(s Source) bool { return s.Watchdog })
 	if k.o.Unaddressed != "" || len(sources) == 0 {
@@ -54,7 +54,7 @@ func (k *checker) requireProof() {
 	}
 }
 
-// lacksProof says what a source's readings lack as a proof, and gives the run of Off.
+// lacksProof returns why a source's readings are not a proof, and its run of Off readings.
 func (k *checker) lacksProof(s Source) ([]Violation, []*Evidence) {
 	run := k.offRun(s)
 	if len(run) == 0 || s.Unaddressed != "" {
@@ -95,7 +95,8 @@ func (k *checker) troubleAt(s Source, since time.Time) time.Time {
 	return k.c.Witness(s.Provider).AwayAt
 }
 
-// requireAwake: where the chassis says On, it is known to do so for ever, and the BMC has not restarted lately (S2).
+// requireAwake accepts a chassis that reports On only if it always does, and the BMC has not
+// restarted recently (S2).
 func (k *checker) requireAwake(s Source, since time.Time, span time.Duration, run []*Evidence) {
 	for _, e := range run {
 		if !e.Hints.ChassisOn {
@@ -109,8 +110,8 @@ func (k *checker) requireAwake(s Source, since time.Time, span time.Duration, ru
 	}
 }
 
-// countedFrom is when the first answer of the run was complete that was given to this leader: those
-// before it were timed by another clock.
+// countedFrom returns the response time of the current leader's first reading in the run. Earlier
+// ones have another clock.
 func (k *checker) countedFrom(s Source, run []*Evidence) time.Time {
 	from := k.c.Witness(s.Provider).Streak.CountedFrom
 	for _, e := range run {
@@ -121,8 +122,9 @@ func (k *checker) countedFrom(s Source, run []*Evidence) time.Time {
 	return run[len(run)-1].AnsweredAt
 }
 
-// requireNobodyAgainst: no other provider said anything but Off of the machine after the first reading of the
-// proof, and none has a chassis that says On and may have restarted (S2): both may lead to the same BMC.
+// requireNoDisagreement requires that no other provider has reported power since the proof began,
+// or has a chassis that reports On and may have restarted (S2). Both providers may lead to the same
+// BMC.
 func (k *checker) requireNoDisagreement(s Source, oldest *Evidence) {
 	for _, other := range k.o.Sources {
 		w := k.c.Witness(other.Provider)
@@ -153,13 +155,13 @@ func (k *checker) newest(s Source) (Evidence, bool) {
 	return *w.Readings[len(w.Readings)-1], true
 }
 
-// right: proved, or allowed to be unproved (S3).
+// identityAccepted reports whether the identity is proved, or is allowed to be unproved (S3).
 func (k *checker) identityAccepted(s Source, m IdentityMatch) bool {
 	return m == IdentityProved || m == IdentityUnproved && (k.p.AllowUnproved || s.AllowUnproved) && !s.Shared
 }
 
-// holdNeeded is the hold of S1 for a run that begins with oldest: the short one only after our own
-// power-off.
+// holdNeeded returns the proof window for a run that starts with oldest (S1). It is short only
+// after nodefence's power-off.
 func (k *checker) holdNeeded(s Source, oldest *Evidence) time.Duration {
 	if k.offByUs(s, oldest) {
 		return k.p.HoldAfterPowerOff
@@ -167,7 +169,8 @@ func (k *checker) holdNeeded(s Source, oldest *Evidence) time.Duration {
 	return k.p.Hold
 }
 
-// offByUs: the run that begins with oldest is the first Off soon after our own power-off.
+// offByUs reports whether oldest is the first Off reading after nodefence's power-off, and came
+// within PowerOffRetry.
 func (k *checker) offByUs(s Source, oldest *Evidence) bool {
 	po := k.c.PowerOff
 	w := k.c.Witness(s.Provider)
@@ -184,9 +187,8 @@ func (k *checker) offByUs(s Source, oldest *Evidence) bool {
 	return true
 }
 
-// offRun gives the readings at the end of a source's record that are clean answers
-// of Off, of the right machine, with the same last reset, without a gap, and none
-// older than the Lease's renewal that the case knows.
+// offRun returns the source's trailing readings that are conclusive Offs of the correct machine,
+// with the same reset time and no gap, and none from before the streak.
 func (k *checker) offRun(s Source) []*Evidence {
 	w := k.c.Witness(s.Provider)
 	if w == nil {
@@ -204,23 +206,24 @@ func (k *checker) offRun(s Source) []*Evidence {
 	return all[start:]
 }
 
-// cleanOff: the right machine, and nothing but Off.
+// cleanOff reports whether the reading is a conclusive Off of the correct machine, with valid
+// times.
 func (k *checker) cleanOff(s Source, e *Evidence) bool {
 	match, _ := s.Expected.Match(e.Identity)
 	timed := !e.AskedAt.IsZero() && !e.AnsweredAt.Before(e.AskedAt)
 	return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == "" && k.identityAccepted(s, match) && timed
 }
 
-// follows tells whether b continues the run that a is part of.
+// follows reports whether b continues the run that contains a.
 func (k *checker) follows(w *Witness, a, b *Evidence) bool {
-	// Only after those from which the streak counts may others have been dropped.
+	// A gap is allowed only where boundReadings may have dropped readings.
 	dropped := len(w.Readings) >= MaxReadings && w.Streak.begins(a)
 	return a.Provider == b.Provider && a.Address == b.Address && a.Hints.LastReset.Equal(b.Hints.LastReset) &&
 		b.AskedAt.After(a.AskedAt) && (b.AskedAt.Sub(a.AnsweredAt) <= k.p.Freshness || dropped)
 }
 
-// requireSeen: the provider that is to power the machine off has just seen the right
-// one, with power (S3, S5).
+// requireSeen requires that the provider that will power off has just seen the correct machine with
+// power (S3, S5).
 func (k *checker) requireSeen() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Provider == k.c.PowerOff.Provider })
 	if i < 0 {

@@ -6,9 +6,8 @@ import (
 	"time"
 )
 
-// asked gives the requests of the case that the API server has as well, by the same persons
-// and for the same. Whoever can write cases could put words into people's mouths: what
-// nobody has asked does not count (S4).
+// verifiedRequests returns the case's granted requests that the API server also has, and a
+// violation for each other one. Anyone who can write cases could otherwise forge a request (S4).
 func (c Case) verifiedRequests(o Observation) (granted []Granted, unasked []Violation) {
 	for _, g := range c.Requests {
 		if !g.authorizes() {
@@ -25,8 +24,8 @@ func (c Case) verifiedRequests(o Observation) (granted []Granted, unasked []Viol
 	return granted, unasked
 }
 
-// is tells whether a request is what was granted. When it was asked is the API server's to
-// say, and so is which renewal of the Lease the person had seen who judged the machine.
+// matches reports whether r, from the API server, is the granted request. It ignores At, for which
+// the API server is authoritative, and compares the Lease renewal only if the requester stated one.
 func (g Granted) matches(r Request, nodeUID string) bool {
 	judges := r.Kind == RequestConfirmOff || r.Kind == RequestPowerOff || r.Kind == RequestRetire
 	if r.NodeUID != "" && r.NodeUID != nodeUID || judges && !r.LeaseRenewedAt.IsZero() && !r.LeaseRenewedAt.Equal(g.LeaseRenewedAt) {
@@ -37,8 +36,8 @@ func (g Granted) matches(r Request, nodeUID string) bool {
 	return r == g.Request
 }
 
-// word finds what a person was granted that still counts at the last look: not refuted,
-// not old, and not from before the kubelet's newest renewal (S4).
+// validRequest returns the newest verified request of a kind that is not void, expired or older
+// than the last heartbeat (S4).
 func (k *checker) validRequest(kind RequestKind) (Granted, bool) {
 	var newest Granted
 	found := false
@@ -51,8 +50,8 @@ func (k *checker) validRequest(kind RequestKind) (Granted, bool) {
 	return newest, found
 }
 
-// byForce: a person answers for what protects the cluster from haste, until the taint
-// is on.
+// byForce reports whether a forced request overrides the cluster's protections. That ends once the
+// taint is applied.
 func (k *checker) byForce() bool {
 	if k.c.State == Tainted {
 		return false
@@ -62,8 +61,8 @@ func (k *checker) byForce() bool {
 	return confirmed && off.Force || asked && power.Force
 }
 
-// mode: the policy's, or a person's for this one machine. Observe gives way to force
-// alone.
+// mode reports whether the policy or a request allows the needed mode. Only a forced request
+// overrides Observe.
 func (k *checker) mode(needed Mode) bool {
 	power, asked := k.validRequest(RequestPowerOff)
 	if asked && (power.Force || k.p.Mode != Observe) {
@@ -73,8 +72,8 @@ func (k *checker) mode(needed Mode) bool {
 	return k.p.Mode == Fence || needed == Confirm && (k.p.Mode == Confirm || confirmed && off.Force)
 }
 
-// vouched: a person vouches that the machine is off, and no provider has said otherwise
-// since of a machine that may be the node's; by force, whatever they say.
+// confirmedOff reports whether a manual confirmation is valid. Unless it is forced, no provider may
+// have since reported power for a machine that may be the node's.
 func (k *checker) confirmedOff() bool {
 	r, confirmed := k.validRequest(RequestConfirmOff)
 	if !confirmed || r.Force {
@@ -100,7 +99,8 @@ func (k *checker) aliveSince(t time.Time) bool {
 	return false
 }
 
-// released: a person wants the taint gone, from a node that is Ready, or by force.
+// releaseRequested reports whether an operator requested the removal of the taint, from a Ready
+// node or by force.
 func (k *checker) releaseRequested() bool {
 	for _, r := range k.granted {
 		if r.Kind == RequestRelease && r.GrantedAt.After(k.c.Taint.IntendedAt) && (r.Force || k.o.Node.Ready == ReadyTrue) {
@@ -110,8 +110,8 @@ func (k *checker) releaseRequested() bool {
 	return false
 }
 
-// checkDeletion: a Node is deleted only with proof of off (S15), after everything has
-// left it.
+// checkDeletion allows deleting a Node only if it is empty and its machine is proved or confirmed
+// off (S15).
 func (k *checker) checkDeletion() {
 	c := k.c
 	k.require(k.p.Mode != Observe, "S5", "the group's mode is Observe")
@@ -129,8 +129,8 @@ func (k *checker) checkDeletion() {
 	}
 }
 
-// vouchedForTaint: the taint was set on a person's word, and neither the kubelet nor a
-// provider has said otherwise since.
+// taintConfirmed reports whether the taint rests on a manual confirmation that no heartbeat or
+// provider has contradicted.
 func (k *checker) taintConfirmed() bool {
 	for _, r := range k.granted {
 		silent := !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)

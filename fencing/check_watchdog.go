@@ -2,8 +2,8 @@ package fencing
 
 import "slices"
 
-// requireOver: nothing runs on of what the node ran. Its machine is proved off, or a watchdog has ended its boot (S17). What
-// deletes needs requireProof itself (S15).
+// requireBootEnded requires proof that the machine is off or that a watchdog has ended its boot
+// (S17). A deletion needs requireProof instead (S15).
 func (k *checker) requireBootEnded() {
 	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == k.c.Verdict.Provider })
 	if i < 0 {
@@ -30,7 +30,8 @@ func (k *checker) requireBootEnded() {
 	}
 }
 
-// requireDumb: a provider was asked and does not answer, and has not left the machine asleep (S12).
+// requireNoResponse requires that the provider's latest reading failed, and that it last saw no
+// suspended machine (S12).
 func (k *checker) requireNoResponse(s Source) {
 	e, asked := k.newest(s)
 	k.require(e.Failure.Kind != NoFailure, "S17", "%s may still respond, and its reading takes precedence over the watchdog", s.Provider)

@@ -6,33 +6,29 @@ import (
 	"time"
 )
 
-// Decision is what Decide says.
+// Decision is the result of Decide.
 type Decision struct {
-	// Case is what the case becomes. It is stored before any action is carried
-	// out (S9).
+	// Case is the updated case. It must be stored before any action is carried out (S9).
 	Case Case
-	// Actions are to be carried out in order, after the case has been stored.
+	// Actions must be carried out in order.
 	Actions []Action
-	// NextAt is when to decide again although nothing has changed; zero when
-	// only a change matters.
+	// NextAt is when to decide again even if nothing changes, or zero.
 	NextAt time.Time
-	// Entries are what was added to the case's timeline.
+	// Entries are the new timeline entries.
 	Entries []Entry
-	// Waiting is set when the case could act if the budget had a place for it.
+	// Waiting is set if the case is waiting only for the budget.
 	Waiting Waiting
-	// Answers are for the persons who asked for something. They are given after the
-	// case has been stored.
+	// Answers are the responses to requests. They must be sent after the case is stored.
 	Answers []Answer
-	// Started is how long the machine took to start, when the case ends with that (Starts.Took).
+	// Started is the machine's boot time (Starts.Took), if the case closes after a reboot.
 	Started time.Duration
-	// ChassisOn names the providers whose chassis of this machine says On for ever, when the case ends with that
-	// (Source.ChassisOn).
+	// ChassisOn names the providers found to have a chassis that always reports On
+	// (Source.ChassisOn), if the case closes after a reboot.
 	ChassisOn []string
 }
 
-// Decide says what becomes of a case. It is pure: the same policy, case and
-// observation give the same decision. c is the zero Case when the node has no
-// open one.
+// Decide returns the next state of a case and the actions to take. It is pure: the same arguments
+// produce the same decision. c is the zero Case if the node has no open case.
 //
 //nolint:gocritic // everything comes by value on purpose: nothing is shared with the caller
 func Decide(p Policy, c Case, o Observation) Decision {
@@ -48,23 +44,22 @@ func Decide(p Policy, c Case, o Observation) Decision {
 	return Decision{Case: d.c, Actions: d.actions, NextAt: d.nextAt, Entries: d.entries, Waiting: d.waiting, Answers: d.answers, Started: d.started, ChassisOn: d.chassisOn}
 }
 
-// decider is one decision in the making.
+// decider holds the input and the accumulating result of one call to Decide.
 type decider struct {
-	p       Policy
-	c       Case
-	o       Observation
-	actions []Action
-	entries []Entry
-	waiting Waiting
-	answers []Answer
-	started time.Duration
-	nextAt  time.Time
-	// chassisOn is Decision.ChassisOn.
+	p         Policy
+	c         Case
+	o         Observation
+	actions   []Action
+	entries   []Entry
+	waiting   Waiting
+	answers   []Answer
+	started   time.Duration
+	nextAt    time.Time
 	chassisOn []string
 }
 
-// consider opens a case when the node is silent, or when a taint of ours has no
-// case to take care of it.
+// openIfNeeded opens a case if the node has an orphaned or foreign taint, is unresponsive, or its
+// machine went off.
 func (d *decider) openIfNeeded() {
 	n := d.o.Node
 	switch {
@@ -103,20 +98,27 @@ func (d *decider) open(name, bootID string) {
 	}
 }
 
-// advance takes in the observation and moves the case on by at most one step.
+// advance applies the observation to an open case, and makes at most one regular state transition.
+// Each of its numbered stages depends on those before it.
 func (d *decider) advance() {
 	if d.c.Group != d.p.Group {
 		d.c.Group = d.p.Group
 	}
+	// 1. Repair and update the case's times, because everything below compares with them.
 	d.o.Lease = d.c.inferSent(d.o.Lease)
 	d.dropFutureTimes()
 	d.trackReadiness()
 	d.noteShutdown()
 	d.endEarly()
+	// 2. Record what happened. Command results precede readings, because a reading counts only if
+	// it began after the command ended (S5). Readings precede requests, because a reading can void
+	// a confirmation.
 	d.absorbPowerOff()
 	d.absorbPowerOn()
 	falseOff := d.absorbReadings()
 	d.voidOutdatedRequests()
+	// 3. Close the case if its evidence is about a Node or a boot that no longer exists. Nothing
+	// may act on that evidence.
 	switch {
 	case !d.o.Node.Exists:
 		d.closeDeleted()
@@ -128,23 +130,29 @@ func (d *decider) advance() {
 		d.close(ReasonClosedRestarted, fmt.Sprintf("the node reported from another boot (%q, before %q), and is not Ready", d.o.Node.BootID, d.c.BootID))
 		return
 	}
-	// An early case's node is not unresponsive yet, so a false Off only closes it.
+	// 4. Look for contradictions before judging, so that a refuted proof permits nothing (S11). An
+	// early case's node is not unresponsive yet, so a false Off only closes that case.
 	if why := cmp.Or(d.refutation(), falseOff); why != "" && !d.c.Early && d.c.State != Distrusted {
 		d.distrust(why)
 	}
+	// 5. Judge. Requests are granted or refused according to the verdict, and a granted one may
+	// change it.
 	d.setVerdict()
 	if d.answerRequests() {
 		d.setVerdict()
 	}
+	// 6. Act. The disruption is recorded first, because it ranks the case in the queue for the
+	// budget.
 	d.recordDisruption()
 	d.step()
+	// 7. Report and schedule, according to the new state and hold.
 	d.updateAnswers()
 	d.watchDetach()
 	d.scheduleReading()
 	d.askNeighbours()
 	d.announce()
 	if d.c.Open() && d.nextAt.IsZero() {
-		d.wake(d.o.Now.Add(d.p.AlertEvery)) // no open case depends on changes alone
+		d.wake(d.o.Now.Add(d.p.AlertEvery)) // An open case must never depend on events alone.
 	}
 }
 
@@ -176,9 +184,9 @@ func (d *decider) absorbReadings() (falseOff string) {
 	return falseOff
 }
 
-// rebooted tells whether the node has reported from another boot than the one
-// that the case is about, and yet is not Ready: what was seen before says nothing
-// of it, and its return with this boot ID would look like a recovery (S11).
+// rebooted reports whether an untainted node has reported a new boot ID but is NotReady. The
+// evidence is then about the old boot, and the new ID would make a later return look like a restart
+// (S11).
 func (d *decider) rebooted() bool {
 	switch d.c.State {
 	case Suspected, PoweringOffMachine, Tainting:
@@ -188,7 +196,7 @@ func (d *decider) rebooted() bool {
 	return false
 }
 
-// ourTaint tells whether this case's taint is on the Node.
+// ourTaint reports whether this case's taint is on the Node.
 func (d *decider) ourTaint() bool {
 	return d.o.Node.Taint.Present && d.o.Node.Taint.Case == d.c.Name
 }
@@ -196,7 +204,7 @@ func (d *decider) ourTaint() bool {
 func (d *decider) step() {
 	//exhaustive:enforce
 	switch d.c.State {
-	case NoCase, Closed: // nothing is to be done
+	case NoCase, Closed:
 	case Suspected:
 		d.stepSuspected()
 	case PoweringOffMachine:
@@ -214,8 +222,8 @@ func (d *decider) step() {
 	}
 }
 
-// setClocks keeps our own clocks of Ready and not Ready. Kubernetes' transition
-// time does not serve: a change from Unknown to False resets it (S6).
+// trackReadiness updates ReadySince, NotReadySince and SpeaksSince. The condition's own transition
+// time is not usable, because a change from Unknown to False resets it (S6).
 func (d *decider) trackReadiness() {
 	switch heartbeats := d.c.Taint.on() && d.o.Node.Ready == ReadyFalse && d.leaseFresh() && d.newBoot(); {
 	case !heartbeats:
@@ -242,9 +250,9 @@ func (d *decider) trackReadiness() {
 	}
 }
 
-// distrustClocks drops what lies in the future. It was written by a controller
-// whose clock was ahead of ours, or before ours was set back: readings would not
-// be taken in, and people not be told, until that time comes.
+// dropFutureTimes drops readings and clamps times that lie in the future, because an earlier
+// leader's clock was ahead or ours was set back. They would block new readings and alerts until
+// then.
 func (d *decider) dropFutureTimes() {
 	c := &d.c
 	for i := range c.Witnesses {
@@ -294,7 +302,7 @@ func severityOf(v Verdict) Severity {
 	switch v.Kind {
 	case Contradicted:
 		if v.Reason == ReasonProvidersDisagree {
-			return Warning // one of them may only be slow
+			return Warning // One of the providers may only be slow.
 		}
 		return Critical
 	case Misidentified:
@@ -303,9 +311,8 @@ func severityOf(v Verdict) Severity {
 	return Info
 }
 
-// scheduleReading asks each source for the next reading when it is due. Readings
-// go on for as long as the case is open, also after the taint: a machine may be
-// started again at any time.
+// scheduleReading requests each source's next reading when it is due. Readings continue after the
+// taint, because the machine may be started at any time.
 func (d *decider) scheduleReading() {
 	if d.o.Unaddressed != "" || d.c.State == Distrusted || d.c.State == Closed || d.c.State == Suspected && d.othersTaint() {
 		return
@@ -331,12 +338,10 @@ func (d *decider) scheduleReading() {
 	}
 }
 
-// calmInterval is the time between readings once nothing hangs on them any more.
+// calmInterval is the time between readings once no action depends on them.
 const calmInterval = 30 * time.Second
 
-// interval is the time from the newest reading to the next: the policy's, longer
-// where the provider asks for peace, and much longer where it refuses the
-// credentials, because many BMCs lock an account after a few bad log-ins.
+// interval returns the time from the newest reading to the next.
 func (d *decider) interval(w *Witness, e Evidence) time.Duration {
 	interval := d.p.ReadInterval
 	calm := (d.c.State == Tainted || d.c.State == Recovering && d.o.Node.Ready == ReadyTrue) && d.c.Verdict.Kind != Contradicted
@@ -346,8 +351,8 @@ func (d *decider) interval(w *Witness, e Evidence) time.Duration {
 	return backOff(interval, w.Refusals, e.Failure.RetryAfter)
 }
 
-// gently lengthens the time between readings of a provider that has refused the credentials that
-// many times in a row, or asks to be left alone.
+// backOff lengthens an interval if the provider asks for a pause or keeps refusing the credentials.
+// Many BMCs lock an account after a few failed logins.
 func backOff(interval time.Duration, refusals int, retryAfter time.Duration) time.Duration {
 	switch {
 	case refusals >= 6:
@@ -364,7 +369,8 @@ func (d *decider) wake(t time.Time) {
 	}
 }
 
-// note adds an entry to the timeline; the first entry is kept for good.
+// note appends an entry to the timeline. If the timeline is full, it drops the oldest entry but the
+// first.
 func (d *decider) note(s Severity, r Reason, message string) {
 	e := Entry{At: d.o.Now, Severity: s, Reason: r, Message: message}
 	d.entries = append(d.entries, e)
@@ -374,7 +380,7 @@ func (d *decider) note(s Severity, r Reason, message string) {
 	}
 }
 
-// noteOnce says once what goes on, however often it is decided anew.
+// noteOnce appends an entry unless it would repeat the last one.
 func (d *decider) noteOnce(r Reason, message string) {
 	if n := len(d.c.Timeline); n == 0 || d.c.Timeline[n-1].Reason != r || d.c.Timeline[n-1].Message != message {
 		d.note(Info, r, message)
@@ -395,13 +401,13 @@ func (d *decider) close(r Reason, message string) {
 	d.c.Hold = Hold{}
 	d.note(Info, r, message)
 	if d.o.Node.Exists {
-		d.wake(d.o.Now.Add(retryAction)) // the node may be silent still, or again
+		d.wake(d.o.Now.Add(retryAction)) // The node may still be unresponsive, and need a new case.
 	}
 }
 
-// closeDeleted closes the case of a deleted Node. Kubernetes force-deletes its
-// pods whatever the machine does: where it is alive, people must know (S15). Nothing runs
-// twice of a node that was emptied before, as an autoscaler does.
+// closeDeleted closes the case of a deleted Node. Kubernetes force-deletes its pods whatever the
+// machine's state, so it alerts if the machine has power (S15), unless the node was emptied first,
+// as an autoscaler does.
 func (d *decider) closeDeleted() {
 	alive := d.c.Verdict.Kind.alive() && !d.c.NotReadySince.IsZero()
 	emptied := d.c.Hold.Reason == ReasonNothingToMove

@@ -7,71 +7,68 @@ import (
 	"time"
 )
 
-// unmountWait is how long Kubernetes waits for a volume to be unmounted that no pod
-// needs any more. Then it detaches the volume from a node that is not Ready, whatever
-// the node's machine does (k8s.io/kubernetes v1.37.2,
-// pkg/controller/volume/attachdetach, maxWaitForUnmountDuration). A pod needs it while any of its containers was last
-// reported to run (IsPodTerminated), and nobody reports for a dead kubelet: the 11 minutes that are often quoted do not hold.
+// unmountWait is how long Kubernetes waits for an unneeded volume to be unmounted before it
+// force-detaches it from a NotReady node (k8s.io/kubernetes v1.37.2,
+// pkg/controller/volume/attachdetach, maxWaitForUnmountDuration). A pod needs its volumes while a
+// container was last reported as running (IsPodTerminated). A dead kubelet never updates that
+// status, so the often quoted 11 minutes do not apply.
 const unmountWait = 6 * time.Minute
 
-// AskVolumesAfter is how long a node has not been Ready before it is asked who uses
-// what is attached to it: most cases have come to their end by then, and Kubernetes
-// waits much longer.
+// AskVolumesAfter is how long a node must be NotReady before the users of its volumes are looked
+// up. Most cases end sooner, and Kubernetes waits much longer.
 const AskVolumesAfter = time.Minute
 
-// Volume is a volume that is attached to the node, and who needs it there.
+// Volume is a volume that is attached to the node.
 type Volume struct {
 	Name string
-	// Unknown is set when it could not be found out which pods use it.
+	// Unknown is set if its users could not be determined.
 	Unknown bool
-	// Users are the pods of the node that use it.
+	// Users are the node's pods that use it.
 	Users []VolumeUser
 }
 
-// VolumeUser is a pod as Kubernetes looks at it before it detaches a volume.
+// VolumeUser holds the facts about a pod that determine when Kubernetes detaches its volumes.
 type VolumeUser struct {
 	// Pod is its namespace and name.
 	Pod string
-	// Finished is set when it has succeeded or failed: it needs nothing more.
+	// Finished is set if the pod has succeeded or failed, and so needs no volume.
 	Finished bool
-	// Running is set while one of its containers was last reported to run. Even when
-	// it is being deleted it then keeps its volumes until its Pod object is gone.
+	// Running is set if a container was last reported as running. The pod then keeps its volumes
+	// until its object is gone.
 	Running bool
-	// DeletedAt is when its deletion was asked for, or zero.
+	// DeletedAt is when its deletion was requested, or zero.
 	DeletedAt time.Time
-	// Tolerates is how long it stays on a node that is not Ready before Kubernetes
-	// deletes it; negative for good.
+	// Tolerates is how long the pod tolerates a NotReady node, or negative for indefinitely.
 	Tolerates time.Duration
 }
 
-// Detach is when Kubernetes will detach volumes by itself, without any proof that
-// the machine is off (S16).
+// Detach forecasts when Kubernetes will force-detach volumes without proof that the machine is off
+// (S16).
 type Detach struct {
-	// At is the earliest moment, and Volume what is detached then; zero when Kubernetes
-	// waits for somebody.
+	// At is the earliest such time, and Volume the volume concerned. Both are zero if no detach is
+	// expected.
 	At     time.Time
 	Volume string
-	// Message says why then, or what Kubernetes waits for.
+	// Message explains the time, or what Kubernetes is waiting for.
 	Message string
-	// UnusedSince is since when there has been an attached volume that no pod needs.
+	// UnusedSince is since when an attached volume has had no pod that needs it, or zero.
 	UnusedSince time.Time
-	// AlertedAt is when people were told ahead of it.
+	// AlertedAt is when the advance alert was sent, or zero.
 	AlertedAt time.Time
 }
 
-// forecast is a Detach in the making.
+// forecast is the expected force-detach of one volume.
 type forecast struct {
 	at     time.Time
 	volume string
 	why    string
-	// certain is set once what starts the wait has happened.
+	// certain is set once the event that starts Kubernetes' timer has happened.
 	certain bool
 }
 
-// watchDetach foresees when Kubernetes will detach volumes by itself, and tells
-// people ahead of it where the machine is not proved off (S16). With an
-// out-of-service taint it detaches at once, and on a node that is Ready only what was
-// unmounted.
+// watchDetach updates the forecast, and alerts ahead of it unless the machine is proved off (S16).
+// No forecast applies to a tainted node, whose volumes are detached immediately, or to a Ready
+// node, whose volumes are unmounted first.
 func (d *decider) watchDetach() {
 	c := &d.c
 	n := d.o.Node
@@ -99,7 +96,7 @@ func (d *decider) watchDetach() {
 	d.alertDetach(next)
 }
 
-// noteDetached tells people when it has come to what was foreseen.
+// noteDetached alerts if the forecast volume has been detached without a proof.
 func (d *decider) noteDetached() {
 	t := d.c.Detach
 	gone := !slices.ContainsFunc(d.o.Workloads.Volumes, func(v Volume) bool { return v.Name == t.Volume })
@@ -109,13 +106,13 @@ func (d *decider) noteDetached() {
 	d.alertCritical(ReasonDetachedUnproved, "volume "+t.Volume+" was detached from the node, but the machine is not proved off: "+d.c.Verdict.Message)
 }
 
-// tellAtOnce notes what puts data at risk, and tells people.
+// alertCritical records and announces a risk to data.
 func (d *decider) alertCritical(r Reason, message string) {
 	d.note(Critical, r, message)
 	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
 }
 
-// noteUnused keeps since when a volume has been attached that no pod needs.
+// noteUnused updates Detach.UnusedSince.
 func (d *decider) noteUnused() {
 	t := &d.c.Detach
 	for _, v := range d.o.Workloads.Volumes {
@@ -125,7 +122,7 @@ func (d *decider) noteUnused() {
 		switch {
 		case !t.UnusedSince.IsZero():
 		case t.Message == "":
-			t.UnusedSince = d.c.OpenedAt // it was so when the node fell silent
+			t.UnusedSince = d.c.OpenedAt // The volume was already unused at the first look.
 		default:
 			t.UnusedSince = d.o.Now
 		}
@@ -134,8 +131,7 @@ func (d *decider) noteUnused() {
 	t.UnusedSince = time.Time{}
 }
 
-// unused tells whether no pod needs the volume, and none will have to be deleted
-// first.
+// unused reports whether all the volume's users are known to have finished.
 func (v Volume) unused() bool {
 	for _, u := range v.Users {
 		if !u.Finished {
@@ -145,8 +141,8 @@ func (v Volume) unused() bool {
 	return !v.Unknown
 }
 
-// nextDetach gives the earliest moment at which a volume is detached, or what keeps
-// all of them.
+// nextDetach returns the earliest forecast, and what Kubernetes is waiting for in case there is
+// none.
 func (d *decider) nextDetach() (next forecast, waits string) {
 	var keepers, unknown []string
 	for _, v := range d.o.Workloads.Volumes {
@@ -156,7 +152,7 @@ func (d *decider) nextDetach() (next forecast, waits string) {
 			unknown = append(unknown, v.Name)
 		case keeper != "":
 			keepers = append(keepers, keeper)
-		case !f.certain && !d.o.Now.Before(f.at): // the pod was not deleted when it was due
+		case !f.certain && !d.o.Now.Before(f.at): // The pod was not deleted when expected.
 		case next.at.IsZero() || f.at.Before(next.at):
 			next = f
 		}
@@ -164,8 +160,8 @@ func (d *decider) nextDetach() (next forecast, waits string) {
 	return next, whyNoDetach(keepers, unknown)
 }
 
-// forecast says when a volume is detached, or which pod keeps it. A volume waits for
-// the last of its pods.
+// forecast returns when Kubernetes will detach a volume, or the pod that prevents it. The last pod
+// to go starts the timer.
 func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 	f = forecast{volume: v.Name, certain: true, why: "no pod has needed it since " + atClock(d.c.Detach.UnusedSince)}
 	released := d.c.Detach.UnusedSince
@@ -202,7 +198,7 @@ func (f forecast) message() string {
 	return fmt.Sprintf("at %s or later, Kubernetes will detach volume %s even if the machine is running: %s", atClock(f.at), f.volume, f.why)
 }
 
-// waiting says why Kubernetes detaches nothing by itself.
+// whyNoDetach explains why no force-detach is expected.
 func whyNoDetach(keepers, unknown []string) string {
 	var parts []string
 	if len(keepers) > 0 {
@@ -218,7 +214,7 @@ func whyNoDetach(keepers, unknown []string) string {
 	return strings.Join(parts, "; ")
 }
 
-// unique drops what is named again right after itself or later.
+// unique returns the names without duplicates, in their original order.
 func unique(names []string) []string {
 	seen := map[string]bool{}
 	var once []string
@@ -231,8 +227,8 @@ func unique(names []string) []string {
 	return once
 }
 
-// alertDetach tells people once, the policy's time ahead, while the machine is not
-// proved off. What is only estimated is certain by then, or does not come.
+// alertDetach alerts once, AlertBeforeDetach ahead, unless the machine is proved off. It ignores an
+// estimate, which by then has either become certain or been wrong.
 func (d *decider) alertDetach(next forecast) {
 	if d.p.AlertBeforeDetach == 0 || !next.certain || !d.c.Detach.AlertedAt.IsZero() {
 		return

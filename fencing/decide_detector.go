@@ -5,26 +5,28 @@ import (
 	"time"
 )
 
-// Order is what a detector outside nodefence asks: that somebody deal with the node. It proves nothing, and permits
-// nothing that the group's mode forbids. The detector has waited for the node already, so that powerOff.after need not
-// be waited for as well (S5); and its own Lease is no claim of another fencer (S8). It lasts for as long as the detector
-// asks.
+// Order is an external detector's request to remediate a node, and lasts until the detector
+// withdraws it. It proves nothing and does not override the group's mode. It waives powerOff.after,
+// because the detector has already waited (S5), and the detector's own Lease does not count as a
+// claim (S8).
 type Order struct {
-	// By is who asks, for people.
+	// By names the detector, for messages.
 	By string
-	// Holder is the name by which the detector holds the Lease of a node that it deals with; empty if it takes none.
+	// Holder is the detector's holder identity in the node's remediation Lease, or empty.
 	Holder string
-	// At is when it asked, by our clock. What it asked before the node fell silent was about something else: a detector
-	// may ask for a while after a node is back.
+	// At is when the order was made, by the controller's clock. An order from before the case
+	// opened is about an earlier failure, because a detector may keep it for a while after the node
+	// is back.
 	At time.Time
 }
 
-// ordered tells whether a detector has asked since the node fell silent, and its machine runs and does not just restart.
+// ordered reports whether a detector has made an order during this case, and the machine is
+// running, not rebooting.
 func (d *decider) ordered() bool {
 	return d.c.Verdict.Kind == Running && slices.ContainsFunc(d.o.Orders, func(r Order) bool { return r.At.After(d.c.OpenedAt) })
 }
 
-// orderers says in words who asks, after something else.
+// describeOrders returns a message suffix that names the detectors.
 func (d *decider) describeOrders() string {
 	words := ""
 	for _, r := range d.o.Orders {
@@ -33,7 +35,8 @@ func (d *decider) describeOrders() string {
 	return words
 }
 
-// foreign tells whether a claim is that of another fencer, and not of a detector that asks nodefence.
+// foreign reports whether a claim is from another fencer, and not from a detector that has made an
+// order.
 func (o *Observation) foreign(c Claim) bool {
 	return c.Holder == "" || !slices.ContainsFunc(o.Orders, func(r Order) bool { return r.Holder == c.Holder })
 }

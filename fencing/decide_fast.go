@@ -1,11 +1,11 @@
 package fencing
 
-// The fast lane (Policy.Fast): what Kubernetes does by itself with a silent node after a
-// while is done at once, with the same proof and the same last look. Kubernetes waits only
-// because it cannot know whether the machine is off.
+// With Policy.Fast, nodefence does immediately what Kubernetes would do after its timeouts, which
+// exist only because Kubernetes cannot know that the machine is off. These actions need a proof and
+// the final safety check, as a taint does.
 
-// callNotReady has the Ready condition of a node set to Unknown whose machine is proved
-// off: the control plane does that when its own grace period is over.
+// markNotReady sets the Ready condition to Unknown once the machine is proved off, ahead of the
+// control plane's grace period.
 func (d *decider) markNotReady() {
 	n := d.o.Node
 	if !d.p.Fast || n.Ready != ReadyTrue || n.Taint.Present || d.c.Verdict.Kind != VerdictOff || d.leaseFresh() || d.modeNow() == Observe {
@@ -19,8 +19,8 @@ func (d *decider) markNotReady() {
 	d.wake(d.o.Now.Add(d.p.ReadInterval))
 }
 
-// forceDelete has the pods deleted at once that are being deleted and have a grace period
-// left: no kubelet will end them, and podgc looks every 20 s.
+// forceDelete deletes terminating pods that still have a grace period. No kubelet will finish them,
+// and the pod garbage collector runs only every 20 s.
 func (d *decider) forceDelete() {
 	n := d.o.Node
 	if !d.p.Fast || d.p.Mode == Observe || d.o.Workloads.Lingering == 0 || !n.NotReady() || n.BootID != d.c.boot() {
@@ -33,8 +33,8 @@ func (d *decider) forceDelete() {
 	d.actions = append(d.actions, Action{Kind: ActionForceDelete})
 }
 
-// leftAlone tells whether somebody asks to leave the node alone, or its kubelet was never
-// heard. The case is held for that when the node is not Ready, and not before.
+// leftAlone reports whether a pause, claim, cordon, missing Lease or the leader's own location
+// forbids acting. Unlike blocked, it does not hold the case.
 func (d *decider) leftAlone() bool {
 	n := d.o.Node
 	l := d.o.Lease

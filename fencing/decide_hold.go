@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// hold stops the case for a reason that is no doubt about the evidence, and so
-// needs no time to settle.
+// hold blocks the case immediately. If it is already held for the same reason, only the message
+// changes.
 func (d *decider) hold(r Reason, message string) {
 	if d.c.Hold.Reason == r {
 		d.c.Hold.Message = message
@@ -17,17 +17,14 @@ func (d *decider) hold(r Reason, message string) {
 	d.c.Hold = Hold{Reason: r, Message: message, Since: d.o.Now, Shared: d.c.Hold.Shared, AloneSince: d.c.Hold.AloneSince}
 }
 
-// holdForVerdict stops the case for what the evidence says, once it has said so
-// for settle on a node that is not Ready: a single failed reading is no news.
-//
-// A verdict that never lasts, as when a BMC answers every second time, is no
-// reason for silence: the case is held at the latest when a proof would have been
-// complete (S14).
+// holdForVerdict holds the case for its verdict, once that has lasted for settle on a NotReady
+// node, so that one failed reading causes no alert. If the verdict keeps changing, as with a
+// flapping BMC, the case is still held after the time that a proof would have taken (S14).
 func (d *decider) holdForVerdict(settle time.Duration) {
 	d.holdAfter(settle, d.c.Verdict.Reason, d.c.Verdict.Message)
 }
 
-// holdAfter is the same with words of its own.
+// holdAfter is holdForVerdict with another reason and message.
 func (d *decider) holdAfter(settle time.Duration, r Reason, message string) {
 	v := d.c.Verdict
 	due := latest(v.Since, d.c.NotReadySince).Add(settle)
@@ -44,8 +41,8 @@ func (d *decider) holdAfter(settle time.Duration, r Reason, message string) {
 	d.hold(r, message)
 }
 
-// holdIfStuck tells people of an action that has been possible for long and shows no
-// effect: the API server refuses the patch, or Check forbids it every time (S14).
+// holdIfStuck holds the case if an action has been possible for stuckAfter without effect, because
+// the API server or Check keeps rejecting it (S14).
 func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 	due := possible.Add(stuckAfter)
 	if d.o.Now.Before(due) {
@@ -58,7 +55,6 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 // stuckAfter is how long an intended change of the Node may take.
 const stuckAfter = 30 * time.Second
 
-// release lets a held case go on.
 func (d *decider) clearHold() {
 	if d.c.Held() {
 		d.note(Info, ReasonReleased, fmt.Sprintf("no longer held for %s", d.c.Hold.Reason))
@@ -66,10 +62,10 @@ func (d *decider) clearHold() {
 	d.c.Hold = Hold{}
 }
 
-// toldLately gives when people were first told of the current hold's reason, if
-// that is not yet time to repeat: a hold that comes and goes is one alert.
+// lastAnnounced returns when the hold's reason was last announced within AlertEvery, or zero, so
+// that a flapping hold causes one alert.
 func (d *decider) lastAnnounced() (at time.Time) {
-	severity := d.c.Hold.Alert(d.o.Now).Severity // what was told for many is not told of this one
+	severity := d.c.Hold.Alert(d.o.Now).Severity // A shared alert has a lower severity, and does not count as the case's own.
 	for _, e := range d.c.Timeline {
 		if e.Reason == d.c.Hold.Reason && e.Severity == severity && strings.HasPrefix(e.Message, HeldPrefix) && d.o.Now.Before(e.At.Add(d.p.AlertEvery)) {
 			at = e.At
@@ -78,10 +74,11 @@ func (d *decider) lastAnnounced() (at time.Time) {
 	return at
 }
 
-// HeldPrefix begins the timeline's entries of holds.
+// HeldPrefix starts the message of a hold in the timeline. Stored cases depend on it, so it must
+// not change.
 const HeldPrefix = "held: "
 
-// announce tells people of a held case, at once and again while it lasts (S14).
+// announce alerts when a hold begins, and again every AlertEvery (S14).
 func (d *decider) announce() {
 	h := &d.c.Hold
 	if h.Reason == "" {
@@ -107,17 +104,18 @@ func (d *decider) announce() {
 	d.wake(d.o.Now.Add(d.p.AlertEvery))
 }
 
-// outageOf is from how many silent nodes on people are told of an outage once, and not of each node.
+// minOutageNodes is how many unresponsive nodes make an outage, which gets one alert for all its
+// cases.
 const minOutageNodes = 3
 
-// aloneFor is how long a case must have been left over from an outage until people are told of it alone:
-// those of an outage end one after the other.
+// aloneFor is how long a case must outlast its outage to get its own alert. The cases of an outage
+// end one by one.
 const aloneFor = time.Minute
 
 // ofOutages are the reasons that many cases have at once for one cause.
 var ofOutages = []Reason{ReasonUnreachable, ReasonBusy, ReasonProviderFailed, ReasonOffNotProved, ReasonNotEnded, ReasonNotCovered, ReasonOffWhileReady, ReasonPoweredOn, ReasonRestarted, ReasonBudget}
 
-// shareAlert decides whether people are told of the case together with those that fell silent with it.
+// shareAlert decides whether the outage's alert covers the case.
 func (d *decider) shareAlert() {
 	h := &d.c.Hold
 	was := d.c.Hold.Shared
@@ -140,16 +138,16 @@ func (d *decider) shareAlert() {
 	h.AlertedAt = time.Time{}
 }
 
-// ToldForAll tells whether people are told once for all cases that are held so, and
-// not of each, by Storm.Next.
+// ToldForAll reports whether the alert from Storm.Next covers the hold, so that the case sends none
+// of its own.
 func (h Hold) ToldForAll() bool { return h.Reason == ReasonStorm || h.Shared }
 
-// ToldForAll is the same for the entry in the timeline that a hold has begun.
+// ToldForAll is Hold.ToldForAll for the timeline entry that records the start of a hold.
 func (e Entry) ToldForAll() bool {
 	return e.Reason == ReasonStorm || e.Severity < Hold{Reason: e.Reason}.Alert(e.At).Severity
 }
 
-// Alert is what people are told of the hold.
+// Alert returns the announcement of the hold.
 func (h Hold) Alert(now time.Time) Entry {
 	e := Entry{At: now, Severity: Warning, Reason: h.Reason, Message: h.Message}
 	if h.ToldForAll() {
@@ -178,16 +176,14 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// What nodefence may not touch, and nobody would notice, people are told of (S14): somebody else's taint
-// on a node that is well, and a pod that no taint moves from a node that is dead.
-
-// othersTaint tells whether a healthy node carries an out-of-service taint that is not ours. Whoever set it
-// may be about to remove it.
+// othersTaint reports whether a healthy node has an out-of-service taint that this case did not
+// apply.
 func (d *decider) othersTaint() bool {
 	return d.o.Node.Ready == ReadyTrue && d.leaseFresh() && d.o.Node.Taint.Present && !d.ourTaint()
 }
 
-// holdOthersTaint tells people of such a taint that stays: each volume is detached from the node by force.
+// holdOthersTaint reports such a taint, which makes Kubernetes force-detach volumes (S14). It first
+// waits for MaxWait, because the taint's owner may be about to remove it.
 func (d *decider) holdOthersTaint() {
 	if due := d.c.ReadySince.Add(d.p.MaxWait); d.o.Now.Before(due) {
 		d.wake(due)
@@ -196,12 +192,14 @@ func (d *decider) holdOthersTaint() {
 	d.hold(ReasonForeignTaint, "the node is Ready, but has an out-of-service taint that nodefence did not apply: its volumes are force-detached, and only pods that tolerate the taint can run there")
 }
 
-// holdKept tells people of pods that tolerate the taint and keep their volumes on the silent node.
+// holdKept holds the case for pods that tolerate the taint and keep their volumes on the node
+// (S14).
 func (d *decider) holdKept() {
 	d.hold(ReasonVolumeKept, listing("pods that tolerate the taint and keep their volumes on the node", d.o.Workloads.Kept))
 }
 
-// watchKept does so once everything else has left the tainted node.
+// watchKept applies that hold once everything else has left the tainted node, and clears it when
+// the pods are gone.
 func (d *decider) watchKept() {
 	left := !d.c.Taint.EvacuatedAt.IsZero()
 	switch kept := left && len(d.o.Workloads.Kept) > 0; {
@@ -212,21 +210,18 @@ func (d *decider) watchKept() {
 	}
 }
 
-// NothingToMove tells whether nothing on the node would be helped by a taint: every
-// pod that it makes leave belongs to a DaemonSet or has finished, and no volume has to
-// be detached. Lists that could not be made are no emptiness.
+// NothingToMove reports whether a taint is known to achieve nothing: no volume needs detaching, and
+// every pod that it would evict has finished or belongs to a DaemonSet.
 func (w Workloads) NothingToMove() bool {
 	return w.Known && len(w.Attachments) == 0 && w.Idle == len(w.Leaving)
 }
 
-// Parked tells whether the node was cordoned and emptied before anybody called it not Ready,
-// as for an upgrade: its silence is no sign of a broken network (S6).
+// Parked reports whether the node is cordoned and empty, as for an upgrade. Its failure does not
+// suggest a network problem (S6).
 func (o *Observation) Parked() bool { return o.Node.Cordoned && o.Workloads.NothingToMove() }
 
-// nothingToMove holds the case of a silent node that hosts nothing that has to move:
-// one that was drained, or whose pods left in a graceful shutdown. Whatever its
-// machine does, a taint or a power-off would gain nothing. The case goes on when a
-// pod or a volume turns up.
+// nothingToMove holds the case, and returns true, if a taint or power-off would achieve nothing, as
+// after a drain or a graceful shutdown. The case continues if a pod or volume appears.
 func (d *decider) nothingToMove() bool {
 	if !d.o.Workloads.NothingToMove() {
 		return false
@@ -252,8 +247,8 @@ func (d *decider) nothingToMove() bool {
 	return true
 }
 
-// noteShutdown records once that the kubelet has announced a graceful shutdown. The
-// control plane overwrites that word when it calls the node Unknown.
+// noteShutdown records an announced shutdown, because the control plane overwrites the announcement
+// when it sets Ready to Unknown.
 func (d *decider) noteShutdown() {
 	if d.o.Node.ShuttingDown && d.c.ShutdownAt.IsZero() {
 		d.c.ShutdownAt = d.o.Now

@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// considerPowerOff powers off a machine that runs although its node is silent,
-// in mode Fence, after its time of grace (S5).
+// considerPowerOff handles an unresponsive node whose machine is on. Mode Fence powers it off after
+// the grace period (S5).
 func (d *decider) considerPowerOff() {
 	if d.heartbeatsResumed() && d.returning() {
 		return
@@ -22,8 +22,8 @@ func (d *decider) considerPowerOff() {
 	d.powerOffNow()
 }
 
-// returning tells whether the kubelet has only just begun to speak again. Its node is Ready some seconds
-// later, and people are told only of one that is not.
+// returning reports whether heartbeats resumed less than HoldAfter ago. The node should be Ready in
+// seconds, so no alert is due yet.
 func (d *decider) returning() bool {
 	if d.c.Held() {
 		return false
@@ -36,8 +36,8 @@ func (d *decider) returning() bool {
 	return d.o.Now.Before(due)
 }
 
-// graceLasts tells whether the machine is not to be powered off yet, though nothing else stands against
-// it. People are told once where that is for the sake of many (S14).
+// graceLasts reports whether the power-off must still wait: for the grace period, a possible boot
+// or a suspected network failure. The last is a storm hold, with one alert for all cases (S14).
 func (d *decider) graceLasts() bool {
 	_, asked := d.c.validRequest(RequestPowerOff, d.o)
 	until := d.graceEnds()
@@ -64,9 +64,9 @@ func (d *decider) graceLasts() bool {
 	return false
 }
 
-// graceEnds is when the node will have been silent for so long that its machine may be
-// powered off: at the first attempt as at each further one, by the case's clock and by our
-// own, which may be another leader's (S5). A person or a detector who asks for it waits for the Lease alone.
+// graceEnds returns the earliest time for any power-off attempt. PowerOffAfter must have passed
+// both by the case's record, which may be another leader's, and by this controller's (S5). After a
+// request or an order, a late Lease is enough.
 func (d *decider) graceEnds() time.Time {
 	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked {
 		return d.leaseLate()
@@ -77,9 +77,8 @@ func (d *decider) graceEnds() time.Time {
 	return latest(latest(d.c.NotReadySince, d.o.Node.NotReadySeenAt).Add(d.p.PowerOffAfter), d.leaseLate())
 }
 
-// powerOffNow intends a power-off by the source whose turn it is, unless something
-// forbids it. Without a source that can be used yet it waits for the next reading,
-// and, where none comes, people are told.
+// powerOffNow intends a power-off through the next usable source, unless something forbids it. If
+// no source is usable, it waits for a reading and eventually holds the case.
 func (d *decider) powerOffNow() {
 	if d.waitsForDump() {
 		return
@@ -87,7 +86,7 @@ func (d *decider) powerOffNow() {
 	s, found, spent := d.powerOffSource()
 	switch {
 	case spent:
-		d.c.State = Suspected // nothing more is done: the place in the budget is free
+		d.c.State = Suspected // This frees the budget.
 		d.hold(ReasonPowerOffFailed, d.powerOffFailed())
 		return
 	case !found:
@@ -109,18 +108,16 @@ func (d *decider) powerOffNow() {
 	d.intendPowerOff(s)
 }
 
-// holdWhileAlive holds the case of a machine that is on where it is not to be
-// powered off: at once when it runs, later when it restarts.
+// holdWhileAlive holds the case of a machine that is on and is not to be powered off.
 func (d *decider) holdWhileAlive() {
 	if d.c.Verdict.Kind == Rebooting || !d.c.ShutdownAt.IsZero() {
-		d.holdForVerdict(d.p.PowerOffAfter) // what was told to stop takes its time
+		d.holdForVerdict(d.p.PowerOffAfter) // A restart or shutdown takes time.
 	} else {
 		d.holdForVerdict(d.p.HoldAfter)
 	}
 }
 
-// powerOffForbidden says what stands against a power-off (S5, S6, S7), or
-// nothing.
+// powerOffForbidden returns what forbids a power-off through s (S5, S6, S7), or "".
 func (d *decider) powerOffForbidden(s Source) (Reason, string) {
 	if why := d.quorum(); why != "" {
 		return ReasonQuorum, why
@@ -149,12 +146,12 @@ func (d *decider) intendPowerOff(s Source) {
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
 }
 
-// absorbPowerOff takes in how the intended power-off ended.
+// absorbPowerOff records the result of the intended power-off.
 func (d *decider) absorbPowerOff() {
 	r := d.o.PowerOff
 	po := &d.c.PowerOff
 	if r == nil || r.Provider != po.Provider || r.Attempt != po.Attempts || !po.EndedAt.IsZero() || r.StartedAt.Before(po.IntendedAt) {
-		return // of another attempt, or of an earlier case
+		return // There is no new result for this attempt.
 	}
 	po.EndedAt = r.EndedAt
 	po.Failure = r.Failure
@@ -165,7 +162,7 @@ func (d *decider) absorbPowerOff() {
 	d.note(Warning, ReasonPowerOffRefused, fmt.Sprintf("attempt %d: %s: %s", r.Attempt, r.Failure.Kind, r.Failure.Message))
 }
 
-// stepPoweringOff waits for the proof that the power-off worked.
+// stepPoweringOff waits for proof that the power-off worked.
 func (d *decider) stepPoweringOff() {
 	po := &d.c.PowerOff
 	switch {
@@ -184,7 +181,7 @@ func (d *decider) stepPoweringOff() {
 	}
 	switch over := po.EndedAt.Add(outcomeWithin); {
 	case d.blocked(), !d.o.Now.Before(over):
-		d.c.State = Suspected // others need not wait for it; its turn comes again
+		d.c.State = Suspected // This frees the budget. The case can queue again.
 		d.wake(d.o.Now.Add(retryAction))
 		return
 	case !d.o.Node.NotReady(), d.heldByStaleView():
@@ -203,21 +200,21 @@ func (d *decider) stepPoweringOff() {
 	}
 }
 
-// outcomeWithin is for how long a power-off counts as under way whose outcome is not known: were it given up
-// at once, a network of BMCs that dies after each power-off would have the cluster switched off one by one
-// (S6).
+// outcomeWithin is how long a power-off with an unknown outcome occupies the budget. Without it, a
+// BMC network that fails after each command would let nodefence power off the cluster one machine
+// at a time (S6).
 const outcomeWithin = 10 * time.Minute
 
 // reportWaitAfter is how long after a power-off the case may wait for a restarted machine before it is held (S14).
 const reportWaitAfter = 2 * time.Minute
 
-// retryPowerOff tries again a machine that a power-off has not stopped.
+// retryPowerOff repeats a power-off that has not stopped the machine.
 func (d *decider) retryPowerOff() {
 	po := d.c.PowerOff
 	e, _ := d.c.Deciding()
 	due := latest(po.EndedAt.Add(d.p.PowerOffRetry), d.graceEnds())
 	if _, asked := d.c.validRequest(RequestPowerOff, d.o); !asked {
-		due = latest(due, d.startsUntil()) // it may have started anew, and a new leader knows the Lease only since now
+		due = latest(due, d.startsUntil()) // The machine may have restarted, and a new leader has only just seen the Lease.
 	}
 	if d.o.Now.Before(due) || !e.AskedAt.After(po.EndedAt) {
 		if report := po.EndedAt.Add(max(reportWaitAfter, d.p.PowerOffRetry)); d.o.Now.Before(report) {
@@ -229,7 +226,7 @@ func (d *decider) retryPowerOff() {
 		return
 	}
 	if d.modeNow() != Fence || d.heartbeatsResumed() || d.heldByStorm() {
-		d.c.State = Suspected // the mode was changed meanwhile, or the kubelet speaks: it is not powered off again
+		d.c.State = Suspected // A power-off is no longer allowed.
 		d.wake(d.o.Now.Add(retryAction))
 		return
 	}
@@ -245,9 +242,9 @@ func (d *decider) powerOffFailed() string {
 	return message
 }
 
-// powerOffFrom is the index of the source by which the next power-off is to go at
-// the earliest: the one of the last attempt, or the one after it when that has used
-// up its attempts or will refuse for good; -1 when there is none left.
+// powerOffFrom returns the index of the first source that the next power-off may use, or -1 if none
+// is left. It moves past the last attempt's source once that has used up its attempts or failed
+// permanently.
 func (c Case) powerOffFrom(p Policy, sources []Source) int {
 	last := slices.IndexFunc(sources, func(s Source) bool { return s.Provider == c.PowerOff.Provider })
 	if last < 0 {
@@ -265,7 +262,7 @@ func (c Case) powerOffFrom(p Policy, sources []Source) int {
 	return last
 }
 
-// powerOffBy is the provider of powerOffFrom, or nothing.
+// powerOffBy returns the provider at powerOffFrom, or "".
 func (c Case) powerOffBy(p Policy, o Observation) string {
 	if i := c.powerOffFrom(p, o.Sources); i >= 0 {
 		return o.Sources[i].Provider
@@ -273,11 +270,11 @@ func (c Case) powerOffBy(p Policy, o Observation) string {
 	return ""
 }
 
-// switches tells whether a machine can be powered off by the source.
+// canSwitch reports whether the source may power the machine off.
 func (s Source) canSwitch() bool { return !s.ReadOnly && s.Unaddressed == "" }
 
-// nextToPowerOff tells whether a source is to be read because a machine that is on may have
-// to be powered off by it: those before it that could do it do not see the machine.
+// nextToPowerOff reports whether a source must be read because it may have to power the machine
+// off: no earlier source that could do so sees the machine with power.
 func (c Case) nextToPowerOff(p Policy, o Observation, index int) bool {
 	if p.Mode != Fence || c.State != Suspected || !c.Verdict.Kind.alive() || !o.Sources[index].canSwitch() {
 		return false
@@ -288,14 +285,12 @@ func (c Case) nextToPowerOff(p Policy, o Observation, index int) bool {
 	})
 }
 
-// hasPower tells whether a reading says that the machine has power, so that it can be
-// powered off.
+// hasPower reports whether the reading shows a state in which the machine can be powered off.
 func (e Evidence) hasPower() bool {
 	return !e.Failed() && (e.Power == On || e.Power.Transitional())
 }
 
-// lasting tells whether asking again is of no use until a person has done
-// something.
+// lasting reports whether retrying is useless until an operator fixes the cause.
 func (k FailureKind) lasting() bool {
 	switch k {
 	case Unauthorized, Forbidden, NotFound, WrongMachine, Misconfigured:
@@ -304,10 +299,9 @@ func (k FailureKind) lasting() bool {
 	return false
 }
 
-// powerOffSource chooses by which source to power off now: the first that has just
-// seen the machine with power (S5). A later one takes the place of one that cannot say
-// so, once that has lasted: an answer that fails once is no reason to take a machine's
-// supply. spent is set when no source is left that could be tried.
+// powerOffSource returns the first source that has just seen the machine with power (S5). It falls
+// back to a later source only after HoldAfter, because one failed reading is no reason to cut a
+// machine's supply. spent is set if no source is left.
 func (d *decider) powerOffSource() (s Source, found, spent bool) {
 	from := d.c.powerOffFrom(d.p, d.o.Sources)
 	if from < 0 {
@@ -324,27 +318,26 @@ func (d *decider) powerOffSource() (s Source, found, spent bool) {
 			return s, true, false
 		}
 		if !ok || e.hasPower() {
-			return Source{}, false, false // it will be read, or read again
+			return Source{}, false, false // Wait for this source's next reading.
 		}
 	}
 	return Source{}, false, false
 }
 
-// dumpFresh is how long a machine counts as writing a crash dump after it has said so.
-// Senders repeat themselves every 10 s, and their packets may be lost.
+// dumpFresh is how long a crash dump report stays valid. Senders repeat it every 10 s, and packets
+// may be lost.
 const dumpFresh = 30 * time.Second
 
-// waitsForDump holds the case of a machine that would be powered off now, and says that
-// its kernel writes a crash dump: the power-off would destroy it. Whoever can send a
-// packet can say so, and has proved nothing: it delays the power-off, for DumpWait at
-// most (S5), and not at all where a person has asked for it.
+// waitsForDump holds the case, and returns true, while a power-off would destroy a crash dump. The
+// report is not authenticated, so it delays a power-off by at most DumpWait (S5), and never one
+// that an operator requested.
 func (d *decider) waitsForDump() bool {
 	seen := d.o.Node.DumpSeenAt
 	latestOff := d.c.NotReadySince.Add(d.p.PowerOffAfter + d.p.DumpWait)
 	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked || seen.IsZero() {
 		return false
 	}
-	// Once it is written the machine restarts, which takes its time as any restart.
+	// After the dump, the machine gets the usual time to restart.
 	until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)
 	if !d.o.Now.Before(until) {
 		return false

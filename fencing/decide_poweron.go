@@ -6,8 +6,8 @@ import (
 	"time"
 )
 
-// switchedBy is the provider that is to switch the machine next, if any: it has to see
-// the machine first (S5).
+// switchedBy returns the provider that will switch the machine next, or "". It must read the
+// machine first (S5).
 func (c Case) switchedBy(p Policy, o Observation) string {
 	switch {
 	case c.State == PoweringOffMachine:
@@ -18,11 +18,11 @@ func (c Case) switchedBy(p Policy, o Observation) string {
 	return ""
 }
 
-// considerPowerOn starts a machine again that nodefence has powered off, once its
-// workloads have left. What somebody else has switched off stays off.
+// considerPowerOn restarts a machine that nodefence powered off, once its workloads have left. A
+// machine that someone else powered off stays off.
 func (d *decider) considerPowerOn() {
 	if d.wantedOff() {
-		d.clearHold() // where it retires, the next reading decides about the deletion
+		d.clearHold() // For a retired node, the next reading decides on the deletion.
 		return
 	}
 	if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {
@@ -49,18 +49,18 @@ func (d *decider) considerPowerOn() {
 		return
 	}
 	if due := d.leaseLate(); d.o.Now.Before(due) {
-		d.wake(due) // a controller that has just started has seen the last renewal only now
+		d.wake(due) // A new leader has only just seen the last renewal.
 		return
 	}
-	// The next reading wakes the case when this one is too old.
+	// If this reading is too old, the next one triggers another decision.
 	if e, ok := d.c.Witness(d.c.PowerOff.Provider).Newest(); ok && d.isOffBy(d.c.PowerOff.Provider, e) && e.AskedAt.After(on.EndedAt) && d.o.Now.Sub(e.AskedAt) <= d.p.Freshness {
 		d.intendPowerOn()
 		return
 	}
-	// Somebody else proves it off; the one that has to start it does not answer.
+	// Another provider proves Off, but the one that must start the machine does not.
 	last, _ := d.c.Witness(d.c.PowerOff.Provider).lastPowerReading()
 	if last.Power == Off && !d.isOffBy(d.c.PowerOff.Provider, last) {
-		last = Evidence{} // of which machine, is not known
+		last = Evidence{} // The reading may be of another machine.
 	}
 	if due := latest(latest(d.c.Taint.EvacuatedAt, on.EndedAt), last.AskedAt).Add(d.p.MaxWait); d.o.Now.Before(due) {
 		d.wake(due)
@@ -69,26 +69,25 @@ func (d *decider) considerPowerOn() {
 	}
 }
 
-// isOffBy tells whether a reading by provider is a clean Off of the right machine.
+// isOffBy reports whether the provider's reading counts as Off.
 func (d *decider) isOffBy(provider string, e Evidence) bool {
 	return slices.ContainsFunc(d.o.Sources, func(s Source) bool { return s.Provider == provider && e.countsAsOff(d.p, s) })
 }
 
-// powerOnWithin is how long after its own power-off nodefence starts a machine again:
-// nobody expects that after hours.
+// powerOnWithin is how long after its power-off nodefence may start a machine. Nobody expects that
+// hours later.
 const powerOnWithin = time.Hour
 
-// wantedOff tells whether a person has asked for the machine to be off, or has vouched
-// that it is: it is theirs to start it.
+// wantedOff reports whether an operator requested the power-off, confirmed it or retired the node.
+// Only an operator may then start the machine.
 func (d *decider) wantedOff() bool {
 	return slices.ContainsFunc(d.c.Requests, func(r Granted) bool {
 		return r.Kind == RequestPowerOff || r.Kind == RequestConfirmOff || r.Kind == RequestRetire
 	})
 }
 
-// offByUs tells whether the Off that the taint was set for is the doing of our own
-// power-off, and has lasted since, as far as can be seen: it was the first one after
-// the command, and nobody has seen the machine on or reset since.
+// offByUs reports whether the taint's proof began with the first Off after nodefence's power-off,
+// and no provider has seen the machine on or reset since.
 func (d *decider) offByUs() bool {
 	po := d.c.PowerOff
 	t := d.c.Taint
@@ -99,16 +98,15 @@ func (d *decider) offByUs() bool {
 		e.Hints.LastReset.Equal(t.LastReset) && !slices.ContainsFunc(d.o.Sources, d.seenOn)
 }
 
-// seenOn tells whether a source has seen the machine alive since it went off.
+// seenOn reports whether a source has seen the machine with power since the proof began.
 func (d *decider) seenOn(s Source) bool {
 	return d.c.Witness(s.Provider).any(func(e *Evidence) bool {
 		return e.AskedAt.After(d.c.Taint.OffSince) && s.provesPower(d.p, *e)
 	})
 }
 
-// tellWhoIsUnknown holds the case of a machine that nodefence meant to switch off and to
-// start again, where it cannot be seen who has switched it off: the controller that sent
-// the command may have died before anybody looked.
+// holdIfOffByUnknown holds the case if nodefence should restart the machine, but cannot tell who
+// powered it off. The leader that sent the command may have stopped before the next reading.
 func (d *decider) holdIfOffByUnknown() {
 	if d.p.Recover == PowerOnAgain && d.p.Mode == Fence && d.c.Verdict.Kind == VerdictOff && d.c.PowerOff.Attempts > 0 && d.c.PowerOn.Attempts == 0 {
 		d.hold(ReasonOffByWhom, "the machine went off during or after nodefence's power-off, but no reading confirmed it in time")
@@ -117,8 +115,8 @@ func (d *decider) holdIfOffByUnknown() {
 	d.clearHold()
 }
 
-// leftToOthers tells whether somebody wants the node to be left alone. That is no
-// reason to hold the case: its work is done, and the machine may stay off.
+// leftToOthers reports whether a pause, claim or other condition forbids the power-on. The case is
+// not held for that, because the failover is complete.
 func (d *decider) leftToOthers() bool {
 	claimed, until := d.claimedBy()
 	if claimed != "" {
@@ -134,7 +132,7 @@ func (d *decider) leftToOthers() bool {
 
 func (d *decider) intendPowerOn() {
 	d.clearHold()
-	d.c.endStreaks() // what was read before says nothing of a machine that we start
+	d.c.endStreaks() // Earlier readings say nothing about a machine that is being started.
 	on := &d.c.PowerOn
 	*on = PowerOnRecord{Provider: d.c.PowerOff.Provider, Attempts: on.Attempts + 1, IntendedAt: d.o.Now}
 	d.note(Info, ReasonPowerOnIntended, fmt.Sprintf("attempt %d of %d through %s: nodefence powered the machine off, and its workloads have left",
@@ -143,8 +141,8 @@ func (d *decider) intendPowerOn() {
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
 }
 
-// powerOnUnderWay tells whether the end of a power-on is awaited. One whose controller
-// has died is given up for lost: whether it was sent, the machine's state tells.
+// powerOnUnderWay reports whether the result of a power-on is pending. An overdue result is
+// declared lost, and the next reading shows whether the command was sent.
 func (d *decider) powerOnUnderWay() bool {
 	on := &d.c.PowerOn
 	if on.Attempts == 0 || !on.EndedAt.IsZero() {
@@ -161,12 +159,12 @@ func (d *decider) powerOnUnderWay() bool {
 	return false
 }
 
-// absorbPowerOn takes in how the intended power-on ended.
+// absorbPowerOn records the result of the intended power-on.
 func (d *decider) absorbPowerOn() {
 	r := d.o.PowerOn
 	on := &d.c.PowerOn
 	if r == nil || r.Provider != on.Provider || r.Attempt != on.Attempts || !on.EndedAt.IsZero() || r.StartedAt.Before(on.IntendedAt) {
-		return // of another attempt, or of an earlier case
+		return // There is no new result for this attempt.
 	}
 	on.EndedAt = r.EndedAt
 	on.Failure = r.Failure
@@ -186,8 +184,8 @@ func (d *decider) powerOnFailed() string {
 	return message
 }
 
-// awaitsPower tells whether a power-on was sent whose effect has not been seen: then
-// the machine is read as often as before the taint.
+// awaitsPower reports whether a power-on has yet to take effect. Readings then continue at the
+// normal interval.
 func (c Case) awaitsPower() bool {
 	return c.State == Tainted && c.PowerOn.IntendedAt.After(c.Taint.OffSince) && c.Hold.Reason != ReasonPowerOnFailed
 }

@@ -2,19 +2,19 @@ package fencing
 
 import "time"
 
-// The power watch (Policy.WatchEvery) reads the machine of a healthy node all the time, so
-// that the proof of its Off begins when it goes off and not when its Lease is late. It
-// permits nothing: what follows needs the same proof and the same last look.
+// The power watch (Policy.WatchEvery) polls healthy machines, so that a proof starts when a machine
+// goes off, before its Lease is late. Every action still needs the same proof and the final safety
+// check.
 
 // Watched is the part of a PathRecord that paces the power watch.
 type Watched struct {
-	// AskedAt is when the machine was asked; zero for never.
+	// AskedAt is when the newest reading began, or zero.
 	AskedAt time.Time
-	// Power is what it said; Unknown when it failed.
+	// Power is that reading's state, or Unknown if it failed.
 	Power PowerState
 	// Refusals counts consecutive readings whose credentials were refused.
 	Refusals int
-	// RetryAfter is how long the provider asked to be left alone.
+	// RetryAfter is the pause that the provider asked for.
 	RetryAfter time.Duration
 }
 
@@ -39,7 +39,7 @@ func (d *decider) wentOff() (provider string, off bool) {
 	return "", false
 }
 
-// openEarly opens a case for a machine that went off while its node was heard of.
+// openEarly opens a case for a machine that went off while its node still looked healthy.
 func (d *decider) openEarly(provider string) {
 	d.open(CaseName(d.o.Node, d.o.Lease), d.o.Node.BootID)
 	d.c.State = Suspected
@@ -47,7 +47,7 @@ func (d *decider) openEarly(provider string) {
 	d.note(Info, ReasonWentOff, provider+" reports that the machine went off")
 }
 
-// watchPower plans the next readings of a healthy node's machine.
+// watchPower schedules the next readings of a healthy node's machine.
 func (d *decider) watchPower() {
 	if d.p.WatchEvery == 0 || d.o.Unaddressed != "" {
 		return
@@ -66,8 +66,8 @@ func (d *decider) watchPower() {
 	}
 }
 
-// endEarly notes that the node has fallen silent, too: from then on a case that was opened
-// by the power watch is like any other.
+// endEarly turns an early case into an ordinary one once its node is unresponsive or it has left
+// Suspected.
 func (d *decider) endEarly() {
 	silent := d.o.Node.Ready == ReadyUnknown || !d.o.Lease.Exists || d.o.Lease.Late(d.o.Now, d.p.SuspectAfter)
 	if !d.c.Early || !silent && d.c.State == Suspected {

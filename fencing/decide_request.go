@@ -7,9 +7,8 @@ import (
 	"time"
 )
 
-// hear grants or refuses what persons have asked, and tells whether the evidence is
-// to be judged anew. One that was granted already is only answered again: the
-// answer may have been lost.
+// answerRequests grants or refuses the pending requests, and reports whether it granted a new one.
+// A request that was already granted is answered again, because the answer may have been lost.
 func (d *decider) answerRequests() (granted bool) {
 	for _, r := range d.o.Requests {
 		if d.c.hasGranted(r.ID) {
@@ -27,7 +26,7 @@ func (d *decider) answerRequests() (granted bool) {
 	return granted
 }
 
-// consequence is what happens once a request is granted.
+// consequence is the default answer to each kind of granted request.
 var consequence = map[RequestKind]string{
 	RequestConfirmOff: "the machine now counts as off; nodefence continues as soon as nothing else blocks the case",
 	RequestPowerOff:   "nodefence will power off the machine as soon as nothing else blocks the case",
@@ -36,7 +35,7 @@ var consequence = map[RequestKind]string{
 	RequestRetire:     "nodefence will delete the Node once its machine is proved off and its workloads have left",
 }
 
-// tellNext says in the answers what happens next, or what still holds the case.
+// updateAnswers replaces the default answers with what the case does next, or what still holds it.
 func (d *decider) updateAnswers() {
 	next := ""
 	switch c := &d.c; {
@@ -67,14 +66,14 @@ func (d *decider) grant(r Request) {
 	d.answers = append(d.answers, Answer{Request: r.ID, Granted: true, Message: consequence[r.Kind]})
 	d.note(Warning, ReasonRequestGranted, r.describe())
 	if r.Kind == RequestPowerOff && !d.c.PowerOff.EndedAt.IsZero() {
-		d.c.PowerOff = PowerOffRecord{} // the attempts begin anew
+		d.c.PowerOff = PowerOffRecord{} // Restart the count of attempts.
 		if d.c.State == PoweringOffMachine {
 			d.c.State = Suspected
 		}
 	}
 }
 
-// words say who asked for what, and why.
+// describe returns who requested what, and why.
 func (r Request) describe() string {
 	by := r.By
 	if by == "" {
@@ -96,7 +95,7 @@ func (r Request) describe() string {
 	return fmt.Sprintf("%s %s%s: %s", by, what, forced, r.Why)
 }
 
-// refuseRest answers what no case was there to hear.
+// refuseUnanswered refuses the remaining requests if the node has no open case.
 func (d *decider) refuseUnanswered() {
 	if d.c.Open() {
 		return
@@ -108,9 +107,9 @@ func (d *decider) refuseUnanswered() {
 	}
 }
 
-// endOutdated ends the words of persons that the world has overtaken. A pause is made by
-// somebody who works at the machine: what was asked before it must not strike when it
-// ends.
+// voidOutdatedRequests voids granted requests that no longer reflect the situation. A pause voids a
+// pending confirmation or power-off, because someone may be working on the machine, and it must not
+// take effect when the pause ends.
 func (d *decider) voidOutdatedRequests() {
 	for i := range d.c.Requests {
 		r := &d.c.Requests[i]
@@ -119,19 +118,19 @@ func (d *decider) voidOutdatedRequests() {
 		case r.GrantedAt.After(d.o.Now), slices.Contains(d.o.Withdrawn, r.ID), acts && d.o.Node.Paused != "" && !d.c.Taint.on():
 			r.Void = true
 		case r.Kind == RequestConfirmOff && !r.Force:
-			// All since then, not only the newest: an answer may have been taken for another machine's, until the
-			// Node named none any more.
+			// Check every reading since the grant: one that was attributed to another machine may
+			// match after the Node has changed.
 			r.Void = r.Void || slices.ContainsFunc(d.o.Sources, func(s Source) bool {
 				return d.c.Witness(s.Provider).any(func(e *Evidence) bool { return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt) })
 			})
 		case r.Kind == RequestPowerOff && d.c.State == Suspected:
-			// It has restarted since: it may not hang any more.
+			// A machine that has restarted since may no longer be hung.
 			r.Void = r.Void || d.c.Verdict.Kind == Rebooting && d.c.Verdict.Since.After(r.GrantedAt)
 		}
 	}
 }
 
-// refusal says why a request cannot be granted, or nothing.
+// refusal returns why a request cannot be granted, or "".
 func (d *decider) refusal(r Request) string {
 	if r.NodeUID != "" && r.NodeUID != d.c.NodeUID {
 		return "the request is for a different Node with the same name"
@@ -161,8 +160,9 @@ func (d *decider) refusal(r Request) string {
 	return "the request has an unknown action"
 }
 
-// refuseOutdated: the API server itself knows that the machine runs, or has run since the
-// person looked (S4). No force overrides that.
+// refuseOutdated refuses a request if the node is distrusted or paused, or if the API server shows
+// that the machine is running or has run since the operator looked (S4). Force does not override
+// this.
 func (d *decider) refuseOutdated(r Request) string {
 	l := d.o.Lease
 	saw := !r.LeaseRenewedAt.IsZero()
@@ -181,8 +181,7 @@ func (d *decider) refuseOutdated(r Request) string {
 	return ""
 }
 
-// lately is how long an answer that a machine has power stands against a person who says
-// that it has none.
+// recentPowerWindow is how long a reading that shows power blocks a manual confirmation.
 const recentPowerWindow = time.Minute
 
 func (d *decider) refuseConfirmOff(r Request) string {
@@ -205,7 +204,7 @@ func (d *decider) refuseConfirmOff(r Request) string {
 	return ""
 }
 
-// said is what the reading tells a person who says otherwise.
+// said quotes the reading in a refusal.
 func (e Evidence) said() string {
 	if e.Hints.Conflict != "" {
 		return fmt.Sprintf("%q", e.Hints.Conflict)
@@ -213,7 +212,7 @@ func (e Evidence) said() string {
 	return "that the machine is " + e.Power.String()
 }
 
-// lastWord is the newest reading that says anything about the power.
+// lastPowerReading returns the newest successful reading with a known power state.
 func (w *Witness) lastPowerReading() (Evidence, bool) {
 	if w == nil {
 		return Evidence{}, false
@@ -226,8 +225,8 @@ func (w *Witness) lastPowerReading() (Evidence, bool) {
 	return Evidence{}, false
 }
 
-// speaksAgainstOff tells whether somebody who can know says that the machine is not
-// off. A supply that is on says nothing of the machine.
+// contradictsOff reports whether a provider shows that the machine is not off. An outlet that is on
+// does not.
 func (v Verdict) contradictsOff() bool {
 	return v.Kind.alive() && v.Reason != ReasonSupplied || v.Kind == Contradicted
 }

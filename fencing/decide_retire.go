@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// untaintAsked takes the taint off because a person wants it gone (S10).
+// untaintAsked intends the removal of the taint if an operator requested it (S10), and reports
+// whether it did.
 func (d *decider) untaintAsked() bool {
 	r, asked := d.c.releaseRequest(d.o)
 	if asked {
@@ -14,28 +15,27 @@ func (d *decider) untaintAsked() bool {
 	return asked
 }
 
-// released gives the word of a person who wants this taint gone: from a node that is Ready, or
-// by force, whatever the node does.
+// releaseRequest returns the request to remove this taint. It applies only to a Ready node, unless
+// it is forced.
 func (c Case) releaseRequest(o Observation) (Granted, bool) {
 	r, asked := c.granted(RequestRelease)
 	return r, asked && !r.Void && r.GrantedAt.After(c.Taint.IntendedAt) && (r.Force || o.Node.Ready == ReadyTrue)
 }
 
-// releasedByForce tells whether a person wants the taint gone whatever the node does.
+// releasedByForce reports whether an operator has forced the removal of the taint.
 func (c Case) releasedByForce() bool {
 	r, asked := c.granted(RequestRelease)
 	return asked && r.Force && !r.Void
 }
 
-// retired gives the word of a person that the machine will not come back. It counts for
-// as long as the kubelet does not speak.
+// retired returns the request to retire the node. It is valid until the next Lease renewal.
 func (d *decider) retired() (Granted, bool) {
 	r, retired := d.c.granted(RequestRetire)
 	return r, retired && !r.Void && r.LeaseRenewedAt.Equal(d.o.Lease.RenewedAt)
 }
 
-// deletionDue tells whether the Node is to be deleted once that is safe: a person has
-// retired it, or the policy's time is up.
+// deletionDue reports whether the Node should be deleted once that is safe: it is retired, or
+// DeleteNodeAfter has passed.
 func (d *decider) deletionDue() bool {
 	if d.p.Mode == Observe {
 		return false
@@ -44,15 +44,14 @@ func (d *decider) deletionDue() bool {
 		return true
 	}
 	t := d.c.Taint
-	// Of the control plane only a person may delete one: its member of etcd has to be
-	// removed, too, or the others are counted wrongly from then on (S7).
+	// Only an operator may delete a control plane Node. Its etcd member must be removed too, or the
+	// quorum is miscounted (S7).
 	return !d.o.Node.ControlPlane && d.p.DeleteNodeAfter > 0 && !t.EvacuatedAt.IsZero() && !d.o.Now.Before(t.EvacuatedAt.Add(d.p.DeleteNodeAfter))
 }
 
-// considerDeletion deletes the Node of a machine that is off for good, once nothing
-// on it needs the Node any more (S15). Kubernetes takes a deleted Node's pods for gone,
-// whatever its machine does: so off has to be proved again, as before the taint. It
-// tells whether the deletion is under way, or held.
+// considerDeletion deletes a Node that is due and empty (S15), and reports whether the deletion is
+// in progress or held. Kubernetes treats a deleted Node's pods as gone whatever the machine's
+// state, so this needs a new proof.
 func (d *decider) considerDeletion() bool {
 	if !d.deletionDue() {
 		if d.p.DeleteNodeAfter > 0 && !d.o.Node.ControlPlane {
@@ -89,16 +88,16 @@ func (d *decider) considerDeletion() bool {
 	return true
 }
 
-// verdictAnew judges the evidence as if the node were not tainted yet: what was proved
-// then is no proof for now. It is for what deletes, so only the kinds of proof count that permit that (S15).
+// verdictForDeletion judges the evidence as if the node were not tainted, because the taint's proof
+// is outdated. It accepts only the kinds of proof that permit deletion (S15).
 func (d *decider) verdictForDeletion() Verdict {
 	untainted := d.c
 	untainted.State = Suspected
 	return untainted.judgeBy(d.p, d.o, func(r proofRules) bool { return r.permitsDeletion })
 }
 
-// holdDeletion tells people when a Node that they have retired cannot be deleted, because
-// its machine is not proved off; after the time that a proof takes.
+// holdDeletion holds the case of a retired node that is still not proved off after the time that a
+// proof takes.
 func (d *decider) holdDeletion(why string) bool {
 	r, retired := d.retired()
 	if !retired {

@@ -2,26 +2,25 @@ package fencing
 
 import "time"
 
-// recovered tells whether the kubelet is back: it has renewed the Lease since the
-// case was opened and renews it still, and says that the node is Ready, or that
-// it is not, which is then no matter of power. While its machine reads Off that
-// is a contradiction and no recovery: the next reading tells (S11).
+// recovered reports whether the kubelet is back: it is renewing its Lease again and has posted
+// Ready as True or False. If the machine still reads Off, that may be a contradiction instead, and
+// the next reading decides (S11).
 func (d *decider) recovered() bool {
 	heartbeats := d.o.Node.Ready == ReadyTrue || d.o.Node.Ready == ReadyFalse
 	return heartbeats && !d.c.readsOff() && !d.o.Lease.RenewedAt.Equal(d.c.LeaseRenewedAt) && d.leaseFresh()
 }
 
-// leaseFresh tells whether the Lease is being renewed, as far as can be seen.
+// leaseFresh reports whether the Lease exists and is not late.
 func (d *decider) leaseFresh() bool {
 	return d.o.Lease.Exists && !d.o.Lease.Late(d.o.Now, d.p.SuspectAfter)
 }
 
-// leaseLate is when the newest renewal will have been seen for so long that the
-// Lease is late. A controller that has just started has seen it only now.
+// leaseLate returns when the Lease becomes late. For a new leader, that counts from when it first
+// saw the Lease.
 func (d *decider) leaseLate() time.Time { return d.o.Lease.LateAt(d.p.SuspectAfter) }
 
-// kubeletSpeaks tells whether the Lease is renewed although the node is not Ready:
-// such a machine is not powered off.
+// heartbeatsResumed reports whether the Lease is fresh and was renewed during the case. Such a
+// machine is not powered off.
 func (d *decider) heartbeatsResumed() bool {
 	return d.leaseFresh() && !d.o.Lease.RenewedAt.Equal(d.c.LeaseRenewedAt)
 }
@@ -42,11 +41,12 @@ func (d *decider) closeRecovered() {
 	d.close(ReasonClosedRecovered, message)
 }
 
-// blocked holds the case for what forbids every action, whatever the verdict.
+// blocked holds the case, and returns true, if something forbids every action whatever the verdict.
 func (d *decider) blocked() bool {
 	claimed, until := d.claimedBy()
 	forced := d.c.forced(d.o)
-	// A node on which nothing has to move is nobody's business, unless something was begun.
+	// Claims and cordons do not matter on a node with nothing to fail over, unless an action has
+	// begun or was requested.
 	matters := d.c.State != Suspected || d.fencingRequested() || !d.o.Workloads.NothingToMove()
 	switch n := d.o.Node; {
 	case n.Taint.Present && n.Taint.Case != d.c.Name:
@@ -71,12 +71,12 @@ func (d *decider) blocked() bool {
 	return true
 }
 
-// stepSuspected gathers evidence until it permits something.
+// stepSuspected waits until the evidence permits a taint or a power-off.
 func (d *decider) stepSuspected() {
 	d.forgetWithdrawn()
 	switch {
 	case d.ourTaint():
-		d.seeTaint() // before all else: a case never closes with its taint on the node
+		d.seeTaint() // This comes first, so that the case cannot close with its taint on the Node.
 		return
 	case d.othersTaint():
 		d.holdOthersTaint()
@@ -93,7 +93,7 @@ func (d *decider) stepSuspected() {
 		}
 		d.markNotReady()
 		d.holdStillReady()
-		return // late, but the control plane still believes in it
+		return // The Lease is late, but the control plane has not marked the node NotReady.
 	case d.blocked(), !d.fencingRequested() && d.nothingToMove(), d.heldByStaleView():
 		return
 	}
@@ -112,19 +112,18 @@ func (d *decider) stepSuspected() {
 	}
 }
 
-// believedFor is for how long a silent node may be called Ready before people are told: more than
-// twice the 50 s after which Kubernetes ends that (kube-controller-manager
-// --node-monitor-grace-period).
+// stillReadyAlertAfter is more than twice the 50 s after which Kubernetes should have marked an
+// unresponsive node NotReady (kube-controller-manager --node-monitor-grace-period).
 const stillReadyAlertAfter = 2 * time.Minute
 
-// holdStillReady tells people of a node that is silent while nobody calls it not Ready: nothing
-// else would (S14).
+// holdStillReady holds the case of an unresponsive node that stays Ready, which nothing else would
+// report (S14).
 func (d *decider) holdStillReady() {
 	l := d.o.Lease
 	if !l.Exists || !l.Late(d.o.Now, d.p.SuspectAfter) {
 		return
 	}
-	// One that comes back may say that it is Ready some seconds before it renews its Lease.
+	// A returning node may post Ready a few seconds before it renews its Lease.
 	if due := latest(latest(d.c.OpenedAt, l.SeenAt), d.c.ReadySince).Add(stillReadyAlertAfter); d.o.Now.Before(due) {
 		d.wake(due)
 		return
@@ -134,16 +133,16 @@ func (d *decider) holdStillReady() {
 	}
 }
 
-// holdWhileUnproved holds the case for a doubt. An Off that is being proved is
-// progress, and gets the time that the proof takes.
+// holdWhileUnproved holds the case for an inconclusive verdict. A proof in progress first gets the
+// time that it needs.
 func (d *decider) holdWhileUnproved() {
 	if d.c.Verdict.Reason == ReasonOffNotProved {
 		switch d.c.Hold.Reason {
 		case "", ReasonOffNotProved:
 		case ReasonObserveOnly:
-			return // held although it was proved: that the proof has to be renewed is no news
+			return // The machine was already proved off, so renewing the proof is not worth an alert.
 		default:
-			if d.c.longestRun() >= d.p.Readings { // not at each Off of a flapping machine
+			if d.c.longestRun() >= d.p.Readings { // A single Off from a flapping machine must not clear the hold.
 				d.clearHold()
 			}
 		}
@@ -152,15 +151,14 @@ func (d *decider) holdWhileUnproved() {
 	}
 	settle := d.p.HoldAfter + d.boundPending()
 	if d.c.Verdict.Kind == Misidentified || d.c.Verdict.Kind == VerdictSuspended {
-		settle = 0 // a clear answer, not a fault that may pass
+		settle = 0 // These verdicts are definite, not transient faults.
 	}
 	d.holdForVerdict(settle)
 }
 
-// retryAction is when an action that did not show its effect is decided anew.
+// retryAction is how soon to decide again after an action, to see its effect or repeat it.
 const retryAction = time.Second
 
-// ArrivesWithin is after how long a patch that was given up cannot take effect any more:
-// an API server ends every request after a minute, unless it is told otherwise
-// (kube-apiserver --request-timeout).
+// ArrivesWithin is how long an abandoned patch can still take effect. By default, the API server
+// ends every request after a minute (kube-apiserver --request-timeout).
 const ArrivesWithin = time.Minute

@@ -2,8 +2,8 @@ package fencing
 
 import "time"
 
-// considerTaint intends the taint of a machine that is proved off (S9), where the mode allows it. It
-// takes nothing from the cluster, and waits for nobody (S6).
+// considerTaint intends the taint for a machine that is proved off (S9), if the mode allows it. The
+// budget does not apply (S6).
 func (d *decider) considerTaint() {
 	if d.modeNow() == Observe {
 		d.hold(ReasonObserveOnly, "would taint the node now: "+d.c.Verdict.Message)
@@ -22,7 +22,7 @@ func (d *decider) intendTaint() {
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// stepTainting sees the intended taint through, or withdraws the intent.
+// stepTainting repeats the intended taint until it is seen on the Node, or withdraws the intent.
 func (d *decider) stepTainting() {
 	n := d.o.Node
 	stale := d.staleView()
@@ -48,23 +48,23 @@ func (d *decider) stepTainting() {
 		d.wake(d.o.Now.Add(retryAction))
 		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
 	case d.c.Verdict.Reason == ReasonOffNotProved && d.c.longestRun() >= d.p.Readings:
-		// The proof has only grown old, or another leader has seen the most of it: the next
-		// readings renew it or end it.
+		// The proof is only stale, or was mostly observed by another leader. The next readings
+		// renew or break it.
 		d.holdIfStuck(d.c.Taint.IntendedAt, d.taintableSince(), "to apply the taint")
 	default:
 		d.withdrawTaint(d.c.Verdict.Message)
 	}
 }
 
-// taintableSince is when the taint was intended, or when this leader could have proved the machine
-// off that another one meant to taint for.
+// taintableSince returns when the taint was intended or, after a change of leader, when this leader
+// could have completed the proof.
 func (d *decider) taintableSince() time.Time {
 	w := d.c.Witness(d.c.Verdict.Provider)
 	switch {
 	case w == nil || w.Streak.Count == 0:
 		return d.c.Taint.IntendedAt
 	case w.Streak.CountedFrom.IsZero():
-		return d.o.Now // its first answer to this leader is awaited
+		return d.o.Now // This leader has no reading yet.
 	}
 	return latest(d.c.Taint.IntendedAt, w.Streak.CountedFrom.Add(d.longestWindow()))
 }
@@ -72,13 +72,13 @@ func (d *decider) taintableSince() time.Time {
 func (d *decider) withdrawTaint(why string) {
 	d.clearHold()
 	d.c.State = Suspected
-	// It may be carried out yet: then what it rested on tells whether the machine ran on (S11).
+	// The patch may still arrive, so keep the proof for detecting contradictions (S11).
 	d.c.Taint = TaintRecord{Provider: d.c.Taint.Provider, Proof: d.c.Taint.Proof, OffSince: d.c.Taint.OffSince, LastReset: d.c.Taint.LastReset, Effect: d.c.Taint.Effect, WithdrawnAt: d.o.Now}
 	d.note(Warning, ReasonTaintWithdrawn, why)
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// forgetWithdrawn ends the time in which the patch of a taint that was withdrawn may arrive (S6).
+// forgetWithdrawn clears WithdrawnAt once the withdrawn taint's patch can no longer arrive (S6).
 func (d *decider) forgetWithdrawn() {
 	if d.c.Taint.WithdrawnAt.IsZero() {
 		return
@@ -91,7 +91,7 @@ func (d *decider) forgetWithdrawn() {
 	d.c.Taint.WithdrawnAt = time.Time{}
 }
 
-// seeTaint records that our taint is on the Node.
+// seeTaint records that the case's taint is on the Node.
 func (d *decider) seeTaint() {
 	d.clearHold()
 	d.c.State = Tainted
@@ -101,8 +101,8 @@ func (d *decider) seeTaint() {
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// seeTaintRemoved records that our taint was on the Node and that somebody else has
-// removed it before it was seen. It is not put back: that would never end (S10).
+// seeTaintRemoved records a taint that someone removed before the case saw it. Reapplying it could
+// loop forever (S10).
 func (d *decider) seeTaintRemoved() {
 	d.clearHold()
 	d.c.State = Tainted

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// stepTainted watches the workloads leave and the machine stay off.
+// stepTainted checks that the workloads leave and that the machine stays off.
 func (d *decider) stepTainted() {
 	n := d.o.Node
 	if !d.ourTaint() {
@@ -21,7 +21,7 @@ func (d *decider) stepTainted() {
 	case ok && e.AskedAt.After(d.c.Taint.AppliedAt) && d.c.Verdict.Kind.alive():
 		d.beginRecovery(ReasonMachineOn, d.c.Verdict.Message)
 	case d.newBoot():
-		// It was started and fell silent again between two readings: off is proved anew.
+		// The machine booted and failed again between two readings, so it needs a new proof.
 		d.beginRecovery(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
 	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():
 		d.holdWhileStuck()
@@ -34,10 +34,10 @@ func (d *decider) stepTainted() {
 	}
 }
 
-// alive tells whether the verdict is that the right machine has power.
+// alive reports whether the verdict means that the node's machine has power.
 func (k VerdictKind) alive() bool { return k == Running || k == Rebooting || k == VerdictSuspended }
 
-// noteEvacuation records once that everything that had to leave has left.
+// noteEvacuation records when the workloads have left, or have been stuck for MaxWait.
 func (d *decider) noteEvacuation() {
 	if t := &d.c.Taint; t.EvacuatedAt.IsZero() && t.StuckAt.IsZero() {
 		if due := t.AppliedAt.Add(d.p.MaxWait); d.o.Now.Before(due) {
@@ -53,9 +53,9 @@ func (d *decider) noteEvacuation() {
 	}
 }
 
-// holdWhileStuck tells people when workloads cannot leave. Some may begin to leave
-// when others have left: those that tolerate the taint, or all where its effect is
-// NoSchedule, until somebody deletes them.
+// holdWhileStuck holds the case if workloads have not left within MaxWait. The wait restarts for
+// pods that someone deletes after the evacuation, because they tolerate the taint or its effect is
+// NoSchedule.
 func (d *decider) holdWhileStuck() {
 	since := d.c.Taint.AppliedAt
 	if !d.c.Taint.EvacuatedAt.IsZero() {
@@ -84,7 +84,7 @@ func (d *decider) leftovers() string {
 	return text
 }
 
-// taintVanished deals with a taint that somebody else removed.
+// taintVanished handles a taint that someone else removed.
 func (d *decider) taintVanished() {
 	if d.o.Node.Ready == ReadyTrue {
 		d.beginRecovery(ReasonNodeReady, "the node is Ready again, and someone else has removed the taint")
@@ -93,7 +93,7 @@ func (d *decider) taintVanished() {
 	d.holdTaintRemoved()
 }
 
-// holdTaintRemoved holds the case for what somebody else did to our taint.
+// holdTaintRemoved holds the case because its taint was removed or replaced.
 func (d *decider) holdTaintRemoved() {
 	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
 		d.c.Taint.RemovedAt = d.o.Now

@@ -12,7 +12,8 @@ func (d *decider) beginRecovery(r Reason, message string) {
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// stepRecovering keeps the taint until nothing needs it any more (S10).
+// stepRecovering keeps the taint until nothing needs it (S10), or returns to Tainted if the machine
+// is proved off again.
 func (d *decider) stepRecovering() {
 	n := d.o.Node
 	d.noteEvacuation()
@@ -73,8 +74,9 @@ func (d *decider) holdUntilBack() {
 	d.holdAfter(d.p.PowerOffAfter, ReasonWordDoubted, "no provider proved the machine off before the taint, and it may have been running ever since: "+d.c.Verdict.Message)
 }
 
-// backSince is since when the node is back: it is Ready, or its kubelet speaks from a new boot. The taint
-// itself may keep the node from being Ready, where the network's pods do not tolerate it (S10).
+// backSince returns since when the node has been Ready or sent heartbeats from a new boot, or zero.
+// Heartbeats suffice because the taint itself keeps a node NotReady if the network plugin's pods do
+// not tolerate it (S10).
 func (d *decider) backSince() time.Time {
 	if d.c.ReadySince.IsZero() {
 		return d.c.SpeaksSince
@@ -82,16 +84,17 @@ func (d *decider) backSince() time.Time {
 	return d.c.ReadySince
 }
 
-// taintNeedless tells whether a stable node has nothing left that needs the taint (S10).
+// taintNeedless reports whether the node is stable, has rebooted and has no workloads left that
+// need the taint (S10).
 func (d *decider) taintNeedless() bool {
 	return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) && d.c.proof().rules().obsolete(d) && d.o.Workloads.Gone()
 }
 
-// taintOverdue tells whether the taint has been on a node that is back for so long that it goes whatever
-// needs it (S10).
+// taintOverdue reports whether the node has been back for MaxWait, so that the taint is removed
+// regardless (S10).
 func (d *decider) taintOverdue() bool { return !d.o.Now.Before(d.backSince().Add(d.p.MaxWait)) }
 
-// newBoot tells whether the node runs another boot than the one that fell silent.
+// newBoot reports whether the node is known to have rebooted since the proof.
 func (d *decider) newBoot() bool {
 	return d.c.boot() != "" && d.o.Node.BootID != "" && d.c.boot() != d.o.Node.BootID
 }
@@ -105,8 +108,8 @@ func (d *decider) intendUntaint(s Severity, r Reason, message string) {
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// stepUntainting sees the removal through, or withdraws the intent when what permitted it holds
-// no more.
+// stepUntainting repeats the removal until the taint is gone, or withdraws the intent if its
+// conditions no longer apply.
 func (d *decider) stepUntainting() {
 	if !d.ourTaint() {
 		d.afterTaint()
@@ -135,8 +138,8 @@ func (d *decider) withdrawUntaint(why string) {
 	d.wake(d.o.Now.Add(retryAction))
 }
 
-// afterTaint closes the case once its taint is gone and the node is well, or is
-// silent anew after we have removed the taint: that is another incident.
+// afterTaint closes the case once its taint is gone and the node is Ready. It also closes if the
+// node has failed again after nodefence removed the taint, because that is a new incident.
 func (d *decider) afterTaint() {
 	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
 		d.c.Taint.RemovedAt = d.o.Now
@@ -156,7 +159,7 @@ func (d *decider) afterTaint() {
 	}
 }
 
-// stepDistrusted withdraws our taint and waits for a person.
+// stepDistrusted removes the case's taint, and waits for an operator or for DistrustFor to pass.
 func (d *decider) stepDistrusted() {
 	if d.ourTaint() {
 		if d.c.Taint.UntaintIntendedAt.IsZero() {
@@ -180,8 +183,8 @@ func (d *decider) stepDistrusted() {
 	}
 }
 
-// believeAgain ends the distrust. A node that is silent still is looked at anew in the same
-// case, which has what happened before.
+// restoreTrust closes a distrusted case. If the node is still NotReady, the case instead restarts
+// without evidence, and keeps its timeline.
 func (d *decider) restoreTrust(why string) {
 	if !d.o.Node.NotReady() {
 		d.close(ReasonClosedTrusted, why)

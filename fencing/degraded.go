@@ -6,30 +6,30 @@ import (
 	"time"
 )
 
-// Illness is what a group says of nodes that run and are not well. It is no part of Policy, and no sign is part of an
-// Observation: Decide cannot see one, and so never taints or powers off for it.
+// Illness is a group's policy for degraded nodes. It is separate from Policy, and an Observation
+// has no symptoms, so Decide can never taint or power off a node for being degraded.
 type Illness struct {
 	// Group, Mode and IgnoreClaims are those of the group's Policy.
 	Group        string
 	Mode         Mode
 	IgnoreClaims []string
-	// Signs make a node ill, each by itself.
+	// Signs are the conditions that make a node degraded. One is enough.
 	Signs []Sign
-	// Drain permits to cordon an ill node, and to evict its pods.
+	// Drain permits cordoning a degraded node and evicting its pods.
 	Drain bool
-	// MaxNodes is how many nodes of the whole cluster may bear our cordon, this one included.
+	// MaxNodes is how many nodes in the cluster nodefence may have cordoned, including this one.
 	MaxNodes int
-	// WellFor is how long a node must be Ready, and without any sign, to be well again.
+	// WellFor is how long a node must be Ready and free of symptoms to count as healthy again.
 	WellFor time.Duration
 }
 
-// Sign is a condition of a Node that has had a status for a time.
+// Sign is a Node condition that has had a given status for a given time.
 type Sign struct {
 	Condition, Status string
 	For               time.Duration
 }
 
-// Symptom is a sign whose condition has its status now, for however long.
+// Symptom is a sign whose condition has that status now, however briefly.
 type Symptom struct {
 	Sign
 	Since time.Time
@@ -41,33 +41,34 @@ type Cordon uint8
 // The cordons. The zero value is none.
 const (
 	NoCordon Cordon = iota
-	// OthersCordon is anybody's but ours.
+	// OthersCordon was set by someone else.
 	OthersCordon
-	// OurCordon was set for an illness.
+	// OurCordon was set by nodefence.
 	OurCordon
-	// LiftedCordon: the Node has our mark, and somebody has taken our cordon off.
+	// LiftedCordon means that the Node has nodefence's mark, but someone has uncordoned it.
 	LiftedCordon
-	// OverruledCordon: the mark says so by now. A cordon that is there is somebody else's.
+	// OverruledCordon means that the mark records that override. Any present cordon is someone
+	// else's.
 	OverruledCordon
 )
 
-// Marked tells whether the Node has a mark of ours.
+// Marked reports whether the Node has nodefence's mark.
 func (c Cordon) Marked() bool { return c >= OurCordon }
 
-// Patient is what is known of one node's health.
+// Patient describes one node's health.
 type Patient struct {
 	Node     NodeFacts
 	Lease    LeaseFacts
 	Orders   []Order
 	Symptoms []Symptom
-	// UnwellAt is when it was last seen with a symptom or not Ready, or else first looked at.
+	// UnwellAt is when the node last had a symptom or was NotReady, or else when it was first seen.
 	UnwellAt time.Time
 	Cordon   Cordon
-	// CordonSent: we have asked for its cordon, which may have been set without our seeing it yet.
+	// CordonSent is set if nodefence has sent a cordon that it may not have observed yet.
 	CordonSent bool
 }
 
-// Census is what bounds drains: how all nodes are (S6).
+// Census summarises the health of all nodes, which limits drains (S6).
 type Census struct {
 	Now time.Time
 	// Budget is the cluster's, and Storm is Storm.On.
@@ -75,8 +76,8 @@ type Census struct {
 	Storm  bool
 
 	nodes, unfit int
-	cordoned     map[string]bool // by us, by node
-	hasRoom      map[string]bool // by group
+	cordoned     map[string]bool // the nodes that nodefence has cordoned
+	hasRoom      map[string]bool // the groups with a healthy, schedulable node
 }
 
 // Count adds a node of a group.
@@ -97,38 +98,41 @@ func (c *Census) Count(group string, p Patient) {
 	c.hasRoom[group] = true
 }
 
-// Cordons gives a place to a node that was counted.
+// Cordons records that nodefence cordons a node. Call Count first.
 func (c *Census) Cordons(node string) { c.cordoned[node] = true }
 
-// Up tells whether the node is in service, and its kubelet speaks. All others are left to their cases.
+// Up reports whether the node is Ready, untainted and sending heartbeats. Any other node is left to
+// its case.
 func (p Patient) Up(now time.Time) bool {
 	return p.Node.Ready == ReadyTrue && !p.Node.Taint.Present && p.Lease.Exists && !p.Lease.Late(now, LateAfter)
 }
 
-// Treatment is what is done about an illness.
+// Treatment is an action on a degraded node.
 type Treatment uint8
 
 // The treatments. The zero value is none.
 const (
 	NoTreatment Treatment = iota
-	// SetCordon cordons the node and marks that as ours, in one step (S9).
+	// SetCordon cordons and marks the node in one step (S9).
 	SetCordon
-	// EvictPods asks its pods to leave, as far as their disruption budgets allow.
+	// EvictPods evicts the node's pods, as far as their disruption budgets allow.
 	EvictPods
-	// YieldCordon has the mark say that somebody has overruled us.
+	// YieldCordon records in the mark that someone has overridden the cordon.
 	YieldCordon
-	// EndCordon removes our mark, and the cordon if that is ours (S10).
+	// EndCordon removes the mark, and the cordon if it is nodefence's (S10).
 	EndCordon
 )
 
-// Care is what to do about a node, and how it stands after that. Without a Reason there is nothing new to say.
+// Care is the action to take on a node, and its status afterwards. An empty Reason means that there
+// is nothing new to report.
 type Care struct {
 	Do      Treatment
 	Reason  Reason
 	Message string
 }
 
-// Treat judges one node. All that it has to remember is on the Node, so that any leader comes to the same.
+// Treat decides what to do about one node. Its state is stored on the Node, so every leader decides
+// the same.
 func (i Illness) Treat(p Patient, c Census) Care {
 	sign := p.sign(c.Now)
 	well := len(i.Signs) == 0 || len(p.Symptoms) == 0 && p.Up(c.Now) && c.Now.Sub(p.UnwellAt) >= i.WellFor
@@ -162,7 +166,7 @@ func notDrained(sign, why string) Care {
 	return Care{Reason: ReasonIll, Message: sign + "; no pods are being evicted, because " + why}
 }
 
-// sign says which symptom has lasted long enough, or nothing.
+// sign describes the first symptom that has lasted long enough, or returns "".
 func (p Patient) sign(now time.Time) string {
 	for _, s := range p.Symptoms {
 		if now.Sub(s.Since) >= s.For {
@@ -172,7 +176,8 @@ func (p Patient) sign(now time.Time) string {
 	return ""
 }
 
-// handsOff says why nothing at all is changed, or nothing. Who claims the node may count on its cordon (S8).
+// handsOff returns why the node must not be changed at all, or "". A claimant may rely on the
+// node's cordon (S8).
 func (i Illness) handsOff(p Patient) string {
 	if i.Mode == Observe {
 		return "the mode is Observe"
@@ -186,7 +191,7 @@ func (i Illness) handsOff(p Patient) string {
 	return p.Node.Paused
 }
 
-// noDrain says why a drain may neither begin nor go on, or nothing.
+// noDrain returns why a drain may neither start nor continue, or "".
 func (i Illness) noDrain(p Patient, c Census) string {
 	others := len(c.cordoned)
 	if c.cordoned[p.Node.Name] {
@@ -214,27 +219,27 @@ func (i Illness) noDrain(p Patient, c Census) string {
 }
 
 const (
-	// lateComers is how long after the cordon a pod may have been made and is still evicted: the scheduler learns of a
-	// cordon a moment later, and clocks differ.
+	// cordonLag is how long after the cordon a pod may be created and still be evicted. The
+	// scheduler sees a cordon late, and clocks differ.
 	cordonLag = time.Minute
-	// drainWithin is how long a drain may take before people are told what is left.
+	// drainWithin is how long a drain may take before the remaining pods are reported.
 	drainWithin = 10 * time.Minute
 )
 
-// Resident is a pod that could run elsewhere than on its ill node.
+// Resident is a pod on a degraded node that could run elsewhere.
 type Resident struct {
 	CreatedAt time.Time
-	// Owned: a controller would make another. Leaving: it is being deleted.
+	// Owned is set if a controller would replace the pod, and Leaving if it is terminating.
 	Owned, Leaving bool
 }
 
-// Evicted tells whether the pod is asked to leave. One without an owner would be lost, and one that came in spite of
-// the cordon would come again.
+// Evicted reports whether to evict the pod. A pod without an owner would be lost, and one that was
+// scheduled despite the cordon would come back.
 func (r Resident) Evicted(cordonedAt time.Time) bool {
 	return r.Owned && !r.Leaving && r.CreatedAt.Before(cordonedAt.Add(cordonLag))
 }
 
-// Left gives how a drain stands with the pods that are still there, so long after its cordon (S14).
+// Left returns the drain's status, given the remaining pods and the time since the cordon (S14).
 func (c Care) Left(pods []string, after time.Duration) Care {
 	if len(pods) > 0 && after >= drainWithin {
 		c.Reason = ReasonIllDrainStuck

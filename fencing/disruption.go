@@ -7,31 +7,32 @@ import (
 	"time"
 )
 
-// MaxListed is how many items each list of a Disruption keeps; its total is counted.
+// MaxListed is how many items each list in a Disruption keeps.
 const MaxListed = 10
 
-// Disruption is what the loss of a node hits, as it was when the node was not Ready.
-// No budget can forbid such a loss, but people must see what it costs.
+// Disruption is a snapshot of the workloads on a NotReady node. No PodDisruptionBudget can prevent
+// the failure, but operators need to see its cost.
 type Disruption struct {
-	// RecordedAt is when it was taken, or zero.
+	// RecordedAt is when the snapshot was taken, or zero.
 	RecordedAt time.Time
 	// Pods have to leave; Staying tolerate the taint, and stay with their volumes.
 	Pods, Staying Names
 	// Volumes are attached to the node and have to leave.
 	Volumes Names
-	// Owners are what runs Pods, StatefulSets first.
+	// Owners are the controllers of Pods, StatefulSets first.
 	Owners      []Owner
 	OwnersTotal int
-	// Budgets are the PodDisruptionBudgets that cover Pods, those without room first.
+	// Budgets are the PodDisruptionBudgets that cover Pods, exhausted ones first.
 	Budgets      []BudgetRecord
 	BudgetsTotal int
-	// Drains are other nodes that wait to be emptied while pods of this one use up a budget.
+	// Drains are the drains of other nodes that are blocked because this node's pods exhaust a
+	// budget.
 	Drains []Drain
 	// Problem says what could not be read.
 	Problem string
 }
 
-// Names are the first of a list, and how long it is.
+// Names holds the first names of a list, and the list's length.
 type Names struct {
 	Total int
 	First []string
@@ -39,7 +40,7 @@ type Names struct {
 
 // Owner is a controller that runs pods of the node.
 type Owner struct {
-	// Kind is StatefulSet, Deployment, Job, …; Pod for one that nothing runs anew.
+	// Kind is a kind such as StatefulSet or Deployment, or Pod for a pod without a controller.
 	Kind string
 	// Name is its namespace and name.
 	Name string
@@ -53,20 +54,20 @@ type BudgetRecord struct {
 	Name string
 	// Pods is how many of the node's pods it covers.
 	Pods int
-	// Before is how many disruptions it allowed when the case was opened, and Now how
-	// many it was last seen to allow.
+	// Before is how many disruptions it allowed when the case opened, and Now how many it was last
+	// seen to allow.
 	Before, Now int
 }
 
-// Inquiry is what was found out about the pods that have to leave a node.
+// Inquiry lists the owners and budgets of the pods that have to leave a node.
 type Inquiry struct {
 	Owners  []Owner
 	Budgets []BudgetRecord
 	Problem string
 }
 
-// recordDisruption keeps what the loss of the node hits, once, and then what the
-// budgets allow now. What could not be found out holds nothing up.
+// recordDisruption takes the snapshot once, and then updates what the budgets allow. Missing data
+// never blocks the case.
 func (d *decider) recordDisruption() {
 	r := &d.c.Disruption
 	w := d.o.Workloads
@@ -98,7 +99,7 @@ func (r Disruption) clone() Disruption {
 
 func firstOf(names []string) Names { return Names{Total: len(names), First: fewOf(names)} }
 
-// fewOf gives the first items; nil when there is none, as a stored case has it.
+// fewOf returns a copy of the first MaxListed items. An empty list is nil, as in a stored case.
 func fewOf[T any](all []T) []T { return append([]T(nil), all[:min(len(all), MaxListed)]...) }
 
 func (q *Inquiry) firstOwners() []Owner {
@@ -117,7 +118,7 @@ func (q *Inquiry) firstBudgets() []BudgetRecord {
 	return fewOf(all)
 }
 
-// keepsState tells whether the owner starts a pod anew only when the old one is gone.
+// keepsState reports whether the owner replaces a pod only after the old one is gone.
 func (o Owner) keepsState() bool { return o.Kind == "StatefulSet" }
 
 func compareTrue(a, b bool) int {
@@ -130,7 +131,7 @@ func compareTrue(a, b bool) int {
 	return -1
 }
 
-// words say what is hit, for the timeline; empty before it is known.
+// describe returns a suffix for a timeline message, or "" before the snapshot.
 func (r Disruption) describe() string {
 	if r.RecordedAt.IsZero() {
 		return ""
@@ -155,23 +156,21 @@ func (r Disruption) describe() string {
 	return text
 }
 
-// Drain is another node that is cordoned, and that cannot be emptied while a
-// PodDisruptionBudget allows no disruption.
+// Drain is another, cordoned node that cannot be drained while a PodDisruptionBudget is exhausted.
 type Drain struct {
 	Node string
-	// Budget is its namespace and name.
+	// Budget is the budget's namespace and name.
 	Budget string
-	// Pods is how many pods of that node it covers.
+	// Pods is how many of that node's pods the budget covers.
 	Pods int
 }
 
-// noteDrains keeps which other nodes wait to be emptied because pods of this one use up a
-// budget, and tells people once of each. The API server refuses those evictions without a
-// word to anybody but the one who drains.
+// noteDrains records the drains that this node's failure blocks, and reports each once. The API
+// server reports a refused eviction only to the client that requested it.
 func (d *decider) noteDrains() {
 	r := &d.c.Disruption
 	if d.o.Node.Ready == ReadyTrue || d.o.Workloads.Known && len(d.o.Workloads.Leaving) == 0 {
-		r.Drains = nil // the budgets count none of its pods as missing
+		r.Drains = nil // The budgets count none of this node's pods as missing.
 		return
 	}
 	if d.o.AllowedNow == nil {
@@ -183,7 +182,7 @@ func (d *decider) noteDrains() {
 	}
 	message := "this node's pods count as disrupted, so their PodDisruptionBudget blocks evictions on other nodes; " + listingOf("blocked drains", r.drains(), len(d.o.Drains))
 	if slices.ContainsFunc(d.c.Timeline, func(e Entry) bool { return e.Reason == ReasonDrainWaits && e.Message == message }) {
-		return // it comes and goes with each pod that moves
+		return // The same drain comes and goes with each pod that moves.
 	}
 	d.note(Info, ReasonDrainWaits, message)
 	d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: d.entries[len(d.entries)-1]})
@@ -197,40 +196,44 @@ func (r Disruption) drains() []string {
 	return all
 }
 
-// MaxOutages is how many workloads of a node are followed.
+// MaxOutages is how many workloads are tracked per node.
 const MaxOutages = 64
 
-// Outage is what the loss of a node means for one workload. It is for those who own that: no decision is made from it.
+// Outage describes the effect of a node's failure on one workload, for its owners. No decision
+// depends on it.
 type Outage struct {
-	// Kind is as that of an Owner.
+	// Kind has the same values as Owner.Kind.
 	Kind, Namespace, Name string
-	// UID is the workload's own; empty where the pods do not tell it.
+	// UID is the workload's UID, or empty if its pods do not carry it.
 	UID string
-	// Pods are those that ran on the node, by name, and Elsewhere is how many more ran on other nodes.
+	// Pods are the pods that ran on the node, and Elsewhere counts those on other nodes.
 	Pods      Names
 	Elsewhere int
-	// Claims is how many volumes they claim, and Stays is set when they tolerate the taint: they wait for their node.
+	// Claims counts the pods' volume claims. Stays is set if the pods tolerate the taint, and so
+	// wait for their node.
 	Claims int
 	Stays  bool
-	// DownSince is when the node was heard of last.
+	// DownSince is when the node became unresponsive.
 	DownSince time.Time
-	// ReleasedAt is when the API server had let go of the pods, and RunsSince when as many ran again; zero before.
+	// ReleasedAt is when the pods were gone from the API server, and RunsSince when as many were
+	// running again, or zero.
 	ReleasedAt, RunsSince time.Time
-	// RunsOn are the nodes on which it runs.
+	// RunsOn names the nodes that run the workload now.
 	RunsOn Names
-	// WaitsFor is what pods wait for that do not run yet.
+	// WaitsFor says why replacement pods are not running yet.
 	WaitsFor string
 }
 
-// Key is the same for all outages of one workload.
+// Key returns a key that is the same for all outages of one workload.
 func (o Outage) Key() string { return o.Namespace + "/" + o.Kind + "/" + o.Name }
 
-// Same tells whether two outages are of the same workload.
+// Same reports whether two outages are of the same workload.
 func (o Outage) Same(other Outage) bool {
 	return o.Kind == other.Kind && o.Namespace == other.Namespace && o.Name == other.Name
 }
 
-// SilentSince is when the node was heard of last; when it was first seen not to be Ready, where its kubelet speaks.
+// SilentSince returns when the last heartbeat was seen. If the kubelet itself reported NotReady, it
+// returns when that was first seen.
 func (o *Observation) SilentSince() time.Time {
 	if o.Lease.Exists && o.Node.Ready == ReadyUnknown {
 		return o.Lease.SeenAt
@@ -238,20 +241,21 @@ func (o *Observation) SilentSince() time.Time {
 	return o.Node.NotReadySeenAt
 }
 
-// Replicas is what is seen of an Outage's workload at one moment.
+// Replicas is the state of an Outage's workload at one moment.
 type Replicas struct {
-	// Left: none of its pods is bound to the node any more.
+	// Left is set if none of its pods is bound to the failed node.
 	Left bool
-	// Running is how many pods run, and On are their nodes, each once.
+	// Running counts the running pods, and On lists their nodes without duplicates.
 	Running int
 	On      []string
-	// Waiting is the name of one that does not run, and is not on the lost node.
+	// Waiting names a pod that is not running and is not on the failed node.
 	Waiting string
-	// Others is how many are on other nodes and run, or did until those fell silent.
+	// Others counts the pods on other nodes that are running, or were until those nodes failed.
 	Others int
 }
 
-// Next gives the outage after a look at the workload. One that runs again is over, whatever becomes of it later.
+// Next returns the outage updated with the workload's state. Once the workload runs again, the
+// outage never changes.
 func (o Outage) Next(seen Replicas, now time.Time) Outage {
 	if !o.RunsSince.IsZero() {
 		return o
@@ -268,7 +272,8 @@ func (o Outage) Next(seen Replicas, now time.Time) Outage {
 	return o
 }
 
-// missed is how many pods have to run again. Those of a StatefulSet are looked for by their names.
+// missed returns how many pods must run again. A StatefulSet's pods are looked up by name, so only
+// listed ones count.
 func (o Outage) missed() int {
 	if (Owner{Kind: o.Kind}).keepsState() {
 		return len(o.Pods.First)
@@ -276,7 +281,7 @@ func (o Outage) missed() int {
 	return o.Pods.Total
 }
 
-// FirstOutages gives those that are followed: first the workloads that start a pod anew only when the old one is gone.
+// FirstOutages returns the MaxOutages outages to track, StatefulSets first.
 func FirstOutages(all []Outage) []Outage {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b Outage) int {
@@ -286,7 +291,7 @@ func FirstOutages(all []Outage) []Outage {
 	return all[:min(len(all), MaxOutages)]
 }
 
-// NamesOf gives the first of a list, in order, and how long it is.
+// NamesOf sorts all in place, and returns its first names and its length.
 func NamesOf(all []string) Names {
 	slices.Sort(all)
 	return firstOf(all)

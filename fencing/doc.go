@@ -1,16 +1,30 @@
-// Package fencing decides. Given the policy of a node's group, the case so far
-// and one observation, Decide says what the case becomes, what may be done and
-// when to look again; Check looks at each action once more, independently,
-// just before it is carried out.
+// Package fencing makes every fencing decision. Decide takes a group's Policy, a node's Case and
+// one Observation, and returns the next Case and the actions to take. Check verifies each action
+// again, independently, just before it is carried out. docs/safety.md defines the safety rules S1
+// to S17 that the comments cite.
 //
-// What lives here: the vocabulary (power states, readings, identities,
-// verdicts, cases, actions), the rules of safety S1 to S17 that docs/safety.md
-// explains, and the reasons in words. What must not: I/O, clocks, randomness,
-// clients, vendor names. Time enters only as Observation.Now. The package
-// imports nothing but the standard library, and the same input gives the same
-// bytes out; a test in the module's root holds it to that.
+// The package does no I/O, reads no clock, uses no randomness and imports only the standard
+// library. Time enters as Observation.Now, and the same input produces the same output. The JSON
+// tags of Policy, Case, Observation and all they contain are the storage format of the journal, and
+// must not change.
 //
-// Read it in this order: power.go, reading.go, identity.go (what is seen),
-// heartbeat.go, path.go, proof.go (the model of evidence), verdict.go (what it means),
-// case.go (what is remembered), decide.go (what is done), check.go (what must hold before it is done).
+// Files are named by stage:
+//
+//	policy, observation, request   the input
+//	case, action                   the stored state and the output
+//	evidence_*                     readings, heartbeats and what is recorded about them
+//	verdict*                       what the evidence proves about the machine
+//	guard_*                        cluster-wide limits: budget, storms, quorum, other controllers' claims
+//	decide*                        the state machine; start with advance in decide.go
+//	check*                         the final safety check
+//	reasons*                       the text, severity, rule and alert of each reason
+//
+// A power loss goes through decide.go (the case opens), evidence_streak.go (Off readings
+// accumulate), verdict.go (they become a proof), decide_suspected.go (nothing blocks the case),
+// decide_taint.go (the taint is intended), check.go and check_proof.go (it is verified),
+// decide_tainted.go (the workloads leave) and decide_untaint.go (the node returns).
+//
+// Outside that path, explain.go lists the rules that apply to a case, readiness.go judges healthy
+// machines, disruption.go records the affected workloads, and degraded.go decides on draining nodes
+// that still run.
 package fencing

@@ -8,23 +8,25 @@ import (
 	"time"
 )
 
-// Starts is what is known of a machine's earlier restarts, by one provider. Bare metal needs 3 to 10
-// minutes from its reset until its kubelet speaks, and looks all that time like a machine that hangs (S5).
+// Starts is what one provider has shown about a machine's earlier restarts. A physical server needs
+// 3 to 10 minutes from a reset to its first heartbeat, and looks hung for all that time (S5).
 type Starts struct {
-	// BootID is the boot in which the provider last told of a reset, and Reset when that was, by the
-	// provider's clock.
+	// BootID is the boot in which the provider last reported a reset time, and Reset is that time,
+	// by the provider's clock.
 	BootID string
 	Reset  time.Time
-	// Tells: the provider was seen to tell of a restart.
+	// Tells is set if the reset time changed with the last reboot. It is never set together with
+	// Unsteady.
 	Tells bool
-	// Unsteady: the time changes without a restart, as where it is that of the last change of power.
+	// Unsteady is set if the reset time has changed within one boot, for example because it records
+	// any power change.
 	Unsteady bool
-	// Took is the longest that a start was seen to take.
+	// Took is the longest observed boot time.
 	Took time.Duration
 }
 
-// Learn takes in a reading of a machine in the boot that its node has reported: while the node is well, or
-// while the machine is off.
+// Learn returns the record updated with a reading. The node must be healthy in the given boot, or
+// its machine off.
 func (k Starts) Learn(bootID string, r Reading) Starts {
 	reset := r.Hints.LastReset
 	if bootID == "" || r.Failed() || reset.Before(minResetTime) {
@@ -42,11 +44,12 @@ func (k Starts) Learn(bootID string, r Reading) Starts {
 	return k
 }
 
-// longestStart is above what any machine needs: what took longer was switched off meanwhile, unseen.
+// longestStart exceeds any real boot time. A machine that took longer was off for a while,
+// unobserved.
 const longestStart = 30 * time.Minute
 
-// startTook is how long the machine has needed at most, from when it was last heard of, or called off, until
-// its node was back; zero when that says nothing of a start.
+// startTook returns an upper bound of the boot time, from the last heartbeat or Off reading until
+// the node was back. It returns zero if the result is implausible.
 func (d *decider) startTook() time.Duration {
 	since := d.c.OpenedAt.Add(-d.p.SuspectAfter)
 	back := d.backSince()
@@ -66,8 +69,8 @@ func (d *decider) startTook() time.Duration {
 	return 0
 }
 
-// hang tells whether a machine that is on has certainly not restarted since its node fell silent: its
-// provider was seen to tell of a restart, and tells of none now.
+// hang reports whether a running machine has certainly not restarted since its node failed: its
+// provider is known to report restarts, and reports none.
 func (k Starts) hang(e Evidence, bootID string) bool {
 	return k.Tells && k.BootID == bootID && e.Power == On && !e.Failed() && e.Hints.LastReset.Equal(k.Reset)
 }
@@ -92,8 +95,9 @@ func (d *decider) restarted() (restarted, known bool) {
 	return false, false
 }
 
-// starting tells whether a machine says itself that its firmware is at work. What comes after that stays
-// so on some machines when all has long started (Redfish ComputerSystem.BootProgress.LastState, DSP0268).
+// starting reports whether the machine's firmware is booting. Later stages do not count, because
+// some machines keep reporting them after the boot (Redfish ComputerSystem.BootProgress.LastState,
+// DSP0268).
 func (h Hints) starting() bool {
 	return strings.HasSuffix(h.BootProgress, "InitializationStarted") || h.BootProgress == "PCIResourceConfigStarted" || h.BootProgress == "SetupEntered"
 }
@@ -129,13 +133,13 @@ func (d *decider) startsUntil() time.Time {
 	return until
 }
 
-// HiddenFor is how long nodes that fell silent together, with machines that run, are taken for hidden by a
-// broken switch, where they are more than the budget lets power off at once (S6).
+// HiddenFor is how long a network failure is assumed if more nodes fail together than the budget
+// may power off concurrently (S6).
 const HiddenFor = 10 * time.Minute
 
-// hidden says until when no machine is powered off because more have fallen silent together than the
-// budget may power off; zero when they have not. Before Kubernetes detaches their volumes by itself the
-// budget is used all the same, for the most urgent (S16).
+// networkSuspectedUntil returns until when that assumption blocks a power-off, and why, or zero.
+// The wait ends in time for the most urgent case to use the budget before Kubernetes force-detaches
+// its volumes (S16).
 func (d *decider) networkSuspectedUntil() (until time.Time, why string) {
 	n := d.o.Cluster.Lately
 	if n <= d.p.Budget.MaxConcurrent || d.c.forced(d.o) {
@@ -150,16 +154,16 @@ func (d *decider) networkSuspectedUntil() (until time.Time, why string) {
 	return until, fmt.Sprintf("%d nodes became unresponsive together, and their machines are on or unreachable, which suggests a network failure; nodefence will not power them off before %s%s", n, clock(until), detach)
 }
 
-// hides tells whether the machine would be powered off if it were not for that.
+// networkSuspected reports whether that assumption is blocking the power-off of a running machine.
 func (d *decider) networkSuspected() bool {
 	until, _ := d.networkSuspectedUntil()
 	return d.modeNow() == Fence && d.c.Verdict.Kind.alive() && d.o.Now.Before(until)
 }
 
-// lineUp is how long before its time such a case gets into the line for the budget: all come at the same
-// moment, and the most urgent has to be known by then.
+// queueAhead is how early such a case joins the queue for the budget. The waits end together, and
+// the most urgent case must be known by then.
 const queueAhead = 15 * time.Second
 
-// detachMargin is how long before Kubernetes detaches a volume by itself the budget is used: for a
-// power-off, its proof and the taint.
+// detachMargin is the time for a power-off, its proof and the taint, before Kubernetes
+// force-detaches a volume.
 const detachMargin = 2 * time.Minute

@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// Witness is the reading history of one management path in a case. Each path proves by itself (S1); combine.go says what
-// several prove together.
+// Witness is the reading history of one management path in a case. Each path must prove Off by
+// itself (S1); verdict_combine.go merges the results.
 type Witness struct {
 	// Provider and Path are those of the Source.
 	Provider, Path string
@@ -20,21 +20,21 @@ type Witness struct {
 	AwayAt    time.Time
 	// WrongSince equals OffSince while the path is contradicted, and is zero otherwise. The streak is empty meanwhile.
 	WrongSince time.Time
-	// AwakeSince is since when the provider has been running without a break, as far as that is known; zero
-	// before its first answer to the present leader.
+	// AwakeSince is since when the provider is known to have run without a restart. It is zero
+	// until the provider has responded to the current leader.
 	AwakeSince time.Time
-	// ChassisOnSince is since when the machine's chassis has said On to the present leader although the machine is
-	// certainly off; zero while it has not. ChassisOn is set once that has lasted.
+	// ChassisOnSince is since when the current leader has seen the chassis report On for a machine
+	// that is certainly off, or zero. ChassisOn is set once that has lasted for followsWithin.
 	ChassisOnSince time.Time
 	ChassisOn      bool
 	// LateRenewal is used only for an observation whose Lease is not tracked.
 	LateRenewal time.Time
-	// FirstOffAt is when the first reading was answered that was begun after our
-	// newest power-off had ended and said Off; zero while there is none. Only a
-	// streak that begins with it may be of our own making.
+	// FirstOffAt is the response time of the first Off reading that began after the latest
+	// power-off ended, or zero. Only a streak that starts with that reading can be the result of
+	// the power-off.
 	FirstOffAt time.Time
-	// Readings are the newest, oldest first. None is changed once it is here: the decisions
-	// of a case share them.
+	// Readings holds at most MaxReadings readings, in strictly increasing order of AskedAt. They
+	// are immutable, because successive decisions share them.
 	Readings []*Evidence
 }
 
@@ -55,7 +55,7 @@ func (w *Witness) any(match func(*Evidence) bool) bool {
 	return w != nil && slices.ContainsFunc(w.Readings, match)
 }
 
-// Newest gives the newest reading, if there is one.
+// Newest returns the newest reading, if any. w may be nil.
 func (w *Witness) Newest() (Evidence, bool) {
 	if w == nil || len(w.Readings) == 0 {
 		return Evidence{}, false
@@ -63,7 +63,7 @@ func (w *Witness) Newest() (Evidence, bool) {
 	return *w.Readings[len(w.Readings)-1], true
 }
 
-// Witness gives what a provider has said, or nil when it was never asked.
+// Witness returns a provider's reading history, or nil if it has none.
 func (c Case) Witness(provider string) *Witness {
 	for i := range c.Witnesses {
 		if c.Witnesses[i].Provider == provider {
@@ -73,7 +73,7 @@ func (c Case) Witness(provider string) *Witness {
 	return nil
 }
 
-// Newest gives the newest reading by whichever provider, if there is one.
+// Newest returns the newest reading of any provider, if there is one.
 func (c Case) Newest() (Evidence, bool) {
 	var newest Evidence
 	found := false
@@ -86,8 +86,8 @@ func (c Case) Newest() (Evidence, bool) {
 	return newest, found
 }
 
-// Deciding gives the newest reading of the provider whose words the verdict rests
-// on, if there is one.
+// Deciding returns the newest reading of the provider that the verdict rests on, or else of any
+// provider.
 func (c Case) Deciding() (Evidence, bool) {
 	if w := c.Witness(c.Verdict.Provider); w != nil {
 		return w.Newest()
@@ -95,16 +95,15 @@ func (c Case) Deciding() (Evidence, bool) {
 	return c.Newest()
 }
 
-// readsOff tells whether some provider's unbroken run of Off goes on.
+// readsOff reports whether any provider has a streak of Off readings.
 func (c *Case) readsOff() bool {
 	return slices.ContainsFunc(c.Witnesses, func(w Witness) bool { return w.Streak.Count > 0 })
 }
 
-// NearProof tells whether the machine reads off and is to be proved so: a reading that comes late
-// would break the proof.
+// NearProof reports whether a proof is in progress, so that a late reading would break it.
 func (c *Case) NearProof() bool { return c.State == Suspected && c.readsOff() }
 
-// longestRun is how many readings the longest of the runs of Off has.
+// longestRun returns the number of readings in the longest streak.
 func (c Case) longestRun() int {
 	longest := 0
 	for i := range c.Witnesses {
@@ -162,35 +161,35 @@ func (c *Case) matchWitnesses(sources []Source) {
 	c.Witnesses = slices.DeleteFunc(c.Witnesses, removed)
 }
 
-// endStreaks ends every run of Off.
 func (c *Case) endStreaks() {
 	for i := range c.Witnesses {
 		c.Witnesses[i].Streak = Streak{}
 	}
 }
 
-// While a chassis says On, an Off of the only system in it proves nothing (S2). That finds out a BMC that has
-// restarted and calls a machine off that runs. But some chassis say On for ever, and their machines could never
-// be released. So the veto ends for a machine whose chassis went on to say On when the machine was certainly off.
+// A chassis that reports On vetoes the Off reading of its only system (S2). This catches a
+// restarted BMC that reports a running machine as off. But some chassis always report On, and their
+// nodes could never be tainted. The veto is therefore lifted for a chassis that kept reporting On
+// while its machine was certainly off.
 //
-// Certain is only what does not rest on a provider, as another one may lead to the same BMC: the node was tainted on
-// a person's word, and has come back from another boot since. That boot alone would not do: a machine may be reset
-// that was never off, while its BMC says so.
+// That certainty cannot come from a provider, because another provider may lead to the same BMC. It
+// requires a taint on a manual confirmation, followed by a new boot. A new boot alone is not
+// enough: a machine can be reset without having been off.
 //
-// What the chassis was good for must not be lost with it. Whoever relies on the end of a veto needs a provider that
-// is known to have looked at the machine: it has just called it on, or has been running for awakeAfter. One that
-// has restarted, seen or unseen, has neither. That holds whatever was learned, and so even if that was wrong.
+// Without the veto, a proof needs a provider that knows the power state: it has just reported On,
+// or has been up for awakeAfter. A restarted BMC satisfies neither, so this protects even if the
+// veto was lifted wrongly.
 
 const (
-	// followsWithin is above what a chassis needs until it says the same as its system, also by a BMC that has
-	// restarted meanwhile.
+	// followsWithin is longer than a chassis needs to agree with its system, even if the BMC
+	// restarts meanwhile.
 	followsWithin = 2 * time.Minute
-	// shortestRestart is below what a BMC needs for a restart of its own until it answers again: it boots an
-	// operating system.
+	// shortestRestart is shorter than any BMC's restart, which boots an operating system.
 	shortestRestart = 20 * time.Second
 )
 
-// evidence is what a reading means for the machine that is expected. before are earlier ones.
+// evidence bounds a reading and matches its identity with the expected one. before holds the
+// earlier readings.
 func (s Source) evidence(r Reading, before []*Evidence) Evidence {
 	e := Evidence{Reading: bounded(r)}
 	if s.ChassisOn && e.Hints.ChassisOn {
@@ -200,8 +199,8 @@ func (s Source) evidence(r Reading, before []*Evidence) Evidence {
 	return e
 }
 
-// noteAwake keeps since when the provider has been running, as far as that is known. One that calls the machine on
-// has looked at it, whenever it started.
+// noteAwake updates AwakeSince. A provider that reports On knows the power state, however recently
+// it started.
 func (w *Witness) noteAwake(e Evidence) {
 	if e.Failed() {
 		return
@@ -217,7 +216,7 @@ func (w *Witness) noteAwake(e Evidence) {
 	}
 }
 
-// lastAnswer is when the newest reading was answered that did not fail; zero when there is none.
+// lastAnswer returns the response time of the newest successful reading, or zero.
 func (w *Witness) lastAnswer() time.Time {
 	for i := len(w.Readings) - 1; i >= 0; i-- {
 		if e := w.Readings[i]; !e.Failed() {
@@ -227,10 +226,10 @@ func (w *Witness) lastAnswer() time.Time {
 	return time.Time{}
 }
 
-// unsure says what an Off lacks that the chassis does not confirm, or nothing.
+// chassisDoubt returns why an Off that the chassis does not confirm is no proof yet, or "".
 func (w *Witness) chassisDoubt() string {
 	e, _ := w.Newest()
-	since := w.Streak.CountedFrom // where the machine is read so seldom that a restart may hide between two readings
+	since := w.Streak.CountedFrom // This bound applies if readings are so far apart that a restart may hide between them.
 	if !w.AwakeSince.IsZero() {
 		since = earliest(since, w.AwakeSince)
 	}
@@ -242,7 +241,7 @@ func (w *Witness) chassisDoubt() string {
 		awakeAfter, max(0, awake).Round(time.Second))
 }
 
-// noteChassis keeps whether the chassis goes on to say On of a machine that is certainly off.
+// noteChassis tracks whether the chassis keeps reporting On for a machine that is certainly off.
 func (c *Case) noteChassis(w *Witness, e Evidence) {
 	_, confirmed := c.granted(RequestConfirmOff)
 	certain := confirmed && c.unverified()
@@ -250,7 +249,7 @@ func (c *Case) noteChassis(w *Witness, e Evidence) {
 	case !certain, e.Power != Off, e.Failed(), e.Match == IdentityMismatch:
 	case !e.Hints.ChassisOn:
 		w.ChassisOnSince = time.Time{}
-		w.ChassisOn = false // it follows its system
+		w.ChassisOn = false // The chassis follows its system.
 	case w.ChassisOnSince.IsZero():
 		w.ChassisOnSince = e.AskedAt
 	case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:
@@ -258,7 +257,8 @@ func (c *Case) noteChassis(w *Witness, e Evidence) {
 	}
 }
 
-// chassisOn names the providers whose chassis say On for ever, when the node is back from another boot.
+// chassisOn returns the providers whose chassis always reports On. Call it only once the node is
+// back from a new boot.
 func (c *Case) chassisOn() (providers []string) {
 	for _, w := range c.Witnesses {
 		if w.ChassisOn && c.proof() == ProofManual {

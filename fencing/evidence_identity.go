@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Identity is what tells one machine from another. Empty fields are not known.
+// Identity holds the identifiers of a machine. An empty field is unknown.
 type Identity struct {
 	// UUID is the SMBIOS system UUID, in any byte order and case.
 	UUID string
@@ -15,54 +15,54 @@ type Identity struct {
 	InstanceID string
 }
 
-// Empty tells whether nothing is known.
+// Empty reports whether no identifier is known.
 func (i Identity) Empty() bool { return i == Identity{} }
 
 // Expectation is the identity that a Node's machine must have.
 type Expectation struct {
 	Identity
-	// SharedUUID is set when another Node of the cluster has the same UUID (in
-	// any byte order): such a UUID is no identity.
+	// SharedUUID is set if another Node has the same UUID in any byte order. The UUID then proves
+	// nothing.
 	SharedUUID bool
-	// SharedInstanceID is set when another Node names the same machine in its
-	// spec.providerID: whose it is, is then not known.
+	// SharedInstanceID is set if another Node names the same machine in spec.providerID. The ID
+	// then proves nothing.
 	SharedInstanceID bool
-	// Learned is what the machine told of itself while it was proved to be the
-	// Node's; the zero value when nothing was learned.
+	// Learned is the identity that the machine reported while it was proved to be the Node's, or
+	// zero.
 	Learned Identity
 }
 
-// IdentityMatch is how a machine's identity compares with the expected one.
+// IdentityMatch is the result of comparing a machine's identity with the expected one.
 type IdentityMatch uint8
 
-// The outcomes. The zero value is the doubtful one.
+// The results. The zero value is inconclusive.
 const (
-	// IdentityUnproved: nothing to compare, or nothing that identifies.
+	// IdentityUnproved means that no usable identifier could be compared.
 	IdentityUnproved IdentityMatch = iota
-	// IdentityProved: at least one identifier is equal and none differs.
+	// IdentityProved means that at least one identifier is equal and none differs.
 	IdentityProved
-	// IdentityMismatch: an identifier differs; this is another machine.
+	// IdentityMismatch means that an identifier differs, so this is another machine.
 	IdentityMismatch
 )
 
 var matchNames = [...]string{"Unproved", "Proved", "Mismatch"}
 
-// String gives the outcome's name.
+// String returns the result's name.
 func (m IdentityMatch) String() string { return enumName(matchNames[:], uint8(m), "IdentityMatch") }
 
-// MarshalText gives the outcome's name.
+// MarshalText returns the result's name.
 func (m IdentityMatch) MarshalText() ([]byte, error) {
 	return enumMarshal(matchNames[:], uint8(m), "identity match")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (m *IdentityMatch) UnmarshalText(text []byte) error {
 	v, err := enumParse(matchNames[:], string(text), "identity match")
 	*m = IdentityMatch(v)
 	return err
 }
 
-// matchNode compares with the Node's identifiers alone.
+// matchNode is Match without the learned identity.
 func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 	var equal, doubts []string
 	compare := func(kind, want, have string, same func(a, b string) bool, usable func(string) bool) bool {
@@ -91,7 +91,7 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 	case !e.SharedUUID:
 		ok = compare("UUID", e.UUID, got.UUID, SameUUID, UsableUUID) && ok
 	case UsableUUID(e.UUID) && UsableUUID(got.UUID) && !SameUUID(e.UUID, got.UUID):
-		// A shared UUID proves nothing, but another one still disproves.
+		// A shared UUID proves nothing, but a different one is still a mismatch.
 		ok = compare("UUID", e.UUID, got.UUID, SameUUID, UsableUUID) && ok
 	case e.UUID != "":
 		doubts = append(doubts, fmt.Sprintf("UUID %s is shared by several Nodes, so it does not identify a machine", e.UUID))
@@ -109,7 +109,7 @@ func (e Expectation) matchNode(got Identity) (IdentityMatch, string) {
 	return IdentityUnproved, "the machine reports no identifier that can be compared with the Node's"
 }
 
-// vendorSerials are fillers that whole product lines share.
+// vendorSerials are placeholders that whole product lines share.
 var vendorSerials = map[string]bool{
 	"to be filled by o.e.m.": true, "default string": true, "none": true, "n/a": true, "na": true,
 	"not specified": true, "system serial number": true, "unknown": true, "null": true, "not available": true,
@@ -118,8 +118,8 @@ var vendorSerials = map[string]bool{
 	"not applicable": true, "unspecified": true, "none specified": true, "undefined": true, "invalid": true,
 }
 
-// UsableSerial tells whether a serial number or instance ID can identify a
-// machine: not blank, no vendor's filler, not one character repeated.
+// UsableSerial reports whether a serial number or instance ID can identify a machine: it is not
+// blank, a vendor's placeholder or one repeated character.
 func UsableSerial(s string) bool {
 	s = strings.ToLower(strings.TrimSpace(s))
 	return s != "" && !vendorSerials[s] && strings.Trim(s, s[:1]) != ""
@@ -144,8 +144,8 @@ var vendorUUIDs = func() map[[16]byte]bool {
 	return m
 }()
 
-// UsableUUID tells whether s is a UUID that can identify a machine: well formed,
-// not one byte repeated, no vendor's default in any byte order.
+// UsableUUID reports whether s can identify a machine: it is a well-formed UUID, and not one
+// repeated byte or a vendor's default in any byte order.
 func UsableUUID(s string) bool {
 	u, ok := parseUUID(s)
 	if !ok || vendorUUIDs[canonical(u)] {
@@ -159,17 +159,17 @@ func UsableUUID(s string) bool {
 	return false
 }
 
-// SameUUID tells whether a and b are the same SMBIOS UUID in any of the byte
-// orders in use: as printed, with the first three fields swapped (SMBIOS 2.6,
-// DSP0134 section 7.2.1), all bytes reversed (IPMI 2.0 section 20.8), or both.
+// SameUUID reports whether a and b are the same SMBIOS UUID in any byte order in use: as printed,
+// with the first three fields swapped (SMBIOS 2.6, DSP0134 section 7.2.1), reversed (IPMI 2.0
+// section 20.8), or both.
 func SameUUID(a, b string) bool {
 	x, ok := parseUUID(a)
 	y, ok2 := parseUUID(b)
 	return ok && ok2 && canonical(x) == canonical(y)
 }
 
-// UUIDKey is the same for all byte orders of one UUID, so that Nodes can be
-// indexed by it. It is empty when s is no usable UUID.
+// UUIDKey returns an index key that is the same for all byte orders of a UUID, or "" if s is not
+// usable.
 func UUIDKey(s string) string {
 	if !UsableUUID(s) {
 		return ""
@@ -178,12 +178,11 @@ func UUIDKey(s string) string {
 	return fmt.Sprintf("%x", canonical(u))
 }
 
-// canonical picks the smallest of all orders that swapping and reversing lead to,
-// in whatever sequence, so that it is the same whichever order it starts from.
+// canonical returns the smallest value that any sequence of swapping and reversing produces from u.
 func canonical(u [16]byte) [16]byte {
 	least := u
 	v := u
-	// Each round swaps and reverses once more; after four rounds it is u again.
+	// Four rounds visit every order and return to u.
 	for range 4 {
 		v = swapFields(v)
 		least = smaller(least, v)
@@ -211,8 +210,8 @@ func reversed(u [16]byte) (r [16]byte) {
 	return r
 }
 
-// parseUUID reads 32 hexadecimal digits, with or without the hyphens of RFC
-// 9562, in any case, with or without braces.
+// parseUUID parses 32 hexadecimal digits in any case, with or without braces and the hyphens of RFC
+// 9562.
 func parseUUID(s string) (u [16]byte, ok bool) {
 	s = strings.Trim(strings.TrimSpace(s), "{}")
 	if len(s) == 36 {
@@ -247,14 +246,12 @@ func hexDigit(c byte) int {
 	return -1
 }
 
-// MaxLearned bounds an identifier that is remembered, in bytes: what a device says
-// of itself may be as long as it likes.
+// MaxLearned is the maximum length in bytes of a learned identifier. A device may report one of any
+// length.
 const MaxLearned = 128
 
-// Match compares what a machine says of itself with what is expected (S3): with the
-// Node's identifiers, and with what the machine told earlier, while it was proved to
-// be the Node's. One differing identifier outweighs all that are equal. The second
-// result says why, in words for people.
+// Match compares a machine's identity with the Node's identifiers and the learned ones, and
+// explains the result (S3). One differing identifier outweighs any number of equal ones.
 func (e Expectation) Match(got Identity) (IdentityMatch, string) {
 	match, why := e.matchNode(got)
 	if match == IdentityMismatch || e.Learned.Empty() {
@@ -270,10 +267,9 @@ func (e Expectation) Match(got Identity) (IdentityMatch, string) {
 	return match, why
 }
 
-// Learn gives the identifiers that a reading teaches, taken while the node was well:
-// those that can tell machines apart. Only a machine that the Node's own identifiers
-// prove, and that is as it was learned before, teaches anything, and only while nothing
-// in its answer is doubtful.
+// Learn returns the usable identifiers in a reading of a healthy node's machine. It returns none
+// unless the reading is conclusive, the Node's own identifiers prove the machine, and nothing
+// differs from what was learned before.
 func (e Expectation) Learn(r Reading) (taught Identity) {
 	doubtful := r.Failed() || r.Hints.Conflict != "" || r.Power != On && r.Power != PoweringOn
 	known, _ := e.matchNode(r.Identity)

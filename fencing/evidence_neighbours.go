@@ -5,33 +5,31 @@ import (
 	"time"
 )
 
-// Neighbours are the other nodes whose machines are reached the same way as a source's: by the same
-// network of BMCs, or by the same management server.
+// Neighbours describes the other nodes on the same BMC network or management server as a source.
 //
-// When several nodes are silent at once, one cause may have all their machines called off that run. What
-// no such cause can forge is a witness: the same way calls a machine On, at the same time, that is known
-// to run (S6).
+// One fault in that path can report many running machines as off. To rule that out, the same path
+// must report a healthy node's machine as on at the same time (S6).
 type Neighbours struct {
-	// Way names what they share, for people.
+	// Way names the shared path, for messages.
 	Way string
-	// Server: one server speaks for all of them, as a cloud's API does, or the manager of an enclosure.
+	// Server is set if one server, such as a cloud API or an enclosure manager, reports on all the
+	// machines.
 	Server bool
-	// Off is how many of them are silent and called off as well, or are fenced: those that one cause may
-	// have called off together.
+	// Off counts the neighbours that are fenced, or are unresponsive and read Off. One fault may
+	// account for all of them.
 	Off int
-	// Living is how many of them are well: those of the node's own failure domain, or all, where none is
-	// left there.
+	// Living counts the healthy neighbours in the node's failure domain or, if it has none, in the
+	// cluster.
 	Living int
-	// AskedAt is when the newest questions to the living ones began that have all been answered, or whose
-	// time was up; zero before the first.
+	// AskedAt is when the latest completed round of queries to them began, or zero.
 	AskedAt time.Time
-	// On is how many of them were called on, and Lying how many off, although their kubelets have spoken
-	// since. Pending were called off, too, and have not spoken yet: they may just have died.
+	// On counts those that read On, and Lying those that read Off but have sent heartbeats since.
+	// Pending counts those that read Off without a heartbeat since, and so may have just failed.
 	On, Lying, Pending int
 }
 
-// lie tells whether the way calls machines off that run: two of them, or the only one of which it said
-// anything. One BMC may be wrong by itself.
+// contradicted reports whether the path reports running machines as off: two of them, or the only
+// one that it reported on. A single BMC may be wrong by itself.
 func (n Neighbours) contradicted() bool { return n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 }
 
 // needed reports whether the path must be verified against a healthy machine: other machines read Off too, or a shared
@@ -45,12 +43,12 @@ func (n Neighbours) unverifiable(since time.Time) bool {
 	return n.needed() && (n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0) && (!n.Server || n.Off == 0)
 }
 
-// allSilent tells whether several nodes of a domain are silent as a whole.
+// allSilent reports whether the domain has several nodes and all of them are unresponsive.
 func (d DomainFacts) allSilent() bool {
 	return d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late >= d.Nodes
 }
 
-// disbelieved says why an Off by the source proves nothing at present, or nothing.
+// whyDistrusted returns why the source's Off readings currently prove nothing, or "".
 func (s Source) whyDistrusted(w *Witness) string {
 	wrong := s.WrongSince
 	if w != nil {
@@ -82,15 +80,15 @@ func (n Neighbours) lacking(since time.Time) string {
 	return fmt.Sprintf("%s, and the same path (%s) reports none of %d healthy machines as on", cause, n.Way, n.Living)
 }
 
-// witnessEvery is how often the same neighbours are asked at first, and witnessSeldom later: a case may be
-// held for days.
+// The interval between queries to the neighbours grows with the age of the case, which may be held
+// for days.
 const (
 	minNeighbourInterval = 15 * time.Second
 	maxNeighbourInterval = time.Minute
 )
 
-// askNeighbours has the healthy neighbours read until the workloads have moved, because a fault that began with the silent
-// nodes' machines may reach the others later.
+// askNeighbours schedules readings of the healthy neighbours until the workloads have moved,
+// because a fault may reach their machines later.
 func (d *decider) askNeighbours() {
 	proving := d.c.State == Suspected || d.c.State == PoweringOffMachine || d.c.State == Tainting || d.c.State == Recovering
 	if !proving && (d.c.State != Tainted || d.c.unverified() || !d.c.Moving() && !d.deletionDue()) {

@@ -2,62 +2,50 @@ package fencing
 
 import "time"
 
-// MaxRawLength bounds Reading.Raw, in bytes. It is enough for the line that
-// counts and keeps a case object small whatever a BMC sends.
+// MaxRawLength is the maximum length of Reading.Raw in bytes. It keeps a case small whatever a BMC
+// sends.
 const MaxRawLength = 512
 
-// Reading is one observation of one machine by one provider. A reading that
-// failed is a reading too: its Power is Unknown and Failure says why.
+// Reading is the result of one query of one machine. If the query failed, Power is Unknown and
+// Failure says why.
 type Reading struct {
 	// Provider is the provider's name in the configuration.
 	Provider string
-	// Driver is what answered, such as "redfish" or, of a driver with several
-	// protocols, "bmc/dell".
+	// Driver names the driver, such as "redfish", and its protocol if it has several, such as
+	// "bmc/dell".
 	Driver string
-	// Address is where the machine was asked, without credentials.
+	// Address is the queried address, without credentials.
 	Address string
-	// AskedAt and AnsweredAt are the controller's clock before the first and
-	// after the last byte. A reading is as old as AskedAt: the state may have
-	// changed while the answer was under way.
+	// AskedAt and AnsweredAt bracket the query, by the controller's clock. A reading's age counts
+	// from AskedAt, because the state may have changed while the response was in transit.
 	AskedAt, AnsweredAt time.Time
-	// Power is the machine's power state.
-	Power PowerState
-	// Identity is what the machine says of itself, as read in the same exchange
-	// as Power.
+	Power               PowerState
+	// Identity is read in the same exchange as Power.
 	Identity Identity
-	// Hints are the further facts that the provider has. They may veto, and
-	// never prove.
-	Hints Hints
-	// Watchdog is what a Source.Watchdog says in the place of Power.
+	Hints    Hints
+	// Watchdog replaces Power in a reading by a Source.Watchdog.
 	Watchdog Watchdog
-	// Failure is why Power or Identity could not be read; the zero value means
-	// that nothing failed.
+	// Failure is why Power or Identity could not be read, or zero.
 	Failure Failure
-	// Raw is the part of the answer that counted, cut to MaxRawLength, without
-	// secrets.
+	// Raw is the relevant part of the response, without secrets, in at most MaxRawLength bytes.
 	Raw string
 }
 
-// Hints are facts beside the power state. Each may be missing, and each is known
-// to be wrong on some hardware: a hint makes a verdict more careful, never less.
+// Hints are optional facts that accompany the power state. Each is known to be wrong on some
+// hardware, so a hint can veto a proof but never provide one.
 type Hints struct {
-	// LastReset is when the machine was last reset or powered on, by the
-	// provider's clock; zero when it does not say.
+	// LastReset is when the machine was last reset or powered on, by the provider's clock, or zero.
 	LastReset time.Time
-	// BootProgress is how far the machine has booted, in Redfish's words
-	// (ComputerSystem.BootProgress.LastState), or empty.
-	BootProgress string
-	// RestorePolicy is what the machine does when power returns.
+	// BootProgress is Redfish's ComputerSystem.BootProgress.LastState, or empty.
+	BootProgress  string
 	RestorePolicy RestorePolicy
-	// Awake is for how long the provider itself had been running when it answered; zero when it does not
-	// say.
+	// Awake is the provider's own uptime when it responded, or zero.
 	Awake time.Duration
-	// Conflict, when not empty, says which second witness of the same provider
-	// disagrees with Power (a chassis that is On while its system is Off). A
-	// reading with a conflict is not counted as Off.
+	// Conflict, if not empty, describes data from the same provider that disagrees with Power, such
+	// as a chassis that is On while its system is Off. Such a reading does not count as Off.
 	Conflict string
-	// ChassisOn is set when all that disagrees with an Off is a chassis that says On. Of some machines that
-	// says nothing (Source.ChassisOn).
+	// ChassisOn is set if the only conflict is a chassis that reports On. Source.ChassisOn then
+	// cancels the conflict.
 	ChassisOn bool
 }
 
@@ -66,43 +54,41 @@ type Hints struct {
 // ComputerSystem.PowerRestorePolicy).
 type RestorePolicy uint8
 
-// The restore policies. The zero value means that the provider does not say.
+// The restore policies. The zero value means that the provider reports none.
 const (
 	RestoreUnknown RestorePolicy = iota
-	// RestoreAlwaysOff: it stays off until somebody powers it on.
+	// RestoreAlwaysOff means that the machine stays off.
 	RestoreAlwaysOff
-	// RestoreAlwaysOn: it starts by itself.
+	// RestoreAlwaysOn means that the machine starts by itself.
 	RestoreAlwaysOn
-	// RestoreLastState: it returns to the state that it had.
+	// RestoreLastState means that the machine returns to its previous state.
 	RestoreLastState
 )
 
 var restoreNames = [...]string{"", "AlwaysOff", "AlwaysOn", "LastState"}
 
-// String gives the policy's name, empty when unknown.
+// String returns the policy's name, or "" if it is unknown.
 func (r RestorePolicy) String() string { return enumName(restoreNames[:], uint8(r), "RestorePolicy") }
 
-// MarshalText gives the policy's name, empty when unknown.
+// MarshalText returns the same as String.
 func (r RestorePolicy) MarshalText() ([]byte, error) {
 	return enumMarshal(restoreNames[:], uint8(r), "restore policy")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (r *RestorePolicy) UnmarshalText(text []byte) error {
 	v, err := enumParse(restoreNames[:], string(text), "restore policy")
 	*r = RestorePolicy(v)
 	return err
 }
 
-// Failure is why a provider could not do what it was asked to.
+// Failure describes a failed call to a provider.
 type Failure struct {
-	// Kind is one of a closed set: metrics and decisions use it.
+	// Kind is from a closed set, because metrics and decisions use it.
 	Kind FailureKind
-	// Message says what failed, where, what was tried and what to do next. It
-	// holds no secrets.
+	// Message says what failed, where, and what to do next. It contains no secrets.
 	Message string
-	// RetryAfter is how long the provider asked to be left alone; zero when it
-	// did not ask.
+	// RetryAfter is the pause that the provider asked for, or zero.
 	RetryAfter time.Duration
 	// Throttled is set if a rate limit rejected the request. Unlike other failures, it does not suggest a restart.
 	Throttled bool `json:",omitzero"`
@@ -113,33 +99,34 @@ type FailureKind uint8
 
 // The kinds of failure.
 const (
-	// NoFailure: it worked.
+	// NoFailure means success.
 	NoFailure FailureKind = iota
-	// Unreachable: no connection (refused, no route, name not found).
+	// Unreachable means that no connection was made: it was refused, or the route or name was not
+	// found.
 	Unreachable
-	// TimedOut: no complete answer within the deadline.
+	// TimedOut means that no complete response arrived before the deadline.
 	TimedOut
-	// Untrusted: TLS could not prove the other end (CA, pin, expiry, name).
+	// Untrusted means that TLS verification failed (CA, pin, expiry or name).
 	Untrusted
-	// Unauthorized: the credentials were refused.
+	// Unauthorized means that the credentials were refused.
 	Unauthorized
-	// Forbidden: the credentials are good, their privilege is not enough.
+	// Forbidden means that the credentials are valid but lack a privilege.
 	Forbidden
-	// Busy: the provider asks to come back later (503, session limit, starting,
-	// throttled).
+	// Busy means that the provider asks for a retry (status 503, session limit, startup or
+	// throttling).
 	Busy
-	// NotFound: the address answers, but knows no such machine.
+	// NotFound means that the provider responds but has no such machine.
 	NotFound
-	// Ambiguous: several machines answer at the address, and none is proved to
-	// be the Node's.
+	// Ambiguous means that the address leads to several machines, and none is proved to be the
+	// Node's.
 	Ambiguous
-	// Malformed: an answer that is not what the protocol says.
+	// Malformed means that the response violates the protocol.
 	Malformed
-	// WrongMachine: the operation was not begun because another machine answers.
+	// WrongMachine means that the operation was not started, because another machine responded.
 	WrongMachine
-	// Misconfigured: the configuration or a Secret cannot be used.
+	// Misconfigured means that the configuration or a Secret is not usable.
 	Misconfigured
-	// Failed: the provider refused or failed for a reason of its own.
+	// Failed is any other error from the provider.
 	Failed
 )
 
@@ -148,70 +135,67 @@ var failureNames = [...]string{
 	"NotFound", "Ambiguous", "Malformed", "WrongMachine", "Misconfigured", "Failed",
 }
 
-// String gives the kind's name, empty for NoFailure.
+// String returns the kind's name, or "" for NoFailure.
 func (k FailureKind) String() string { return enumName(failureNames[:], uint8(k), "FailureKind") }
 
-// MarshalText gives the kind's name.
+// MarshalText returns the same as String.
 func (k FailureKind) MarshalText() ([]byte, error) {
 	return enumMarshal(failureNames[:], uint8(k), "failure kind")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (k *FailureKind) UnmarshalText(text []byte) error {
 	v, err := enumParse(failureNames[:], string(text), "failure kind")
 	*k = FailureKind(v)
 	return err
 }
 
-// Failed tells whether the reading's power state could not be read.
+// Failed reports whether the query failed.
 func (r Reading) Failed() bool { return r.Failure.Kind != NoFailure }
 
-// SaysOff tells whether the reading, taken alone, is a clean answer of Off: no
-// failure and no second witness against it (S2).
+// SaysOff reports whether the reading is Off, with no failure and no conflict (S2). It does not
+// check the identity.
 func (r Reading) SaysOff() bool {
 	return r.Power == Off && !r.Failed() && r.Hints.Conflict == ""
 }
 
-// PowerState is what a machine's power is, as its provider says. The zero value
-// is Unknown: a state that nobody set is never Off.
+// PowerState is a machine's power state as its provider reports it. The zero value is Unknown,
+// never Off.
 type PowerState uint8
 
-// The power states. There are no others: a driver maps every word of its vendor
-// to one of these, and what it does not know to Unknown.
+// The power states. A driver maps each of its vendor's states to one of these.
 const (
-	// Unknown: no answer, an answer that is not understood, or a word that the
-	// driver does not know.
+	// Unknown means no response, or a state that the driver does not recognise.
 	Unknown PowerState = iota
-	// On: the machine is powered, whatever its operating system does.
+	// On means that the machine has power, whatever its operating system is doing.
 	On
-	// Off: no power, no memory; what ran before will not run on.
+	// Off means that the machine has lost its power and its memory, so nothing that ran can resume.
 	Off
-	// PoweringOn: on its way from Off to On.
+	// PoweringOn is the transition from Off to On.
 	PoweringOn
-	// PoweringOff: on its way from On to Off; it may still write.
+	// PoweringOff is the transition from On to Off. The machine may still be writing.
 	PoweringOff
-	// Suspended: paused, asleep or hibernated. It resumes with its old memory,
-	// its pods and its open files, so it is not Off (S12).
+	// Suspended means paused, asleep or hibernated. It is not Off, because the pods resume with
+	// their open files (S12).
 	Suspended
 )
 
 var powerNames = [...]string{"Unknown", "On", "Off", "PoweringOn", "PoweringOff", "Suspended"}
 
-// String gives the state's one name.
+// String returns the state's name.
 func (p PowerState) String() string { return enumName(powerNames[:], uint8(p), "PowerState") }
 
-// MarshalText gives the state's name; a value outside the enumeration is an error.
+// MarshalText returns the state's name, or an error for an invalid value.
 func (p PowerState) MarshalText() ([]byte, error) {
 	return enumMarshal(powerNames[:], uint8(p), "power state")
 }
 
-// UnmarshalText takes exactly the names above. Anything else is an error, and
-// the receiver is Unknown.
+// UnmarshalText accepts exactly the names that String returns. On an error it sets p to Unknown.
 func (p *PowerState) UnmarshalText(text []byte) error {
 	v, err := enumParse(powerNames[:], string(text), "power state")
 	*p = PowerState(v)
 	return err
 }
 
-// Transitional tells whether the machine is between two states.
+// Transitional reports whether the machine is powering on or off.
 func (p PowerState) Transitional() bool { return p == PoweringOn || p == PoweringOff }

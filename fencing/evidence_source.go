@@ -2,11 +2,10 @@ package fencing
 
 import "time"
 
-// Source is one provider's way to a node's machine, as the configuration has it,
-// and what came by it since the last decision.
+// Source is one configured management path to a node's machine, with its readings since the last
+// decision.
 type Source struct {
-	// Provider is the provider's name in the configuration; unique among the
-	// sources of a node.
+	// Provider is the provider's name in the configuration. It is unique among a node's sources.
 	Provider string
 	// Path identifies the management path by driver and address, so that its record survives a change of Provider.
 	Path string
@@ -14,39 +13,38 @@ type Source struct {
 	Host string
 	// Expected is the identity that the machine must have.
 	Expected Expectation
-	// AllowUnproved accepts a machine whose identity this provider cannot prove,
-	// beside what Policy.AllowUnproved says for all of them (S3).
+	// AllowUnproved is Policy.AllowUnproved for this provider alone (S3).
 	AllowUnproved bool
-	// Shared: another Node names the same machine. Whose it is, only its identity can prove.
+	// Shared is set if another Node names the same machine. Its identity must then be proved,
+	// despite AllowUnproved.
 	Shared bool
-	// Supply is set for a provider that switches the machine's supply, as an outlet
-	// of a PDU: what has no supply is off, but what has one is not therefore on.
+	// Supply is set if the provider switches the power supply, like a PDU outlet. Its Off means
+	// that the machine is off, but its On does not mean that the machine is on.
 	Supply bool
-	// Watchdog is set for a provider that knows nothing of the power, and proves that a boot has ended (S17).
+	// Watchdog is set if the provider reads no power state, and instead proves that a boot has
+	// ended (S17).
 	Watchdog bool
-	// ReadOnly providers are asked, and never told to power off.
+	// ReadOnly is set if the provider must never switch the machine.
 	ReadOnly bool
-	// Unaddressed, when not empty, says why the machine cannot be asked this way.
+	// Unaddressed, if not empty, says why this path cannot be used.
 	Unaddressed string
 	// Reading is the newest reading since the last decision, or nil.
 	Reading *Reading
-	// Earlier are those before it that no decision has taken in either, oldest first: the API server kept the
-	// case waiting, and the machine was read on.
+	// Earlier holds the older readings since the last decision, oldest first. They accumulate while
+	// the API server is slow.
 	Earlier []*Reading
 	// Watched, WrongSince and AwayAt come from the path's PathRecord. Watched paces the power watch, and is zero without it.
 	Watched    Watched
 	WrongSince time.Time
 	AwayAt     time.Time
-	// Neighbours are the others that are reached the same way.
 	Neighbours Neighbours
-	// Starts is what is known of the machine's earlier restarts.
-	Starts Starts
-	// ChassisOn: the machine's chassis was seen to say On although the machine was certainly off, so that it
-	// is no witness against an Off.
+	Starts     Starts
+	// ChassisOn is set if the chassis is known to report On while the machine is off, so that it
+	// does not veto an Off.
 	ChassisOn bool
 }
 
-// answers gives all readings since the last decision, oldest first.
+// newReadings returns all readings since the last decision, oldest first.
 func (s Source) newReadings() []*Reading {
 	if s.Reading == nil {
 		return s.Earlier
@@ -54,7 +52,7 @@ func (s Source) newReadings() []*Reading {
 	return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)
 }
 
-// accepts tells whether a machine with that match may be judged at all (S3).
+// accepts reports whether a reading with that identity match may be used (S3).
 func (s Source) accepts(p Policy, m IdentityMatch) bool {
 	return m == IdentityProved || m == IdentityUnproved && !s.Shared && (p.AllowUnproved || s.AllowUnproved)
 }
@@ -71,34 +69,32 @@ func (s Source) provesPower(p Policy, e Evidence) bool {
 	return s.reportsPower(e) && e.Power != Off && e.Power != Unknown && s.accepts(p, e.Match)
 }
 
-// Combine is how the words of several providers of one node become one verdict.
-// Whatever it is, providers that disagree prove nothing: none is chosen.
+// Combine says how the verdicts of a node's providers are merged. In every mode, providers that
+// disagree prove nothing.
 type Combine uint8
 
-// The ways to combine. The zero value is the most careful one. With a single
-// provider they are the same.
+// The modes, which are equivalent for a single provider. The zero value is the strictest.
 const (
-	// CombineAll: every provider has to prove Off.
+	// CombineAll requires every provider to prove Off.
 	CombineAll Combine = iota
-	// CombineAny: one provider that proves Off is enough, while no other one says
-	// anything else.
+	// CombineAny requires one provider to prove Off, and no other to disagree.
 	CombineAny
-	// CombineLevels: the first provider that can say something counts; the next one
-	// is asked only when those before it cannot.
+	// CombineLevels uses the first provider that is conclusive, and queries the next only if those
+	// before it are not.
 	CombineLevels
 )
 
 var combineNames = [...]string{"All", "Any", "Levels"}
 
-// String gives the name.
+// String returns the mode's name.
 func (c Combine) String() string { return enumName(combineNames[:], uint8(c), "Combine") }
 
-// MarshalText gives the name.
+// MarshalText returns the mode's name.
 func (c Combine) MarshalText() ([]byte, error) {
 	return enumMarshal(combineNames[:], uint8(c), "combination")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (c *Combine) UnmarshalText(text []byte) error {
 	v, err := enumParse(combineNames[:], string(text), "combination")
 	*c = Combine(v)

@@ -6,30 +6,29 @@ import (
 	"time"
 )
 
-// Streak is an unbroken run of Off readings of one provider (S1). It is kept
-// apart from the readings, which are bounded.
+// Streak is an unbroken run of Off readings from one provider (S1). It may be longer than the
+// stored readings. Count is 0 if and only if there is no streak.
 type Streak struct {
 	Provider string
 	Count    int
-	// First is when the first answer was complete, and Last when the newest was asked for.
+	// First is the first reading's AnsweredAt, and Last is the newest reading's AskedAt.
 	First, Last time.Time
-	// CountedFrom is when the first answer to the present leader was complete: the last leader had
-	// another clock, and times of two clocks cannot be subtracted. Zero until there is one. The
-	// machine was off at some moment before it and some moment after Last, so that Last - CountedFrom
-	// never overstates the span. A new leader so costs one hold more. The streak itself goes on, or a provider
-	// that was wrong would not be found out when the kubelet speaks (S11).
+	// CountedFrom is the AnsweredAt of the current leader's first reading, or zero. The machine was
+	// off before it and after Last, so Last - CountedFrom never overstates the span and never mixes
+	// two leaders' clocks. A change of leader thus restarts the proof window, but keeps the streak,
+	// so that a heartbeat can still expose a false Off (S11).
 	CountedFrom time.Time
-	// LastAnswered is when the newest answer was complete.
+	// LastAnswered is the newest reading's AnsweredAt.
 	LastAnswered time.Time
-	// LeaseRenewedAt is the Lease's renewal time when the streak began. A later
-	// one breaks the streak (S4).
+	// LeaseRenewedAt is the Lease's renewal time when the streak began. Any other value breaks the
+	// streak (S4).
 	LeaseRenewedAt time.Time
-	// LastReset is the provider's last reset time when the streak began. Another
-	// one breaks the streak: the machine did not stay off.
+	// LastReset is the reported reset time when the streak began. Any other value breaks it: the
+	// machine did not stay off.
 	LastReset time.Time
 }
 
-// missing says what the streak lacks as a proof at now, or nothing.
+// missing returns why the streak is too short or too old to be a proof, or "".
 func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 	switch span := s.Last.Sub(s.CountedFrom); {
 	case s.Count < p.Readings:
@@ -46,8 +45,7 @@ func (s Streak) missing(p Policy, hold time.Duration, now time.Time) string {
 	return ""
 }
 
-// lacking says what the witness's streak lacks as a proof of Off now (S1, S6), or
-// nothing. A Lease that was renewed since the streak began is not a detail (S4).
+// lacking returns why the streak is not a proof now (S1, S4, S6), or "".
 func (w *Witness) lacking(p Policy, po PowerOffRecord, o Observation, s Source) string {
 	if m := w.Streak.missing(p, w.window(p, po, o, s), o.Now); m != "" {
 		return m
@@ -78,9 +76,9 @@ func (w *Witness) window(p Policy, po PowerOffRecord, o Observation, s Source) t
 	return p.Hold
 }
 
-// offByUs tells whether the run of Off is the doing of our own power-off. That is so for the first Off
-// that shows while the command may still take effect; a later one is somebody else's doing, and may be a
-// power cycle again.
+// offByUs reports whether the streak results from nodefence's power-off: it starts with the first
+// Off after the command, within PowerOffRetry. A later Off has another cause, and may be part of a
+// power cycle.
 func (w *Witness) offByUs(p Policy, po PowerOffRecord) bool {
 	return po.Attempts > 0 && !po.EndedAt.IsZero() && po.Failure.Kind == NoFailure &&
 		w.Streak.First.Equal(w.FirstOffAt) && w.Streak.First.Sub(po.EndedAt) <= p.PowerOffRetry
@@ -91,7 +89,7 @@ func (c *Case) absorbReading(p Policy, o Observation, s Source, r Reading) {
 	w := c.witness(s)
 	last, ok := w.Newest()
 	if ok && !r.AskedAt.After(last.AskedAt) {
-		return // seen already, or older than what is known
+		return // The reading is a duplicate, or out of order.
 	}
 	e := s.evidence(r, w.Readings)
 	w.noteAwake(e)
@@ -123,14 +121,14 @@ func (w *Witness) extendStreak(p Policy, o Observation, last, e Evidence) {
 	r := e.Reading
 	same := w.Streak.Count > 0 && w.Streak.Provider == r.Provider && last.Address == r.Address &&
 		(e.Match == IdentityProved || last.Identity == r.Identity) && r.Hints.LastReset.Equal(w.Streak.LastReset)
-	// In a longer gap a machine can start, and be switched off again.
+	// In a longer gap, a machine could start and go off again.
 	unbroken := same && r.AskedAt.Sub(w.Streak.LastAnswered) <= p.Freshness
 	renewed := w.Streak.Count > 0 && !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt)
 	if !unbroken || renewed {
 		w.Streak = Streak{}
 		if o.Lease.SeenAt.After(r.AnsweredAt) {
-			// This renewal may be younger than the reading: the next one begins
-			// the streak (S4).
+			// The renewal may be newer than the reading, so the streak starts with the next reading
+			// (S4).
 			return
 		}
 		w.Streak = Streak{Provider: r.Provider, First: r.AnsweredAt, LeaseRenewedAt: o.Lease.RenewedAt, LastReset: r.Hints.LastReset}
@@ -142,15 +140,14 @@ func (w *Witness) extendStreak(p Policy, o Observation, last, e Evidence) {
 	w.Streak.Last = r.AskedAt
 	w.Streak.LastAnswered = r.AnsweredAt
 	if w.Streak.Last.Sub(w.Streak.CountedFrom) >= p.HoldDomain {
-		w.AwayAt = time.Time{} // it has been awake for so long that it knows
+		w.AwayAt = time.Time{} // The provider has now been up long enough to know the power state.
 	}
 }
 
-// matchAfter tells how the reading's identity compares with what is expected now. Others that came
-// before it have been compared with the same: most machines say of themselves what they said before.
+// matchAfter matches the reading's identity with x. If the identity is unchanged, it reuses the
+// result of the last of others, which must have been matched with the same x.
 func (e *Evidence) matchAfter(others []*Evidence, x Expectation) (IdentityMatch, string) {
 	if e.Failed() {
-		// A machine that did not answer was not compared with anything.
 		return IdentityUnproved, "no identity was read"
 	}
 	if n := len(others); n > 0 && e.Identity == others[n-1].Identity && !others[n-1].Failed() {
@@ -159,15 +156,14 @@ func (e *Evidence) matchAfter(others []*Evidence, x Expectation) (IdentityMatch,
 	return x.Match(e.Identity)
 }
 
-// countsAsOff tells whether the reading may be part of a proof: a clean Off of
-// the right machine (S2, S3), with both its times.
+// countsAsOff reports whether the reading may be part of a proof: a conclusive Off from an accepted
+// machine (S2, S3), with valid times.
 func (e Evidence) countsAsOff(p Policy, s Source) bool {
 	return e.SaysOff() && (s.ChassisOn || !e.Hints.ChassisOn) && s.accepts(p, e.Match) && !e.AskedAt.IsZero() && !e.AnsweredAt.Before(e.AskedAt)
 }
 
-// compareAgain holds the stored readings against what is expected now: another
-// Node may have turned up with the same UUID, or the configuration has changed.
-// A streak whose readings do not count any more is none (S3).
+// compareAgain matches the stored readings again, because the configuration may have changed or
+// another Node may now have the same UUID. It ends a streak whose readings no longer count (S3).
 func (c *Case) compareAgain(p Policy, sources []Source) {
 	for _, s := range sources {
 		w := c.Witness(s.Provider)
@@ -192,7 +188,7 @@ func (c *Case) compareAgain(p Policy, sources []Source) {
 	}
 }
 
-// bounded cuts what a device may make as long as it likes.
+// bounded truncates the texts whose length a device controls.
 func bounded(r Reading) Reading {
 	r.Raw, r.Failure.Message, r.Hints.Conflict = cut(r.Raw), cut(r.Failure.Message), cut(r.Hints.Conflict)
 	return r
@@ -205,8 +201,8 @@ func cut(s string) string {
 	return strings.ToValidUTF8(s[:MaxRawLength], "")
 }
 
-// boundReadings drops old readings, but keeps those from which the streak counts, so
-// that the span of a proof can be seen, and checked, from the readings alone.
+// boundReadings drops the oldest readings, except those that begin the streak, so that Check can
+// verify the proof's span from the readings alone.
 func (w *Witness) boundReadings() {
 	for len(w.Readings) > MaxReadings {
 		oldest := 0
@@ -220,14 +216,14 @@ func (w *Witness) boundReadings() {
 	}
 }
 
-// begins tells whether the streak, or the present leader's part of it, begins with the reading.
+// begins reports whether the reading begins the streak, or the current leader's part of it.
 func (s Streak) begins(e *Evidence) bool {
 	return s.Count > 0 && (e.AnsweredAt.Equal(s.First) || e.AnsweredAt.Equal(s.CountedFrom))
 }
 
-// countsAfterPowerOff tells whether a reading may count although the case has
-// sent a power-off: only one that was begun after the command ended, because an
-// older one may show either side of it (S5).
+// countsAfterPowerOff reports whether a reading may count, given the case's power-off. It must have
+// begun after the command ended, because an earlier one may show the state on either side of it
+// (S5).
 func (c *Case) countsAfterPowerOff(r Reading) bool {
 	if c.PowerOff.Attempts == 0 || c.PowerOff.EndedAt.IsZero() && c.State != PoweringOffMachine {
 		return true

@@ -7,40 +7,35 @@ import (
 	"time"
 )
 
-// Budget bounds how much may be taken from the cluster at once (S6): machines that may run, and are
-// powered off. The release of a machine that is proved off takes nothing, and needs none of this. It is
-// the same for all groups.
+// Budget limits how many running machines nodefence may power off (S6). It is the same for all
+// groups. It does not limit taints, because tainting the node of a machine that is off costs no
+// capacity.
 type Budget struct {
-	// MaxConcurrent is how many cases may be in action (their machines being powered
-	// off, until the workloads have left) at once. At least 1.
+	// MaxConcurrent is how many cases may be in action concurrently (see Case.InAction), at least
+	// 1.
 	MaxConcurrent int
-	// MaxUnhealthy is how many of the cluster's nodes may be silent or powered off by nodefence. Above it a common cause
-	// is suspected, and no machine is powered off.
-	// Percent of all nodes when MaxUnhealthyPercent is set.
+	// MaxUnhealthy is how many nodes may be unresponsive or powered off by nodefence. Above it, a
+	// common cause is suspected and no machine is powered off. It is a percentage if
+	// MaxUnhealthyPercent is set.
 	MaxUnhealthy        int
 	MaxUnhealthyPercent bool
-	// PerDomain bounds the same within each failure domain.
-	PerDomain DomainBudget
-	// Cooldown is how long no machine is powered off after a storm: in the gaps of a
-	// network that comes and goes the nodes look well.
+	PerDomain           DomainBudget
+	// Cooldown is how long power-offs stay blocked after a storm, because nodes look healthy at
+	// times on a flapping network.
 	Cooldown time.Duration
 }
 
-// DomainBudget bounds what happens at once in each failure domain: the nodes that
-// have the same value of a label, and with it a switch, a feed or a building that
-// can fail as one.
-//
-// Nodes without the label are in no domain and have the cluster's limits alone:
-// nothing says that they share anything, and taken together they would be, in a
-// cluster without such labels, the whole cluster, which has limits of its own.
+// DomainBudget applies the limits to each failure domain: the nodes that share a label value, and
+// so a switch, a power feed or a building. Nodes without the label are in no domain, because
+// nothing shows that they share anything. Only the cluster's limits apply to them.
 type DomainBudget struct {
 	// Label is the label's key.
 	Label string
-	// MaxConcurrent is how many cases may be in action at once in one domain; 0 for
-	// as many as in the whole cluster.
+	// MaxConcurrent is how many cases may be in action concurrently in one domain; 0 for the
+	// cluster's limit.
 	MaxConcurrent int
-	// MaxUnhealthy is how many of a domain's nodes may be silent. Percent of
-	// the domain's nodes when MaxUnhealthyPercent is set.
+	// MaxUnhealthy is how many of a domain's nodes may be unresponsive. It is a percentage if
+	// MaxUnhealthyPercent is set.
 	MaxUnhealthy        int
 	MaxUnhealthyPercent bool
 }
@@ -53,8 +48,8 @@ func defaultBudget() Budget {
 	}
 }
 
-// Limit is the highest number of silent nodes that the budget allows among
-// total nodes. A percentage is rounded down, but one node may always fail.
+// Limit returns how many of total nodes may be unresponsive. A percentage is rounded down, but to
+// no less than 1.
 func (b Budget) Limit(total int) int {
 	if !b.MaxUnhealthyPercent {
 		return b.MaxUnhealthy
@@ -62,10 +57,8 @@ func (b Budget) Limit(total int) int {
 	return max(1, total*b.MaxUnhealthy/100)
 }
 
-// Limit is the highest number of silent nodes that the budget allows among the
-// total of a domain. One may always fail; all at once only where the budget says so
-// in as many words (100%): a domain that is silent as a whole has lost its network
-// more often than all its machines.
+// Limit returns how many of a domain's total nodes may be unresponsive: at least 1, and all only
+// with 100%. A wholly unresponsive domain has more likely lost its network than all its machines.
 func (b DomainBudget) Limit(total int) int {
 	limit := b.MaxUnhealthy
 	if b.MaxUnhealthyPercent {
@@ -77,7 +70,6 @@ func (b DomainBudget) Limit(total int) int {
 	return max(1, min(limit, total-1))
 }
 
-// validate gives check every value that is out of bounds.
 func (b Budget) validate(check func(ok bool, field, format string, args ...any)) {
 	check(b.MaxConcurrent >= 1, "Budget.MaxConcurrent", "is %d, but must be at least 1", b.MaxConcurrent)
 	check(b.MaxUnhealthy >= 1 && (!b.MaxUnhealthyPercent || b.MaxUnhealthy <= 100),
@@ -90,63 +82,59 @@ func (b Budget) validate(check func(ok bool, field, format string, args ...any))
 		"Budget.PerDomain.MaxUnhealthy", "is %d, but must be at least 1, and at most 100 as a percentage", d.MaxUnhealthy)
 }
 
-// ClusterFacts are what the budget needs to know (S6).
+// ClusterFacts is the state of the cluster that the budget depends on (S6).
 type ClusterFacts struct {
-	// Counts are those of all nodes. Without any it is not known how many there are.
+	// Counts covers all nodes. Nodes is 0 if their number is unknown.
 	Counts
-	// Domain is the node's failure domain.
 	Domain DomainFacts
-	// Waiting are the other cases that could act if the budget had a place for them.
+	// Waiting lists the other cases that are waiting only for the budget.
 	Waiting []Waiting
-	// StormSeenAt is when too many nodes were silent for the last time, in the
-	// cluster or in the domain; zero for never.
+	// StormSeenAt is when too many nodes were last unresponsive in the cluster or the domain, or
+	// zero.
 	StormSeenAt time.Time
-	// RegainedAt is when our connection to the API server came back for the last
-	// time; zero when it was never lost.
+	// RegainedAt is when the connection to the API server was last restored, or zero if it was
+	// never lost.
 	RegainedAt time.Time
 }
 
-// DomainFacts are what the budget needs to know of a failure domain.
+// DomainFacts is the state of the node's failure domain.
 type DomainFacts struct {
-	// Name is the value of the domain's label; empty for a node that is in none.
+	// Name is the value of the domain's label, or empty for a node in no domain.
 	Name string
 	Counts
 }
 
-// Counts are numbers of nodes.
+// Counts holds numbers of nodes by state.
 type Counts struct {
-	// Nodes is how many there are.
 	Nodes int
-	// NotReady is how many are not Ready, this one included.
+	// NotReady includes the case's own node.
 	NotReady int
-	// Late is how many are Ready, but have not renewed their Lease for LateAfter.
+	// Late counts the Ready nodes that have not renewed their Lease for LateAfter.
 	Late int
-	// Fenced is how many are Ready and carry an out-of-service taint still: they
-	// are not back yet.
+	// Fenced counts the Ready nodes that still have an out-of-service taint.
 	Fenced int
-	// InAction is how many other cases are being powered off and still have workloads
-	// on them.
+	// InAction counts the other cases that are in action (Case.InAction).
 	InAction int
-	// Explained is how many of NotReady and Late are no sign of a broken network
-	// (Case.Explained), or have a kubelet that speaks.
+	// Explained is how many of NotReady and Late do not suggest a network failure (Case.Explained),
+	// or send heartbeats.
 	Explained int
 	// PoweredOff is how many of Explained nodefence has powered off itself (Case.PoweredOff).
 	PoweredOff int
-	// Lately is how many of the rest have fallen silent within the last HiddenFor.
+	// Lately is how many of the unexplained nodes failed within the last HiddenFor.
 	Lately int
-	// Unnoticed is how many of Late have no such reason: the control plane has not seen it yet, or
-	// is stale, or our own view is.
+	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
+	// view or ours is stale.
 	Unnoticed int
 }
 
-// Silent is how many nodes are not heard of for no reason that is known.
+// Silent returns how many nodes are unresponsive for no known reason.
 func (c Counts) Silent() int { return c.NotReady + c.Late - c.Explained }
 
 // unhealthy returns how many nodes count against MaxUnhealthy. Our own power-off does not explain why a node failed,
 // so it must not take the node out of the count: a slow trickle of kubelet failures would power off the whole cluster.
 func (c Counts) unhealthy() int { return c.Silent() + c.PoweredOff }
 
-// describe returns that count in words, for example "3 of 10 nodes in zone=a are silent".
+// describe returns that count in words, for example "3 of 10 nodes in zone=a are unresponsive".
 func (c Counts) describe(where string) string {
 	if c.PoweredOff == 0 {
 		return fmt.Sprintf("%d of %d nodes%s are unresponsive", c.unhealthy(), c.Nodes, where)
@@ -154,8 +142,8 @@ func (c Counts) describe(where string) string {
 	return fmt.Sprintf("%d of %d nodes%s are unresponsive (nodefence has powered off %d of them)", c.unhealthy(), c.Nodes, where, c.PoweredOff)
 }
 
-// overBudget says why the budget does not allow another case in action (S6), or
-// nothing.
+// overBudget returns why the budget does not allow this case to act (S6), or "". It queues a case
+// that must wait.
 func (d *decider) overBudget() (Reason, string) {
 	if d.c.forced(d.o) {
 		return "", ""
@@ -176,7 +164,7 @@ func (d *decider) overBudget() (Reason, string) {
 		why = "in " + b.PerDomain.named(domain.Name) + ", " + inDomain
 	}
 	if d.c.InAction() {
-		return budgetReason(why), why // it has its place, and nobody is to wait for it while it waits
+		return budgetReason(why), why // The case is already in action, so it must not block others from the queue too.
 	}
 	d.waiting = d.waitsNow(inDomain != "")
 	ahead, first := d.waiting.ahead(d.o.Cluster.Waiting, "")
@@ -206,7 +194,7 @@ func budgetReason(why string) Reason {
 	return ReasonBudget
 }
 
-// full says why no other case may come into action among the nodes, or nothing.
+// full returns why no further case may act among these nodes, or "".
 func (c Counts) full(maxInAction, maxUnhealthy int) string {
 	switch unhealthy := c.unhealthy() + c.Fenced; {
 	case c.InAction >= maxInAction:
@@ -217,26 +205,24 @@ func (c Counts) full(maxInAction, maxUnhealthy int) string {
 	return ""
 }
 
-// named gives a domain as people select its nodes.
+// named returns the domain's label selector.
 func (b DomainBudget) named(domain string) string { return b.Label + "=" + domain }
 
-// Waiting is a case that could act if the budget had a place for it (S6), with what
-// the loss of its node hurts. The zero value is a case that does not wait.
+// Waiting is a case in the queue for the budget (S6), with the impact that ranks it. The zero value
+// is not queued.
 type Waiting struct {
 	Node string
-	// Since is when its case was opened.
+	// Since is when the case opened.
 	Since time.Time
-	// Terminating is how many pods are being deleted and cannot leave, StatefulSets
-	// and Volumes how many there are on the node, and FullBudgets how many
-	// PodDisruptionBudgets have no room left.
+	// These count the node's stuck pods, StatefulSets, volumes and exhausted PodDisruptionBudgets.
 	Terminating, StatefulSets, Volumes, FullBudgets int
-	// Domain is the node's failure domain. DomainFull is set while that has no place:
-	// the case is then in nobody's way elsewhere.
+	// Domain is the node's failure domain. While DomainFull is set, the case does not block cases
+	// in other domains.
 	Domain     string
 	DomainFull bool
 }
 
-// waitsNow is this case in the line.
+// waitsNow returns this case's queue entry.
 func (d *decider) waitsNow(domainFull bool) Waiting {
 	w := Waiting{Node: d.c.Node, Since: d.c.OpenedAt, Terminating: d.o.Workloads.Terminating, Volumes: len(d.o.Workloads.Attachments),
 		Domain: d.o.Cluster.Domain.Name, DomainFull: domainFull}
@@ -253,9 +239,8 @@ func (d *decider) waitsNow(domainFull bool) Waiting {
 	return w
 }
 
-// compare orders the line: whose loss hurts most comes first, then who has waited
-// longest. It takes pointers because a line may have hundreds of cases, each of which is
-// compared with all others.
+// compare orders the queue by impact, then by age. It takes pointers because hundreds of cases may
+// be compared pairwise.
 func (w *Waiting) compare(v *Waiting) int {
 	loss := cmp.Or(v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.FullBudgets-w.FullBudgets)
 	if loss != 0 {
@@ -264,8 +249,8 @@ func (w *Waiting) compare(v *Waiting) int {
 	return cmp.Or(w.Since.Compare(v.Since), strings.Compare(w.Node, v.Node))
 }
 
-// ahead counts those that wait for the same place and go before this one, and gives the first of
-// them; with a domain, only those in it.
+// ahead returns how many competing cases rank before w, and the first of them. A domain restricts
+// it to that domain.
 func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Waiting) {
 	for i := range others {
 		v := &others[i]
@@ -281,7 +266,6 @@ func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Wait
 	return count, first
 }
 
-// words say who it is and why.
 func (w *Waiting) describe() string {
 	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, exhausted disruption budgets: %d; unresponsive since %s)",
 		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.FullBudgets, clock(w.Since))

@@ -7,43 +7,39 @@ import (
 	"time"
 )
 
-// Claim is another controller's word that it deals with a node by itself: fences it,
-// drains it, or is about to delete it. Two hands on one machine undo each other's
-// work, so a claimed node is left to the one that claims it.
+// Claim is a sign that another controller is fencing, draining or deleting a node. Two controllers
+// would undo each other's work, so nodefence leaves a claimed node alone.
 type Claim struct {
-	// By is the claimant's name in the table Claimants: what a policy may ignore.
+	// By is the claimant's name in Claimants.
 	By string
-	// Sign is what was seen, in words.
+	// Sign describes the taint, annotation or Lease.
 	Sign string
-	// Until is when the claim ends by itself; zero for one that somebody has to
-	// take back.
+	// Until is when the claim expires, or zero.
 	Until time.Time
-	// Holder and Since are who holds the Lease that claims, and since when; empty where that is not said.
+	// Holder and Since are the claiming Lease's holder and acquisition time, if known.
 	Holder string
 	Since  time.Time
 }
 
-// Claimant is a row of the table of those that may claim a node.
+// Claimant is a controller that may claim a node.
 type Claimant struct {
-	// Name is how the configuration and the cases call it.
+	// Name identifies it in the configuration and in cases.
 	Name string
-	// Who is the program, for people.
+	// Who describes it in messages.
 	Who string
-	// TaintKey is the key of a taint that claims, whatever its value and effect.
+	// TaintKey is the key of a taint that makes a claim, whatever its value and effect.
 	TaintKey string
-	// TaintPrefix and TaintSuffix are the beginning and the end of such a key.
+	// TaintPrefix and TaintSuffix match such a key by its start and end.
 	TaintPrefix, TaintSuffix string
-	// Annotation and Value are an annotation that claims; an empty Value stands
-	// for any.
+	// Annotation and Value are an annotation that makes a claim. An empty Value matches any.
 	Annotation, Value string
-	// LeaseNamespace is where a valid Lease named node-NAME claims.
+	// LeaseNamespace is the namespace in which a valid Lease named node-NAME makes a claim.
 	LeaseNamespace string
-	// Source is the public repository or document that this was read in.
+	// Source is the public repository or document that defines these signs.
 	Source string
 }
 
-// Claimants is the table of those that claim nodes, and of how they are recognised.
-// docs/claims.md is made from it.
+// Claimants lists the known claimants. docs/claims.md is generated from it.
 var Claimants = []Claimant{
 	{Name: "medik8s-lease", Who: "Medik8s (node maintenance or node health check)", LeaseNamespace: "medik8s-leases",
 		Source: "medik8s/common, pkg/lease"},
@@ -64,8 +60,8 @@ var Claimants = []Claimant{
 		Source: "Karpenter's documentation of v0.32, concepts/disruption"},
 }
 
-// Recognise gives the claims that a Node's taints (by key, with their values) and
-// annotations make, in the order of the table.
+// Recognise returns the claims made by a Node's taints (key to value) and annotations, in the order
+// of Claimants.
 func Recognise(taints, annotations map[string]string) []Claim {
 	var claims []Claim
 	for i := range Claimants {
@@ -95,7 +91,7 @@ func (c *Claimant) sign(taints, annotations map[string]string) string {
 	if len(keys) == 0 {
 		return ""
 	}
-	first := slices.Min(keys) // the same sign for the same Node
+	first := slices.Min(keys) // Map order must not affect the result.
 	return taintSign(first, taints[first])
 }
 
@@ -106,9 +102,8 @@ func taintSign(key, value string) string {
 	return fmt.Sprintf("taint %s=%s", key, value)
 }
 
-// LeaseClaim gives the claim that a Lease of one of the table's namespaces makes, if
-// it is valid: it has a holder, and its time has not run out. A renewal in the
-// future is another clock's, and no reason to call the claim void.
+// LeaseClaim returns the claim made by a held, unexpired Lease in a claimant's namespace. A renewal
+// time in the future comes from another clock, and does not invalidate the claim.
 func LeaseClaim(namespace, holder string, renewed time.Time, duration time.Duration, now time.Time) (Claim, bool) {
 	until := renewed.Add(duration)
 	if holder == "" || renewed.IsZero() || duration <= 0 || until.Before(now) {
@@ -118,8 +113,8 @@ func LeaseClaim(namespace, holder string, renewed time.Time, duration time.Durat
 	return Claim{By: by, Sign: fmt.Sprintf("Lease in %s, held by %s", namespace, cut(holder)), Until: until, Holder: holder}, known
 }
 
-// HiddenClaim stands for the Lease that may be in one of the table's namespaces and cannot be
-// read there (S8).
+// HiddenClaim returns the claim to assume if the Leases in a claimant's namespace cannot be read
+// (S8).
 func HiddenClaim(namespace, remedy string) Claim {
 	by, _ := leaseClaimant(namespace)
 	return Claim{By: by, Sign: fmt.Sprintf("possibly, through a Lease in %s that nodefence is not allowed to read: %s", namespace, remedy)}
@@ -133,7 +128,6 @@ func leaseClaimant(namespace string) (name string, known bool) {
 	return Claimants[i].Name, true
 }
 
-// claimant gives the row of that name.
 func claimant(name string) (Claimant, bool) {
 	for i := range Claimants {
 		if Claimants[i].Name == name {
@@ -151,22 +145,22 @@ func claimantNames() []string {
 	return names
 }
 
-// claimSettles is how long people are not told of a Lease that somebody has only just taken: a detector takes it first,
-// and asks nodefence then.
+// claimSettles delays the report of a newly acquired Lease, because a detector takes its Lease
+// before it sends its order.
 const claimSettles = 5 * time.Second
 
-// claimTold is when people may be told of the claims.
+// claimsSettledAt returns when the node's claims may be reported.
 func (d *decider) claimsSettledAt() (at time.Time) {
 	for _, c := range d.o.Node.Claims {
-		if !c.Since.After(d.o.Now) { // another clock's
+		if !c.Since.After(d.o.Now) { // A future time comes from another clock.
 			at = latest(at, c.Since.Add(claimSettles))
 		}
 	}
 	return at
 }
 
-// claimedBy says in words who claims the node, leaving out those that the policy
-// ignores, or nothing. until is when the claim ends by itself, or zero.
+// claimedBy describes the first claim that the policy does not ignore, or returns "". until is its
+// expiry, or zero.
 func (d *decider) claimedBy() (who string, until time.Time) {
 	for _, c := range d.o.Node.Claims {
 		if slices.Contains(d.p.IgnoreClaims, c.By) {

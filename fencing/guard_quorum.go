@@ -2,23 +2,23 @@ package fencing
 
 import "fmt"
 
-// QuorumFacts are what a power-off of a machine of the control plane needs to know of
-// the rest of it (S7). The zero value, with which nothing is known, forbids it.
+// QuorumFacts describes the rest of the control plane (S7). The zero value forbids powering off a
+// control plane node.
 type QuorumFacts struct {
-	// Members is how many members etcd has, the one on this node included.
+	// Members counts the etcd members, including this node's.
 	Members int
-	// Sound is how many of the others are well: their nodes are Ready and nobody deals
-	// with them.
+	// Sound counts the other members whose nodes are Ready and are not being fenced or otherwise
+	// handled.
 	Sound int
-	// APIServers is how many other nodes run an API server and are well.
+	// APIServers counts the other healthy nodes that run an API server.
 	APIServers int
-	// Busy names another node of the control plane that is not well, or whose case is
-	// in action; empty when there is none.
+	// Busy names another control plane node that is unhealthy or whose case is in action, or is
+	// empty.
 	Busy string
 }
 
-// quorum says why the machine may not be powered off for the control plane's sake
-// (S7), or nothing. Its member of etcd is not counted: it may be the one that hangs.
+// quorum returns why a power-off would endanger the control plane (S7), or "". The node's own etcd
+// member is not counted as healthy, because it may be hung.
 func (d *decider) quorum() string {
 	if !d.o.Node.ControlPlane || d.c.forced(d.o) {
 		return ""
@@ -26,7 +26,7 @@ func (d *decider) quorum() string {
 	return d.o.Quorum.Forbids()
 }
 
-// Forbids says why the control plane cannot do without the machine (S7), or nothing.
+// Forbids returns why the control plane cannot lose the machine (S7), or "".
 func (q QuorumFacts) Forbids() string {
 	switch {
 	case q.Members == 0:

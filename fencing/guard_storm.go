@@ -10,73 +10,66 @@ import (
 )
 
 const (
-	// LateAfter is how long a Lease may go without a renewal before its node counts
-	// as silent although it is Ready still: a kubelet has then missed three. When
-	// our own connection to the API server was lost, what is still late after that
-	// time is late indeed.
+	// LateAfter is how long a Ready node may go without a Lease renewal (three missed heartbeats)
+	// before it counts as unresponsive. It is also how long Leases get to catch up after a lost
+	// connection to the API server.
 	LateAfter = 30 * time.Second
-	// stormAlertEvery is how often people are told again of a storm.
+	// stormAlertEvery is how often a storm is announced again.
 	stormAlertEvery = 5 * time.Minute
 )
 
-// Storm is a time in which so many nodes were silent that the network or the
-// control plane is to be suspected, until the cooldown after it has passed (S6). The
-// zero value is none.
+// Storm is a period in which so many nodes are unresponsive that the network or the control plane
+// is suspect, including the cooldown after it (S6). The zero value is no storm.
 type Storm struct {
-	// Since is when it began.
 	Since time.Time
-	// Seen is when too many nodes were silent for the last time: in the whole
-	// cluster, whose name is empty, and in each failure domain.
+	// Seen maps each failure domain, and "" for the cluster, to when it last exceeded its limit.
 	Seen map[string]time.Time
-	// Height is what was seen when the most nodes were silent.
+	// Height holds the counts at the peak.
 	Height Counts
-	// ToldAt is when people were last told.
+	// ToldAt is when the storm was last announced.
 	ToldAt time.Time
-	// Mild: too few are silent for a storm, and what people are told of is an outage whose cases wait
-	// for them.
+	// Mild is set for an outage that is too small for a storm, but whose cases wait for an
+	// operator.
 	Mild bool
-	// Asked is set once people were told that cases wait for them.
+	// Asked is set if the last announcement listed waiting cases.
 	Asked bool
 }
 
-// ClusterView is what is seen of the whole cluster: the nodes, and how far we can see.
+// ClusterView is the state of the whole cluster that Storm.Next needs.
 type ClusterView struct {
-	Now time.Time
-	// Nodes are the counts of the whole cluster, Domains those of its domains.
+	Now     time.Time
 	Nodes   Counts
 	Domains map[string]Counts
 	// RegainedAt is ClusterFacts.RegainedAt.
 	RegainedAt time.Time
-	// Holding is how many cases are held for a storm, and Why what one of them says.
+	// Holding counts the cases held for a storm, and Why is the hold message of one of them.
 	Holding int
 	Why     string
-	// Waiting are the nodes whose cases wait for something else, of which people are told here, too
-	// (Hold.Shared), and WaitingFor what one of them says.
+	// Waiting names the nodes whose holds share the outage's alert (Hold.Shared), and WaitingFor is
+	// the message of one.
 	Waiting    []string
 	WaitingFor string
 }
 
-// Sky is ClusterView under its first name.
+// Sky is the former name of ClusterView.
 //
 // Deprecated: use ClusterView.
 type Sky = ClusterView
 
-// ResumeStorm is what a controller that takes over makes of a storm that was not over:
-// it has not seen when that was seen last, and so waits as if it were now.
+// ResumeStorm returns an unfinished storm as a new leader continues it. The cooldown restarts,
+// because the leader does not know when the limit was last exceeded.
 func ResumeStorm(since, now time.Time) Storm {
 	return Storm{Since: earliest(since, now), Seen: map[string]time.Time{"": now}}
 }
 
-// On tells whether there is a storm, or the cooldown after one.
+// On reports whether a storm or its cooldown is in progress.
 func (s Storm) On() bool { return !s.Since.IsZero() && !s.Mild }
 
-// SeenFor gives when too many nodes were silent for the last time for a node of the
-// domain; zero for never.
+// SeenFor returns when the cluster or the domain last exceeded its limit, or zero.
 func (s Storm) SeenFor(domain string) time.Time { return latest(s.Seen[""], s.Seen[domain]) }
 
-// Next says what becomes of the storm with what is seen now, and what people are told:
-// once when it begins, again while it lasts, and when it is over. It is the one alert
-// of all cases that are held for it (S14).
+// Next returns the updated storm and what to announce: its start, reminders and its end. This
+// single alert covers all the cases that are held for the storm (S14).
 func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 	next := Storm{Since: s.Since, Seen: map[string]time.Time{}, Height: s.Height, ToldAt: s.ToldAt, Asked: s.Asked}
 	for name, at := range s.Seen {
@@ -93,7 +86,7 @@ func (s Storm) Next(b Budget, seen ClusterView) (Storm, []Entry) {
 			next.Seen[name] = seen.Now
 		}
 	}
-	// What holds nobody is no news.
+	// An outage that holds no case is not reported.
 	next.Mild = len(next.Seen) == 0 && seen.Holding == 0
 	if next.Mild && len(seen.Waiting) == 0 {
 		return Storm{}, s.over(seen.Now)
@@ -120,7 +113,7 @@ func (s Storm) over(now time.Time) []Entry {
 		"the outage began at %s; at its peak, %d of %d nodes were unresponsive", clock(s.Since), s.Height.unhealthy(), s.Height.Nodes)}}
 }
 
-// describe says how many nodes are silent and where, and when things go on.
+// describe returns how many nodes are unresponsive, where, and when power-offs resume.
 func (s Storm) describe(b Budget, seen ClusterView) string {
 	message := seen.Nodes.describe("")
 	names := slices.Collect(maps.Keys(seen.Domains))
@@ -155,8 +148,8 @@ func (s Storm) describe(b Budget, seen ClusterView) string {
 	return message + seen.describeWaiting(b, names)
 }
 
-// plea says which cases wait for people, and the one command by which somebody can vouch for all of their
-// machines.
+// describeWaiting lists the cases that wait for an operator, with one command that confirms all
+// their machines off.
 func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
 	if len(seen.Waiting) == 0 {
 		return ""
@@ -176,10 +169,11 @@ func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
 	return fmt.Sprintf("; %d %s for you: %s. Only if you have verified that %s off, run: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
 }
 
-// clock gives a time as people read it, with its zone: they may be anywhere.
+// clock formats a time of day with its zone, because readers may be anywhere.
 func clock(t time.Time) string { return t.UTC().Format("15:04:05 MST") }
 
-// blind says why it cannot be known who is silent (S6), or nothing. Then nothing is begun at all.
+// staleView returns why nodefence cannot tell which nodes are unresponsive (S6), or "". No action
+// may start then.
 func (d *decider) staleView() string {
 	b := d.p.Budget
 	cl := d.o.Cluster
@@ -199,7 +193,7 @@ func (d *decider) staleView() string {
 	return ""
 }
 
-// heldBlind holds the case while it cannot be known who is silent.
+// heldByStaleView holds the case while the view is stale, and reports whether it did.
 func (d *decider) heldByStaleView() bool {
 	why := d.staleView()
 	if why != "" {
@@ -208,8 +202,8 @@ func (d *decider) heldByStaleView() bool {
 	return why != ""
 }
 
-// storm says why the network, the control plane or our own view is to be suspected (S6), or nothing. Then
-// no machine is powered off; one that is proved off is released all the same.
+// storm returns why the network, the control plane or nodefence's view is suspect (S6), or "". A
+// storm blocks power-offs, but not the taint for a machine that is proved off.
 func (d *decider) storm() (Reason, string) {
 	if d.c.forced(d.o) {
 		return "", ""
@@ -232,8 +226,8 @@ func (d *decider) storm() (Reason, string) {
 	return "", ""
 }
 
-// heldByStorm holds the case in a storm, whatever its machine says: of many that
-// fall silent at once people are told once (S14).
+// heldByStorm holds the case during a storm, so that one alert covers all cases (S14), and reports
+// whether it did.
 func (d *decider) heldByStorm() bool {
 	r, why := d.storm()
 	switch {

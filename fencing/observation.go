@@ -2,103 +2,91 @@ package fencing
 
 import "time"
 
-// Observation is everything that is known at one moment: what the API server
-// says, what the machine said last, and the time. Whoever calls Decide gathers
-// it; a fact that could not be gathered is left at its zero value, which never
-// permits anything.
+// Observation is everything that is known about a node at one moment. The caller of Decide gathers
+// it, and leaves a fact that it could not get at its zero value, which never permits an action.
 type Observation struct {
 	// Now is the controller's clock.
-	Now time.Time
-	// Node is the Node object.
+	Now  time.Time
 	Node NodeFacts
 	// Lease is the node's Lease in kube-node-lease.
-	Lease LeaseFacts
-	// Workloads are what still holds on to the node.
+	Lease     LeaseFacts
 	Workloads Workloads
-	// Inquiry is what was found out about the pods that have to leave, or nil.
+	// Inquiry describes the pods that have to leave, or is nil.
 	Inquiry *Inquiry
-	// AllowedNow is how many disruptions each PodDisruptionBudget of the case's record
-	// allows now, as far as it is known.
+	// AllowedNow maps each PodDisruptionBudget in Case.Disruption to the disruptions it allows now,
+	// if known.
 	AllowedNow map[string]int
-	// Drains are the other nodes that are cordoned while one of those budgets that allows
-	// none covers pods there.
+	// Drains are the cordoned nodes with pods that one of those budgets keeps from being evicted.
 	Drains []Drain
-	// TaintGateMayBeOff: in this version of Kubernetes the feature gate can be off without which
-	// nothing leaves a tainted node.
+	// TaintGateMayBeOff is set if this Kubernetes version can disable the feature gate that makes
+	// the taint work.
 	TaintGateMayBeOff bool
-	// Cluster is what the budget needs.
-	Cluster ClusterFacts
-	// Quorum is the rest of the control plane, for a node that is part of it.
+	Cluster           ClusterFacts
+	// Quorum describes the rest of the control plane, for a control plane node.
 	Quorum QuorumFacts
-	// Sources are the ways to the machine, in the order of the configuration.
+	// Sources are the machine's management paths, in the order of the configuration.
 	Sources []Source
-	// Unaddressed, when not empty, says why the machine cannot be asked at all: no
-	// group, or two.
+	// Unaddressed, if not empty, says why the machine cannot be queried: the node is in no group,
+	// or in two.
 	Unaddressed string
-	// PowerOff is how the power-off that the case intends ended, or nil.
+	// PowerOff is the result of the intended power-off, or nil.
 	PowerOff *PowerOffResult
-	// Requests are what persons have asked about the node and have no answer to
-	// yet, oldest first.
+	// Requests are the unanswered requests for the node, oldest first.
 	Requests []Request
-	// Orders are what detectors ask about the node at this moment.
+	// Orders are the current remediation requests from detectors.
 	Orders []Order
-	// Withdrawn are the IDs of granted requests that somebody has deleted.
+	// Withdrawn lists the IDs of granted requests that have been deleted.
 	Withdrawn []string
-	// Asked is what the API server itself has of the requests that the case was granted
-	// (Case.Words). Only Check reads it.
+	// Asked holds the requests of Case.Words as re-read from the API server. Only Check uses it.
 	Asked []Request
-	// PowerOn is how the power-on that the case intends ended, or nil.
+	// PowerOn is the result of the intended power-on, or nil.
 	PowerOn *PowerOnResult
 }
 
-// NodeFacts are what the Node object says.
+// NodeFacts describes the Node object.
 type NodeFacts struct {
 	Name   string
 	Exists bool
 	UID    string
-	// Ready is the status of the Ready condition.
-	Ready ReadyStatus
-	// NotReadySeenAt is when this controller, by its own clock, first saw the node not
-	// Ready; zero while it is Ready. The case's own time may be another one's (S5).
+	Ready  ReadyStatus
+	// NotReadySeenAt is when this controller first saw the node NotReady, or zero while it is
+	// Ready. Case.NotReadySince may be by another leader's clock (S5).
 	NotReadySeenAt time.Time
-	// Host: the controller that decides runs on the node. Its machine is on, whatever is said
-	// of it, and nobody would finish what it begins there (S8).
+	// Host is set if this controller runs on the node. The machine is then on, whatever a provider
+	// reports, and the controller could not finish fencing it (S8).
 	Host bool
 	// BootID and SystemUUID are those of status.nodeInfo.
 	BootID, SystemUUID string
-	// ControlPlane is set for nodes that run the control plane.
-	ControlPlane bool
-	// Taint is the out-of-service taint.
-	Taint TaintFacts
-	// Paused, when not empty, says who or what asked to leave the node alone.
+	ControlPlane       bool
+	Taint              TaintFacts
+	// Paused, if not empty, says who or what paused the node.
 	Paused string
-	// PausedUntil is when that ends by itself; zero when it does not.
+	// PausedUntil is when the pause expires, or zero.
 	PausedUntil time.Time
-	// Claims are others that deal with the node by themselves.
+	// Claims are the signs that other controllers are handling the node.
 	Claims []Claim
-	// Cordoned is set while no new pods may be scheduled on the node.
+	// Cordoned is set while the node is unschedulable.
 	Cordoned bool
-	// ShuttingDown is set while the kubelet says that it shuts the node down.
+	// ShuttingDown is set while the kubelet reports a graceful shutdown.
 	ShuttingDown bool
-	// DumpSeenAt is when, by our clock, the machine last said that its kernel writes a
-	// crash dump. Anybody may say so: it delays a power-off, and proves nothing.
+	// DumpSeenAt is when the controller last received a report that the kernel is writing a crash
+	// dump. The report is not authenticated, so it delays a power-off but proves nothing.
 	DumpSeenAt time.Time
 }
 
-// TaintFacts are what the Node says of the out-of-service taint.
+// TaintFacts describes the Node's out-of-service taint.
 type TaintFacts struct {
 	Present bool
-	// Case is the name of the case that put it there, from our own mark on the
-	// Node; empty for a taint that is not ours (S10).
+	// Case names the case that applied the taint, according to nodefence's mark on the Node. It is
+	// empty for a foreign taint (S10).
 	Case string
-	// BootID is the boot ID that the node had when we put the taint there.
+	// BootID is the node's boot ID when nodefence applied the taint.
 	BootID string
-	// Effect is the effect of our taint.
 	Effect TaintEffect
-	// Since is when ours was intended, to the second.
+	// Since is when the taint was intended, to the second.
 	Since time.Time
-	// Removed is the name of the case whose marks are on the Node although no
-	// such taint is: somebody else removed it.
+	// Removed names the case whose mark is on the Node without its taint, because someone else
+	// removed the taint.
 	Removed string
 	// RemovedSince is when that taint was intended, to the second.
 	RemovedSince time.Time
@@ -110,38 +98,38 @@ type ReadyStatus uint8
 // The statuses. The zero value is a Node that has no such condition.
 const (
 	ReadyMissing ReadyStatus = iota
-	// ReadyTrue: the kubelet says that all is well.
+	// ReadyTrue means that the kubelet reported a healthy node.
 	ReadyTrue
-	// ReadyFalse: the kubelet said that something is wrong.
+	// ReadyFalse means that the kubelet reported a problem.
 	ReadyFalse
-	// ReadyUnknown: the control plane says that the kubelet is silent.
+	// ReadyUnknown means that the control plane has stopped receiving heartbeats.
 	ReadyUnknown
 )
 
 var readyNames = [...]string{"missing", "True", "False", "Unknown"}
 
-// String gives the condition's status as the API has it.
+// String returns the status as the Kubernetes API spells it.
 func (r ReadyStatus) String() string { return enumName(readyNames[:], uint8(r), "ReadyStatus") }
 
-// MarshalText gives the condition's status.
+// MarshalText returns the same as String.
 func (r ReadyStatus) MarshalText() ([]byte, error) {
 	return enumMarshal(readyNames[:], uint8(r), "status of the Ready condition")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (r *ReadyStatus) UnmarshalText(text []byte) error {
 	v, err := enumParse(readyNames[:], string(text), "status of the Ready condition")
 	*r = ReadyStatus(v)
 	return err
 }
 
-// NotReady tells whether the node has a Ready condition that is not True: the
-// precondition of everything that touches it (S4).
+// NotReady reports whether the Ready condition is False or Unknown, which a taint or power-off
+// requires (S4).
 func (n NodeFacts) NotReady() bool {
 	return n.Exists && (n.Ready == ReadyFalse || n.Ready == ReadyUnknown)
 }
 
-// LeaseFacts are what the node's Lease says.
+// LeaseFacts describes the node's Lease.
 type LeaseFacts struct {
 	Exists bool
 	// RenewedAt is the renewal time that the kubelet wrote, by its clock. It is never compared with the controller's clock.
@@ -155,26 +143,24 @@ type LeaseFacts struct {
 	Tracked bool `json:",omitzero"`
 	// Direct is set if this renewal was read from the API server, and the watch has not delivered it yet.
 	Direct bool `json:",omitzero"`
-	// Duration is how long the kubelet says that a renewal counts (its setting
-	// nodeLeaseDurationSeconds); zero where it does not say so.
+	// Duration is the kubelet's nodeLeaseDurationSeconds, or zero if the Lease does not state it.
 	Duration time.Duration
 }
 
-// Age is how long ago the last renewal was seen.
+// Age returns how long ago the last renewal was seen.
 func (l LeaseFacts) Age(now time.Time) time.Duration { return now.Sub(l.SeenAt) }
 
 const (
-	// usualDuration is a kubelet's default nodeLeaseDurationSeconds. It renews its Lease each
-	// quarter of that time (k8s.io/kubernetes v1.37.2, pkg/kubelet, nodeLeaseRenewIntervalFraction).
+	// defaultLeaseDuration is the default of nodeLeaseDurationSeconds. A kubelet renews after a
+	// quarter of it (k8s.io/kubernetes v1.37.2, pkg/kubelet, nodeLeaseRenewIntervalFraction).
 	defaultLeaseDuration = 40 * time.Second
-	// leastDuration and mostDuration are believed: whatever a Lease says, a hiccup of the API
-	// server is no silence, and no node is heard of for ever.
+	// A Lease's own duration is clamped, so that a brief API server stall is no failure and every
+	// Lease expires.
 	minLeaseDuration, maxLeaseDuration = 8 * time.Second, 10 * defaultLeaseDuration
 )
 
-// LateAfter is how long the Lease may go without a renewal: for the time given, but not for less
-// than one and a half of this kubelet's renewals. Where the Lease does not say how often that is,
-// the time given counts alone, if there is one.
+// LateAfter returns how long the Lease may go without a renewal: least, or 1.5 renewal periods if
+// that is longer. If the Lease states no duration, a positive least applies alone.
 func (l LeaseFacts) LateAfter(least time.Duration) time.Duration {
 	if l.Duration <= 0 && least > 0 {
 		return least
@@ -186,54 +172,51 @@ func (l LeaseFacts) LateAfter(least time.Duration) time.Duration {
 	return max(least, duration*3/8)
 }
 
-// LateAt is when the Lease is late, if it is not renewed.
+// LateAt returns when the Lease becomes late unless it is renewed.
 func (l LeaseFacts) LateAt(least time.Duration) time.Time { return l.SeenAt.Add(l.LateAfter(least)) }
 
-// Late tells whether the Lease has not been renewed in time.
+// Late reports whether the Lease was not renewed in time.
 func (l LeaseFacts) Late(now time.Time, least time.Duration) bool {
 	return l.Age(now) >= l.LateAfter(least)
 }
 
 // Workloads are the pods and volumes of a node.
 type Workloads struct {
-	// Known is set when both lists could be made. Without it nothing counts as
-	// gone.
+	// Known is set if both pods and volumes could be listed. Without it, nothing counts as gone.
 	Known bool
-	// Leaving names the pods bound to the node that the taint makes leave: those that
-	// are being deleted, and, where its effect is NoExecute, those that do not
-	// tolerate it.
+	// Leaving names the pods that the taint removes: terminating pods and, with NoExecute, those
+	// that do not tolerate it.
 	Leaving []string
-	// Idle is how many of Leaving gain nothing by leaving: they have finished, or
-	// a DaemonSet owns them, which runs them nowhere else.
+	// Idle counts the pods in Leaving that cannot fail over, because they have finished or belong
+	// to a DaemonSet.
 	Idle int
-	// Terminating is how many of Leaving are being deleted already. On a silent node
-	// they are stuck.
+	// Terminating counts the pods in Leaving that are already being deleted. They are stuck on an
+	// unresponsive node.
 	Terminating int
-	// Lingering is how many of those have a grace period left, which no kubelet ends.
+	// Lingering counts the terminating pods that still have a grace period.
 	Lingering int
-	// Staying names all others: they stay, and so do their volumes.
+	// Staying names all other pods. They and their volumes stay on the node.
 	Staying []string
-	// Kept names those of them that could run elsewhere, each with the volume that it keeps on the node.
+	// Kept names the staying pods that could run elsewhere, each with the volume that it keeps
+	// attached.
 	Kept []string
-	// Attachments names the VolumeAttachments that must go: those of the node
-	// that no staying pod uses.
+	// Attachments names the node's VolumeAttachments that no staying pod uses.
 	Attachments []string
-	// VolumesKnown is set when it was asked which pods use what is attached, and
-	// Volumes is everything that is attached.
+	// VolumesKnown is set if Volumes lists all attached volumes and their users.
 	VolumesKnown bool
 	Volumes      []Volume
 }
 
-// Gone tells whether nothing that had to leave is left (S10).
+// Gone reports whether every pod and volume that had to leave is known to have left (S10).
 func (w Workloads) Gone() bool { return w.Known && len(w.Leaving) == 0 && len(w.Attachments) == 0 }
 
-// PowerOffResult is how a power-off command ended.
+// PowerOffResult is the outcome of a power-off command.
 type PowerOffResult struct {
-	// Provider and Attempt are of the attempt that this is the result of.
+	// Provider and Attempt identify the attempt.
 	Provider string
 	Attempt  int
-	// StartedAt and EndedAt are the controller's clock around the command.
+	// StartedAt and EndedAt are by the controller's clock.
 	StartedAt, EndedAt time.Time
-	// Failure is why it was not accepted; the zero value means it was.
+	// Failure is zero if the command was accepted.
 	Failure Failure
 }

@@ -6,149 +6,137 @@ import (
 	"time"
 )
 
-// Mode is how far nodefence may go for the nodes of a group.
+// Mode limits what nodefence may do to the nodes of a group.
 type Mode uint8
 
 // The modes. The zero value changes nothing.
 const (
-	// Observe: decide and report, change nothing.
+	// Observe only reports decisions.
 	Observe Mode = iota
-	// Confirm: taint the Node of a machine that is proved off. The
-	// configuration's default.
+	// Confirm taints the Node of a machine that is proved off. It is the configuration's default.
 	Confirm
-	// Fence: also power the machine off.
+	// Fence also powers the machine off.
 	Fence
 )
 
 var modeNames = [...]string{"Observe", "Confirm", "Fence"}
 
-// String gives the mode's name.
+// String returns the mode's name.
 func (m Mode) String() string { return enumName(modeNames[:], uint8(m), "Mode") }
 
-// MarshalText gives the mode's name.
+// MarshalText returns the mode's name.
 func (m Mode) MarshalText() ([]byte, error) { return enumMarshal(modeNames[:], uint8(m), "mode") }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (m *Mode) UnmarshalText(text []byte) error {
 	v, err := enumParse(modeNames[:], string(text), "mode")
 	*m = Mode(v)
 	return err
 }
 
-// Policy is what may be done for the nodes of one group, and when. All durations
-// are positive unless a field says otherwise; Validate holds the bounds.
+// Policy says what may be done to the nodes of one group, and when. Validate enforces the bounds of
+// its fields.
 type Policy struct {
 	// Group is the group's name in the configuration, for messages.
 	Group string
-	// Mode is how far nodefence may go.
-	Mode Mode
+	Mode  Mode
 
-	// SuspectAfter is the least time that a node's Lease goes without a renewal before its
-	// machine is read; it is never less than one and a half of its kubelet's renewals
-	// (LeaseFacts.LateAfter). Reading early costs nothing in safety: without NotReady nothing
-	// but reading happens.
+	// SuspectAfter is how long a Lease must go without a renewal before the machine is read (see
+	// LeaseFacts.LateAfter). Reading early is safe, because a taint or power-off also requires
+	// NotReady.
 	SuspectAfter time.Duration
 
-	// Readings is how many consecutive Off readings prove Off (S1). At least 2, at
-	// most MaxReadings.
+	// Readings is how many consecutive Off readings a proof needs (S1), from 2 to MaxReadings.
 	Readings int
-	// Hold is how long those readings must span (S1): longer than the longest
-	// Off of a power cycle.
+	// Hold is the proof window that those readings must span (S1). It must exceed the Off phase of
+	// a power cycle.
 	Hold time.Duration
-	// HoldAfterPowerOff takes the place of Hold after a power-off of our own.
+	// HoldAfterPowerOff replaces Hold after nodefence's own power-off.
 	HoldAfterPowerOff time.Duration
-	// HoldDomain takes the place of Hold, if it is longer, where nobody is left who could show that the
-	// way to the machine tells the truth: longer than BMCs need to wake up (S6).
+	// HoldDomain replaces Hold, if it is longer, when the management path cannot be verified. It
+	// must exceed the time that a restarted BMC needs to learn the power state (S6).
 	HoldDomain time.Duration
-	// Freshness is how old the newest Off reading may be when it is used (S1).
+	// Freshness is the maximum age of the newest Off reading when the proof is used (S1).
 	Freshness time.Duration
-	// ReadInterval is the time between two readings of one machine. It is less
-	// than Freshness, so that a proof stays fresh.
+	// ReadInterval is the time between readings of a machine. It is less than Freshness, so that a
+	// proof stays fresh.
 	ReadInterval time.Duration
 	// ReadTimeout is the deadline of one reading.
 	ReadTimeout time.Duration
-	// AllowUnproved accepts a machine whose identity cannot be proved (S3). One
-	// that mismatches is never accepted.
+	// AllowUnproved accepts a machine whose identity cannot be proved (S3). A mismatch is never
+	// accepted.
 	AllowUnproved bool
 
-	// Combine is how the words of several providers become one verdict.
+	// Combine says how the readings of several providers become one verdict.
 	Combine Combine
 
-	// HoldAfter is how long a verdict that permits nothing must last, on a node
-	// that is not Ready, before the case is held and people are told.
+	// HoldAfter is how long a verdict that permits no action must last on a NotReady node before
+	// the case is held.
 	HoldAfter time.Duration
 	// AlertEvery is how often a held case is announced again.
 	AlertEvery time.Duration
-	// AlertBeforeDetach is how long before Kubernetes detaches a volume by itself
-	// people are told, where the machine is not proved off (S16); 0 for never. It is
-	// less than what Kubernetes waits, so that only what is certain is told.
+	// AlertBeforeDetach is how long before Kubernetes force-detaches a volume to alert, unless the
+	// machine is proved off (S16); 0 for never. It is less than Kubernetes' wait, so that no alert
+	// rests on an estimate.
 	AlertBeforeDetach time.Duration
 
-	// PowerOffAfter is how long a node must have been not Ready, by our own
-	// clock, before its machine is powered off (S5): time for kdump and for
-	// an automatic reset. Mode Fence only.
+	// PowerOffAfter is how long a node must be NotReady, by the controller's clock, before mode
+	// Fence powers it off (S5). It leaves time for kdump and for an automatic reset.
 	PowerOffAfter time.Duration
-	// StartWithin is how long a machine may need from a reset until its kubelet speaks: one that is on
-	// is not powered off sooner, unless it is known to hang; twice as long when it is known to have
-	// been reset (S5).
+	// StartWithin is how long a machine may need from a reset to its first heartbeat. A running
+	// machine is not powered off sooner unless it is known to be hung. The wait doubles after a
+	// known reset (S5).
 	StartWithin time.Duration
-	// DumpWait is how much longer a power-off waits, at most, while the machine says
-	// that it writes a crash dump.
+	// DumpWait is the longest that a crash dump can delay a power-off.
 	DumpWait time.Duration
 	// PowerOffTimeout is the deadline of one power-off command.
 	PowerOffTimeout time.Duration
-	// PowerOffRetry is how long a power-off may take to show before it is tried
-	// again.
+	// PowerOffRetry is how long to wait for a power-off to take effect before retrying.
 	PowerOffRetry time.Duration
-	// PowerOffAttempts is how often it is tried before the case is held. At
-	// least 1.
+	// PowerOffAttempts is how many attempts are made per provider, at least 1.
 	PowerOffAttempts int
 
-	// Recover says what becomes of a machine that we have powered off. A power-on has
-	// the deadline, the patience and the attempts of a power-off.
+	// Recover says whether to restart a machine that nodefence powered off. A power-on uses the
+	// timeout, retry interval and attempts of a power-off.
 	Recover Recover
 
-	// TaintEffect is the effect of the taint that is set.
 	TaintEffect TaintEffect
-	// Fast: a node whose machine is proved off is called not Ready at once, and pods that
-	// are being deleted there are deleted without a grace period.
+	// Fast marks a node NotReady as soon as its machine is proved off, and force-deletes its
+	// terminating pods.
 	Fast bool
-	// StableFor is how long a node must have been Ready before its taint goes
-	// (S10).
+	// StableFor is how long a node must be back before its taint is removed (S10).
 	StableFor time.Duration
-	// MaxWait is how long the taint may stay on a Ready node while something has
-	// not left it (S10); then it goes all the same, with an alert.
+	// MaxWait is how long the taint may stay on a node that is back (S10). Then it is removed
+	// anyway, with an alert.
 	MaxWait time.Duration
 
-	// DistrustFor is how long nothing is done about a node after a provider was wrong
-	// about its machine (S11); 0 until a person says that it may be believed again.
+	// DistrustFor is how long a case stays Distrusted (S11); 0 for until an operator restores
+	// trust.
 	DistrustFor time.Duration
 
-	// DeleteNodeAfter is how long a tainted node's machine must have been off, with
-	// nothing left on it, before its Node object is deleted (S15); 0 for never.
+	// DeleteNodeAfter is how long after its workloads have left the Node of a machine that is off
+	// is deleted (S15); 0 for never.
 	DeleteNodeAfter time.Duration
 
-	// IgnoreClaims names the claimants (of Claimants) whose claims do not count.
+	// IgnoreClaims names the entries of Claimants whose claims are ignored.
 	IgnoreClaims []string
-	// HoldCordoned leaves a cordoned node alone, as if it were paused.
+	// HoldCordoned treats a cordoned node as paused.
 	HoldCordoned bool
 
-	// WatchEvery is how often the power of a healthy node's machine is read, so that the
-	// proof of its Off begins at once; 0 for not before its Lease is late.
+	// WatchEvery is the interval of the power watch, which reads healthy machines to start a proof
+	// early; 0 for never.
 	WatchEvery time.Duration
-	// SurveyEvery is how often the machine of a healthy node is read, to know
-	// before it fails whether it could be fenced (S14); 0 for never.
+	// SurveyEvery is the interval of the periodic check that a healthy node could be fenced (S14);
+	// 0 for never.
 	SurveyEvery time.Duration
-	// WarnExpiry is how long before a provider's certificate expires people are told
-	// (S14); 0 for never.
+	// WarnExpiry is how long before a provider's certificate expires to warn (S14); 0 for never.
 	WarnExpiry time.Duration
 
-	// Budget bounds what happens at once (S6).
 	Budget Budget
 }
 
-// DefaultPolicy is the policy of a group that sets nothing. docs/configuration.md
-// explains each value.
+// DefaultPolicy returns the policy of a group that sets nothing. docs/configuration.md explains
+// each value.
 func DefaultPolicy() Policy {
 	return Policy{
 		Mode:              Confirm,
@@ -185,12 +173,11 @@ type FieldError struct {
 	Problem string
 }
 
-// Error names the field and the problem.
+// Error returns the field's name and the problem.
 func (e FieldError) Error() string { return e.Field + ": " + e.Problem }
 
-// Validate gives every value that is out of bounds. The floors are what keeps
-// the rules meaningful: one reading proves nothing, and a hold shorter than a
-// power cycle's Off mistakes a reboot for a failure.
+// Validate returns an error for each value that is out of bounds. The minimums protect the safety
+// rules: one reading proves nothing, and too short a proof window mistakes a reboot for a failure.
 func (p Policy) Validate() []FieldError {
 	var errs []FieldError
 	check := func(ok bool, field, format string, args ...any) {
@@ -246,75 +233,72 @@ func (p Policy) Validate() []FieldError {
 	return errs
 }
 
-// Recover is what becomes of a machine that nodefence has powered off, once its
-// workloads have left.
+// Recover says what happens to a machine that nodefence powered off, once its workloads have left.
 type Recover uint8
 
-// The ways to recover. The zero value leaves it to people.
+// The recovery policies.
 const (
-	// LeaveOff: the machine stays off until somebody starts it.
+	// LeaveOff leaves the machine for an operator to start.
 	LeaveOff Recover = iota
-	// PowerOnAgain: nodefence starts it.
+	// PowerOnAgain makes nodefence start the machine.
 	PowerOnAgain
 )
 
 var recoverNames = [...]string{"LeaveOff", "PowerOn"}
 
-// String gives the name.
+// String returns the policy's name.
 func (r Recover) String() string { return enumName(recoverNames[:], uint8(r), "Recover") }
 
-// MarshalText gives the name.
+// MarshalText returns the policy's name.
 func (r Recover) MarshalText() ([]byte, error) {
 	return enumMarshal(recoverNames[:], uint8(r), "recovery policy")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (r *Recover) UnmarshalText(text []byte) error {
 	v, err := enumParse(recoverNames[:], string(text), "recovery policy")
 	*r = Recover(v)
 	return err
 }
 
-// PowerOnRecord is what a case knows of its own power-ons: the same as of its
-// power-offs.
+// PowerOnRecord describes the case's latest power-on.
 type PowerOnRecord PowerOffRecord
 
-// PowerOnResult is how a power-on command ended.
+// PowerOnResult is the outcome of a power-on command.
 type PowerOnResult PowerOffResult
 
-// TaintEffect is what the out-of-service taint does to pods that are not being
-// deleted. What Kubernetes does about those that are, and about their volumes,
-// depends on the taint's key alone.
+// TaintEffect is the effect of the out-of-service taint. It matters only for pods that are not
+// terminating: Kubernetes handles terminating pods and their volumes by the taint's key alone.
 type TaintEffect uint8
 
-// The effects, by Kubernetes' names.
+// The effects, named as in Kubernetes.
 const (
-	// NoExecute: every pod that does not tolerate the taint is deleted at once. The
-	// configuration's default.
+	// NoExecute evicts every pod that does not tolerate the taint. It is the configuration's
+	// default.
 	NoExecute TaintEffect = iota
-	// NoSchedule: the taint itself deletes nothing.
+	// NoSchedule evicts nothing.
 	NoSchedule
 )
 
 var effectNames = [...]string{"NoExecute", "NoSchedule"}
 
-// String gives the effect's name.
+// String returns the effect's name.
 func (e TaintEffect) String() string { return enumName(effectNames[:], uint8(e), "TaintEffect") }
 
-// MarshalText gives the effect's name.
+// MarshalText returns the effect's name.
 func (e TaintEffect) MarshalText() ([]byte, error) {
 	return enumMarshal(effectNames[:], uint8(e), "taint effect")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (e *TaintEffect) UnmarshalText(text []byte) error {
 	v, err := enumParse(effectNames[:], string(text), "taint effect")
 	*e = TaintEffect(v)
 	return err
 }
 
-// TaintEffect is the effect of the case's taint; before one is intended, that of the
-// policy. A change of the configuration does not change a taint that is there.
+// TaintEffect returns the effect of the case's taint, or the policy's if no taint is intended yet.
+// A change of configuration does not affect an existing taint.
 func (c Case) TaintEffect(p Policy) TaintEffect {
 	if c.Taint.IntendedAt.IsZero() && c.Taint.AppliedAt.IsZero() {
 		return p.TaintEffect

@@ -5,21 +5,20 @@ import (
 	"time"
 )
 
-// Readiness is whether a healthy node's machine could be fenced if it failed now.
+// Readiness says whether a healthy node's machine could be fenced if it failed now.
 type Readiness struct {
-	// Reason is empty when it could, and nothing is to be said.
+	// Reason is empty if there is neither a problem nor a warning.
 	Reason Reason
-	// Message says what stands in the way.
+	// Message describes the problem.
 	Message string
-	// Warning is set when nothing stands in the way yet.
+	// Warning is set if the problem does not prevent fencing yet.
 	Warning bool
 }
 
-// Ready tells whether the machine could be fenced.
+// Ready reports whether the machine could be fenced.
 func (r Readiness) Ready() bool { return r.Reason == "" || r.Warning }
 
-// Worse gives the one that people should know of first: r, unless the other one
-// stands in the way and r does not.
+// Worse returns the more serious of the two results, or r if they are equally serious.
 func (r Readiness) Worse(other Readiness) Readiness {
 	if r.Reason == "" || r.Warning && !other.Ready() {
 		return other
@@ -55,7 +54,8 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 	return judgeAccess(p, s, e, a)
 }
 
-// judgeAccess looks whether the way to the machine will do when the node fails.
+// judgeAccess checks the account's permissions, the certificates and the settings that fencing will
+// need.
 func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
 		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, cut(a.Account))}
@@ -70,36 +70,33 @@ func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	return Readiness{}
 }
 
-// NeedsPowerOff tells whether the provider's account has to be allowed to power the
-// machine off.
+// NeedsPowerOff reports whether the provider's account needs permission to power the machine off.
 func (s Source) NeedsPowerOff(p Policy) bool { return p.Mode == Fence && !s.ReadOnly }
 
-// Access is what a provider tells of the way to a machine, beside what it tells of the
-// machine: whether it will do when the node fails. The zero value tells nothing, and
-// what is not told is no failure.
+// Access is what a provider knows about whether its management path will work when the node fails.
+// A zero field means unknown, which is not a failure.
 type Access struct {
-	// PowerOff tells whether the account may power the machine off.
+	// PowerOff says whether the account may power the machine off.
 	PowerOff Permission
-	// Account says what the account may do, in the provider's words.
+	// Account describes the account's privileges, in the provider's terms.
 	Account string
-	// TrustedUntil is when the first certificate expires that the trust in the
-	// provider rests on; zero where none does.
+	// TrustedUntil is the earliest expiry in the provider's certificate chain, or zero.
 	TrustedUntil time.Time
-	// Foreseen is what will not be understood of this machine once it is off, and what to set before
-	// that, in the provider's words. It is empty when nothing is foreseen.
+	// Foreseen, if not empty, says why this machine's Off readings will be inconclusive, and which
+	// setting fixes that.
 	Foreseen string
-	// OfChassis: that is a chassis that may say On for ever, which is no matter once it is known to
-	// (Source.ChassisOn).
+	// OfChassis is set if Foreseen is about a chassis that may always report On. Source.ChassisOn
+	// then cancels it.
 	OfChassis bool
-	// Strangers names the systems behind the machine's endpoint that are other machines, with spaces between
-	// them: one that cannot be read later is no rival.
+	// Strangers lists, separated by spaces, the other machines' systems at the same endpoint, so
+	// that one that later cannot be read does not make the address ambiguous.
 	Strangers string
 }
 
-// Permission tells whether something is allowed.
+// Permission says whether an operation is allowed.
 type Permission uint8
 
-// The permissions. The zero value is that it is not known.
+// The permissions. The zero value means unknown.
 const (
 	PermissionUnknown Permission = iota
 	Permitted
@@ -108,5 +105,5 @@ const (
 
 var permissionNames = [...]string{"", "Permitted", "Denied"}
 
-// String gives the name, empty when it is not known.
+// String returns the permission's name, or "" if it is unknown.
 func (p Permission) String() string { return enumName(permissionNames[:], uint8(p), "Permission") }

@@ -5,9 +5,8 @@ import (
 	"strings"
 )
 
-// Reason says in one word why something was concluded, done, held or said. The
-// set is closed: each has a sentence, an explanation and a remedy in the table
-// below, from which docs/reasons.md is made.
+// Reason is a one-word code for a verdict, a hold or an event. Each has a row in reasons_table.go,
+// from which docs/reasons.md is generated.
 type Reason string
 
 // Verdict reasons.
@@ -36,21 +35,19 @@ const (
 	ReasonProvedOff        Reason = "ProvedOff"
 	ReasonContradiction    Reason = "Contradiction"
 
-	// Of several providers of one machine.
+	// For a machine with several providers.
 	ReasonSupplied          Reason = "SuppliedWithPower"
 	ReasonProvidersDisagree Reason = "ProvidersDisagree"
 
-	// Of a machine's own watchdog.
+	// For a watchdog.
 	ReasonEnded      Reason = "BootEnded"
 	ReasonNotEnded   Reason = "EndNotProved"
 	ReasonNotCovered Reason = "NotCovered"
 
-	// ReasonConfirmedOff rests on the word of a person.
+	// For a manual confirmation.
 	ReasonConfirmedOff Reason = "ConfirmedOff"
-	// ReasonWordRefuted is a kubelet that speaks against it.
-	ReasonWordRefuted Reason = "WordRefuted"
-	// ReasonWordDoubted is a provider that says On after it.
-	ReasonWordDoubted Reason = "WordDoubted"
+	ReasonWordRefuted  Reason = "WordRefuted"
+	ReasonWordDoubted  Reason = "WordDoubted"
 )
 
 // Other reasons for a held case.
@@ -125,9 +122,9 @@ const (
 // Reasons for the cluster, or for a node without a case.
 const (
 	ReasonStormOver Reason = "StormOver"
-	// ReasonPauseVoid is a pause that had ended when it was set.
+	// ReasonPauseVoid is a pause that had already expired when it was set.
 	ReasonPauseVoid Reason = "PauseVoid"
-	// ReasonIll and those that follow are what Illness.Treat says.
+	// Illness.Treat returns ReasonIll and the reasons after it.
 	ReasonIll           Reason = "NodeIll"
 	ReasonIllCordoned   Reason = "IllNodeCordoned"
 	ReasonIllDrainStuck Reason = "IllNodeNotEmpty"
@@ -141,17 +138,17 @@ const (
 	ReasonSetting       Reason = "SettingMissing"
 )
 
-// Text is what people are told about a reason.
+// Text is the description of a reason for operators.
 type Text struct {
-	// Sentence says what is the case.
+	// Sentence says what happened.
 	Sentence string
-	// Explanation says why nodefence does what it does about it.
+	// Explanation says why nodefence acts or waits, and what is at risk.
 	Explanation string
-	// Remedy says what a person can do.
+	// Remedy says what an operator can do.
 	Remedy string
 }
 
-// Text gives the reason's words. A reason outside the table has none.
+// Text returns the reason's description, or false for an unknown reason.
 func (r Reason) Text() (Text, bool) {
 	w, ok := texts[r]
 	return Text{Sentence: w.sentence, Explanation: sentences("", w.why, w.impact), Remedy: r.Remedy("")}, ok
@@ -184,7 +181,7 @@ func sentences(node string, parts ...string) string {
 	return strings.ReplaceAll(text, "NODE", node)
 }
 
-// Reasons lists all reasons in alphabetical order.
+// Reasons returns all reasons in alphabetical order.
 func Reasons() []Reason {
 	all := make([]Reason, 0, len(texts))
 	for r := range texts {
@@ -194,7 +191,7 @@ func Reasons() []Reason {
 	return all
 }
 
-// failureReason maps every kind of failure to the reason of its verdict.
+// failureReason returns the verdict reason for a kind of failure.
 func failureReason(k FailureKind) Reason {
 	switch k {
 	case Unreachable, TimedOut:

@@ -1,6 +1,7 @@
 package fencing
 
-// Rule is the rule of docs/safety.md that keeps the verdict from being Off, such as "S3". Of Off it is the rule that proves it.
+// Rule returns the safety rule, such as "S3", that keeps the verdict from being Off. For Off it
+// returns the rule of the proof.
 func (v Verdict) Rule() string {
 	switch v.Kind {
 	case VerdictSuspended:
@@ -21,7 +22,8 @@ func (v Verdict) Rule() string {
 	return "S2"
 }
 
-// Rule is the rule that holds the case. It is empty where the case only says that it cannot go on, as for the reason of its verdict.
+// Rule returns the safety rule that holds the case. It is empty if the hold only reports a lack of
+// progress, as for most verdicts.
 func (h Hold) Rule() string {
 	switch h.Reason {
 	case ReasonLeaseMissing, ReasonSilentButReady:
@@ -44,7 +46,8 @@ func (h Hold) Rule() string {
 	return ""
 }
 
-// Rule is the rule that says when the action is due, beside the proof; empty for one that changes nothing.
+// Rule returns the safety rule, other than the proof, that governs the action, or "" if there is
+// none.
 func (k ActionKind) Rule() string {
 	//exhaustive:enforce
 	switch k {
@@ -63,7 +66,7 @@ func (k ActionKind) Rule() string {
 	return ""
 }
 
-// Rule is the rule by which a case comes into the state; empty for the first one.
+// Rule returns the safety rule by which a case enters the state, or "" for the initial states.
 func (s CaseState) Rule() string {
 	//exhaustive:enforce
 	switch s {

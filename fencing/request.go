@@ -5,62 +5,59 @@ import (
 	"time"
 )
 
-// Request is what a person asks about one node. It is heard in the light of the
-// evidence, and granted or refused with a reason; what is granted is kept in the
-// case with the person's name.
+// Request is an operator's instruction for one node. Decide grants or refuses it according to the
+// evidence, and records a granted request in the case.
 type Request struct {
-	// ID tells it from every other one; Name is what people call it.
+	// ID is unique, and Name is for display.
 	ID, Name string
-	// Kind is what is asked.
-	Kind RequestKind
-	// By is who asks, Why is the reason that they gave.
+	Kind     RequestKind
+	// By is the requester, and Why the reason that they gave.
 	By, Why string
-	// At is when it was asked, by the API server's clock.
+	// At is when the request was made, by the API server's clock.
 	At time.Time
-	// NodeUID is the UID of the Node that they saw; empty when they did not say.
+	// NodeUID is the UID of the Node that the requester saw, or empty.
 	NodeUID string
-	// LeaseRenewedAt is the newest renewal of the node's Lease that they saw; zero when
-	// they did not say. A later one means that the machine has run since: their word is
-	// void (S4).
+	// LeaseRenewedAt is the latest Lease renewal that the requester saw, or zero. A later renewal
+	// shows that the machine has run since, and voids the request (S4).
 	LeaseRenewedAt time.Time
-	// Provider is whom to trust again; RequestTrust only.
+	// Provider names the provider to trust again, for RequestTrust.
 	Provider string
-	// Force overrides what protects the cluster (S5, S6, S7) and what a provider
-	// says; never what the API server itself knows of the node (S4).
+	// Force overrides the cluster's protections (S5, S6, S7) and a provider's reading, but never
+	// what the API server knows about the node (S4).
 	Force bool
 }
 
-// RequestKind is what a person can ask.
+// RequestKind is the type of a Request.
 type RequestKind uint8
 
-// The kinds. The zero value asks for nothing.
+// The kinds of request.
 const (
-	// RequestNothing is none.
+	// RequestNothing is the zero value, and is always refused.
 	RequestNothing RequestKind = iota
-	// RequestConfirmOff: the person vouches that the machine is off.
+	// RequestConfirmOff is a manual confirmation that the machine is off.
 	RequestConfirmOff
-	// RequestPowerOff: power the machine off now.
+	// RequestPowerOff asks to power the machine off now.
 	RequestPowerOff
-	// RequestRelease: take our taint off the node now.
+	// RequestRelease asks to remove nodefence's taint now.
 	RequestRelease
-	// RequestTrust: believe a provider again that was wrong (S11).
+	// RequestTrust restores trust after a contradiction (S11).
 	RequestTrust
-	// RequestRetire: the machine will not come back; delete the Node once that is
-	// safe (S15).
+	// RequestRetire asks to delete the Node, once that is safe, because its machine will not return
+	// (S15).
 	RequestRetire
 )
 
 var requestNames = [...]string{"", "ConfirmOff", "PowerOff", "Release", "Trust", "Retire"}
 
-// String gives the kind's name.
+// String returns the kind's name.
 func (k RequestKind) String() string { return enumName(requestNames[:], uint8(k), "RequestKind") }
 
-// MarshalText gives the kind's name.
+// MarshalText returns the kind's name.
 func (k RequestKind) MarshalText() ([]byte, error) {
 	return enumMarshal(requestNames[:], uint8(k), "request")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (k *RequestKind) UnmarshalText(text []byte) error {
 	v, err := enumParse(requestNames[:], string(text), "request")
 	*k = RequestKind(v)
@@ -68,34 +65,35 @@ func (k *RequestKind) UnmarshalText(text []byte) error {
 }
 
 const (
-	// RequestLasts is how long a person's word counts: the world changes, and what
-	// somebody saw half an hour ago is no evidence of now.
+	// RequestLasts is how long a request is valid. An older observation by an operator is no
+	// evidence of the present.
 	RequestLasts = 15 * time.Minute
 	// MaxRequests is how many of the newest granted requests a case keeps.
 	MaxRequests = 10
 )
 
-// Granted is a request that the case has taken up.
+// Granted is a request that the case has accepted. Its LeaseRenewedAt is the Lease's renewal time
+// at that moment.
 type Granted struct {
 	Request
-	// GrantedAt is when, by the controller's clock.
+	// GrantedAt is by the controller's clock.
 	GrantedAt time.Time
-	// Void is set once the world is not any more as the person saw it: a provider says
-	// that the machine has power, it has restarted, or somebody has paused the node.
+	// Void is set, permanently, once the request is outdated: it was deleted, the machine was seen
+	// with power or restarted, or the node was paused.
 	Void bool
 }
 
-// counts tells whether a person's word still counts: it is not refuted, the kubelet has
-// not spoken since (S4), and it is not old.
+// valid reports whether the request is neither void nor expired, and the Lease has not been renewed
+// since (S4).
 func (g Granted) valid(o Observation) bool {
 	return !g.Void && g.LeaseRenewedAt.Equal(o.Lease.RenewedAt) && o.Now.Sub(g.At) <= RequestLasts
 }
 
-// bears tells whether an action may rest on it.
+// authorizes reports whether an action may rest on the request.
 func (g Granted) authorizes() bool { return !g.Void && g.Kind != RequestTrust }
 
-// Words gives the granted requests that an action may rest on: those that the last look has
-// to find on the API server again (S4).
+// Words returns the granted requests that an action may rest on. The final safety check must find
+// them on the API server again (S4).
 func (c Case) Words() (words []Request) {
 	for _, g := range c.Requests {
 		if g.authorizes() {
@@ -105,17 +103,17 @@ func (c Case) Words() (words []Request) {
 	return words
 }
 
-// Answer tells a person what became of a request.
+// Answer is the response to a Request.
 type Answer struct {
-	// Request is its ID.
+	// Request is the request's ID.
 	Request string
-	// Granted tells whether it was taken up; Message says why not, or what
-	// happens now.
+	// Granted is set if the request was accepted. Message says what happens next, or why it was
+	// refused.
 	Granted bool
 	Message string
 }
 
-// granted gives the newest granted request of a kind.
+// granted returns the newest granted request of a kind, valid or not.
 func (c Case) granted(kind RequestKind) (Granted, bool) {
 	for i := len(c.Requests) - 1; i >= 0; i-- {
 		if c.Requests[i].Kind == kind {
@@ -125,7 +123,7 @@ func (c Case) granted(kind RequestKind) (Granted, bool) {
 	return Granted{}, false
 }
 
-// counted gives the newest granted request of a kind that still counts.
+// validRequest returns the newest granted request of a kind that is still valid.
 func (c Case) validRequest(kind RequestKind, o Observation) (Granted, bool) {
 	for i := len(c.Requests) - 1; i >= 0; i-- {
 		if r := c.Requests[i]; r.Kind == kind && r.valid(o) {
@@ -135,7 +133,6 @@ func (c Case) validRequest(kind RequestKind, o Observation) (Granted, bool) {
 	return Granted{}, false
 }
 
-// took tells whether the case has granted the request with that ID.
 func (c Case) hasGranted(id string) bool {
 	return slices.ContainsFunc(c.Requests, func(r Granted) bool { return r.ID == id })
 }

@@ -42,10 +42,10 @@ func enumParse(names []string, text, kind string) (uint8, error) {
 	return 0, fmt.Errorf("%q is not a valid %s; valid values are %q", text, kind, names)
 }
 
-// listing names at most five of the names.
+// listing returns "what: " and at most five of the names.
 func listing(what string, names []string) string { return listingOf(what, names, len(names)) }
 
-// listingOf is listing where only the first of total names are known.
+// listingOf is listing for the first few of total names.
 func listingOf(what string, names []string, total int) string {
 	const limit = 5
 	if total == 0 {

@@ -7,56 +7,59 @@ import (
 	"time"
 )
 
-// VerdictKind is what the evidence says of a machine.
+// VerdictKind is what the evidence shows about a machine.
 type VerdictKind uint8
 
-// The verdicts. The zero value is the doubtful one.
+// The verdicts. The zero value is inconclusive.
 const (
-	// Unverifiable: the evidence is missing, incomplete, stale or in error.
+	// Unverifiable means that the evidence is missing, incomplete, stale or an error.
 	Unverifiable VerdictKind = iota
-	// Running: the right machine, and it is powered on.
+	// Running means that the node's machine is on.
 	Running
-	// Rebooting: on its way through a restart.
+	// Rebooting means that the machine is changing its power state, or has restarted since the node
+	// failed.
 	Rebooting
-	// VerdictOff: the right machine, proved off (S1), or its boot proved ended (S17).
+	// VerdictOff means that the machine is proved off (S1) or confirmed off, or that its boot is
+	// proved to have ended (S17).
 	VerdictOff
-	// VerdictSuspended: the right machine, asleep; it will resume (S12).
+	// VerdictSuspended means that the node's machine is suspended, and can resume (S12).
 	VerdictSuspended
-	// Misidentified: another machine answers (S3).
+	// Misidentified means that another machine responds (S3).
 	Misidentified
-	// Contradicted: the evidence disagrees with itself (S11).
+	// Contradicted means that the evidence is inconsistent (S11).
 	Contradicted
 )
 
 var verdictNames = [...]string{"Unverifiable", "Running", "Rebooting", "Off", "Suspended", "Misidentified", "Contradicted"}
 
-// String gives the verdict's name.
+// String returns the verdict's name.
 func (k VerdictKind) String() string { return enumName(verdictNames[:], uint8(k), "VerdictKind") }
 
-// MarshalText gives the verdict's name.
+// MarshalText returns the verdict's name.
 func (k VerdictKind) MarshalText() ([]byte, error) {
 	return enumMarshal(verdictNames[:], uint8(k), "verdict")
 }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that String returns.
 func (k *VerdictKind) UnmarshalText(text []byte) error {
 	v, err := enumParse(verdictNames[:], string(text), "verdict")
 	*k = VerdictKind(v)
 	return err
 }
 
-// Verdict is a conclusion about a machine, with its reason in words.
+// Verdict is a conclusion about a machine. If Kind is VerdictOff, Reason identifies the kind of
+// proof.
 type Verdict struct {
 	Kind    VerdictKind
 	Reason  Reason
 	Message string
-	// Provider is on whose words it rests; empty when on nobody's.
+	// Provider names the provider whose readings it rests on, or is empty.
 	Provider string
-	// Since is when Kind and Reason became what they are.
+	// Since is when Kind or Reason last changed.
 	Since time.Time
 }
 
-// judge concludes from the case's evidence.
+// judge returns the verdict on the case's evidence. A distrusted case keeps its verdict.
 func judge(p Policy, c Case, o Observation) Verdict {
 	if c.State == Distrusted {
 		return c.Verdict
@@ -64,7 +67,7 @@ func judge(p Policy, c Case, o Observation) Verdict {
 	return c.judgeBy(p, o, func(proofRules) bool { return true })
 }
 
-// judgeBy concludes from the kinds of proof that are accepted.
+// judgeBy returns the verdict that the accepted kinds of proof support.
 func (c Case) judgeBy(p Policy, o Observation, accepted func(proofRules) bool) (v Verdict) {
 	for _, k := range proofKinds {
 		if rules := k.rules(); accepted(rules) {
@@ -74,7 +77,8 @@ func (c Case) judgeBy(p Policy, o Observation, accepted func(proofRules) bool) (
 	return v
 }
 
-// judgeSources concludes from what the providers say.
+// judgeSources returns the verdict on the power readings, or the stored verdict if none of them is
+// current.
 func (c Case) judgeSources(p Policy, o Observation, _ Verdict) Verdict {
 	if o.Unaddressed != "" || !slices.ContainsFunc(o.Sources, Source.readsPower) {
 		return Verdict{Kind: Unverifiable, Reason: ReasonUnaddressed, Message: cmp.Or(o.Unaddressed, "no configured provider can report whether the node's machine is off")}
@@ -86,8 +90,8 @@ func (c Case) judgeSources(p Policy, o Observation, _ Verdict) Verdict {
 	return combine(p, c, vs)
 }
 
-// judge concludes from one provider's readings. The order is the order of doubt:
-// the first check that finds one decides, and Off is what is left when none does.
+// judge returns the verdict on one provider's readings. The first doubt decides, so Off is possible
+// only if there is none.
 func (v sourceVerdict) judge(p Policy, c Case, o Observation) Verdict {
 	for _, doubt := range []func(Policy, Source, Evidence) (Verdict, bool){doubtFailure, doubtIdentity, doubtConflict, doubtState} {
 		if found, is := doubt(p, v.source, v.newest); is {
@@ -100,16 +104,16 @@ func (v sourceVerdict) judge(p Policy, c Case, o Observation) Verdict {
 	return v.judgeOff(p, c, o)
 }
 
-// awaitsReading tells whether the node is back and its machine has not been read
-// since: what was read before says nothing of it now.
+// awaitsReading reports whether the node is Ready again and the newest reading is from before that,
+// and so outdated.
 func (c Case) awaitsReading(newest Evidence) bool {
 	return (c.State == Recovering || c.State == Untainting) && !c.ReadySince.IsZero() && newest.AskedAt.Before(c.ReadySince)
 }
 
-// doubtFailure: an error is not a state (S2).
+// doubtFailure rejects a failed reading or an unknown power state (S2).
 func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	if !e.Failed() && (e.Power != Unknown || e.Match == IdentityMismatch) {
-		return Verdict{}, false // another machine's unknown state is another machine's
+		return Verdict{}, false // doubtIdentity reports a mismatch, even with an unknown state.
 	}
 	if !e.Failed() {
 		return Verdict{Kind: Unverifiable, Reason: ReasonStateUnknown,
@@ -122,7 +126,7 @@ func doubtFailure(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	return Verdict{Kind: Unverifiable, Reason: failureReason(e.Failure.Kind), Message: message}, true
 }
 
-// doubtIdentity: without the right machine no state means anything (S3).
+// doubtIdentity rejects a reading that is not known to be of the node's machine (S3).
 func doubtIdentity(p Policy, s Source, e Evidence) (Verdict, bool) {
 	switch {
 	case e.Match == IdentityMismatch:
@@ -133,7 +137,7 @@ func doubtIdentity(p Policy, s Source, e Evidence) (Verdict, bool) {
 	return Verdict{}, false
 }
 
-// doubtConflict: a second witness that disagrees (S2).
+// doubtConflict rejects a reading that conflicts with itself (S2).
 func doubtConflict(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	if e.Hints.Conflict == "" {
 		return Verdict{}, false
@@ -141,7 +145,7 @@ func doubtConflict(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	return Verdict{Kind: Unverifiable, Reason: ReasonWitnessConflict, Message: e.Hints.Conflict}, true
 }
 
-// doubtState: asleep or between two states is not off (S2, S12).
+// doubtState rejects a suspended or transitional state, neither of which is off (S2, S12).
 func doubtState(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	switch {
 	case e.Power == Suspended:
@@ -152,12 +156,12 @@ func doubtState(_ Policy, _ Source, e Evidence) (Verdict, bool) {
 	return Verdict{}, false
 }
 
-// judgeOn tells a machine that runs from one that is just starting again.
+// judgeOn distinguishes a machine that kept running from one that has restarted.
 func (v sourceVerdict) judgeOn(p Policy, c Case, o Observation) Verdict {
 	e := v.newest
 	silentSince := c.OpenedAt
 	if o.Lease.Exists {
-		silentSince = earliest(silentSince, o.Lease.SeenAt) // a new leader has seen the last renewal only now
+		silentSince = earliest(silentSince, o.Lease.SeenAt) // OpenedAt is earlier if a new leader has only just seen the last renewal.
 	}
 	switch {
 	case v.source.Supply:
@@ -173,15 +177,15 @@ func (v sourceVerdict) judgeOn(p Policy, c Case, o Observation) Verdict {
 	return Verdict{Kind: Running, Reason: ReasonPoweredOn, Message: fmt.Sprintf("the machine is on, according to %s at %s", e.Driver, e.Address)}
 }
 
-// unseenAfter tells whether a power-off may have worked without being seen: while it could still take effect the
-// provider began not to answer, or not to be asked. A BMC that fails now and then later tells of no restart.
+// unseenAfter reports whether a power-off may have worked unobserved: readings failed or paused
+// while it could still take effect. Later failures do not suggest a restart.
 func (w *Witness) unseenAfter(p Policy, ended time.Time) bool {
 	first := slices.IndexFunc(w.Readings, func(e *Evidence) bool { return !e.Failed() })
 	if ended.IsZero() || first < 0 {
 		return false
 	}
 	if first > 0 && first == len(w.Readings)-1 && w.Readings[0].AskedAt.After(ended) {
-		return true // it has failed for so long that what came before is forgotten
+		return true // The failures have displaced all earlier readings.
 	}
 	seen := latest(ended, w.Readings[first].AskedAt)
 	for _, e := range w.Readings {
@@ -198,8 +202,8 @@ func (w *Witness) unseenAfter(p Policy, ended time.Time) bool {
 	return false
 }
 
-// judgeOff holds the streak against S1 and S4. A machine that was proved off and
-// tainted, and reads Off still, needs no new proof.
+// judgeOff checks whether the streak is a proof (S1, S4). A tainted node's machine that still reads
+// Off needs no new proof.
 func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 	if c.State == Tainted {
 		return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff, Message: "the machine still reads Off"}
@@ -217,8 +221,8 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 			w.Streak.Count, w.Streak.Provider, e.Driver, e.Address, w.Streak.First.UTC().Format("15:04:05"), e.MatchReason)}
 }
 
-// startsByItself says that a machine that is off will not stay so for good: it starts
-// when its mains power comes back, without anybody's doing. Off is Off all the same.
+// startsByItself returns a message suffix if the machine will start when mains power returns. This
+// does not affect the proof.
 func (c Case) startsByItself() string {
 	for i := range c.Witnesses {
 		e, _ := c.Witnesses[i].Newest()

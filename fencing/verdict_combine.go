@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// sourceVerdict is what one source's readings say, by themselves.
+// sourceVerdict is the verdict on one source's readings alone.
 type sourceVerdict struct {
 	source  Source
 	witness *Witness
@@ -14,20 +14,19 @@ type sourceVerdict struct {
 	verdict Verdict
 }
 
-// saysOff tells whether the newest reading is an Off that counts, proved or not.
+// saysOff reports whether the newest reading counts as Off, proved or not.
 func (v sourceVerdict) saysOff() bool {
 	return v.verdict.Kind == VerdictOff || v.verdict.Reason == ReasonOffNotProved
 }
 
-// alive tells whether the newest reading says that the machine has power. A supply
-// that is on says so only where nobody else says anything.
+// alive reports whether the newest reading shows a machine with power. An outlet that is on does
+// not.
 func (v sourceVerdict) alive() bool { return v.verdict.Kind.alive() && !v.source.Supply }
 
-// supplied tells whether all that the newest reading says is that there is a supply.
+// supplied reports whether the newest reading shows only that the machine's outlet is on.
 func (v sourceVerdict) supplied() bool { return v.verdict.Kind.alive() && v.source.Supply }
 
-// offRunSince is when the first of the Off readings at the end of the record was
-// answered.
+// offRunSince returns the response time of the first of the trailing Off readings.
 func (v sourceVerdict) offRunSince() time.Time {
 	since := v.newest.AnsweredAt
 	for i := len(v.witness.Readings) - 1; i >= 0 && v.witness.Readings[i].SaysOff(); i-- {
@@ -36,9 +35,8 @@ func (v sourceVerdict) offRunSince() time.Time {
 	return since
 }
 
-// sourceVerdicts judges each source by itself. One whose machine has not been read since
-// the node came back says nothing of it, and neither has one that is not asked any more
-// once its last word is old.
+// sourceVerdicts judges each source separately. It omits a source that has not been read since the
+// node came back, and one that is no longer queried and whose last reading is stale.
 func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 	var vs []sourceVerdict
 	for i, s := range o.Sources {
@@ -63,9 +61,9 @@ func (c Case) sourceVerdicts(p Policy, o Observation) []sourceVerdict {
 	return vs
 }
 
-// doubtsOff tells whether something beside the machine's own state says that it has power, as its chassis does,
-// and this provider has not proved it off all the same. Others may lead to the same BMC, as IPMI and Redfish do,
-// and then know no better.
+// doubtsOff reports whether the source reads Off with a conflict, such as a chassis that is On, and
+// has no proof. This also vetoes the other sources, because they may lead to the same BMC, as IPMI
+// and Redfish do.
 func (v sourceVerdict) doubtsOff() bool {
 	e := &v.newest
 	says := e.Power == Off && (e.Hints.Conflict != "" || e.Hints.ChassisOn)
@@ -144,7 +142,7 @@ func disagreement(vs []sourceVerdict) (Verdict, bool) {
 	return Verdict{}, false
 }
 
-// first gives the first verdict of which something is so.
+// firstVerdict returns the first verdict that satisfies is.
 func firstVerdict(vs []sourceVerdict, is func(sourceVerdict) bool) (Verdict, bool) {
 	for _, v := range vs {
 		if is(v) {
@@ -156,9 +154,9 @@ func firstVerdict(vs []sourceVerdict, is func(sourceVerdict) bool) (Verdict, boo
 
 func proved(v sourceVerdict) bool { return v.verdict.Kind == VerdictOff }
 
-// asks tells whether the source with that index is to be read now. In levels, the
-// next one is asked only when those before it cannot say anything; and the one that
-// switches the machine next is asked in any case, as is one that provides another kind of proof.
+// shouldRead reports whether to query the source at index. CombineLevels queries a source only if
+// those before it are inconclusive, unless it will switch the machine next or provides another kind
+// of proof.
 func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 	s := o.Sources[index]
 	if s.Unaddressed != "" {
@@ -168,10 +166,10 @@ func (c Case) shouldRead(p Policy, o Observation, index int) bool {
 		return true
 	}
 	if o.Cluster.Domain.allSilent() && c.State == Suspected && c.readsOff() {
-		return true // nobody is left to bear witness: whoever else can say something has to agree
+		return true // No healthy machine can verify the path, so every other provider must get the chance to disagree.
 	}
 	if e, ok := c.Witness(s.Provider).Newest(); ok && !e.Failed() && e.Match == IdentityMismatch {
-		return true // until it is mended nothing is done (S3), and only a reading can tell
+		return true // A mismatch blocks the case (S3), and only a new reading can clear it.
 	}
 	if c.nextToPowerOff(p, o, index) {
 		return true

@@ -42,8 +42,8 @@ func (c Case) forced(o Observation) bool {
 	return confirmed && off.Force || asked && power.Force
 }
 
-// modeNow is how far nodefence may go: as far as the policy says, or as far as a
-// person has asked for this one machine. Mode Observe gives way only to force.
+// modeNow returns the policy's mode, raised by an operator's request for this node. Only a forced
+// request overrides Observe.
 func (d *decider) modeNow() Mode {
 	mode := d.p.Mode
 	if r, asked := d.c.validRequest(RequestPowerOff, d.o); asked && (r.Force || mode != Observe) {
@@ -55,7 +55,8 @@ func (d *decider) modeNow() Mode {
 	return mode
 }
 
-// wanted reports whether an operator wants the node fenced although it has no workload to fail over.
+// fencingRequested reports whether an operator wants the node fenced, even if it has no workload to
+// fail over.
 func (d *decider) fencingRequested() bool {
 	_, off := d.c.confirmation(d.o)
 	_, power := d.c.validRequest(RequestPowerOff, d.o)

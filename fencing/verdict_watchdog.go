@@ -6,25 +6,26 @@ import (
 	"time"
 )
 
-// A machine's own watchdog proves something else than Off: that one boot has ended (S17). The machine may have power, and
-// may start again. So its word is kept apart from what the others say of the power, and takes the place of their proof only
-// where they say nothing.
+// A watchdog proves that one boot has ended (S17), not that the machine is off: it may have power
+// and start again. Its readings are therefore judged separately, and count only if the providers
+// that read power do not respond.
 
-// Watchdog is what a reading by a Source.Watchdog says. Its Power is always Unknown.
+// Watchdog is the content of a reading by a Source.Watchdog. The reading's Power is always Unknown.
 type Watchdog struct {
-	// Uncovered says why the watchdog proves nothing, or nothing.
+	// Uncovered, if not empty, says why the watchdog proves nothing.
 	Uncovered string
 	// BootID is the boot in which the agent last renewed its Lease, and RenewedAt when, by the machine's clock.
 	BootID    string
 	RenewedAt time.Time
-	// Bound is for how long that boot can outlive the agent's last permit to feed, and Silent for how long no renewal was
-	// seen.
+	// Bound is how long that boot can outlive the agent's last renewal or excuse. Silent is how
+	// long no renewal was seen.
 	Bound, Silent time.Duration
-	// EndedBy is when the boot had ended at the latest, by the controller's clock; zero while that is not proved.
+	// EndedBy is the latest time at which the boot ended, by the controller's clock. It is zero
+	// until that is proved.
 	EndedBy time.Time
 }
 
-// Said gives what the reading says of the machine in a word: its power state, or what a watchdog has in its place.
+// Said returns the reading in one word: the power state or the watchdog's state.
 func (r Reading) Said() string {
 	switch w := &r.Watchdog; {
 	case w.Uncovered != "":
@@ -37,7 +38,8 @@ func (r Reading) Said() string {
 	return r.Power.String()
 }
 
-// withWatchdog lets a watchdog take over from providers that are silent. v is their verdict.
+// withWatchdog returns the watchdog's verdict if no other provider responds. v is the verdict of
+// those providers.
 func (c Case) withWatchdog(p Policy, o Observation, v Verdict) Verdict {
 	i := slices.IndexFunc(o.Sources, func(s Source) bool { return s.Watchdog })
 	if i < 0 || o.Unaddressed != "" || v.Kind == VerdictOff || slices.ContainsFunc(o.Sources, c.mayAnswer) {
@@ -58,8 +60,9 @@ func (c Case) withWatchdog(p Policy, o Observation, v Verdict) Verdict {
 	return v
 }
 
-// mayAnswer tells whether a provider has its own word on the machine, or is yet to be heard. An outlet has none. A machine
-// that was last seen asleep has a watchdog that stands still (S12).
+// mayAnswer reports whether a provider takes precedence over the watchdog: it responds, or has not
+// been read yet. An outlet never does. One that last reported Suspended does, because a suspended
+// machine's watchdog stops (S12).
 func (c Case) mayAnswer(s Source) bool {
 	if s.Watchdog || s.Supply || s.Unaddressed != "" {
 		return false
@@ -70,7 +73,8 @@ func (c Case) mayAnswer(s Source) bool {
 	return !asked || !e.Failed() || last.Power == Suspended
 }
 
-// doubtWatchdog: no answer, no cover, or another machine's agent (S2, S3).
+// doubtWatchdog rejects a failed reading, an uncovered machine and another machine's agent (S2,
+// S3).
 func doubtWatchdog(p Policy, s Source, e Evidence) (Verdict, bool) {
 	switch w := e.Watchdog; {
 	case w.Uncovered != "":
@@ -82,7 +86,8 @@ func doubtWatchdog(p Policy, s Source, e Evidence) (Verdict, bool) {
 	return doubtIdentity(p, s, e)
 }
 
-// judgeWatchdog concludes from the newest reading: the driver has watched the whole bound, which takes the place of the hold.
+// judgeWatchdog judges the newest reading alone. The driver has observed the whole bound, which
+// replaces the proof window.
 func (c Case) judgeWatchdog(p Policy, o Observation, s Source) Verdict {
 	doubt := func(r Reason, format string, args ...any) Verdict {
 		return Verdict{Kind: Unverifiable, Reason: r, Message: fmt.Sprintf(format, args...)}

@@ -8,40 +8,39 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Input is everything that a decision is made from.
+// Input holds the arguments of fencing.Decide.
 type Input struct {
 	Policy      fencing.Policy
 	Case        fencing.Case
 	Observation fencing.Observation
 }
 
-// Decide makes the decision.
+// Decide calls fencing.Decide with the input.
 func (i Input) Decide() fencing.Decision {
 	return fencing.Decide(i.Policy, i.Case, i.Observation)
 }
 
-// Decision is a decision as it was made.
+// Decision is one record of a journal.
 type Decision struct {
 	Input
 	Outcome Outcome
 }
 
-// Outcome is what came of a decision, as far as it matters to the cluster, to the machine
-// and to people.
+// Outcome summarises the result of a decision.
 type Outcome struct {
 	State   fencing.CaseState
 	Verdict fencing.VerdictKind
 	// Because is the verdict's reason.
 	Because fencing.Reason
-	// Held is why the case may not go on; empty when it may.
+	// Held is the hold's reason, or empty.
 	Held fencing.Reason
-	// Actions are what was to be done, without readings and alerts.
+	// Actions names the actions, except readings and alerts.
 	Actions []string
-	// Said are the reasons of what was added to the timeline.
+	// Said lists the reasons of the new timeline entries.
 	Said []fencing.Reason
 }
 
-// OutcomeOf gives what came of a decision.
+// OutcomeOf summarises a decision.
 //
 //nolint:gocritic // a decision is a value
 func OutcomeOf(d fencing.Decision) Outcome {
@@ -57,7 +56,7 @@ func OutcomeOf(d fencing.Decision) Outcome {
 	return o
 }
 
-// String says it in one line.
+// String returns the outcome in one line.
 func (o Outcome) String() string {
 	text := fmt.Sprintf("%s; %s (%s)", o.State, o.Verdict, o.Because)
 	if o.Held != "" {
@@ -69,16 +68,14 @@ func (o Outcome) String() string {
 	return text
 }
 
-// Same tells whether another decision did the same. What was said may differ: words do
-// from version to version.
+// Same reports whether two outcomes are equal apart from Said, which may differ between versions.
 func (o Outcome) Same(other Outcome) bool {
 	return o.State == other.State && o.Verdict == other.Verdict && o.Because == other.Because && o.Held == other.Held &&
 		slices.Equal(o.Actions, other.Actions)
 }
 
-// Worth tells whether a decision is to be recorded: it said something, or the case is not
-// where it was. The many that only take in a reading are not; the next one that counts has
-// their readings.
+// Worth reports whether a decision should be recorded: it added a timeline entry or changed the
+// state. Most decisions only add a reading, which the next recorded decision includes.
 //
 //nolint:gocritic // by value, as Decide
 func Worth(before fencing.Case, d fencing.Decision) bool {

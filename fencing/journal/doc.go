@@ -1,11 +1,9 @@
-// Package journal keeps what decisions were made from: the policy, the case and the
-// observation, and what came of them. With it a decision that was made in the field can
-// be made again elsewhere, by another version or under another policy.
+// Package journal records the input and the outcome of decisions, so that they can be replayed by
+// another version or under another policy.
 //
-// A journal is JSON, one decision a line, compressed as gzip does it: what follows one
-// another is much alike, so that a decision costs little more than what changed, and
-// anybody can read it without this program (docs/decisions/0016-journal-in-the-case.md).
+// A journal is gzip-compressed JSON with one decision per line. Consecutive decisions are similar,
+// so each adds little, and standard tools can read it (docs/decisions/0016-journal-in-the-case.md).
+// The JSON tags of Decision and of the types it contains define the format.
 //
-// What lives here: the record, its form and its bounds. What must not: judgement (that is
-// fencing's), I/O, clocks.
+// The package makes no decisions, does no I/O and reads no clock.
 package journal

@@ -11,10 +11,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// zeroTime is how JSON has the zero time.
+// zeroTime is the JSON form of the zero time.
 const zeroTime = "0001-01-01T00:00:00Z"
 
-// encode gives a value as one line of JSON without what is zero.
+// encode returns v as one line of JSON, without its zero members.
 func encode(v any) ([]byte, error) {
 	text, err := marshal(v)
 	if err != nil {
@@ -29,8 +29,8 @@ func encode(v any) ([]byte, error) {
 	return marshal(prune(tree))
 }
 
-// Lines gives a value as several lines of JSON: each is an object with some of its members,
-// and no longer than most unless a single member is. Decode adds one after the other.
+// Lines splits the JSON object for v into lines. Each is an object with some of its members, of at
+// most maxBytes unless a single member is longer. Decoding all lines into one value restores v.
 func Lines(v any, maxBytes int) ([]string, error) {
 	text, err := encode(v)
 	if err != nil {
@@ -52,7 +52,7 @@ func Lines(v any, maxBytes int) ([]string, error) {
 	return lines, nil
 }
 
-// plain is JSON whose texts stay readable.
+// marshal is json.Marshal without HTML escaping.
 func marshal(v any) ([]byte, error) {
 	var b bytes.Buffer
 	e := json.NewEncoder(&b)
@@ -61,8 +61,8 @@ func marshal(v any) ([]byte, error) {
 	return bytes.TrimSuffix(b.Bytes(), []byte("\n")), err
 }
 
-// prune drops the members that have their type's zero value. Empty objects stay: behind a
-// pointer they are not the same as nothing.
+// prune removes the members with a zero value. It keeps empty objects, which distinguish a pointer
+// from nil.
 func prune(v any) any {
 	switch v := v.(type) {
 	case map[string]any:
@@ -97,8 +97,8 @@ func zero(v any) bool {
 	return false
 }
 
-// remembered is what decisions look up in a case's timeline: which holds were told, and
-// when, and the last entry. The rest of the words are in the case itself.
+// trimTimeline keeps only the text that Decide looks up: the last entry's message, and the prefix
+// that marks a hold. The case itself stores the full messages.
 func trimTimeline(timeline []fencing.Entry) []fencing.Entry {
 	kept := slices.Clone(timeline)
 	for i := range max(0, len(kept)-1) {

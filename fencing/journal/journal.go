@@ -13,17 +13,16 @@ import (
 const (
 	// MaxDecisions is how many decisions a journal keeps.
 	MaxDecisions = 40
-	// MaxBytes bounds a journal as it is stored.
+	// MaxBytes is the maximum compressed size of a journal.
 	MaxBytes = 48 << 10
-	// maxPlain bounds what is unpacked: a journal that somebody has edited may be a few
-	// bytes that unpack to gigabytes.
+	// maxPlain limits the decompressed size, because an edited journal could expand to gigabytes.
 	maxPlain = 8 << 20
-	// first is how many of a journal's first decisions are always kept.
+	// keptFirst is how many of the earliest decisions are dropped last.
 	keptFirst = 4
 )
 
-// Append adds a decision to a journal. Where it becomes too long, old decisions go that
-// changed nothing but words; the first ones stay. One that cannot be read is begun anew.
+// Append returns the journal with a decision added, dropping older decisions to stay within the
+// limits. It replaces a journal that cannot be decompressed.
 func Append(stored []byte, d Decision) ([]byte, error) {
 	d.Case.Timeline = trimTimeline(d.Case.Timeline)
 	line, err := encode(d)
@@ -44,13 +43,14 @@ func Append(stored []byte, d Decision) ([]byte, error) {
 			return packed, err
 		}
 		if len(lines) == 1 {
-			return nil, nil // one decision that large is not kept
+			return nil, nil // The decision alone exceeds the limit.
 		}
 		lines = dropOne(lines)
 	}
 }
 
-// thin drops the decision that matters least.
+// dropOne removes the oldest decision after the first few, preferring one without actions. It never
+// removes the newest.
 func dropOne(lines [][]byte) [][]byte {
 	drop := min(keptFirst, len(lines)-2)
 	for i := drop; i < len(lines)-1; i++ {
@@ -63,8 +63,8 @@ func dropOne(lines [][]byte) [][]byte {
 	return append(lines[:drop:drop], lines[drop+1:]...)
 }
 
-// Read gives the decisions of a journal, oldest first. What it does not know is an error:
-// a decision that is only half understood would be another one.
+// Read returns a journal's decisions, oldest first. An unknown field is an error, because ignoring
+// it could change a replay.
 func Read(stored []byte) ([]Decision, error) {
 	lines, err := unpack(stored)
 	if err != nil {
@@ -81,7 +81,7 @@ func Read(stored []byte) ([]Decision, error) {
 	return decisions, nil
 }
 
-// Decode reads one value of the journal's form.
+// Decode parses one JSON value in the journal's format, and rejects unknown fields.
 func Decode(text []byte, into any) error {
 	d := json.NewDecoder(bytes.NewReader(text))
 	d.DisallowUnknownFields()
@@ -91,7 +91,7 @@ func Decode(text []byte, into any) error {
 	return nil
 }
 
-// writers are used again: each holds most of a megabyte.
+// writers pools gzip writers, each of which holds most of a megabyte.
 var writers sync.Pool
 
 func pack(lines [][]byte) ([]byte, error) {

@@ -7,9 +7,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// PartsAt names the rule of safety at which a decision that was made again parts from this one, such as "S1"; it is empty
-// when they are the Same. The first difference counts, because the rest follows from it: the verdict, what holds the case,
-// what is done, the state. Of two that differ, the one that holds back names the rule.
+// PartsAt returns the safety rule, such as "S1", at which a replayed outcome diverges from o, or ""
+// if they are the Same. It compares the verdict, hold, actions and state, in that order, because
+// each follows from those before. The more cautious outcome determines the rule.
 func (o Outcome) PartsAt(again Outcome) string {
 	if o.Same(again) {
 		return ""
@@ -28,13 +28,14 @@ func (o Outcome) PartsAt(again Outcome) string {
 }
 
 const (
-	// ruleOfTelling has a case that cannot go on say so.
+	// ruleOfAlerts requires that a blocked case is reported.
 	ruleOfAlerts = "S14"
-	// ruleOfIntents is all that can be said of an action that this version does not know.
+	// ruleOfIntents is the fallback for an action that this version does not know.
 	ruleOfIntents = "S9"
 )
 
-// step gives the rule of what only one of them does, or else of the state into which only one comes.
+// step returns the rule of an action that only one outcome has, or else of the later of two
+// different states.
 func (o Outcome) step(again Outcome) string {
 	for k := fencing.ActionRead; k <= fencing.ActionAskNeighbours; k++ {
 		if slices.Contains(o.Actions, k.String()) != slices.Contains(again.Actions, k.String()) {

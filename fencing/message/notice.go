@@ -1,9 +1,6 @@
-// Package message says in words what was decided: one notice for each thing that people
-// may want to know, and its text, short enough for a phone.
-//
-// What lives here: notice.go finds out of a decision what there is to say, view.go puts it
-// into words, template.go writes them. What must not: who is told, and how. It is as pure as
-// package fencing.
+// Package message turns decisions into notifications that are short enough for a phone. notice.go
+// derives notices from a decision, view.go words them, and template.go renders them. Like package
+// fencing, it is pure: routing and delivery happen elsewhere.
 package message
 
 import (
@@ -19,32 +16,33 @@ type Kind string
 
 // The kinds.
 const (
-	// Held: a case may not go on; told again while it lasts.
+	// Held reports a blocked case, and is repeated while the hold lasts.
 	Held Kind = "Held"
-	// Step: something was done about a node or its machine, or somebody should look.
+	// Step reports an action on a node or its machine, or an event that needs attention.
 	Step Kind = "Step"
-	// Detail: any other entry of a case's timeline.
+	// Detail is any other timeline entry.
 	Detail Kind = "Detail"
-	// Closed: the end of a case.
+	// Closed reports the end of a case.
 	Closed Kind = "Closed"
-	// Storm: so many nodes are silent that no machine is powered off, or no more.
+	// Storm reports the start, continuation or end of a storm.
 	Storm Kind = "Storm"
-	// Machine: the machine of a healthy node could not be fenced, or could be again.
+	// Machine reports that a healthy node cannot be fenced, or can be again.
 	Machine Kind = "Machine"
-	// Illness: a node shows a sign of illness, or no more.
+	// Illness reports that a node is degraded, or has recovered.
 	Illness Kind = "Illness"
-	// Channel: a channel reaches nobody, or works again. The other channels tell of it.
+	// Channel reports, through the other channels, that a channel is failing or has recovered.
 	Channel Kind = "Channel"
-	// Workload: what the loss of a node means for a workload. Only channels for its namespace tell of it.
+	// Workload reports a node failure's effect on a workload, only to the channels for its
+	// namespace.
 	Workload Kind = "Workload"
-	// Test: somebody tries whether people are told. Everybody wants it.
+	// Test is a test notification, which every channel accepts.
 	Test Kind = "Test"
 )
 
-// Kinds lists those that a channel may choose from.
+// Kinds returns the kinds that a channel can subscribe to.
 func Kinds() []Kind { return []Kind{Held, Step, Detail, Closed, Storm, Machine, Channel, Illness} }
 
-// UnmarshalText takes exactly the names above.
+// UnmarshalText accepts exactly the names that Kinds returns.
 func (k *Kind) UnmarshalText(text []byte) error {
 	for _, known := range Kinds() {
 		if string(known) == string(text) {
@@ -55,44 +53,43 @@ func (k *Kind) UnmarshalText(text []byte) error {
 	return fmt.Errorf("is %q, but must be one of Held, Step, Detail, Closed, Storm, Machine, Channel, Illness", text)
 }
 
-// Notice is one thing that people may want to know.
+// Notice is one event that may be sent as a notification.
 type Notice struct {
-	Kind Kind
-	// Entry is what happened, when, and how much it matters.
+	Kind  Kind
 	Entry fencing.Entry
 	// Node is empty for a storm.
 	Node string
 	// Group is the node's group in the configuration.
 	Group string
-	// Channel is the name of the channel that a notice of that kind is about.
+	// Channel names the affected channel, for kind Channel.
 	Channel string
-	// Namespace and Workload, its kind and name, are what a notice of that kind is about.
+	// Namespace and Workload (its kind and name) are set for kind Workload.
 	Namespace, Workload string
-	// Remedy is what a person can do, where the entry's reason does not say it.
+	// Remedy is the advice for a notice whose entry has no reason.
 	Remedy string
-	// Case is the case as it was stored; the zero Case where there is none.
+	// Case is the stored case, or the zero Case.
 	Case fencing.Case
-	// Again is set when people were told the same before.
+	// Again is set for a reminder.
 	Again bool
-	// Over is set when something has ended.
+	// Over is set if the problem has ended.
 	Over bool
-	// Quiet is set when there is nothing new to say, and only what is so is to be known.
+	// Quiet is set if the notice only updates the known state, and has nothing new to announce.
 	Quiet bool
-	// Resumed is set for what a new leader finds, and the last one may have told.
+	// Resumed is set if a new leader found the event, so that its predecessor may already have sent
+	// it.
 	Resumed bool
 }
 
-// ReplayFor is for how long after it was stored a new leader tells again what the last one
-// may not have come to tell: longer than it takes to take the lead over.
+// ReplayFor is how far back a new leader repeats events that its predecessor may not have sent. It
+// exceeds the time that a change of leader takes.
 const ReplayFor = 2 * time.Minute
 
-// steps are the entries of little severity that people want to know of all the same.
+// steps are the Info entries that are still reported as a Step.
 var steps = map[fencing.Reason]bool{
 	fencing.ReasonTaintApplied: true, fencing.ReasonPowerOnIntended: true,
 }
 
-// OfDecision gives what a decision, which was stored, has to say. The last notice has the
-// case as it is now.
+// OfDecision returns the notices for a stored decision. The last one carries the current case.
 func OfDecision(dec fencing.Decision) []Notice {
 	var notices []Notice
 	told := map[fencing.Reason]bool{}
@@ -120,7 +117,7 @@ func held(kase fencing.Case, alert fencing.Entry) Notice {
 	}
 	n := Notice{Kind: Held, Entry: alert, Node: kase.Node, Group: kase.Group, Case: kase, Again: first.Before(alert.At)}
 	if !kase.Open() {
-		// Nothing more will be heard of the case: a warning as its last word ends it, too.
+		// No further notice will follow, so this alert also ends the case.
 		n.Kind = Closed
 		n.Over = true
 		n.Again = false
@@ -137,23 +134,23 @@ func ofEntry(kase fencing.Case, e fencing.Entry, last bool) Notice {
 	return n
 }
 
-// kindOf tells what an entry of a timeline is, but for the last of a closed case.
+// kindOf returns the kind for a timeline entry other than the last of a closed case.
 func kindOf(e fencing.Entry) Kind {
 	switch {
 	case IsHold(e):
 		return Held
 	case e.Reason == fencing.ReasonVerdict:
-		return Detail // what follows from it is said
+		return Detail // Its consequences are reported separately.
 	case e.Severity > fencing.Info || steps[e.Reason]:
 		return Step
 	}
 	return Detail
 }
 
-// IsHold tells whether an entry of a timeline is the beginning of a hold.
+// IsHold reports whether a timeline entry records the start of a hold.
 func IsHold(e fencing.Entry) bool { return strings.HasPrefix(e.Message, fencing.HeldPrefix) }
 
-// Told gives what people may have been told of a case so far, without its end.
+// Told returns the notices that may have been sent for a case so far, without the one that ends it.
 func Told(kase fencing.Case) []Notice {
 	notices := make([]Notice, 0, len(kase.Timeline))
 	for _, e := range kase.Timeline {
@@ -164,8 +161,8 @@ func Told(kase fencing.Case) []Notice {
 	return notices
 }
 
-// OfResumed gives what a new leader has to say of a case that it finds: what is so, and what
-// the last leader may not have come to tell. Of a closed case that is no warning any more.
+// OfResumed returns the notices for a case that a new leader finds: its state, and recent events
+// that the last leader may not have sent. It omits the earlier warnings of a closed case.
 func OfResumed(kase fencing.Case, now time.Time) []Notice {
 	notices := []Notice{{Kind: Detail, Entry: fencing.Entry{At: now}, Node: kase.Node, Group: kase.Group, Case: kase, Quiet: true}}
 	if !kase.Open() {
@@ -188,7 +185,7 @@ func OfResumed(kase fencing.Case, now time.Time) []Notice {
 	return notices
 }
 
-// OfDeleted gives the end of a case whose object somebody has deleted.
+// OfDeleted returns the notice that ends a case whose object was deleted.
 func OfDeleted(kase fencing.Case, now time.Time) Notice {
 	kase.State = fencing.Closed
 	kase.ClosedAt = now
@@ -196,13 +193,12 @@ func OfDeleted(kase fencing.Case, now time.Time) Notice {
 	return Notice{Kind: Closed, Entry: fencing.Entry{At: now}, Node: kase.Node, Group: kase.Group, Case: kase, Over: true, Quiet: true}
 }
 
-// OfTest gives what is said to try a channel.
+// OfTest returns a test notice.
 func OfTest(now time.Time) Notice {
 	return Notice{Kind: Test, Entry: fencing.Entry{At: now, Message: "if you can read this, nodefence can notify you when a node fails"}}
 }
 
-// OfChannel gives what the other channels say of one that fails, and why; without a reason it
-// works again.
+// OfChannel returns the notice that a channel is failing or, if why is empty, is working again.
 func OfChannel(name, why string, now time.Time) Notice {
 	e := fencing.Entry{At: now, Severity: fencing.Warning, Message: why}
 	if why == "" {
@@ -211,24 +207,24 @@ func OfChannel(name, why string, now time.Time) Notice {
 	return Notice{Kind: Channel, Entry: e, Channel: name, Over: why == ""}
 }
 
-// OfRemoved ends what was said of a channel that the configuration has no more.
+// OfRemoved returns the notice that ends the alert for a channel that was removed from the
+// configuration.
 func OfRemoved(name string, now time.Time) Notice {
 	return Notice{Kind: Channel, Entry: fencing.Entry{At: now}, Channel: name, Over: true, Quiet: true}
 }
 
-// OfStorm gives what is said of a storm, again as long as it lasts.
+// OfStorm returns the notice for an entry from fencing.Storm.Next.
 func OfStorm(e fencing.Entry) Notice {
 	return Notice{Kind: Storm, Entry: e, Over: e.Reason == fencing.ReasonStormOver}
 }
 
-// OfForgotten ends what was said of a machine that is not looked at any more: nothing is
-// known of it now.
+// OfForgotten returns the notice that ends the alert for a machine that is no longer checked.
 func OfForgotten(node string, now time.Time) Notice {
 	return Notice{Kind: Machine, Entry: fencing.Entry{At: now}, Node: node, Over: true, Quiet: true}
 }
 
-// OfMachine gives what is said of the machine of a healthy node. The zero Readiness is one
-// that can be fenced again.
+// OfMachine returns the notice for a healthy node's machine. The zero Readiness means that it can
+// be fenced again.
 func OfMachine(node, group string, r fencing.Readiness, now time.Time) Notice {
 	e := fencing.Entry{At: now, Severity: fencing.Warning, Reason: r.Reason, Message: r.Message}
 	if r.Reason == "" {
@@ -238,7 +234,7 @@ func OfMachine(node, group string, r fencing.Readiness, now time.Time) Notice {
 	return Notice{Kind: Machine, Entry: e, Node: node, Group: group, Over: r.Reason == ""}
 }
 
-// OfIllness gives what is said of a node that is ill, or was.
+// OfIllness returns the notice for a node that is or was degraded.
 func OfIllness(node, group string, e fencing.Entry) Notice {
 	return Notice{Kind: Illness, Entry: e, Node: node, Group: group, Over: e.Reason == fencing.ReasonWell}
 }

@@ -2,25 +2,25 @@ package message
 
 import "time"
 
-// Outage is a channel that does not reach people, as the leader has seen it last. Its JSON form is
+// Outage describes a failing notification channel, as the leader last saw it. Its JSON form is
 // stable.
 type Outage struct {
 	// Channel is the channel's name in the configuration.
 	Channel string `json:"channel"`
-	// Partly is set when it works, but not for every addressee or message.
+	// Partly is set if only some recipients or messages fail.
 	Partly bool `json:"partly,omitempty"`
-	// Since is when it began, and Tried when it was last so.
+	// Since is the time of the first failure, and Tried of the latest.
 	Since time.Time `json:"since"`
 	Tried time.Time `json:"tried"`
-	// Answer is what the service said, without secrets.
+	// Answer describes the service's response, without secrets.
 	Answer string `json:"answer"`
-	// Remedy is what a person can do.
+	// Remedy says what an operator can do.
 	Remedy string `json:"remedy"`
-	// Waiting is how many messages wait for it.
+	// Waiting counts the queued messages.
 	Waiting int `json:"waiting,omitempty"`
 }
 
-// Says tells in a sentence what the outage means.
+// Says returns the outage's impact in one sentence.
 func (o Outage) Says() string {
 	if o.Partly {
 		return "Some notifications are not being delivered."

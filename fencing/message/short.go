@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Urgency orders notices: what goes on and is grave before what is over.
+// Urgency ranks a view: 0 if it is over, and otherwise 1 to 3 by severity.
 func Urgency(v View) int {
 	if v.Over {
 		return 0
@@ -22,26 +22,26 @@ func Urgency(v View) int {
 	return 1
 }
 
-// ByUrgency gives the notices with the most urgent first, and else in their order.
+// ByUrgency returns a copy of the views, stably sorted with the most urgent first.
 func ByUrgency(views []View) []View {
 	views = slices.Clone(views)
 	slices.SortStableFunc(views, func(a, b View) int { return Urgency(b) - Urgency(a) })
 	return views
 }
 
-// roomToAct is what a headline keeps free, in characters, for the beginning of what to do.
+// minRemedyLength is how many characters a headline tries to leave for the remedy.
 const minRemedyLength = 30
 
-// Headline says in one line of so many characters at most what matters on a lock screen: the
-// node, what is so, and what to do. What matters least gives way: the node's domain, then the
-// cluster, then the end.
+// Headline returns the node, the event and the first step in one line of at most limit characters,
+// for a lock screen. To fit, it drops the node's domain, then the cluster, then the end of the
+// line.
 func (v View) Headline(limit int) string {
 	var cluster, node, short string
 	if v.Cluster != "" {
 		cluster = "[" + v.Cluster + "] "
 	}
 	switch {
-	case v.Kind == Workload: // the sentence has the node
+	case v.Kind == Workload: // The sentence already names the node.
 		node = v.Namespace + ": "
 		short = node
 	case v.Node != "":
@@ -69,7 +69,7 @@ func (v View) Headline(limit int) string {
 	return Cut(line, limit)
 }
 
-// Cut shortens a text to so many characters at most, at the end of a word where there is one.
+// Cut shortens text to at most limit characters, at a word boundary if one is near.
 func Cut(text string, limit int) string {
 	if utf8.RuneCountInString(text) <= limit {
 		return text

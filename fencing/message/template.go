@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// DefaultTemplate is the text that people get unless the configuration has another.
+// DefaultTemplate renders notifications unless the configuration sets another template.
 const DefaultTemplate = `{{.Title}}{{if .Again}} (reminder){{end}}
 {{with .Impact}}Impact: {{.}}
 {{end}}{{with .Remedy}}To do: {{.}}
@@ -20,23 +20,24 @@ const DefaultTemplate = `{{.Title}}{{if .Again}} (reminder){{end}}
 {{end}}{{if not .Over}}{{with .Affected}}Affected: {{.}}
 {{end}}{{end}}More: {{.Command}}`
 
-// maxText bounds a message, in bytes. Most services take less than 4000 characters.
+// maxText is the maximum size of a message in bytes. Most services accept fewer than 4000
+// characters.
 const maxText = 16 << 10
 
-// Template writes messages.
+// Template renders a View as a message.
 type Template struct{ t *template.Template }
 
-// Default gives the template that is used unless told otherwise.
+// Default returns the parsed DefaultTemplate.
 func Default() *Template { return &Template{template.Must(template.New("").Parse(DefaultTemplate))} }
 
-// Parse reads a template, and tries it on a sample of each kind of notice.
+// Parse parses a template and tests it on the Samples.
 func Parse(text string) (*Template, error) {
 	parsed, err := template.New("").Option("missingkey=error").Parse(text)
 	if err != nil {
 		return nil, trimTemplatePrefix(err)
 	}
 	if len(parsed.Templates()) > 1 || parsed.Tree != nil && strings.Contains(parsed.Root.String(), "{{range") {
-		// Neither is of use here, and both may take for ever.
+		// Neither is needed here, and both could run indefinitely.
 		return nil, errors.New("define and range are not supported")
 	}
 	t := &Template{parsed}
@@ -50,8 +51,7 @@ func Parse(text string) (*Template, error) {
 
 var errEmpty, errLong = errors.New("the text is empty"), fmt.Errorf("the text has more than %d bytes", maxText)
 
-// Try writes a message for each kind of notice as a channel of that cluster may have to tell it, also again. The error
-// is that of the first for which the template fails.
+// Try renders each of the Samples for a cluster, also as a reminder, and returns the first error.
 func (t *Template) Try(cluster string) error {
 	for _, n := range Samples() {
 		for _, n.Again = range []bool{false, true} {
@@ -63,10 +63,10 @@ func (t *Template) Try(cluster string) error {
 	return nil
 }
 
-// bounded takes as much as a message may have, and white space around it.
+// bounded is a buffer with room for the longest message and surrounding white space.
 type bounded struct{ bytes.Buffer }
 
-// Write ends a template that writes more.
+// Write fails once the buffer is full, which stops the template.
 func (b *bounded) Write(p []byte) (int, error) {
 	if b.Len()+len(p) > 2*maxText {
 		return 0, errLong
@@ -74,7 +74,7 @@ func (b *bounded) Write(p []byte) (int, error) {
 	return b.Buffer.Write(p)
 }
 
-// Text writes a message.
+// Text renders a message. An empty or oversized result is an error.
 func (t *Template) Text(v View) (string, error) {
 	var out bounded
 	if err := t.t.Execute(&out, v); errors.Is(err, errLong) {
@@ -92,13 +92,12 @@ func (t *Template) Text(v View) (string, error) {
 	return text, nil
 }
 
-// plain takes the library's prefix off an error.
 func trimTemplatePrefix(err error) error {
 	return errors.New(strings.TrimPrefix(err.Error(), "template: :"))
 }
 
-// Grouped writes one message of several notices, for a storm or after a time in which none
-// could be sent, the most urgent first.
+// Grouped summarises several views in one message, the most urgent first. It is for a storm or a
+// backlog.
 func Grouped(views []View) string {
 	const limit = 10
 	nodes := map[string]bool{}
@@ -117,7 +116,7 @@ func Grouped(views []View) string {
 	return b.String() + "More: kubectl get fencingcases"
 }
 
-// Samples gives a notice of each kind, as it may come.
+// Samples returns typical notices for testing templates.
 func Samples() []Notice {
 	at := time.Date(2026, 3, 1, 3, 14, 15, 0, time.UTC)
 	entry := func(r fencing.Reason, s fencing.Severity, m string) fencing.Entry {
@@ -149,7 +148,7 @@ func Samples() []Notice {
 	}
 }
 
-// SampleCase gives a case of a silent node whose machine is on.
+// SampleCase returns the case of an unresponsive node whose machine is on.
 func SampleCase(at time.Time) fencing.Case {
 	return fencing.Case{
 		Name: "node-3-0123456789", Node: "node-3", Group: "workers", State: fencing.Suspected, OpenedAt: at.Add(-time.Minute),

@@ -9,11 +9,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// maxLine bounds what is quoted of a decision, in bytes: a phone shows little more.
+// maxLine is the maximum length in bytes of a quoted message. A phone shows little more.
 const maxLine = 300
 
-// View is a notice in words, as templates see it and as webhooks send it. Its fields are a
-// contract: docs/notifications.md lists them.
+// View is a notice as templates see it and webhooks send it. Its fields are a contract, listed in
+// docs/notifications.md.
 type View struct {
 	// Cluster is the channel's name for the cluster, or empty.
 	Cluster string `json:"cluster,omitempty"`
@@ -21,45 +21,45 @@ type View struct {
 	Kind Kind `json:"kind"`
 	// Severity is Info, Warning or Critical.
 	Severity string `json:"severity"`
-	// Reason is one of docs/reasons.md; empty for a machine that can be fenced again.
+	// Reason is listed in docs/reasons.md. It is empty for a machine that can be fenced again.
 	Reason string `json:"reason,omitempty"`
-	// Title says in a sentence what is the case, and where.
+	// Title says in one sentence what happened, and where.
 	Title string `json:"title"`
-	// Message has the facts.
+	// Message holds the details.
 	Message string `json:"message,omitempty"`
-	// Node, Group and Case are the names of what it is about; empty where there is none.
+	// Node, Group and Case are empty if they do not apply.
 	Node  string `json:"node,omitempty"`
 	Group string `json:"group,omitempty"`
 	Case  string `json:"case,omitempty"`
-	// Channel is the name of the channel that reaches nobody.
+	// Channel names the failing channel.
 	Channel string `json:"channel,omitempty"`
-	// Namespace and Workload say whose pods it is about, for channels with namespaces.
+	// Namespace and Workload are set for kind Workload.
 	Namespace string `json:"namespace,omitempty"`
 	Workload  string `json:"workload,omitempty"`
 	// State is the case's state.
 	State string `json:"state,omitempty"`
-	// Verdict is what the evidence says of the machine, and Evidence on what that rests.
+	// Verdict is the case's verdict, and Evidence is its message if that differs from Message.
 	Verdict  string `json:"verdict,omitempty"`
 	Evidence string `json:"evidence,omitempty"`
-	// Affected says which workloads the loss of the node hits.
+	// Affected summarises the workloads on the node.
 	Affected string `json:"affected,omitempty"`
 	// Impact says what is at risk, for warnings and critical notices. Only templates use it.
 	Impact string `json:"-"`
-	// Remedy is what a person can do.
+	// Remedy says what an operator can do.
 	Remedy string `json:"remedy,omitempty"`
-	// Command shows more.
+	// Command is a command that shows more details.
 	Command string `json:"command"`
 	// At is when it happened.
 	At time.Time `json:"at"`
-	// Again is set when it was told before, and lasts.
+	// Again is set for a reminder.
 	Again bool `json:"again"`
-	// Over is set when something has ended: the case, the storm, the doubt about a machine.
+	// Over is set if the case, storm or other problem has ended.
 	Over bool `json:"over"`
 
-	// Installation tells clusters apart that have no name, in the keys of alerts. Nobody is shown it.
+	// Installation distinguishes unnamed clusters in alert keys. It is never displayed.
 	Installation string `json:"-"`
 
-	// Key tells what it is about from all else, for a workload. Nobody is shown it.
+	// Key identifies a workload's outage. It is never displayed.
 	Key string `json:"-"`
 
 	// sentence is the title without the names of cluster and node.
@@ -68,7 +68,7 @@ type View struct {
 	firstStep string
 }
 
-// View puts the notice into words.
+// View returns the notice's texts for the named cluster.
 func (n Notice) View(cluster string) View {
 	text, _ := n.Entry.Reason.Text()
 	v := View{
@@ -154,7 +154,7 @@ func (n Notice) impact() string {
 	return "nodefence cannot fail over the node's workloads until this is resolved."
 }
 
-// affected says in a line what the loss of a node hits.
+// affected summarises the affected workloads in one line.
 func affected(d fencing.Disruption) string {
 	if d.RecordedAt.IsZero() {
 		return ""
@@ -184,7 +184,7 @@ func count(n int, what string) string {
 	return fmt.Sprintf("%d %ss", n, what)
 }
 
-// clip makes one short line of a text.
+// oneLine collapses white space and truncates the result.
 func oneLine(s string) string {
 	s = strings.Join(strings.Fields(s), " ")
 	if len(s) <= maxLine {

@@ -9,28 +9,30 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// What is said to the owners of a workload, each once in an outage. They are reasons of Events, too.
+// The stages reported to a workload's owners, each once per outage. They are also Event reasons.
 const (
-	// WaitsForPerson: nobody knows that the machine is off, and those who run the cluster were told.
+	// WaitsForPerson means that the case is held, and the cluster's operators were notified.
 	WaitsForPerson fencing.Reason = "WaitsForPerson"
-	// Moves: the machine is off, so that the pods may run elsewhere.
+	// Moves means that the pods are free to run elsewhere.
 	Moves fencing.Reason = "Moves"
-	// WaitsForPlace: they may, and do not.
+	// WaitsForPlace means that they are free to, but have not started.
 	WaitsForPlace fencing.Reason = "WaitsForPlace"
-	// RunsAgain: the end.
+	// RunsAgain ends the outage.
 	RunsAgain fencing.Reason = "RunsAgain"
 )
 
-// placeWithin is how long a pod may take to run elsewhere until its owners are told what it waits for.
+// placeWithin is how long a pod may take to start elsewhere before its owners are told what it is
+// waiting for.
 const placeWithin = time.Minute
 
-// Loss is what the loss of one node means for a workload, with the node's case.
+// Loss is one node's part in a workload's outage, with that node's case.
 type Loss struct {
 	Case fencing.Case
 	fencing.Outage
 }
 
-// step tells how far it is, and since when; empty where there is nothing to say yet.
+// step returns the stage that the loss has reached and since when, or "" if there is nothing to
+// report yet.
 func (l Loss) step(now time.Time) (step fencing.Reason, at time.Time) {
 	taint := l.Case.Taint
 	switch {
@@ -48,11 +50,11 @@ func (l Loss) step(now time.Time) (step fencing.Reason, at time.Time) {
 	return "", time.Time{}
 }
 
-// order is from what is worst for the owner to what is best.
+// order lists the stages from the earliest to the last.
 var order = []fencing.Reason{WaitsForPerson, Moves, WaitsForPlace, RunsAgain}
 
-// Outages puts together what is one outage to the owners of a workload: the losses of nodes that overlap. The first
-// one of each tells it from the others, whoever leads.
+// Outages sorts the losses, and groups those of one workload that overlap in time. A group's first
+// loss identifies it, so every leader derives the same key.
 func Outages(losses []Loss) (all [][]Loss) {
 	slices.SortFunc(losses, func(a, b Loss) int {
 		if c := strings.Compare(a.Namespace+"/"+a.Kind+"/"+a.Name, b.Namespace+"/"+b.Kind+"/"+b.Name); c != 0 {
@@ -74,8 +76,8 @@ func Outages(losses []Loss) (all [][]Loss) {
 	return all
 }
 
-// OfWorkload gives what is to be said to the owners of a workload now, in their words: no machine's address, no account,
-// and nothing that a machine has said. ok is false where there is nothing.
+// OfWorkload returns the current notice for a workload's owners, if there is one. It never includes
+// a machine's address, an account or a provider's response.
 func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 	at := time.Time{}
 	step := len(order)
@@ -100,7 +102,7 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 	return n, true
 }
 
-// OfLostSight ends what was said of a workload that is followed no more.
+// OfLostSight returns the notice that ends the alert for a workload that is no longer tracked.
 func OfLostSight(n Notice, now time.Time) Notice {
 	n.Entry = fencing.Entry{At: now, Reason: RunsAgain}
 	n.Over = true
