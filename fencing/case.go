@@ -68,133 +68,134 @@ func (s *CaseState) UnmarshalText(text []byte) error {
 // stated otherwise.
 type Case struct {
 	// Name, Node and NodeUID never change. A Node with another UID closes the case.
-	Name    string
-	Node    string
-	NodeUID string
+	Name    string `json:"Name"`
+	Node    string `json:"Node"`
+	NodeUID string `json:"NodeUID"`
 	// BootID is the node's boot ID when the case opened. If the node returns with it, the machine
 	// was never off (S11).
-	BootID string
-	Group  string
+	BootID string `json:"BootID"`
+	Group  string `json:"Group"`
 
-	State CaseState
+	State CaseState `json:"State"`
 	// Early is set from when the power watch opens the case until the node is unresponsive or the
 	// case leaves Suspected.
-	Early bool
+	Early bool `json:"Early"`
 	// ClosedAt is set if and only if State is Closed.
-	OpenedAt time.Time
-	ClosedAt time.Time
+	OpenedAt time.Time `json:"OpenedAt"`
+	ClosedAt time.Time `json:"ClosedAt"`
 	// LeaseRenewedAt is the Lease's renewal time, by the kubelet's clock, when the case opened. Any
 	// other value in the Lease is a new heartbeat.
-	LeaseRenewedAt time.Time
+	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
 	// NotReadySince is when the node's current NotReady period was first seen, or zero.
-	NotReadySince time.Time
+	NotReadySince time.Time `json:"NotReadySince"`
 	// ReadySince is when its current Ready period was first seen, or zero. At most one of the two
 	// is set.
-	ReadySince time.Time
+	ReadySince time.Time `json:"ReadySince"`
 	// SpeaksSince is since when a tainted node has sent heartbeats from a new boot with
 	// Ready=False, or zero.
-	SpeaksSince time.Time
+	SpeaksSince time.Time `json:"SpeaksSince"`
 	// ShutdownAt is when the kubelet was first seen to announce a graceful shutdown, or zero. It is
 	// never cleared.
-	ShutdownAt time.Time
+	ShutdownAt time.Time `json:"ShutdownAt"`
 	// RestartedAt is when the verdict last became Rebooting, or zero. It outlasts the readings that
 	// showed the restart.
-	RestartedAt time.Time
+	RestartedAt time.Time `json:"RestartedAt"`
 
-	Verdict Verdict
-	Hold    Hold
+	Verdict Verdict `json:"Verdict"`
+	Hold    Hold    `json:"Hold"`
 	// Witnesses has at most one reading history per provider, in the order of their first use.
-	Witnesses []Witness
-	PowerOff  PowerOffRecord
-	PowerOn   PowerOnRecord
-	Taint     TaintRecord
+	Witnesses []Witness      `json:"Witnesses"`
+	PowerOff  PowerOffRecord `json:"PowerOff"`
+	PowerOn   PowerOnRecord  `json:"PowerOn"`
+	Taint     TaintRecord    `json:"Taint"`
 	// Requests holds the newest granted requests, oldest first, and at most MaxRequests.
-	Requests []Granted
+	Requests []Granted `json:"Requests"`
 	// DeletionIntendedAt is when the deletion of the Node was first decided (S15), or zero.
-	DeletionIntendedAt time.Time
+	DeletionIntendedAt time.Time `json:"DeletionIntendedAt"`
 	// Detach forecasts when Kubernetes will force-detach volumes (S16). It is zero while the node
 	// is Ready or tainted.
-	Detach Detach
+	Detach Detach `json:"Detach"`
 	// Disruption records the affected workloads.
-	Disruption Disruption
+	Disruption Disruption `json:"Disruption"`
 	// Timeline is in order of insertion, and has at most MaxTimeline entries.
-	Timeline []Entry
+	Timeline []Entry `json:"Timeline"`
 }
 
 // Evidence is a reading and the result of comparing its identity with the Node's. The match is
 // redone for every decision, and is IdentityUnproved for a failed reading.
 type Evidence struct {
 	Reading
-	Match       IdentityMatch
-	MatchReason string
+	Match       IdentityMatch `json:"Match"`
+	MatchReason string        `json:"MatchReason"`
 }
 
 // Hold says why a case is blocked.
 type Hold struct {
 	// Reason is empty if the case is not held.
-	Reason  Reason
-	Message string
+	Reason  Reason `json:"Reason"`
+	Message string `json:"Message"`
 	// Since is when the hold began. Without a Reason, it is when the case began to wait for a
 	// stable verdict, or zero.
-	Since time.Time
+	Since time.Time `json:"Since"`
 	// AlertedAt is when the hold was last announced, or zero.
-	AlertedAt time.Time
+	AlertedAt time.Time `json:"AlertedAt"`
 	// Shared is set if an outage's single alert covers the hold.
-	Shared bool
+	Shared bool `json:"Shared"`
 	// AloneSince is when the rest of that outage ended, or zero. It is set only with Shared.
-	AloneSince time.Time
+	AloneSince time.Time `json:"AloneSince"`
 }
 
 // PowerOffRecord describes the case's latest power-off. It is zero until one is intended.
 type PowerOffRecord struct {
 	// Provider is the provider that sends the command.
-	Provider string
+	Provider string `json:"Provider"`
 	// Attempts counts the attempts through that provider. It restarts at 1 with the next provider.
-	Attempts int
+	Attempts int `json:"Attempts"`
 	// IntendedAt is when the attempt was decided. It is stored before the command is sent (S9).
-	IntendedAt time.Time
+	IntendedAt time.Time `json:"IntendedAt"`
 	// EndedAt is when the command ended or its result was declared lost. It is zero while the
 	// command is in progress.
-	EndedAt time.Time
+	EndedAt time.Time `json:"EndedAt"`
 	// Failure is why the command was not accepted. It is set only with EndedAt.
-	Failure Failure
+	Failure Failure `json:"Failure"`
 }
 
 // TaintRecord describes the case's taint. Each time is zero until its event has happened.
 type TaintRecord struct {
 	// Provider is the provider that gave the proof. It is empty for a manual confirmation or an
 	// adopted taint.
-	Provider string
+	Provider string `json:"Provider"`
 	// Proof is the kind of proof. It is NoProof for an adopted taint, and in cases of earlier versions.
-	Proof ProofKind `json:",omitzero"`
+	Proof ProofKind `json:"Proof,omitzero"`
 	// BootID replaces Case.BootID if the node rebooted and was proved off again while tainted.
 	// Otherwise it is empty.
-	BootID string
+	BootID string `json:"BootID"`
 	// OffSince is the time from which the boot is proved not to have run, and LastReset is the
 	// reset time that the provider reported then.
-	OffSince, LastReset time.Time
+	OffSince  time.Time `json:"OffSince"`
+	LastReset time.Time `json:"LastReset"`
 	// Effect is fixed when the taint is intended.
-	Effect TaintEffect
+	Effect TaintEffect `json:"Effect"`
 	// IntendedAt is stored before the Node is patched (S9). It is zero for an adopted or withdrawn
 	// taint.
-	IntendedAt time.Time
+	IntendedAt time.Time `json:"IntendedAt"`
 	// WithdrawnAt is when the intent was withdrawn. The patch may still arrive, so the case stays
 	// in action for ArrivesWithin, after which the field is cleared.
-	WithdrawnAt time.Time
+	WithdrawnAt time.Time `json:"WithdrawnAt"`
 	// AppliedAt is when the taint was first seen on the Node.
-	AppliedAt time.Time
+	AppliedAt time.Time `json:"AppliedAt"`
 	// EvacuatedAt is when all pods and volumes that had to leave were first seen gone.
-	EvacuatedAt time.Time
+	EvacuatedAt time.Time `json:"EvacuatedAt"`
 	// StuckAt is when the evacuation exceeded Policy.MaxWait. From then on the case does not count
 	// against the budget.
-	StuckAt time.Time
+	StuckAt time.Time `json:"StuckAt"`
 	// RecoveringSince is when the machine or the node last came back.
-	RecoveringSince time.Time
+	RecoveringSince time.Time `json:"RecoveringSince"`
 	// UntaintIntendedAt is stored before the taint is removed, and is cleared if that intent is
 	// withdrawn.
-	UntaintIntendedAt time.Time
+	UntaintIntendedAt time.Time `json:"UntaintIntendedAt"`
 	// RemovedAt is when the taint was first seen gone.
-	RemovedAt time.Time
+	RemovedAt time.Time `json:"RemovedAt"`
 }
 
 // boot returns the ID of the boot that the proof is about. If the node returns with it, the machine
@@ -206,10 +207,10 @@ func (t TaintRecord) on() bool { return !t.AppliedAt.IsZero() && t.RemovedAt.IsZ
 
 // Entry is one line of a case's timeline.
 type Entry struct {
-	At       time.Time
-	Severity Severity
-	Reason   Reason
-	Message  string
+	At       time.Time `json:"At"`
+	Severity Severity  `json:"Severity"`
+	Reason   Reason    `json:"Reason"`
+	Message  string    `json:"Message"`
 }
 
 // Held reports whether the case is blocked.

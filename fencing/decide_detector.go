@@ -11,13 +11,13 @@ import (
 // claim (S8).
 type Order struct {
 	// By names the detector, for messages.
-	By string
+	By string `json:"By"`
 	// Holder is the detector's holder identity in the node's remediation Lease, or empty.
-	Holder string
+	Holder string `json:"Holder"`
 	// At is when the order was made, by the controller's clock. An order from before the case
 	// opened is about an earlier failure, because a detector may keep it for a while after the node
 	// is back.
-	At time.Time
+	At time.Time `json:"At"`
 }
 
 // ordered reports whether a detector has made an order during this case, and the machine is

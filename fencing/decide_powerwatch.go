@@ -9,13 +9,13 @@ import "time"
 // Watched is the part of a PathRecord that paces the power watch.
 type Watched struct {
 	// AskedAt is when the newest reading began, or zero.
-	AskedAt time.Time
+	AskedAt time.Time `json:"AskedAt"`
 	// Power is that reading's state, or Unknown if it failed.
-	Power PowerState
+	Power PowerState `json:"Power"`
 	// Refusals counts consecutive readings whose credentials were refused.
-	Refusals int
+	Refusals int `json:"Refusals"`
 	// RetryAfter is the pause that the provider asked for.
-	RetryAfter time.Duration
+	RetryAfter time.Duration `json:"RetryAfter"`
 }
 
 // after returns the newest reading's facts once r is known.

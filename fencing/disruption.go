@@ -14,56 +14,58 @@ const MaxListed = 10
 // the failure, but operators need to see its cost.
 type Disruption struct {
 	// RecordedAt is when the snapshot was taken, or zero.
-	RecordedAt time.Time
+	RecordedAt time.Time `json:"RecordedAt"`
 	// Pods have to leave; Staying tolerate the taint, and stay with their volumes.
-	Pods, Staying Names
+	Pods    Names `json:"Pods"`
+	Staying Names `json:"Staying"`
 	// Volumes are attached to the node and have to leave.
-	Volumes Names
+	Volumes Names `json:"Volumes"`
 	// Owners are the controllers of Pods, StatefulSets first.
-	Owners      []Owner
-	OwnersTotal int
+	Owners      []Owner `json:"Owners"`
+	OwnersTotal int     `json:"OwnersTotal"`
 	// Budgets are the PodDisruptionBudgets that cover Pods, exhausted ones first.
-	Budgets      []BudgetRecord
-	BudgetsTotal int
+	Budgets      []BudgetRecord `json:"Budgets"`
+	BudgetsTotal int            `json:"BudgetsTotal"`
 	// Drains are the drains of other nodes that are blocked because this node's pods exhaust a
 	// budget.
-	Drains []Drain
+	Drains []Drain `json:"Drains"`
 	// Problem says what could not be read.
-	Problem string
+	Problem string `json:"Problem"`
 }
 
 // Names holds the first names of a list, and the list's length.
 type Names struct {
-	Total int
-	First []string
+	Total int      `json:"Total"`
+	First []string `json:"First"`
 }
 
 // Owner is a controller that runs pods of the node.
 type Owner struct {
 	// Kind is a kind such as StatefulSet or Deployment, or Pod for a pod without a controller.
-	Kind string
+	Kind string `json:"Kind"`
 	// Name is its namespace and name.
-	Name string
+	Name string `json:"Name"`
 	// Pods is how many of the node's pods it runs.
-	Pods int
+	Pods int `json:"Pods"`
 }
 
 // BudgetRecord is a PodDisruptionBudget that covers pods of the node.
 type BudgetRecord struct {
 	// Name is its namespace and name.
-	Name string
+	Name string `json:"Name"`
 	// Pods is how many of the node's pods it covers.
-	Pods int
+	Pods int `json:"Pods"`
 	// Before is how many disruptions it allowed when the case opened, and Now how many it was last
 	// seen to allow.
-	Before, Now int
+	Before int `json:"Before"`
+	Now    int `json:"Now"`
 }
 
 // Inquiry lists the owners and budgets of the pods that have to leave a node.
 type Inquiry struct {
-	Owners  []Owner
-	Budgets []BudgetRecord
-	Problem string
+	Owners  []Owner        `json:"Owners"`
+	Budgets []BudgetRecord `json:"Budgets"`
+	Problem string         `json:"Problem"`
 }
 
 // recordDisruption takes the snapshot once, and then updates what the budgets allow. Missing data
@@ -158,11 +160,11 @@ func (r Disruption) describe() string {
 
 // Drain is another, cordoned node that cannot be drained while a PodDisruptionBudget is exhausted.
 type Drain struct {
-	Node string
+	Node string `json:"Node"`
 	// Budget is the budget's namespace and name.
-	Budget string
+	Budget string `json:"Budget"`
 	// Pods is how many of that node's pods the budget covers.
-	Pods int
+	Pods int `json:"Pods"`
 }
 
 // noteDrains records the drains that this node's failure blocks, and reports each once. The API

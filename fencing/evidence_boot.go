@@ -13,16 +13,16 @@ import (
 type Starts struct {
 	// BootID is the boot in which the provider last reported a reset time, and Reset is that time,
 	// by the provider's clock.
-	BootID string
-	Reset  time.Time
+	BootID string    `json:"BootID"`
+	Reset  time.Time `json:"Reset"`
 	// Tells is set if the reset time changed with the last reboot. It is never set together with
 	// Unsteady.
-	Tells bool
+	Tells bool `json:"Tells"`
 	// Unsteady is set if the reset time has changed within one boot, for example because it records
 	// any power change.
-	Unsteady bool
+	Unsteady bool `json:"Unsteady"`
 	// Took is the longest observed boot time.
-	Took time.Duration
+	Took time.Duration `json:"Took"`
 }
 
 // Learn returns the record updated with a reading. The node must be healthy in the given boot, or

@@ -11,31 +11,32 @@ import (
 // itself (S1); verdict_combine.go merges the results.
 type Witness struct {
 	// Provider and Path are those of the Source.
-	Provider, Path string
-	Streak         Streak
+	Provider string `json:"Provider"`
+	Path     string `json:"Path"`
+	Streak   Streak `json:"Streak"`
 	// Refusals, OffSince, OffBootID and AwayAt are the case's copy of the PathRecord, so that the next leader has it.
-	Refusals  int
-	OffSince  time.Time
-	OffBootID string
-	AwayAt    time.Time
+	Refusals  int       `json:"Refusals"`
+	OffSince  time.Time `json:"OffSince"`
+	OffBootID string    `json:"OffBootID"`
+	AwayAt    time.Time `json:"AwayAt"`
 	// WrongSince equals OffSince while the path is contradicted, and is zero otherwise. The streak is empty meanwhile.
-	WrongSince time.Time
+	WrongSince time.Time `json:"WrongSince"`
 	// AwakeSince is since when the provider is known to have run without a restart. It is zero
 	// until the provider has responded to the current leader.
-	AwakeSince time.Time
+	AwakeSince time.Time `json:"AwakeSince"`
 	// ChassisOnSince is since when the current leader has seen the chassis report On for a machine
 	// that is certainly off, or zero. ChassisOn is set once that has lasted for followsWithin.
-	ChassisOnSince time.Time
-	ChassisOn      bool
+	ChassisOnSince time.Time `json:"ChassisOnSince"`
+	ChassisOn      bool      `json:"ChassisOn"`
 	// LateRenewal is used only for an observation whose Lease is not tracked.
-	LateRenewal time.Time
+	LateRenewal time.Time `json:"LateRenewal"`
 	// FirstOffAt is the response time of the first Off reading that began after the latest
 	// power-off ended, or zero. Only a streak that starts with that reading can be the result of
 	// the power-off.
-	FirstOffAt time.Time
+	FirstOffAt time.Time `json:"FirstOffAt"`
 	// Readings holds at most MaxReadings readings, in strictly increasing order of AskedAt. They
 	// are immutable, because successive decisions share them.
-	Readings []*Evidence
+	Readings []*Evidence `json:"Readings"`
 }
 
 // record returns the case's copy of the path's record.

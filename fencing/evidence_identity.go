@@ -8,11 +8,11 @@ import (
 // Identity holds the identifiers of a machine. An empty field is unknown.
 type Identity struct {
 	// UUID is the SMBIOS system UUID, in any byte order and case.
-	UUID string
+	UUID string `json:"UUID"`
 	// Serial is the system's serial number.
-	Serial string
+	Serial string `json:"Serial"`
 	// InstanceID is a cloud's or hypervisor's own identifier.
-	InstanceID string
+	InstanceID string `json:"InstanceID"`
 }
 
 // Empty reports whether no identifier is known.
@@ -23,13 +23,13 @@ type Expectation struct {
 	Identity
 	// SharedUUID is set if another Node has the same UUID in any byte order. The UUID then proves
 	// nothing.
-	SharedUUID bool
+	SharedUUID bool `json:"SharedUUID"`
 	// SharedInstanceID is set if another Node names the same machine in spec.providerID. The ID
 	// then proves nothing.
-	SharedInstanceID bool
+	SharedInstanceID bool `json:"SharedInstanceID"`
 	// Learned is the identity that the machine reported while it was proved to be the Node's, or
 	// zero.
-	Learned Identity
+	Learned Identity `json:"Learned"`
 }
 
 // IdentityMatch is the result of comparing a machine's identity with the expected one.

@@ -11,21 +11,23 @@ import (
 // must report a healthy node's machine as on at the same time (S6).
 type Neighbours struct {
 	// Way names the shared path, for messages.
-	Way string
+	Way string `json:"Way"`
 	// Server is set if one server, such as a cloud API or an enclosure manager, reports on all the
 	// machines.
-	Server bool
+	Server bool `json:"Server"`
 	// Off counts the neighbours that are fenced, or are unresponsive and read Off. One fault may
 	// account for all of them.
-	Off int
+	Off int `json:"Off"`
 	// Living counts the healthy neighbours in the node's failure domain or, if it has none, in the
 	// cluster.
-	Living int
+	Living int `json:"Living"`
 	// AskedAt is when the latest completed round of queries to them began, or zero.
-	AskedAt time.Time
+	AskedAt time.Time `json:"AskedAt"`
 	// On counts those that read On, and Lying those that read Off but have sent heartbeats since.
 	// Pending counts those that read Off without a heartbeat since, and so may have just failed.
-	On, Lying, Pending int
+	On      int `json:"On"`
+	Lying   int `json:"Lying"`
+	Pending int `json:"Pending"`
 }
 
 // contradicted reports whether the path reports running machines as off: two of them, or the only

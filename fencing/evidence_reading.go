@@ -10,43 +10,44 @@ const MaxRawLength = 512
 // Failure says why.
 type Reading struct {
 	// Provider is the provider's name in the configuration.
-	Provider string
+	Provider string `json:"Provider"`
 	// Driver names the driver, such as "redfish", and its protocol if it has several, such as
 	// "bmc/dell".
-	Driver string
+	Driver string `json:"Driver"`
 	// Address is the queried address, without credentials.
-	Address string
+	Address string `json:"Address"`
 	// AskedAt and AnsweredAt bracket the query, by the controller's clock. A reading's age counts
 	// from AskedAt, because the state may have changed while the response was in transit.
-	AskedAt, AnsweredAt time.Time
-	Power               PowerState
+	AskedAt    time.Time  `json:"AskedAt"`
+	AnsweredAt time.Time  `json:"AnsweredAt"`
+	Power      PowerState `json:"Power"`
 	// Identity is read in the same exchange as Power.
-	Identity Identity
-	Hints    Hints
+	Identity Identity `json:"Identity"`
+	Hints    Hints    `json:"Hints"`
 	// Watchdog replaces Power in a reading by a Source.Watchdog.
-	Watchdog Watchdog
+	Watchdog Watchdog `json:"Watchdog"`
 	// Failure is why Power or Identity could not be read, or zero.
-	Failure Failure
+	Failure Failure `json:"Failure"`
 	// Raw is the relevant part of the response, without secrets, in at most MaxRawLength bytes.
-	Raw string
+	Raw string `json:"Raw"`
 }
 
 // Hints are optional facts that accompany the power state. Each is known to be wrong on some
 // hardware, so a hint can veto a proof but never provide one.
 type Hints struct {
 	// LastReset is when the machine was last reset or powered on, by the provider's clock, or zero.
-	LastReset time.Time
+	LastReset time.Time `json:"LastReset"`
 	// BootProgress is Redfish's ComputerSystem.BootProgress.LastState, or empty.
-	BootProgress  string
-	RestorePolicy RestorePolicy
+	BootProgress  string        `json:"BootProgress"`
+	RestorePolicy RestorePolicy `json:"RestorePolicy"`
 	// Awake is the provider's own uptime when it responded, or zero.
-	Awake time.Duration
+	Awake time.Duration `json:"Awake"`
 	// Conflict, if not empty, describes data from the same provider that disagrees with Power, such
 	// as a chassis that is On while its system is Off. Such a reading does not count as Off.
-	Conflict string
+	Conflict string `json:"Conflict"`
 	// ChassisOn is set if the only conflict is a chassis that reports On. Source.ChassisOn then
 	// cancels the conflict.
-	ChassisOn bool
+	ChassisOn bool `json:"ChassisOn"`
 }
 
 // RestorePolicy is what a machine does when mains power returns (IPMI 2.0
@@ -85,13 +86,13 @@ func (r *RestorePolicy) UnmarshalText(text []byte) error {
 // Failure describes a failed call to a provider.
 type Failure struct {
 	// Kind is from a closed set, because metrics and decisions use it.
-	Kind FailureKind
+	Kind FailureKind `json:"Kind"`
 	// Message says what failed, where, and what to do next. It contains no secrets.
-	Message string
+	Message string `json:"Message"`
 	// RetryAfter is the pause that the provider asked for, or zero.
-	RetryAfter time.Duration
+	RetryAfter time.Duration `json:"RetryAfter"`
 	// Throttled is set if a rate limit rejected the request. Unlike other failures, it does not suggest a restart.
-	Throttled bool `json:",omitzero"`
+	Throttled bool `json:"Throttled,omitzero"`
 }
 
 // FailureKind classifies failures of providers.

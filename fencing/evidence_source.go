@@ -6,42 +6,42 @@ import "time"
 // decision.
 type Source struct {
 	// Provider is the provider's name in the configuration. It is unique among a node's sources.
-	Provider string
+	Provider string `json:"Provider"`
 	// Path identifies the management path by driver and address, so that its record survives a change of Provider.
-	Path string
+	Path string `json:"Path"`
 	// Host is the BMC that answers at that address. It is empty for other kinds of source.
-	Host string
+	Host string `json:"Host"`
 	// Expected is the identity that the machine must have.
-	Expected Expectation
+	Expected Expectation `json:"Expected"`
 	// AllowUnproved is Policy.AllowUnproved for this provider alone (S3).
-	AllowUnproved bool
+	AllowUnproved bool `json:"AllowUnproved"`
 	// Shared is set if another Node names the same machine. Its identity must then be proved,
 	// despite AllowUnproved.
-	Shared bool
+	Shared bool `json:"Shared"`
 	// Supply is set if the provider switches the power supply, like a PDU outlet. Its Off means
 	// that the machine is off, but its On does not mean that the machine is on.
-	Supply bool
+	Supply bool `json:"Supply"`
 	// Watchdog is set if the provider reads no power state, and instead proves that a boot has
 	// ended (S17).
-	Watchdog bool
+	Watchdog bool `json:"Watchdog"`
 	// ReadOnly is set if the provider must never switch the machine.
-	ReadOnly bool
+	ReadOnly bool `json:"ReadOnly"`
 	// Unaddressed, if not empty, says why this path cannot be used.
-	Unaddressed string
+	Unaddressed string `json:"Unaddressed"`
 	// Reading is the newest reading since the last decision, or nil.
-	Reading *Reading
+	Reading *Reading `json:"Reading"`
 	// Earlier holds the older readings since the last decision, oldest first. They accumulate while
 	// the API server is slow.
-	Earlier []*Reading
+	Earlier []*Reading `json:"Earlier"`
 	// Watched, WrongSince and AwayAt come from the path's PathRecord. Watched paces the power watch, and is zero without it.
-	Watched    Watched
-	WrongSince time.Time
-	AwayAt     time.Time
-	Neighbours Neighbours
-	Starts     Starts
+	Watched    Watched    `json:"Watched"`
+	WrongSince time.Time  `json:"WrongSince"`
+	AwayAt     time.Time  `json:"AwayAt"`
+	Neighbours Neighbours `json:"Neighbours"`
+	Starts     Starts     `json:"Starts"`
 	// ChassisOn is set if the chassis is known to report On while the machine is off, so that it
 	// does not veto an Off.
-	ChassisOn bool
+	ChassisOn bool `json:"ChassisOn"`
 }
 
 // newReadings returns all readings since the last decision, oldest first.

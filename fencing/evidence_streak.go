@@ -9,23 +9,24 @@ import (
 // Streak is an unbroken run of Off readings from one provider (S1). It may be longer than the
 // stored readings. Count is 0 if and only if there is no streak.
 type Streak struct {
-	Provider string
-	Count    int
+	Provider string `json:"Provider"`
+	Count    int    `json:"Count"`
 	// First is the first reading's AnsweredAt, and Last is the newest reading's AskedAt.
-	First, Last time.Time
+	First time.Time `json:"First"`
+	Last  time.Time `json:"Last"`
 	// CountedFrom is the AnsweredAt of the current leader's first reading, or zero. The machine was
 	// off before it and after Last, so Last - CountedFrom never overstates the span and never mixes
 	// two leaders' clocks. A change of leader thus restarts the proof window, but keeps the streak,
 	// so that a heartbeat can still expose a false Off (S11).
-	CountedFrom time.Time
+	CountedFrom time.Time `json:"CountedFrom"`
 	// LastAnswered is the newest reading's AnsweredAt.
-	LastAnswered time.Time
+	LastAnswered time.Time `json:"LastAnswered"`
 	// LeaseRenewedAt is the Lease's renewal time when the streak began. Any other value breaks the
 	// streak (S4).
-	LeaseRenewedAt time.Time
+	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
 	// LastReset is the reported reset time when the streak began. Any other value breaks it: the
 	// machine did not stay off.
-	LastReset time.Time
+	LastReset time.Time `json:"LastReset"`
 }
 
 // missing returns why the streak is too short or too old to be a proof, or "".

@@ -13,16 +13,16 @@ import (
 type Budget struct {
 	// MaxConcurrent is how many cases may be in action concurrently (see Case.InAction), at least
 	// 1.
-	MaxConcurrent int
+	MaxConcurrent int `json:"MaxConcurrent"`
 	// MaxUnhealthy is how many nodes may be unresponsive or powered off by nodefence. Above it, a
 	// common cause is suspected and no machine is powered off. It is a percentage if
 	// MaxUnhealthyPercent is set.
-	MaxUnhealthy        int
-	MaxUnhealthyPercent bool
-	PerDomain           DomainBudget
+	MaxUnhealthy        int          `json:"MaxUnhealthy"`
+	MaxUnhealthyPercent bool         `json:"MaxUnhealthyPercent"`
+	PerDomain           DomainBudget `json:"PerDomain"`
 	// Cooldown is how long power-offs stay blocked after a storm, because nodes look healthy at
 	// times on a flapping network.
-	Cooldown time.Duration
+	Cooldown time.Duration `json:"Cooldown"`
 }
 
 // DomainBudget applies the limits to each failure domain: the nodes that share a label value, and
@@ -30,14 +30,14 @@ type Budget struct {
 // nothing shows that they share anything. Only the cluster's limits apply to them.
 type DomainBudget struct {
 	// Label is the label's key.
-	Label string
+	Label string `json:"Label"`
 	// MaxConcurrent is how many cases may be in action concurrently in one domain; 0 for the
 	// cluster's limit.
-	MaxConcurrent int
+	MaxConcurrent int `json:"MaxConcurrent"`
 	// MaxUnhealthy is how many of a domain's nodes may be unresponsive. It is a percentage if
 	// MaxUnhealthyPercent is set.
-	MaxUnhealthy        int
-	MaxUnhealthyPercent bool
+	MaxUnhealthy        int  `json:"MaxUnhealthy"`
+	MaxUnhealthyPercent bool `json:"MaxUnhealthyPercent"`
 }
 
 func defaultBudget() Budget {
@@ -86,45 +86,45 @@ func (b Budget) validate(check func(ok bool, field, format string, args ...any))
 type ClusterFacts struct {
 	// Counts covers all nodes. Nodes is 0 if their number is unknown.
 	Counts
-	Domain DomainFacts
+	Domain DomainFacts `json:"Domain"`
 	// Waiting lists the other cases that are waiting only for the budget.
-	Waiting []Waiting
+	Waiting []Waiting `json:"Waiting"`
 	// StormSeenAt is when too many nodes were last unresponsive in the cluster or the domain, or
 	// zero.
-	StormSeenAt time.Time
+	StormSeenAt time.Time `json:"StormSeenAt"`
 	// RegainedAt is when the connection to the API server was last restored, or zero if it was
 	// never lost.
-	RegainedAt time.Time
+	RegainedAt time.Time `json:"RegainedAt"`
 }
 
 // DomainFacts is the state of the node's failure domain.
 type DomainFacts struct {
 	// Name is the value of the domain's label, or empty for a node in no domain.
-	Name string
+	Name string `json:"Name"`
 	Counts
 }
 
 // Counts holds numbers of nodes by state.
 type Counts struct {
-	Nodes int
+	Nodes int `json:"Nodes"`
 	// NotReady includes the case's own node.
-	NotReady int
+	NotReady int `json:"NotReady"`
 	// Late counts the Ready nodes that have not renewed their Lease for LateAfter.
-	Late int
+	Late int `json:"Late"`
 	// Fenced counts the Ready nodes that still have an out-of-service taint.
-	Fenced int
+	Fenced int `json:"Fenced"`
 	// InAction counts the other cases that are in action (Case.InAction).
-	InAction int
+	InAction int `json:"InAction"`
 	// Explained is how many of NotReady and Late do not suggest a network failure (Case.Explained),
 	// or send heartbeats.
-	Explained int
+	Explained int `json:"Explained"`
 	// PoweredOff is how many of Explained nodefence has powered off itself (Case.PoweredOff).
-	PoweredOff int
+	PoweredOff int `json:"PoweredOff"`
 	// Lately is how many of the unexplained nodes failed within the last HiddenFor.
-	Lately int
+	Lately int `json:"Lately"`
 	// Unnoticed is how many of Late are unexplained: the control plane has not noticed yet, or its
 	// view or ours is stale.
-	Unnoticed int
+	Unnoticed int `json:"Unnoticed"`
 }
 
 // Silent returns how many nodes are unresponsive for no known reason.
@@ -211,15 +211,18 @@ func (b DomainBudget) named(domain string) string { return b.Label + "=" + domai
 // Waiting is a case in the queue for the budget (S6), with the impact that ranks it. The zero value
 // is not queued.
 type Waiting struct {
-	Node string
+	Node string `json:"Node"`
 	// Since is when the case opened.
-	Since time.Time
+	Since time.Time `json:"Since"`
 	// These count the node's stuck pods, StatefulSets, volumes and exhausted PodDisruptionBudgets.
-	Terminating, StatefulSets, Volumes, FullBudgets int
+	Terminating  int `json:"Terminating"`
+	StatefulSets int `json:"StatefulSets"`
+	Volumes      int `json:"Volumes"`
+	FullBudgets  int `json:"FullBudgets"`
 	// Domain is the node's failure domain. While DomainFull is set, the case does not block cases
 	// in other domains.
-	Domain     string
-	DomainFull bool
+	Domain     string `json:"Domain"`
+	DomainFull bool   `json:"DomainFull"`
 }
 
 // waitsNow returns this case's queue entry.

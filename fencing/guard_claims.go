@@ -11,14 +11,14 @@ import (
 // would undo each other's work, so nodefence leaves a claimed node alone.
 type Claim struct {
 	// By is the claimant's name in Claimants.
-	By string
+	By string `json:"By"`
 	// Sign describes the taint, annotation or Lease.
-	Sign string
+	Sign string `json:"Sign"`
 	// Until is when the claim expires, or zero.
-	Until time.Time
+	Until time.Time `json:"Until"`
 	// Holder and Since are the claiming Lease's holder and acquisition time, if known.
-	Holder string
-	Since  time.Time
+	Holder string    `json:"Holder"`
+	Since  time.Time `json:"Since"`
 }
 
 // Claimant is a controller that may claim a node.

@@ -6,15 +6,15 @@ import "fmt"
 // control plane node.
 type QuorumFacts struct {
 	// Members counts the etcd members, including this node's.
-	Members int
+	Members int `json:"Members"`
 	// Sound counts the other members whose nodes are Ready and are not being fenced or otherwise
 	// handled.
-	Sound int
+	Sound int `json:"Sound"`
 	// APIServers counts the other healthy nodes that run an API server.
-	APIServers int
+	APIServers int `json:"APIServers"`
 	// Busy names another control plane node that is unhealthy or whose case is in action, or is
 	// empty.
-	Busy string
+	Busy string `json:"Busy"`
 }
 
 // quorum returns why a power-off would endanger the control plane (S7), or "". The node's own etcd

@@ -6,90 +6,91 @@ import "time"
 // it, and leaves a fact that it could not get at its zero value, which never permits an action.
 type Observation struct {
 	// Now is the controller's clock.
-	Now  time.Time
-	Node NodeFacts
+	Now  time.Time `json:"Now"`
+	Node NodeFacts `json:"Node"`
 	// Lease is the node's Lease in kube-node-lease.
-	Lease     LeaseFacts
-	Workloads Workloads
+	Lease     LeaseFacts `json:"Lease"`
+	Workloads Workloads  `json:"Workloads"`
 	// Inquiry describes the pods that have to leave, or is nil.
-	Inquiry *Inquiry
+	Inquiry *Inquiry `json:"Inquiry"`
 	// AllowedNow maps each PodDisruptionBudget in Case.Disruption to the disruptions it allows now,
 	// if known.
-	AllowedNow map[string]int
+	AllowedNow map[string]int `json:"AllowedNow"`
 	// Drains are the cordoned nodes with pods that one of those budgets keeps from being evicted.
-	Drains []Drain
+	Drains []Drain `json:"Drains"`
 	// TaintGateMayBeOff is set if this Kubernetes version can disable the feature gate that makes
 	// the taint work.
-	TaintGateMayBeOff bool
-	Cluster           ClusterFacts
+	TaintGateMayBeOff bool         `json:"TaintGateMayBeOff"`
+	Cluster           ClusterFacts `json:"Cluster"`
 	// Quorum describes the rest of the control plane, for a control plane node.
-	Quorum QuorumFacts
+	Quorum QuorumFacts `json:"Quorum"`
 	// Sources are the machine's management paths, in the order of the configuration.
-	Sources []Source
+	Sources []Source `json:"Sources"`
 	// Unaddressed, if not empty, says why the machine cannot be queried: the node is in no group,
 	// or in two.
-	Unaddressed string
+	Unaddressed string `json:"Unaddressed"`
 	// PowerOff is the result of the intended power-off, or nil.
-	PowerOff *PowerOffResult
+	PowerOff *PowerOffResult `json:"PowerOff"`
 	// Requests are the unanswered requests for the node, oldest first.
-	Requests []Request
+	Requests []Request `json:"Requests"`
 	// Orders are the current remediation requests from detectors.
-	Orders []Order
+	Orders []Order `json:"Orders"`
 	// Withdrawn lists the IDs of granted requests that have been deleted.
-	Withdrawn []string
+	Withdrawn []string `json:"Withdrawn"`
 	// Asked holds the requests of Case.Words as re-read from the API server. Only Check uses it.
-	Asked []Request
+	Asked []Request `json:"Asked"`
 	// PowerOn is the result of the intended power-on, or nil.
-	PowerOn *PowerOnResult
+	PowerOn *PowerOnResult `json:"PowerOn"`
 }
 
 // NodeFacts describes the Node object.
 type NodeFacts struct {
-	Name   string
-	Exists bool
-	UID    string
-	Ready  ReadyStatus
+	Name   string      `json:"Name"`
+	Exists bool        `json:"Exists"`
+	UID    string      `json:"UID"`
+	Ready  ReadyStatus `json:"Ready"`
 	// NotReadySeenAt is when this controller first saw the node NotReady, or zero while it is
 	// Ready. Case.NotReadySince may be by another leader's clock (S5).
-	NotReadySeenAt time.Time
+	NotReadySeenAt time.Time `json:"NotReadySeenAt"`
 	// Host is set if this controller runs on the node. The machine is then on, whatever a provider
 	// reports, and the controller could not finish fencing it (S8).
-	Host bool
+	Host bool `json:"Host"`
 	// BootID and SystemUUID are those of status.nodeInfo.
-	BootID, SystemUUID string
-	ControlPlane       bool
-	Taint              TaintFacts
+	BootID       string     `json:"BootID"`
+	SystemUUID   string     `json:"SystemUUID"`
+	ControlPlane bool       `json:"ControlPlane"`
+	Taint        TaintFacts `json:"Taint"`
 	// Paused, if not empty, says who or what paused the node.
-	Paused string
+	Paused string `json:"Paused"`
 	// PausedUntil is when the pause expires, or zero.
-	PausedUntil time.Time
+	PausedUntil time.Time `json:"PausedUntil"`
 	// Claims are the signs that other controllers are handling the node.
-	Claims []Claim
+	Claims []Claim `json:"Claims"`
 	// Cordoned is set while the node is unschedulable.
-	Cordoned bool
+	Cordoned bool `json:"Cordoned"`
 	// ShuttingDown is set while the kubelet reports a graceful shutdown.
-	ShuttingDown bool
+	ShuttingDown bool `json:"ShuttingDown"`
 	// DumpSeenAt is when the controller last received a report that the kernel is writing a crash
 	// dump. The report is not authenticated, so it delays a power-off but proves nothing.
-	DumpSeenAt time.Time
+	DumpSeenAt time.Time `json:"DumpSeenAt"`
 }
 
 // TaintFacts describes the Node's out-of-service taint.
 type TaintFacts struct {
-	Present bool
+	Present bool `json:"Present"`
 	// Case names the case that applied the taint, according to nodefence's mark on the Node. It is
 	// empty for a foreign taint (S10).
-	Case string
+	Case string `json:"Case"`
 	// BootID is the node's boot ID when nodefence applied the taint.
-	BootID string
-	Effect TaintEffect
+	BootID string      `json:"BootID"`
+	Effect TaintEffect `json:"Effect"`
 	// Since is when the taint was intended, to the second.
-	Since time.Time
+	Since time.Time `json:"Since"`
 	// Removed names the case whose mark is on the Node without its taint, because someone else
 	// removed the taint.
-	Removed string
+	Removed string `json:"Removed"`
 	// RemovedSince is when that taint was intended, to the second.
-	RemovedSince time.Time
+	RemovedSince time.Time `json:"RemovedSince"`
 }
 
 // ReadyStatus is the status of a Node's Ready condition.
@@ -131,20 +132,20 @@ func (n NodeFacts) NotReady() bool {
 
 // LeaseFacts describes the node's Lease.
 type LeaseFacts struct {
-	Exists bool
+	Exists bool `json:"Exists"`
 	// RenewedAt is the renewal time that the kubelet wrote, by its clock. It is never compared with the controller's clock.
-	RenewedAt time.Time
+	RenewedAt time.Time `json:"RenewedAt"`
 	// SeenAt is when the controller first saw this renewal, by its own clock.
-	SeenAt time.Time
+	SeenAt time.Time `json:"SeenAt"`
 	// Sent holds the latest times, by the controller's clock, at which the kubelet can have sent its last renewals, newest
 	// first. Next maintains it. A leader must clear the times from before its term, because the case has another clock's.
-	Sent [keptRenewals]time.Time `json:",omitzero"`
+	Sent [keptRenewals]time.Time `json:"Sent,omitzero"`
 	// Tracked is set by Next. It tells an empty Sent from one that the caller does not maintain.
-	Tracked bool `json:",omitzero"`
+	Tracked bool `json:"Tracked,omitzero"`
 	// Direct is set if this renewal was read from the API server, and the watch has not delivered it yet.
-	Direct bool `json:",omitzero"`
+	Direct bool `json:"Direct,omitzero"`
 	// Duration is the kubelet's nodeLeaseDurationSeconds, or zero if the Lease does not state it.
-	Duration time.Duration
+	Duration time.Duration `json:"Duration"`
 }
 
 // Age returns how long ago the last renewal was seen.
@@ -183,28 +184,28 @@ func (l LeaseFacts) Late(now time.Time, least time.Duration) bool {
 // Workloads are the pods and volumes of a node.
 type Workloads struct {
 	// Known is set if both pods and volumes could be listed. Without it, nothing counts as gone.
-	Known bool
+	Known bool `json:"Known"`
 	// Leaving names the pods that the taint removes: terminating pods and, with NoExecute, those
 	// that do not tolerate it.
-	Leaving []string
+	Leaving []string `json:"Leaving"`
 	// Idle counts the pods in Leaving that cannot fail over, because they have finished or belong
 	// to a DaemonSet.
-	Idle int
+	Idle int `json:"Idle"`
 	// Terminating counts the pods in Leaving that are already being deleted. They are stuck on an
 	// unresponsive node.
-	Terminating int
+	Terminating int `json:"Terminating"`
 	// Lingering counts the terminating pods that still have a grace period.
-	Lingering int
+	Lingering int `json:"Lingering"`
 	// Staying names all other pods. They and their volumes stay on the node.
-	Staying []string
+	Staying []string `json:"Staying"`
 	// Kept names the staying pods that could run elsewhere, each with the volume that it keeps
 	// attached.
-	Kept []string
+	Kept []string `json:"Kept"`
 	// Attachments names the node's VolumeAttachments that no staying pod uses.
-	Attachments []string
+	Attachments []string `json:"Attachments"`
 	// VolumesKnown is set if Volumes lists all attached volumes and their users.
-	VolumesKnown bool
-	Volumes      []Volume
+	VolumesKnown bool     `json:"VolumesKnown"`
+	Volumes      []Volume `json:"Volumes"`
 }
 
 // Gone reports whether every pod and volume that had to leave is known to have left (S10).
@@ -213,10 +214,11 @@ func (w Workloads) Gone() bool { return w.Known && len(w.Leaving) == 0 && len(w.
 // PowerOffResult is the outcome of a power-off command.
 type PowerOffResult struct {
 	// Provider and Attempt identify the attempt.
-	Provider string
-	Attempt  int
+	Provider string `json:"Provider"`
+	Attempt  int    `json:"Attempt"`
 	// StartedAt and EndedAt are by the controller's clock.
-	StartedAt, EndedAt time.Time
+	StartedAt time.Time `json:"StartedAt"`
+	EndedAt   time.Time `json:"EndedAt"`
 	// Failure is zero if the command was accepted.
-	Failure Failure
+	Failure Failure `json:"Failure"`
 }

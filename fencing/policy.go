@@ -38,101 +38,101 @@ func (m *Mode) UnmarshalText(text []byte) error {
 // its fields.
 type Policy struct {
 	// Group is the group's name in the configuration, for messages.
-	Group string
-	Mode  Mode
+	Group string `json:"Group"`
+	Mode  Mode   `json:"Mode"`
 
 	// SuspectAfter is how long a Lease must go without a renewal before the machine is read (see
 	// LeaseFacts.LateAfter). Reading early is safe, because a taint or power-off also requires
 	// NotReady.
-	SuspectAfter time.Duration
+	SuspectAfter time.Duration `json:"SuspectAfter"`
 
 	// Readings is how many consecutive Off readings a proof needs (S1), from 2 to MaxReadings.
-	Readings int
+	Readings int `json:"Readings"`
 	// Hold is the proof window that those readings must span (S1). It must exceed the Off phase of
 	// a power cycle.
-	Hold time.Duration
+	Hold time.Duration `json:"Hold"`
 	// HoldAfterPowerOff replaces Hold after nodefence's own power-off.
-	HoldAfterPowerOff time.Duration
+	HoldAfterPowerOff time.Duration `json:"HoldAfterPowerOff"`
 	// HoldDomain replaces Hold, if it is longer, when the management path cannot be verified. It
 	// must exceed the time that a restarted BMC needs to learn the power state (S6).
-	HoldDomain time.Duration
+	HoldDomain time.Duration `json:"HoldDomain"`
 	// Freshness is the maximum age of the newest Off reading when the proof is used (S1).
-	Freshness time.Duration
+	Freshness time.Duration `json:"Freshness"`
 	// ReadInterval is the time between readings of a machine. It is less than Freshness, so that a
 	// proof stays fresh.
-	ReadInterval time.Duration
+	ReadInterval time.Duration `json:"ReadInterval"`
 	// ReadTimeout is the deadline of one reading.
-	ReadTimeout time.Duration
+	ReadTimeout time.Duration `json:"ReadTimeout"`
 	// AllowUnproved accepts a machine whose identity cannot be proved (S3). A mismatch is never
 	// accepted.
-	AllowUnproved bool
+	AllowUnproved bool `json:"AllowUnproved"`
 
 	// Combine says how the readings of several providers become one verdict.
-	Combine Combine
+	Combine Combine `json:"Combine"`
 
 	// HoldAfter is how long a verdict that permits no action must last on a NotReady node before
 	// the case is held.
-	HoldAfter time.Duration
+	HoldAfter time.Duration `json:"HoldAfter"`
 	// AlertEvery is how often a held case is announced again.
-	AlertEvery time.Duration
+	AlertEvery time.Duration `json:"AlertEvery"`
 	// AlertBeforeDetach is how long before Kubernetes force-detaches a volume to alert, unless the
 	// machine is proved off (S16); 0 for never. It is less than Kubernetes' wait, so that no alert
 	// rests on an estimate.
-	AlertBeforeDetach time.Duration
+	AlertBeforeDetach time.Duration `json:"AlertBeforeDetach"`
 
 	// PowerOffAfter is how long a node must be NotReady, by the controller's clock, before mode
 	// Fence powers it off (S5). It leaves time for kdump and for an automatic reset.
-	PowerOffAfter time.Duration
+	PowerOffAfter time.Duration `json:"PowerOffAfter"`
 	// StartWithin is how long a machine may need from a reset to its first heartbeat. A running
 	// machine is not powered off sooner unless it is known to be hung. The wait doubles after a
 	// known reset (S5).
-	StartWithin time.Duration
+	StartWithin time.Duration `json:"StartWithin"`
 	// DumpWait is the longest that a crash dump can delay a power-off.
-	DumpWait time.Duration
+	DumpWait time.Duration `json:"DumpWait"`
 	// PowerOffTimeout is the deadline of one power-off command.
-	PowerOffTimeout time.Duration
+	PowerOffTimeout time.Duration `json:"PowerOffTimeout"`
 	// PowerOffRetry is how long to wait for a power-off to take effect before retrying.
-	PowerOffRetry time.Duration
+	PowerOffRetry time.Duration `json:"PowerOffRetry"`
 	// PowerOffAttempts is how many attempts are made per provider, at least 1.
-	PowerOffAttempts int
+	PowerOffAttempts int `json:"PowerOffAttempts"`
 
 	// Recover says whether to restart a machine that nodefence powered off. A power-on uses the
 	// timeout, retry interval and attempts of a power-off.
-	Recover Recover
+	Recover Recover `json:"Recover"`
 
-	TaintEffect TaintEffect
+	TaintEffect TaintEffect `json:"TaintEffect"`
 	// Fast marks a node NotReady as soon as its machine is proved off, and force-deletes its
 	// terminating pods.
-	Fast bool
+	Fast bool `json:"Fast"`
 	// StableFor is how long a node must be back before its taint is removed (S10).
-	StableFor time.Duration
+	StableFor time.Duration `json:"StableFor"`
 	// MaxWait is how long the taint may stay on a node that is back (S10). Then it is removed
 	// anyway, with an alert.
-	MaxWait time.Duration
+	MaxWait time.Duration `json:"MaxWait"`
 
 	// DistrustFor is how long a case stays Distrusted (S11); 0 for until an operator restores
 	// trust.
-	DistrustFor time.Duration
+	DistrustFor time.Duration `json:"DistrustFor"`
 
 	// DeleteNodeAfter is how long after its workloads have left the Node of a machine that is off
 	// is deleted (S15); 0 for never.
-	DeleteNodeAfter time.Duration
+	DeleteNodeAfter time.Duration `json:"DeleteNodeAfter"`
 
 	// IgnoreClaims names the entries of Claimants whose claims are ignored.
-	IgnoreClaims []string
+	IgnoreClaims []string `json:"IgnoreClaims"`
 	// HoldCordoned treats a cordoned node as paused.
-	HoldCordoned bool
+	HoldCordoned bool `json:"HoldCordoned"`
 
 	// WatchEvery is the interval of the power watch, which reads healthy machines to start a proof
 	// early; 0 for never.
-	WatchEvery time.Duration
+	WatchEvery time.Duration `json:"WatchEvery"`
 	// SurveyEvery is the interval of the periodic check that a healthy node could be fenced (S14);
 	// 0 for never.
-	SurveyEvery time.Duration
+	SurveyEvery time.Duration `json:"SurveyEvery"`
 	// WarnExpiry is how long before a provider's certificate expires to warn (S14); 0 for never.
-	WarnExpiry time.Duration
+	WarnExpiry time.Duration `json:"WarnExpiry"`
 
-	Budget Budget
+	Budget Budget `json:"Budget"`
 }
 
 // DefaultPolicy returns the policy of a group that sets nothing. docs/configuration.md explains

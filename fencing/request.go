@@ -9,22 +9,24 @@ import (
 // evidence, and records a granted request in the case.
 type Request struct {
 	// ID is unique, and Name is for display.
-	ID, Name string
-	Kind     RequestKind
+	ID   string      `json:"ID"`
+	Name string      `json:"Name"`
+	Kind RequestKind `json:"Kind"`
 	// By is the requester, and Why the reason that they gave.
-	By, Why string
+	By  string `json:"By"`
+	Why string `json:"Why"`
 	// At is when the request was made, by the API server's clock.
-	At time.Time
+	At time.Time `json:"At"`
 	// NodeUID is the UID of the Node that the requester saw, or empty.
-	NodeUID string
+	NodeUID string `json:"NodeUID"`
 	// LeaseRenewedAt is the latest Lease renewal that the requester saw, or zero. A later renewal
 	// shows that the machine has run since, and voids the request (S4).
-	LeaseRenewedAt time.Time
+	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
 	// Provider names the provider to trust again, for RequestTrust.
-	Provider string
+	Provider string `json:"Provider"`
 	// Force overrides the cluster's protections (S5, S6, S7) and a provider's reading, but never
 	// what the API server knows about the node (S4).
-	Force bool
+	Force bool `json:"Force"`
 }
 
 // RequestKind is the type of a Request.
@@ -77,10 +79,10 @@ const (
 type Granted struct {
 	Request
 	// GrantedAt is by the controller's clock.
-	GrantedAt time.Time
+	GrantedAt time.Time `json:"GrantedAt"`
 	// Void is set, permanently, once the request is outdated: it was deleted, the machine was seen
 	// with power or restarted, or the node was paused.
-	Void bool
+	Void bool `json:"Void"`
 }
 
 // valid reports whether the request is neither void nor expired, and the Lease has not been renewed

@@ -50,13 +50,13 @@ func (k *VerdictKind) UnmarshalText(text []byte) error {
 // Verdict is a conclusion about a machine. If Kind is VerdictOff, Reason identifies the kind of
 // proof.
 type Verdict struct {
-	Kind    VerdictKind
-	Reason  Reason
-	Message string
+	Kind    VerdictKind `json:"Kind"`
+	Reason  Reason      `json:"Reason"`
+	Message string      `json:"Message"`
 	// Provider names the provider whose readings it rests on, or is empty.
-	Provider string
+	Provider string `json:"Provider"`
 	// Since is when Kind or Reason last changed.
-	Since time.Time
+	Since time.Time `json:"Since"`
 }
 
 // judge returns the verdict on the case's evidence. A distrusted case keeps its verdict.

@@ -10,9 +10,9 @@ import (
 
 // Input holds the arguments of fencing.Decide.
 type Input struct {
-	Policy      fencing.Policy
-	Case        fencing.Case
-	Observation fencing.Observation
+	Policy      fencing.Policy      `json:"Policy"`
+	Case        fencing.Case        `json:"Case"`
+	Observation fencing.Observation `json:"Observation"`
 }
 
 // Decide calls fencing.Decide with the input.
@@ -23,21 +23,21 @@ func (i Input) Decide() fencing.Decision {
 // Decision is one record of a journal.
 type Decision struct {
 	Input
-	Outcome Outcome
+	Outcome Outcome `json:"Outcome"`
 }
 
 // Outcome summarises the result of a decision.
 type Outcome struct {
-	State   fencing.CaseState
-	Verdict fencing.VerdictKind
+	State   fencing.CaseState   `json:"State"`
+	Verdict fencing.VerdictKind `json:"Verdict"`
 	// Because is the verdict's reason.
-	Because fencing.Reason
+	Because fencing.Reason `json:"Because"`
 	// Held is the hold's reason, or empty.
-	Held fencing.Reason
+	Held fencing.Reason `json:"Held"`
 	// Actions names the actions, except readings and alerts.
-	Actions []string
+	Actions []string `json:"Actions"`
 	// Said lists the reasons of the new timeline entries.
-	Said []fencing.Reason
+	Said []fencing.Reason `json:"Said"`
 }
 
 // OutcomeOf summarises a decision.

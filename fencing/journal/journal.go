@@ -54,7 +54,11 @@ func Append(stored []byte, d Decision) ([]byte, error) {
 func dropOne(lines [][]byte) [][]byte {
 	drop := min(keptFirst, len(lines)-2)
 	for i := drop; i < len(lines)-1; i++ {
-		var d struct{ Outcome struct{ Actions []string } }
+		var d struct {
+			Outcome struct {
+				Actions []string `json:"Actions"`
+			} `json:"Outcome"`
+		}
 		if json.Unmarshal(lines[i], &d) != nil || len(d.Outcome.Actions) == 0 {
 			drop = i
 			break
