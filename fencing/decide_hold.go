@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 	"time"
 )
@@ -89,7 +88,7 @@ func (d *decider) announce() {
 		h.AlertedAt = d.lastAnnounced()
 	}
 	due := h.AlertedAt.Add(d.p.AlertEvery)
-	if !h.AlertedAt.IsZero() && (d.o.Now.Before(due) || h.quiet()) {
+	if !h.AlertedAt.IsZero() && (d.o.Now.Before(due) || reasonTable[h.Reason].severity == infoOnce) {
 		d.wake(due)
 		return
 	}
@@ -112,15 +111,12 @@ const minOutageNodes = 3
 // end one by one.
 const aloneFor = time.Minute
 
-// ofOutages are the reasons that many cases have at once for one cause.
-var ofOutages = []Reason{ReasonUnreachable, ReasonBusy, ReasonProviderFailed, ReasonOffNotProved, ReasonNotEnded, ReasonNotCovered, ReasonOffWhileReady, ReasonPoweredOn, ReasonRestarted, ReasonBudget}
-
 // shareAlert decides whether the outage's alert covers the case.
 func (d *decider) shareAlert() {
 	h := &d.c.Hold
 	was := d.c.Hold.Shared
 	many := d.o.Cluster.Silent() >= minOutageNodes
-	switch h.Shared = slices.Contains(ofOutages, h.Reason) && (many || was); {
+	switch h.Shared = reasonTable[h.Reason].grouping == perOutage && (many || was); {
 	case many || !h.Shared:
 		h.AloneSince = time.Time{}
 	case h.AloneSince.IsZero():
@@ -140,23 +136,21 @@ func (d *decider) shareAlert() {
 
 // ToldForAll reports whether the alert from Storm.Next covers the hold, so that the case sends none
 // of its own.
-func (h Hold) ToldForAll() bool { return h.Reason == ReasonStorm || h.Shared }
+func (h Hold) ToldForAll() bool { return reasonTable[h.Reason].grouping == perStorm || h.Shared }
 
 // ToldForAll is Hold.ToldForAll for the timeline entry that records the start of a hold.
 func (e Entry) ToldForAll() bool {
-	return e.Reason == ReasonStorm || e.Severity < Hold{Reason: e.Reason}.Alert(e.At).Severity
+	h := Hold{Reason: e.Reason}
+	return h.ToldForAll() || e.Severity < h.Alert(e.At).Severity
 }
 
 // Alert returns the announcement of the hold.
 func (h Hold) Alert(now time.Time) Entry {
 	e := Entry{At: now, Severity: Warning, Reason: h.Reason, Message: h.Message}
-	if h.ToldForAll() {
-		e.Severity = Info
-	}
-	switch h.Reason {
-	case ReasonContradiction, ReasonWordDoubted:
+	switch s := reasonTable[h.Reason].severity; {
+	case s == critical:
 		e.Severity = Critical
-	case ReasonObserveOnly, ReasonNothingToMove, ReasonNothingLeaving, ReasonCrashDump:
+	case s == info, s == infoOnce, h.ToldForAll():
 		e.Severity = Info
 	}
 	return e
@@ -254,13 +248,4 @@ func (d *decider) noteShutdown() {
 		d.c.ShutdownAt = d.o.Now
 		d.note(Info, ReasonShutdownAnnounced, "the kubelet reports that the node is shutting down")
 	}
-}
-
-// quiet tells whether a hold is told once and not again: nothing is wrong with it.
-func (h Hold) quiet() bool {
-	switch h.Reason {
-	case ReasonNothingToMove, ReasonNothingLeaving, ReasonCrashDump:
-		return true
-	}
-	return false
 }

@@ -1,6 +1,7 @@
 package fencing
 
 import (
+	"maps"
 	"slices"
 	"strings"
 )
@@ -9,134 +10,92 @@ import (
 // from which docs/reasons.md is generated.
 type Reason string
 
-// Verdict reasons.
+// reasonRow is everything that depends on a reason. No column has a valid zero value.
+type reasonRow struct {
+	severity holdSeverity
+	grouping holdGrouping
+	alert    holdAlert
+	// holdRule is the safety rule that a hold for this reason enforces.
+	holdRule safetyRule
+	// doubtRule is the safety rule that an Unverifiable or Rebooting verdict with this reason fails.
+	doubtRule safetyRule
+	wording
+}
+
+// holdSeverity says how a hold is announced.
+type holdSeverity uint8
+
 const (
-	ReasonUnaddressed      Reason = "Unaddressed"
-	ReasonNoReading        Reason = "NoReading"
-	ReasonStateUnknown     Reason = "StateUnknown"
-	ReasonUnreachable      Reason = "Unreachable"
-	ReasonUntrusted        Reason = "Untrusted"
-	ReasonRefused          Reason = "CredentialsRefused"
-	ReasonForbidden        Reason = "PrivilegeMissing"
-	ReasonBusy             Reason = "ProviderBusy"
-	ReasonNotFound         Reason = "MachineNotFound"
-	ReasonAmbiguous        Reason = "SeveralMachines"
-	ReasonMalformed        Reason = "AnswerMalformed"
-	ReasonMisconfigured    Reason = "Misconfigured"
-	ReasonProviderFailed   Reason = "ProviderFailed"
-	ReasonWrongMachine     Reason = "WrongMachine"
-	ReasonIdentityUnproved Reason = "IdentityUnproved"
-	ReasonWitnessConflict  Reason = "WitnessesDisagree"
-	ReasonSuspended        Reason = "Suspended"
-	ReasonTransitional     Reason = "InTransition"
-	ReasonRestarted        Reason = "Restarted"
-	ReasonPoweredOn        Reason = "PoweredOn"
-	ReasonOffNotProved     Reason = "OffNotProved"
-	ReasonProvedOff        Reason = "ProvedOff"
-	ReasonContradiction    Reason = "Contradiction"
-
-	// For a machine with several providers.
-	ReasonSupplied          Reason = "SuppliedWithPower"
-	ReasonProvidersDisagree Reason = "ProvidersDisagree"
-
-	// For a watchdog.
-	ReasonEnded      Reason = "BootEnded"
-	ReasonNotEnded   Reason = "EndNotProved"
-	ReasonNotCovered Reason = "NotCovered"
-
-	// For a manual confirmation.
-	ReasonConfirmedOff Reason = "ConfirmedOff"
-	ReasonWordRefuted  Reason = "WordRefuted"
-	ReasonWordDoubted  Reason = "WordDoubted"
+	neverHolds holdSeverity = iota + 1
+	infoOnce                // Info, without reminders
+	info
+	warning
+	critical
 )
 
-// Other reasons for a held case.
+// holdGrouping says which holds share one announcement.
+type holdGrouping uint8
+
 const (
-	ReasonObserveOnly    Reason = "ObserveOnly"
-	ReasonBudget         Reason = "Budget"
-	ReasonStorm          Reason = "Storm"
-	ReasonQuorum         Reason = "Quorum"
-	ReasonPaused         Reason = "Paused"
-	ReasonOwnNode        Reason = "OwnNode"
-	ReasonForeignTaint   Reason = "ForeignTaint"
-	ReasonTaintRemoved   Reason = "TaintRemoved"
-	ReasonLeaseMissing   Reason = "LeaseMissing"
-	ReasonSilentButReady Reason = "SilentButReady"
-	ReasonPowerOffFailed Reason = "PowerOffFailed"
-	ReasonPowerOnFailed  Reason = "PowerOnFailed"
-	ReasonOffByWhom      Reason = "SwitchedOffByWhom"
-	ReasonWorkloadsStuck Reason = "WorkloadsStuck"
-	ReasonVolumeKept     Reason = "VolumeKept"
-	ReasonActionStuck    Reason = "ActionStuck"
-	ReasonClaimed        Reason = "ClaimedByAnother"
-	ReasonCordoned       Reason = "Cordoned"
-	ReasonNothingToMove  Reason = "NothingToMove"
-	ReasonRetireWaits    Reason = "RetireWaits"
-	ReasonCrashDump      Reason = "CrashDump"
-	ReasonNothingLeaving Reason = "NothingLeavingYet"
+	perCase   holdGrouping = iota + 1
+	perOutage              // shared during an outage, because one fault can hold many cases
+	perStorm               // always shared
 )
 
-// Timeline reasons.
+// holdAlert names the rule in config/alerts that fires for a hold.
+type holdAlert string
+
 const (
-	ReasonOpened            Reason = "CaseOpened"
-	ReasonNodeNotReady      Reason = "NodeNotReady"
-	ReasonVerdict           Reason = "Verdict"
-	ReasonReleased          Reason = "HoldReleased"
-	ReasonPowerOffIntended  Reason = "PowerOffIntended"
-	ReasonPowerOffAccepted  Reason = "PowerOffAccepted"
-	ReasonPowerOffRefused   Reason = "PowerOffRefused"
-	ReasonPowerOffLost      Reason = "PowerOffResultLost"
-	ReasonPowerOnIntended   Reason = "PowerOnIntended"
-	ReasonPowerOnAccepted   Reason = "PowerOnAccepted"
-	ReasonPowerOnRefused    Reason = "PowerOnRefused"
-	ReasonPowerOnLost       Reason = "PowerOnResultLost"
-	ReasonTaintIntended     Reason = "TaintIntended"
-	ReasonTaintWithdrawn    Reason = "TaintIntentWithdrawn"
-	ReasonTaintApplied      Reason = "TaintApplied"
-	ReasonTaintAdopted      Reason = "TaintAdopted"
-	ReasonFastLane          Reason = "FastLane"
-	ReasonEvacuated         Reason = "WorkloadsGone"
-	ReasonMachineOn         Reason = "MachineOn"
-	ReasonNodeReady         Reason = "NodeReady"
-	ReasonRelapsed          Reason = "Relapsed"
-	ReasonUntaintIntended   Reason = "UntaintIntended"
-	ReasonUntaintOverdue    Reason = "UntaintOverdue"
-	ReasonUntaintWithdrawn  Reason = "UntaintIntentWithdrawn"
-	ReasonTaintGone         Reason = "TaintGone"
-	ReasonClosedRecovered   Reason = "NodeRecovered"
-	ReasonClosedNodeDeleted Reason = "NodeDeleted"
-	ReasonClosedReplaced    Reason = "NodeReplaced"
-	ReasonClosedRestarted   Reason = "NodeRestarted"
-	ReasonShutdownAnnounced Reason = "ShutdownAnnounced"
-	ReasonRequestGranted    Reason = "RequestGranted"
-	ReasonRequestRefused    Reason = "RequestRefused"
-	ReasonDeletionIntended  Reason = "NodeDeletionIntended"
-	ReasonClosedTrusted     Reason = "TrustedAgain"
-	ReasonDetachAhead       Reason = "DetachAhead"
-	ReasonDetachedUnproved  Reason = "DetachedUnproved"
-	ReasonWentOff           Reason = "MachineWentOff"
-	ReasonOutlived          Reason = "KubeletSpeaks"
-	ReasonDrainWaits        Reason = "DrainWaits"
+	noAlert            holdAlert = "none"
+	alertHeld          holdAlert = "NodefenceCaseHeld"
+	alertWaits         holdAlert = "NodefenceCaseWaits" // for expected holds, only after a long wait
+	alertStorm         holdAlert = "NodefenceStorm"
+	alertContradiction holdAlert = "NodefenceContradiction"
 )
 
-// Reasons for the cluster, or for a node without a case.
+// safetyRule is the number of a rule in docs/safety.md, or noRule.
+type safetyRule string
+
+const noRule safetyRule = "none"
+
+// or returns the rule's number, or fallback if there is no rule.
+func (r safetyRule) or(fallback string) string {
+	if r == noRule || r == "" {
+		return fallback
+	}
+	return string(r)
+}
+
+// wording holds the parts from which a reason's texts are assembled. docs/style.md says how to write them.
+type wording struct {
+	// sentence says what happened, in at most 80 characters.
+	sentence string
+	// why explains what nodefence does about it.
+	why string
+	// impact says what is at risk. It is empty if nothing is, or if that depends on the state of the node.
+	impact string
+	// first is the first sentence of the remedy. It must make sense, and be safe, without the rest.
+	first string
+	// then continues the remedy.
+	then string
+	// unresponsive ends the remedy with advice that applies only to an unresponsive node.
+	unresponsive string
+}
+
 const (
-	ReasonStormOver Reason = "StormOver"
-	// ReasonPauseVoid is a pause that had already expired when it was set.
-	ReasonPauseVoid Reason = "PauseVoid"
-	// Illness.Treat returns ReasonIll and the reasons after it.
-	ReasonIll           Reason = "NodeIll"
-	ReasonIllCordoned   Reason = "IllNodeCordoned"
-	ReasonIllDrainStuck Reason = "IllNodeNotEmpty"
-	ReasonWell          Reason = "IllnessOver"
+	nothingToDo = "No action is needed."
+	// confirmManually is the way out of a case in which no provider can prove the machine off.
+	confirmManually = "To fail over now, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY"
 )
 
-// Additional reasons from the periodic check.
-const (
-	ReasonOffWhileReady Reason = "OffWhileReady"
-	ReasonTrustEnds     Reason = "CertificateExpires"
-	ReasonSetting       Reason = "SettingMissing"
-)
+// HoldAlert returns the name of the Prometheus alert that fires for a case held for the reason, or "" if the reason never
+// holds a case.
+func (r Reason) HoldAlert() string {
+	if alert := reasonTable[r].alert; alert != noAlert {
+		return string(alert)
+	}
+	return ""
+}
 
 // Text is the description of a reason for operators.
 type Text struct {
@@ -150,27 +109,27 @@ type Text struct {
 
 // Text returns the reason's description, or false for an unknown reason.
 func (r Reason) Text() (Text, bool) {
-	w, ok := texts[r]
+	w, ok := reasonTable[r]
 	return Text{Sentence: w.sentence, Explanation: sentences("", w.why, w.impact), Remedy: r.Remedy("")}, ok
 }
 
 // Impact returns what is at risk. It is empty if nothing is, or if that depends on the state of the node.
-func (r Reason) Impact() string { return texts[r].impact }
+func (r Reason) Impact() string { return reasonTable[r].impact }
 
 // Remedy returns what an operator can do about the reason. Its commands name the node, or NODE if node is empty.
 func (r Reason) Remedy(node string) string {
-	w := texts[r]
+	w := reasonTable[r]
 	return sentences(node, w.first, w.then, w.unresponsive)
 }
 
 // Mend returns the remedy for a healthy node. It omits advice, such as confirm-off, that applies only to an unresponsive node.
 func (r Reason) Mend(node string) string {
-	w := texts[r]
+	w := reasonTable[r]
 	return sentences(node, w.first, w.then)
 }
 
 // FirstStep returns the first sentence of Remedy and Mend, which makes sense on its own.
-func (r Reason) FirstStep(node string) string { return sentences(node, texts[r].first) }
+func (r Reason) FirstStep(node string) string { return sentences(node, reasonTable[r].first) }
 
 // sentences joins the parts that are not empty, and replaces NODE with node if that is set.
 func sentences(node string, parts ...string) string {
@@ -182,14 +141,7 @@ func sentences(node string, parts ...string) string {
 }
 
 // Reasons returns all reasons in alphabetical order.
-func Reasons() []Reason {
-	all := make([]Reason, 0, len(texts))
-	for r := range texts {
-		all = append(all, r)
-	}
-	slices.Sort(all)
-	return all
-}
+func Reasons() []Reason { return slices.Sorted(maps.Keys(reasonTable)) }
 
 // failureReason returns the verdict reason for a kind of failure.
 func failureReason(k FailureKind) Reason {

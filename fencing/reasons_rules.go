@@ -13,38 +13,12 @@ func (v Verdict) Rule() string {
 	case Running, VerdictOff:
 		return "S1"
 	}
-	switch v.Reason {
-	case ReasonIdentityUnproved:
-		return "S3"
-	case ReasonOffNotProved, ReasonNotEnded:
-		return "S1"
-	}
-	return "S2"
+	return reasonTable[v.Reason].doubtRule.or("S2")
 }
 
 // Rule returns the safety rule that holds the case. It is empty if the hold only reports a lack of
 // progress, as for most verdicts.
-func (h Hold) Rule() string {
-	switch h.Reason {
-	case ReasonLeaseMissing, ReasonSilentButReady:
-		return "S4"
-	case ReasonObserveOnly, ReasonPaused, ReasonCordoned, ReasonCrashDump, ReasonPowerOffFailed, ReasonPowerOnFailed, ReasonOffByWhom:
-		return "S5"
-	case ReasonBudget, ReasonStorm:
-		return "S6"
-	case ReasonQuorum:
-		return "S7"
-	case ReasonOwnNode, ReasonClaimed:
-		return "S8"
-	case ReasonForeignTaint, ReasonTaintRemoved:
-		return "S10"
-	case ReasonContradiction, ReasonWordRefuted, ReasonWordDoubted, ReasonOffWhileReady:
-		return "S11"
-	case ReasonRetireWaits:
-		return "S15"
-	}
-	return ""
-}
+func (h Hold) Rule() string { return reasonTable[h.Reason].holdRule.or("") }
 
 // Rule returns the safety rule, other than the proof, that governs the action, or "" if there is
 // none.

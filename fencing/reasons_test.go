@@ -23,7 +23,7 @@ const reasonsPage = "../docs/reasons.md"
 // a constant that is missing from the table is found.
 func declared(t *testing.T) (groups []string, reasons map[string][]fencing.Reason) {
 	t.Helper()
-	f, err := parser.ParseFile(token.NewFileSet(), "reasons.go", nil, parser.ParseComments)
+	f, err := parser.ParseFile(token.NewFileSet(), "reasons_table.go", nil, parser.ParseComments)
 	if err != nil {
 		t.Fatal(err)
 	}

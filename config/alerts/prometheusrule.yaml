@@ -48,7 +48,7 @@ spec:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld
-      expr: max by (reason) (nodefence_held_cases{severity="Warning", reason!~"Budget|Cordoned|ClaimedByAnother|Paused"}) > 0
+      expr: max by (reason) (nodefence_held_cases{severity="Warning", reason!~"Budget|ClaimedByAnother|Cordoned|Paused"}) > 0
       for: 1m
       labels: {severity: warning}
       annotations:
@@ -66,7 +66,7 @@ spec:
         description: "nodefence is deliberately not acting on {{ $value }} node(s), so workloads on them do not fail over. This is usually expected. For details, run: nodefence status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - alert: NodefenceCaseWaits
-      expr: time() - min by (reason) (nodefence_oldest_hold_timestamp_seconds{reason=~"Budget|Cordoned|ClaimedByAnother|Paused"}) > 1800
+      expr: time() - min by (reason) (nodefence_oldest_hold_timestamp_seconds{reason=~"Budget|ClaimedByAnother|Cordoned|Paused"}) > 1800
       labels: {severity: warning}
       annotations:
         summary: "Fencing has been blocked for over 30 minutes: {{ $labels.reason }}"

@@ -3,9 +3,6 @@ package alerts
 import (
 	"cmp"
 	"fmt"
-	"go/ast"
-	"go/parser"
-	"go/token"
 	"os"
 	"slices"
 	"strings"
@@ -18,10 +15,9 @@ import (
 const (
 	runbookPage = "../../docs/runbook.md"
 	// formerPage is the page that rules deployed from earlier builds link to.
-	formerPage  = "../../docs/operations.md"
-	reasonsFile = "../../fencing/reasons.go"
-	holdsBegin  = "<!-- Generated from the reasons in package fencing. Regenerate with: go test ./test/alerts -run HoldTable -update -->\n"
-	holdsEnd    = "<!-- End of generated text. -->\n"
+	formerPage = "../../docs/operations.md"
+	holdsBegin = "<!-- Generated from the reasons in package fencing. Regenerate with: go test ./test/alerts -run HoldTable -update -->\n"
+	holdsEnd   = "<!-- End of generated text. -->\n"
 )
 
 // runbookSections gives the page's text about each alert.
@@ -87,45 +83,15 @@ func TestRunbookHasTheEmergencyStop(t *testing.T) {
 	}
 }
 
-// noHold lists the verdict reasons that never hold a case. A case with the verdict WordRefuted is held for Contradiction.
-var noHold = []fencing.Reason{fencing.ReasonProvedOff, fencing.ReasonConfirmedOff, fencing.ReasonEnded, fencing.ReasonWordRefuted}
-
-// holdReasons returns the reasons for which a case can be held, the most severe first. Package fencing groups its
-// reasons only by const block, so this function reads the verdict block and the hold block from the source.
+// holdReasons returns the reasons for which a case can be held, the most severe first.
 func holdReasons(t *testing.T) []fencing.Reason {
 	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), reasonsFile, read(t, reasonsFile), 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	// OffWhileReady is declared with the reasons for healthy nodes, but is a verdict's reason too.
-	all := []fencing.Reason{fencing.ReasonOffWhileReady}
-	for _, decl := range file.Decls {
-		if block, ok := decl.(*ast.GenDecl); ok && block.Tok == token.CONST {
-			if reasons := declaredIn(block); slices.Contains(reasons, fencing.ReasonUnreachable) || slices.Contains(reasons, fencing.ReasonBudget) {
-				all = append(all, reasons...)
-			}
-		}
-	}
-	all = slices.DeleteFunc(all, func(r fencing.Reason) bool { return slices.Contains(noHold, r) })
+	all := slices.DeleteFunc(fencing.Reasons(), func(r fencing.Reason) bool { return r.HoldAlert() == "" })
 	if len(all) < 40 {
-		t.Fatalf("found only %d hold reasons in %s", len(all), reasonsFile)
+		t.Fatalf("found only %d hold reasons", len(all))
 	}
-	slices.SortFunc(all, func(a, b fencing.Reason) int {
-		return cmp.Or(cmp.Compare(severityOf(b), severityOf(a)), cmp.Compare(a, b))
-	})
-	return slices.Compact(all)
-}
-
-// declaredIn returns the values of the string constants in a const block.
-func declaredIn(block *ast.GenDecl) (reasons []fencing.Reason) {
-	ast.Inspect(block, func(n ast.Node) bool {
-		if literal, ok := n.(*ast.BasicLit); ok && literal.Kind == token.STRING {
-			reasons = append(reasons, fencing.Reason(strings.Trim(literal.Value, `"`)))
-		}
-		return true
-	})
-	return reasons
+	slices.SortStableFunc(all, func(a, b fencing.Reason) int { return cmp.Compare(severityOf(b), severityOf(a)) })
+	return all
 }
 
 // severityOf returns the severity at which a hold is reported.
