@@ -101,9 +101,7 @@ func (d *decider) open(name, bootID string) {
 // advance applies the observation to an open case, and makes at most one regular state transition.
 // Each of its numbered stages depends on those before it.
 func (d *decider) advance() {
-	if d.c.Group != d.p.Group {
-		d.c.Group = d.p.Group
-	}
+	d.c.Group = d.p.Group
 	// 1. Repair and update the case's times, because everything below compares with them.
 	d.o.Lease = d.c.inferSent(d.o.Lease)
 	d.dropFutureTimes()
@@ -390,7 +388,7 @@ func (d *decider) noteOnce(r Reason, message string) {
 func (d *decider) silence() string {
 	s := "its Ready condition is " + d.o.Node.Ready.String()
 	if d.o.Lease.Exists {
-		s += ", and its Lease was last renewed at " + d.o.Lease.RenewedAt.UTC().Format("15:04:05")
+		s += ", and its Lease was last renewed at " + timeOfDay(d.o.Lease.RenewedAt)
 	}
 	return s
 }

@@ -163,7 +163,7 @@ func (d *decider) nextDetach() (next forecast, waits string) {
 // forecast returns when Kubernetes will detach a volume, or the pod that prevents it. The last pod
 // to go starts the timer.
 func (d *decider) forecast(v Volume) (f forecast, keeper string) {
-	f = forecast{volume: v.Name, certain: true, why: "no pod has needed it since " + atClock(d.c.Detach.UnusedSince)}
+	f = forecast{volume: v.Name, certain: true, why: "no pod has needed it since " + timeOfDay(d.c.Detach.UnusedSince)}
 	released := d.c.Detach.UnusedSince
 	if !v.unused() {
 		released = time.Time{}
@@ -171,7 +171,7 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 	for _, u := range v.Users {
 		at := u.DeletedAt
 		certain := true
-		why := u.Pod + " was deleted at " + atClock(u.DeletedAt) + ", and none of its containers was reported as running"
+		why := u.Pod + " was deleted at " + timeOfDay(u.DeletedAt) + ", and none of its containers was reported as running"
 		switch {
 		case u.Finished:
 			continue
@@ -180,7 +180,7 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 		case u.DeletedAt.IsZero():
 			at = d.c.NotReadySince.Add(u.Tolerates)
 			certain = false
-			why = "estimated: " + u.Pod + " tolerates the unresponsive node until " + atClock(at) + ", and none of its containers was reported as running"
+			why = "estimated: " + u.Pod + " tolerates the unresponsive node until " + timeOfDay(at) + ", and none of its containers was reported as running"
 		}
 		if at.After(released) {
 			released = at
@@ -192,10 +192,8 @@ func (d *decider) forecast(v Volume) (f forecast, keeper string) {
 	return f, ""
 }
 
-func atClock(t time.Time) string { return t.UTC().Format("15:04:05") }
-
 func (f forecast) message() string {
-	return fmt.Sprintf("at %s or later, Kubernetes will detach volume %s even if the machine is running: %s", atClock(f.at), f.volume, f.why)
+	return fmt.Sprintf("at %s or later, Kubernetes will detach volume %s even if the machine is running: %s", timeOfDay(f.at), f.volume, f.why)
 }
 
 // whyNoDetach explains why no force-detach is expected.

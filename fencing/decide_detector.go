@@ -30,7 +30,7 @@ func (d *decider) ordered() bool {
 func (d *decider) describeOrders() string {
 	words := ""
 	for _, r := range d.o.Orders {
-		words += "; " + cut(r.By) + " requested it"
+		words += "; " + Truncate(r.By, MaxRawLength) + " requested it"
 	}
 	return words
 }

@@ -48,7 +48,7 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 		d.wake(due)
 		return
 	}
-	d.hold(ReasonActionStuck, fmt.Sprintf("nodefence has been attempting %s since %s, without effect", what, intended.UTC().Format("15:04:05")))
+	d.hold(ReasonActionStuck, fmt.Sprintf("nodefence has been attempting %s since %s, without effect", what, timeOfDay(intended)))
 }
 
 // stuckAfter is how long an intended change of the Node may take.

@@ -87,7 +87,7 @@ func (d *decider) powerOffNow() {
 	switch {
 	case spent:
 		d.c.State = Suspected // This frees the budget.
-		d.hold(ReasonPowerOffFailed, d.powerOffFailed())
+		d.hold(ReasonPowerOffFailed, d.attemptsFailed(d.c.PowerOff))
 		return
 	case !found:
 		d.wake(d.c.Verdict.Since.Add(d.p.HoldAfter))
@@ -141,7 +141,7 @@ func (d *decider) intendPowerOff(s Source) {
 	}
 	d.c.PowerOff = PowerOffRecord{Provider: s.Provider, Attempts: attempts, IntendedAt: d.o.Now}
 	d.note(Warning, ReasonPowerOffIntended, fmt.Sprintf("attempt %d of %d through %s: %s, and the node has been NotReady since %s%s",
-		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, d.c.NotReadySince.UTC().Format("15:04:05"), d.describeOrders()))
+		attempts, d.p.PowerOffAttempts, s.Provider, d.c.Verdict.Message, timeOfDay(d.c.NotReadySince), d.describeOrders()))
 	d.actions = append(d.actions, Action{Kind: ActionPowerOff, Provider: s.Provider})
 	d.wake(d.o.Now.Add(d.p.PowerOffTimeout + retryAction))
 }
@@ -233,8 +233,8 @@ func (d *decider) retryPowerOff() {
 	d.powerOffNow()
 }
 
-func (d *decider) powerOffFailed() string {
-	po := d.c.PowerOff
+// attemptsFailed describes power-off or power-on attempts that had no effect.
+func (d *decider) attemptsFailed(po PowerOffRecord) string {
 	message := fmt.Sprintf("%d attempts through %s had no effect: %s", po.Attempts, po.Provider, d.c.Verdict.Message)
 	if po.Failure.Kind != NoFailure {
 		message += "; last error: " + po.Failure.Message
@@ -342,7 +342,7 @@ func (d *decider) waitsForDump() bool {
 	if !d.o.Now.Before(until) {
 		return false
 	}
-	d.hold(ReasonCrashDump, fmt.Sprintf("the machine reports that it is writing a crash dump; if the node stays unresponsive, nodefence powers it off by %s", latestOff.UTC().Format("15:04:05")))
+	d.hold(ReasonCrashDump, fmt.Sprintf("the machine reports that it is writing a crash dump; if the node stays unresponsive, nodefence powers it off by %s", timeOfDay(latestOff)))
 	d.wake(until)
 	return true
 }

@@ -40,7 +40,7 @@ func (d *decider) considerPowerOn() {
 			return
 		}
 		if on.Attempts >= d.p.PowerOffAttempts || on.Failure.Kind.lasting() {
-			d.hold(ReasonPowerOnFailed, d.powerOnFailed())
+			d.hold(ReasonPowerOnFailed, d.attemptsFailed(PowerOffRecord(on)))
 			return
 		}
 	}
@@ -173,15 +173,6 @@ func (d *decider) absorbPowerOn() {
 		return
 	}
 	d.note(Warning, ReasonPowerOnRefused, fmt.Sprintf("attempt %d: %s: %s", r.Attempt, r.Failure.Kind, r.Failure.Message))
-}
-
-func (d *decider) powerOnFailed() string {
-	on := d.c.PowerOn
-	message := fmt.Sprintf("%d attempts through %s had no effect: %s", on.Attempts, on.Provider, d.c.Verdict.Message)
-	if on.Failure.Kind != NoFailure {
-		message += "; last error: " + on.Failure.Message
-	}
-	return message
 }
 
 // awaitsPower reports whether a power-on has yet to take effect. Readings then continue at the

@@ -95,10 +95,7 @@ func (d *decider) taintVanished() {
 
 // holdTaintRemoved holds the case because its taint was removed or replaced.
 func (d *decider) holdTaintRemoved() {
-	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
-		d.c.Taint.RemovedAt = d.o.Now
-		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
-	}
+	d.noteTaintGone()
 	if d.o.Node.Taint.Present {
 		d.hold(ReasonForeignTaint, "the out-of-service taint is no longer marked as belonging to this case")
 		return
@@ -108,4 +105,12 @@ func (d *decider) holdTaintRemoved() {
 		return
 	}
 	d.hold(ReasonTaintRemoved, "someone else removed the taint while the node was NotReady")
+}
+
+// noteTaintGone records once that the Node has no out-of-service taint.
+func (d *decider) noteTaintGone() {
+	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
+		d.c.Taint.RemovedAt = d.o.Now
+		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
+	}
 }

@@ -141,10 +141,7 @@ func (d *decider) withdrawUntaint(why string) {
 // afterTaint closes the case once its taint is gone and the node is Ready. It also closes if the
 // node has failed again after nodefence removed the taint, because that is a new incident.
 func (d *decider) afterTaint() {
-	if d.c.Taint.RemovedAt.IsZero() && !d.o.Node.Taint.Present {
-		d.c.Taint.RemovedAt = d.o.Now
-		d.note(Info, ReasonTaintGone, "the out-of-service taint has been removed")
-	}
+	d.noteTaintGone()
 	switch {
 	case d.o.Node.Taint.Present:
 		d.holdTaintRemoved()

@@ -1,7 +1,9 @@
 package fencing
 
 import (
+	"encoding/hex"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -186,7 +188,7 @@ func canonical(u [16]byte) [16]byte {
 	for range 4 {
 		v = swapFields(v)
 		least = smaller(least, v)
-		v = reversed(v)
+		slices.Reverse(v[:])
 		least = smaller(least, v)
 	}
 	return least
@@ -203,13 +205,6 @@ func swapFields(u [16]byte) [16]byte {
 	return [16]byte{u[3], u[2], u[1], u[0], u[5], u[4], u[7], u[6], u[8], u[9], u[10], u[11], u[12], u[13], u[14], u[15]}
 }
 
-func reversed(u [16]byte) (r [16]byte) {
-	for i := range u {
-		r[15-i] = u[i]
-	}
-	return r
-}
-
 // parseUUID parses 32 hexadecimal digits in any case, with or without braces and the hyphens of RFC
 // 9562.
 func parseUUID(s string) (u [16]byte, ok bool) {
@@ -223,27 +218,10 @@ func parseUUID(s string) (u [16]byte, ok bool) {
 	if len(s) != 32 {
 		return u, false
 	}
-	for i := range u {
-		hi := hexDigit(s[2*i])
-		lo := hexDigit(s[2*i+1])
-		if hi < 0 || lo < 0 {
-			return [16]byte{}, false
-		}
-		u[i] = byte(hi<<4 | lo)
+	if _, err := hex.Decode(u[:], []byte(s)); err != nil {
+		return [16]byte{}, false
 	}
 	return u, true
-}
-
-func hexDigit(c byte) int {
-	switch {
-	case c >= '0' && c <= '9':
-		return int(c - '0')
-	case c >= 'a' && c <= 'f':
-		return int(c-'a') + 10
-	case c >= 'A' && c <= 'F':
-		return int(c-'A') + 10
-	}
-	return -1
 }
 
 // MaxLearned is the maximum length in bytes of a learned identifier. A device may report one of any

@@ -2,7 +2,6 @@ package fencing
 
 import (
 	"fmt"
-	"strings"
 	"time"
 )
 
@@ -191,15 +190,9 @@ func (c *Case) compareAgain(p Policy, sources []Source) {
 
 // bounded truncates the texts whose length a device controls.
 func bounded(r Reading) Reading {
-	r.Raw, r.Failure.Message, r.Hints.Conflict = cut(r.Raw), cut(r.Failure.Message), cut(r.Hints.Conflict)
+	r.Raw, r.Failure.Message = Truncate(r.Raw, MaxRawLength), Truncate(r.Failure.Message, MaxRawLength)
+	r.Hints.Conflict = Truncate(r.Hints.Conflict, MaxRawLength)
 	return r
-}
-
-func cut(s string) string {
-	if len(s) <= MaxRawLength {
-		return s
-	}
-	return strings.ToValidUTF8(s[:MaxRawLength], "")
 }
 
 // boundReadings drops the oldest readings, except those that begin the streak, so that Check can

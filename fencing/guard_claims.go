@@ -110,7 +110,7 @@ func LeaseClaim(namespace, holder string, renewed time.Time, duration time.Durat
 		return Claim{}, false
 	}
 	by, known := leaseClaimant(namespace)
-	return Claim{By: by, Sign: fmt.Sprintf("Lease in %s, held by %s", namespace, cut(holder)), Until: until, Holder: holder}, known
+	return Claim{By: by, Sign: fmt.Sprintf("Lease in %s, held by %s", namespace, Truncate(holder, MaxRawLength)), Until: until, Holder: holder}, known
 }
 
 // HiddenClaim returns the claim to assume if the Leases in a claimant's namespace cannot be read

@@ -169,9 +169,6 @@ func (seen ClusterView) describeWaiting(b Budget, byDomain []string) string {
 	return fmt.Sprintf("; %d %s for you: %s. Only if you have verified that %s off, run: nodefence confirm-off %s --reason WHY", len(seen.Waiting), cases, seen.WaitingFor, machines, of)
 }
 
-// clock formats a time of day with its zone, because readers may be anywhere.
-func clock(t time.Time) string { return t.UTC().Format("15:04:05 MST") }
-
 // staleView returns why nodefence cannot tell which nodes are unresponsive (S6), or "". No action
 // may start then.
 func (d *decider) staleView() string {

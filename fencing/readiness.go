@@ -58,14 +58,14 @@ func powerReadiness(p Policy, s Source, e Evidence, a Access, _ *Observation) Re
 // need.
 func judgeAccess(p Policy, s Source, e Evidence, a Access) Readiness {
 	if s.NeedsPowerOff(p) && a.PowerOff == Denied {
-		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, cut(a.Account))}
+		return Readiness{Reason: ReasonForbidden, Message: fmt.Sprintf("%s at %s allows the account to read the power state, but not to power off: %s", e.Driver, e.Address, Truncate(a.Account, MaxRawLength))}
 	}
 	if left := a.TrustedUntil.Sub(e.AnsweredAt); !a.TrustedUntil.IsZero() && left < p.WarnExpiry {
 		return Readiness{Reason: ReasonTrustEnds, Warning: true,
 			Message: fmt.Sprintf("the certificate of %s, or another in its chain, expires at %s", e.Address, a.TrustedUntil.UTC().Format(time.RFC3339))}
 	}
 	if a.Foreseen != "" && !(a.OfChassis && s.ChassisOn) {
-		return Readiness{Reason: ReasonSetting, Warning: true, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, cut(a.Foreseen))}
+		return Readiness{Reason: ReasonSetting, Warning: true, Message: fmt.Sprintf("%s at %s: %s", e.Driver, e.Address, Truncate(a.Foreseen, MaxRawLength))}
 	}
 	return Readiness{}
 }

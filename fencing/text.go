@@ -3,6 +3,7 @@ package fencing
 import (
 	"fmt"
 	"strings"
+	"time"
 )
 
 // Truncate returns s if it has at most maxBytes bytes. Otherwise it returns the beginning of s and
@@ -18,6 +19,9 @@ func Truncate(s string, maxBytes int) string {
 	}
 	return strings.ToValidUTF8(s[:maxBytes-len(ellipsis)], "") + ellipsis
 }
+
+// timeOfDay formats a time in UTC, without the zone.
+func timeOfDay(t time.Time) string { return t.UTC().Format("15:04:05") }
 
 func enumName(names []string, v uint8, kind string) string {
 	if int(v) < len(names) {
@@ -58,3 +62,6 @@ func listingOf(what string, names []string, total int) string {
 	}
 	return text
 }
+
+// clock formats a time of day with its zone, because readers may be anywhere.
+func clock(t time.Time) string { return t.UTC().Format("15:04:05 MST") }

@@ -218,7 +218,7 @@ func (v sourceVerdict) judgeOff(p Policy, c Case, o Observation) Verdict {
 	}
 	return Verdict{Kind: VerdictOff, Reason: ReasonProvedOff,
 		Message: fmt.Sprintf("%d consecutive Off readings from %s (%s at %s), starting at %s; %s",
-			w.Streak.Count, w.Streak.Provider, e.Driver, e.Address, w.Streak.First.UTC().Format("15:04:05"), e.MatchReason)}
+			w.Streak.Count, w.Streak.Provider, e.Driver, e.Address, timeOfDay(w.Streak.First), e.MatchReason)}
 }
 
 // startsByItself returns a message suffix if the machine will start when mains power returns. This

@@ -102,7 +102,7 @@ func zero(v any) bool {
 func trimTimeline(timeline []fencing.Entry) []fencing.Entry {
 	kept := slices.Clone(timeline)
 	for i := range max(0, len(kept)-1) {
-		told, held := strings.CutPrefix(kept[i].Message, "held: ")
+		told, held := strings.CutPrefix(kept[i].Message, fencing.HeldPrefix)
 		kept[i].Message = strings.TrimSuffix(kept[i].Message, told)
 		if !held {
 			kept[i].Message = ""

@@ -185,10 +185,4 @@ func count(n int, what string) string {
 }
 
 // oneLine collapses white space and truncates the result.
-func oneLine(s string) string {
-	s = strings.Join(strings.Fields(s), " ")
-	if len(s) <= maxLine {
-		return s
-	}
-	return strings.ToValidUTF8(s[:maxLine], "") + "…"
-}
+func oneLine(s string) string { return fencing.Truncate(strings.Join(strings.Fields(s), " "), maxLine) }

@@ -1,6 +1,7 @@
 package message
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -57,13 +58,7 @@ var order = []fencing.Reason{WaitsForPerson, Moves, WaitsForPlace, RunsAgain}
 // loss identifies it, so every leader derives the same key.
 func Outages(losses []Loss) (all [][]Loss) {
 	slices.SortFunc(losses, func(a, b Loss) int {
-		if c := strings.Compare(a.Namespace+"/"+a.Kind+"/"+a.Name, b.Namespace+"/"+b.Kind+"/"+b.Name); c != 0 {
-			return c
-		}
-		if c := a.DownSince.Compare(b.DownSince); c != 0 {
-			return c
-		}
-		return strings.Compare(a.Case.Name, b.Case.Name)
+		return cmp.Or(strings.Compare(a.Key(), b.Key()), a.DownSince.Compare(b.DownSince), strings.Compare(a.Case.Name, b.Case.Name))
 	})
 	for _, l := range losses {
 		last := len(all) - 1
