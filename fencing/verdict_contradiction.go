@@ -44,7 +44,7 @@ func (d *decider) bootAlive() string {
 // resetLag is how long a BMC may report On before it reports the new reset time.
 const resetLag = time.Minute
 
-// plausible is the earliest credible reset time. BMCs without a clock report 1970 or their firmware's year, and never
+// minResetTime is the earliest credible reset time. BMCs without a clock report 1970 or their firmware's year, and never
 // change it.
 var minResetTime = time.Date(2015, 1, 1, 0, 0, 0, 0, time.UTC)
 
