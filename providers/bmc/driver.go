@@ -32,7 +32,7 @@ import (
 const (
 	name = "bmc"
 	// noDeadline bounds a call whose context has no deadline.
-	noDeadline = time.Minute
+	defaultTimeout = time.Minute
 )
 
 // About is for those who choose a driver.
@@ -68,7 +68,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 
 // answer is what one call found out. It belongs to the call's goroutine until
 // that is done, so that nothing late gets into a reading.
-type answer struct {
+type result struct {
 	driver string
 	word   string
 	power  fencing.PowerState
@@ -88,10 +88,10 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 // Survey reads as Read does. What the account may do, bmclib does not tell.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fencing.Reading, fencing.Access) {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: providers.CleanRaw(m.Address), AskedAt: d.front.Now()}
-	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *answer) error {
+	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		a.asked = d.front.Now()
-		err := d.look(ctx, s, a)
-		a.trusted = s.x.trust()
+		err := d.readSystem(ctx, s, a)
+		a.trusted = s.x.certificateExpiry()
 		return err
 	})
 	r.AnsweredAt = d.front.Now()
@@ -133,9 +133,9 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 // send proves the identity and switches the power in one session.
 func (d *driver) send(ctx context.Context, m providers.Machine, c command) error {
-	_, err := d.call(ctx, m, func(ctx context.Context, s *session, a *answer) error {
+	_, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		// A state that is not known is no reason to leave the machine running, if the system could be read.
-		if err := d.look(ctx, s, a); err != nil && a.word == "" && a.serial == "" {
+		if err := d.readSystem(ctx, s, a); err != nil && a.word == "" && a.serial == "" {
 			return err
 		}
 		switch match, why := m.Expected.Match(fencing.Identity{Serial: a.serial}); {
@@ -156,7 +156,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 }
 
 // look reads the power state, and takes the serial number from the same document.
-func (d *driver) look(ctx context.Context, s *session, a *answer) error {
+func (d *driver) readSystem(ctx context.Context, s *session, a *result) error {
 	s.x.forgetSystem()
 	err := s.power(ctx, a)
 	if d.opts.Inventory != "never" {
@@ -167,83 +167,83 @@ func (d *driver) look(ctx context.Context, s *session, a *answer) error {
 
 // call runs f within a session of the first driver that fits, in a goroutine of
 // its own, and forgets it when ctx ends.
-func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.Context, *session, *answer) error) (answer, error) {
+func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.Context, *session, *result) error) (result, error) {
 	if err := checkMachine(m); err != nil {
-		return answer{}, err
+		return result{}, err
 	}
 	host, port, err := d.opts.endpoint(m.Address)
 	if err != nil {
-		return answer{}, problemf(fencing.Misconfigured, "%v", err)
+		return result{}, problemf(fencing.Misconfigured, "%v", err)
 	}
 	cfg, err := d.tls.Config(m)
 	if err != nil {
-		return answer{}, problemf(fencing.Misconfigured, "tls: %v", err)
+		return result{}, problemf(fencing.Misconfigured, "tls: %v", err)
 	}
 	if _, ok := ctx.Deadline(); !ok {
 		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, noDeadline)
+		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
 		defer cancel()
 	}
 	if err := ctx.Err(); err != nil {
-		return answer{}, problemf(fencing.TimedOut, "nothing was sent: %v", err)
+		return result{}, problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
-	type result struct {
-		a   answer
+	type outcome struct {
+		a   result
 		err error
 	}
-	done := make(chan result, 1)
-	var talking atomic.Pointer[exchange]
+	done := make(chan outcome, 1)
+	var active atomic.Pointer[proxy]
 	go func() {
-		var r result
+		var r outcome
 		defer func() {
 			if p := recover(); p != nil {
 				r.err = problemf(fencing.Failed, "bmclib panicked on the BMC's response (%T)", p)
 			}
 			done <- r
 		}()
-		r.err = d.inOrder(ctx, func(driver string, left int) error {
-			r.a = answer{driver: driver}
-			x := newExchange(ctx, host, port, cfg, d)
+		r.err = d.tryDrivers(ctx, func(driver string, left int) error {
+			r.a = result{driver: driver}
+			x := newProxy(ctx, host, port, cfg, d)
 			defer x.close()
-			talking.Store(x)
+			active.Store(x)
 			s := newSession(x, driver, host, m, d)
 			return s.run(ctx, left, func(ctx context.Context) error { return f(ctx, s, &r.a) })
 		})
 	}()
-	var r result
+	var r outcome
 	select {
 	case r = <-done:
 	case <-ctx.Done():
 	}
 	// The library gives up a moment before ctx ends.
-	if x := talking.Load(); x != nil && (ctx.Err() != nil || providers.KindOf(r.err) == fencing.TimedOut) {
+	if x := active.Load(); x != nil && (ctx.Err() != nil || providers.KindOf(r.err) == fencing.TimedOut) {
 		d.manners.Silent(x.base, x.http)
 	}
 	if ctx.Err() == nil || r.err != nil {
 		return r.a, r.err
 	}
-	return answer{}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
+	return result{}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
 }
 
 // inOrder tries the configured drivers until one fits the controller.
-func (d *driver) inOrder(ctx context.Context, try func(driver string, left int) error) error {
-	var misfits []string
+func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left int) error) error {
+	var mismatches []string
 	for i, driver := range d.opts.Drivers {
 		err := try(driver, len(d.opts.Drivers)-i)
-		var misfit *misfitError
+		var misfit *wrongVendorError
 		if !errors.As(err, &misfit) {
 			return err
 		}
-		misfits = append(misfits, driver+": "+misfit.Error())
+		mismatches = append(mismatches, driver+": "+misfit.Error())
 		if ctx.Err() != nil {
 			break
 		}
 	}
-	return problemf(fencing.Failed, "none of the configured drivers supports this BMC: %s", strings.Join(misfits, "; "))
+	return problemf(fencing.Failed, "none of the configured drivers supports this BMC: %s", strings.Join(mismatches, "; "))
 }
 
 // newSession makes one driver of bmclib. Its client would make all nine, with what they import.
-func newSession(x *exchange, name, host string, m providers.Machine, d *driver) *session {
+func newSession(x *proxy, name, host string, m providers.Machine, d *driver) *session {
 	if strings.Contains(host, ":") {
 		host = "[" + host + "]"
 	}

@@ -28,7 +28,7 @@ type options struct {
 }
 
 // refusedDrivers are those of bmclib that cannot be used, with the reason.
-var refusedDrivers = map[string]string{
+var unsafeDrivers = map[string]string{
 	"ipmitool": "it starts a process for each request and accepts any output as a valid response; use the ipmi driver",
 	"IntelAMT": "it reports sleep and hibernation as off, ignores deadlines, and uses plain HTTP",
 	// An absent number is 0 to it, and 0 is off.
@@ -46,7 +46,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		return o, fmt.Errorf("options.drivers: list at least one of %q; otherwise bmclib would log in with all of them concurrently", drivers)
 	}
 	for i, name := range o.Drivers {
-		if reason, ok := refusedDrivers[name]; ok {
+		if reason, ok := unsafeDrivers[name]; ok {
 			return o, fmt.Errorf("options.drivers[%d]: %s is not supported: %s", i, name, reason)
 		}
 		if !slices.Contains(drivers, name) {

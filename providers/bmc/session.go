@@ -24,7 +24,7 @@ import (
 
 // session is one driver of bmclib, logged in for one call.
 type session struct {
-	x      *exchange
+	x      *proxy
 	name   string
 	driver any
 	creds  providers.Credentials
@@ -37,9 +37,9 @@ func problemf(kind fencing.FailureKind, format string, args ...any) *providers.P
 }
 
 // misfitError: the controller is not of this driver's kind; another may fit.
-type misfitError struct{ text string }
+type wrongVendorError struct{ text string }
 
-func (e *misfitError) Error() string { return e.text }
+func (e *wrongVendorError) Error() string { return e.text }
 
 // run logs in, calls f and logs out. The driver's own methods are called, not
 // bmclib's client, which runs them in goroutines where a panic ends the process,
@@ -57,8 +57,8 @@ func (s *session) run(ctx context.Context, left int, f func(context.Context) err
 	}
 	defer cancel()
 	if err := opener.Open(open); err != nil {
-		if errors.Is(err, liberrors.ErrIncompatibleProvider) || isMisfit(s.name, err) {
-			return &misfitError{text: s.scrub(err.Error())}
+		if errors.Is(err, liberrors.ErrIncompatibleProvider) || isWrongVendor(s.name, err) {
+			return &wrongVendorError{text: s.redact(err.Error())}
 		}
 		return s.explain(ctx, "log in", err)
 	}
@@ -67,7 +67,7 @@ func (s *session) run(ctx context.Context, left int, f func(context.Context) err
 
 // isMisfit: bmclib's openbmc driver says only in its text that the controller is
 // no OpenBMC.
-func isMisfit(driver string, err error) bool {
+func isWrongVendor(driver string, err error) bool {
 	return driver == "openbmc" && err.Error() == "not an OpenBMC device"
 }
 
@@ -77,15 +77,15 @@ func (s *session) close() {
 	if !ok {
 		return
 	}
-	defer s.x.lingerOn()()
-	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+	defer s.x.extendForLogOut()()
+	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
 	defer cancel()
 	defer func() { _ = recover() }() // some drivers cannot close what never opened
 	_ = closer.Close(ctx)
 }
 
 // power reads the power state into a.
-func (s *session) power(ctx context.Context, a *answer) error {
+func (s *session) power(ctx context.Context, a *result) error {
 	getter, ok := s.driver.(lib.PowerStateGetter)
 	if !ok {
 		return problemf(fencing.Failed, "bmclib's driver %s cannot read the power state", s.name)
@@ -104,7 +104,7 @@ func (s *session) power(ctx context.Context, a *answer) error {
 
 // command switches the machine. What bmclib returns is not proof of anything; a
 // refusal is judged by the state.
-func (s *session) command(ctx context.Context, a *answer, c command) error {
+func (s *session) command(ctx context.Context, a *result, c command) error {
 	setter, ok := s.driver.(lib.PowerSetter)
 	if !ok {
 		return problemf(fencing.Failed, "bmclib's driver %s cannot %s", s.name, c.op)
@@ -121,7 +121,7 @@ func (s *session) command(ctx context.Context, a *answer, c command) error {
 	if errors.As(refused, &p) && p.Kind != fencing.Failed {
 		return refused
 	}
-	s.x.forgive()
+	s.x.clearFailure()
 	if s.power(ctx, a) == nil && slices.Contains(c.states, a.power) {
 		return nil
 	}
@@ -133,7 +133,7 @@ func (s *session) command(ctx context.Context, a *answer, c command) error {
 func (s *session) explain(ctx context.Context, what string, err error) error {
 	kind, words := s.classify(ctx, err)
 	const most = 300 // leaves room for the advice
-	words = s.scrub(words)
+	words = s.redact(words)
 	if len(words) > most {
 		words = strings.ToValidUTF8(words[:most], "") + "…"
 	}
@@ -147,11 +147,11 @@ func (s *session) classify(ctx context.Context, err error) (fencing.FailureKind,
 	var status *common.Error
 	var syntax *json.SyntaxError
 	var typed *json.UnmarshalTypeError
-	err = firstOf(err)
+	err = firstCause(err)
 	switch lost := s.x.failure(); {
 	case ctx.Err() != nil:
 		return fencing.TimedOut, ctx.Err().Error()
-	case errors.Is(lost, errTooMuch):
+	case errors.Is(lost, errTooMuchData):
 		return fencing.Malformed, lost.Error()
 	case lost != nil:
 		return providers.ExplainHTTP(lost)
@@ -170,7 +170,7 @@ func (s *session) classify(ctx context.Context, err error) (fencing.FailureKind,
 // firstOf is the cause of a collection that could not be read: the library's
 // error for it hides its causes from errors.As. The first by path, so that the
 // same failure has the same words.
-func firstOf(err error) error {
+func firstCause(err error) error {
 	var many *common.CollectionError
 	if !errors.As(err, &many) || many.Empty() {
 		return err
@@ -180,7 +180,7 @@ func firstOf(err error) error {
 }
 
 // scrub takes the password out of a text, in the forms in which it is sent.
-func (s *session) scrub(text string) string {
+func (s *session) redact(text string) string {
 	pass := s.creds.Password
 	quoted, _ := json.Marshal(pass) // a string always encodes
 	for _, form := range []string{

@@ -22,7 +22,7 @@ import (
 )
 
 // secret is what machines that are played are logged in to with; any would do.
-var secret = providers.Credentials{Username: "fence", Password: "played"}
+var replayCredentials = providers.Credentials{Username: "fence", Password: "played"}
 
 // httpEndpoint answers what a capture has, and 404 to anything else.
 type httpEndpoint struct {
@@ -46,7 +46,7 @@ func serveHTTP(c *Capture) (endpoint, error) {
 	}
 	sum := sha256.Sum256(cert.Certificate[0])
 	e := &httpEndpoint{answers: c.Answers, address: l.Addr().String(), fingerprint: hex.EncodeToString(sum[:])}
-	e.server = &http.Server{Handler: e, ReadHeaderTimeout: playTime, ErrorLog: log.New(io.Discard, "", 0)}
+	e.server = &http.Server{Handler: e, ReadHeaderTimeout: replayTimeout, ErrorLog: log.New(io.Discard, "", 0)}
 	go func() { _ = e.server.Serve(l) }()
 	return e, nil
 }
@@ -101,7 +101,7 @@ func (a Answer) send(w http.ResponseWriter) {
 }
 
 func (e *httpEndpoint) machine() providers.Machine {
-	return providers.Machine{Address: e.address, Credentials: secret, Fingerprint: e.fingerprint}
+	return providers.Machine{Address: e.address, Credentials: replayCredentials, Fingerprint: e.fingerprint}
 }
 
 func (e *httpEndpoint) asked() []string {

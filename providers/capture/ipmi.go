@@ -21,7 +21,7 @@ import (
 // The questions that are no commands: the log-in with a cipher suite, and the GUID that it names.
 const (
 	openWithSuite = "Open Session, suite %d"
-	guidOfLogIn   = "RAKP Message 2, GUID"
+	loginGUID     = "RAKP Message 2, GUID"
 )
 
 // ipmiEndpoint has go-ipmi's controller answer with what was captured. Its sessions are real.
@@ -38,17 +38,17 @@ type ipmiEndpoint struct {
 
 func serveIPMI(c *Capture) (endpoint, error) {
 	var guid [16]byte
-	for _, question := range []string{"Get System GUID (06 37)", guidOfLogIn} {
+	for _, question := range []string{"Get System GUID (06 37)", loginGUID} {
 		if _, data, err := c.Answers[question].bytes(); err == nil && len(data) == len(guid) {
 			guid = [16]byte(data)
 		}
 	}
 	b := bmc.New(bmc.DeviceInfo{IPMIVersion: 0x02}, guid, mock.New(), bmc.WithCipherSuites([]types.CipherSuiteID{3, 17}))
-	user, err := b.Users.Add(2, secret.Username)
+	user, err := b.Users.Add(2, replayCredentials.Username)
 	if err != nil {
 		return nil, err
 	}
-	user.SetPassword([]byte(secret.Password))
+	user.SetPassword([]byte(replayCredentials.Password))
 	user.Enabled = true
 	user.ChannelAccess[1] = bmc.UserChannelAccess{MaxPrivilege: bmc.PrivilegeLevelOperator, Enabled: true}
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
@@ -61,7 +61,7 @@ func serveIPMI(c *Capture) (endpoint, error) {
 	for _, known := range []types.Command{types.CommandGetSystemGUID, types.CommandGetChassisStatus, types.CommandGetACPIPowerState, types.CommandChassisControl} {
 		commands.RegisterFunc(known, e.answer(known))
 	}
-	e.server = server.NewServer(b, hearing{conn, e}, server.WithHandlerRegistry(commands))
+	e.server = server.NewServer(b, filteringConn{conn, e}, server.WithHandlerRegistry(commands))
 	ctx, stop := context.WithCancel(context.Background())
 	e.stop = stop
 	go func() {
@@ -104,17 +104,17 @@ func (e *ipmiEndpoint) note(question string) {
 
 // hearing is the network as the controller has it: some do not hear a proposal with a cipher suite
 // that they do not know.
-type hearing struct {
+type filteringConn struct {
 	*net.UDPConn
 	e *ipmiEndpoint
 }
 
 // ReadFrom gives the next packet that is heard.
-func (h hearing) ReadFrom(buf []byte) (int, net.Addr, error) {
+func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	e := h.e
 	for {
 		n, from, err := h.UDPConn.ReadFrom(buf)
-		suite := proposed(buf[:n])
+		suite := proposedSuite(buf[:n])
 		question := fmt.Sprintf(openWithSuite, suite)
 		if suite != 0 {
 			e.note(question)
@@ -127,7 +127,7 @@ func (h hearing) ReadFrom(buf []byte) (int, net.Addr, error) {
 
 // proposed is the cipher suite of an Open Session Request, by its authentication algorithm (IPMI
 // 2.0 section 13.17); 0 for any other packet.
-func proposed(packet []byte) int {
+func proposedSuite(packet []byte) int {
 	const payloadType, openSession, algorithm = 5, 0x10, 28
 	if len(packet) <= algorithm || packet[payloadType] != openSession {
 		return 0
@@ -136,7 +136,7 @@ func proposed(packet []byte) int {
 }
 
 func (e *ipmiEndpoint) machine() providers.Machine {
-	return providers.Machine{Address: e.conn.LocalAddr().String(), Credentials: secret}
+	return providers.Machine{Address: e.conn.LocalAddr().String(), Credentials: replayCredentials}
 }
 
 func (e *ipmiEndpoint) asked() []string {

@@ -16,23 +16,23 @@ import (
 // it would not ask.
 func Take(ctx context.Context, d providers.Driver, m providers.Machine, options json.RawMessage) (*Capture, fencing.Reading) {
 	var mu sync.Mutex
-	var heard []providers.Exchange
+	var exchanges []providers.Exchange
 	r := d.Read(providers.Recording(ctx, func(e providers.Exchange) {
 		mu.Lock()
 		defer mu.Unlock()
-		heard = append(heard, e)
+		exchanges = append(exchanges, e)
 	}), m)
 	mu.Lock()
 	defer mu.Unlock()
 	driver, _, _ := strings.Cut(r.Driver, "/")
 	c := &Capture{Driver: driver, Answers: map[string]Answer{}}
-	a := newAnonymous(m)
-	for _, e := range heard {
+	a := newAnonymizer(m)
+	for _, e := range exchanges {
 		a.learn(e.Body)
 	}
-	for _, e := range heard {
+	for _, e := range exchanges {
 		c.Answers[a.text(e.Question)] = a.answer(e)
-		c.see(e.Body)
+		c.recordModel(e.Body)
 	}
 	c.System = a.text(m.System)
 	if len(options) > 0 {
@@ -43,7 +43,7 @@ func Take(ctx context.Context, d providers.Driver, m providers.Machine, options 
 }
 
 // see takes a machine's make out of what it tells, as far as it does.
-func (c *Capture) see(body []byte) {
+func (c *Capture) recordModel(body []byte) {
 	var doc struct {
 		Type            string `json:"@odata.type"`
 		Manufacturer    string
@@ -70,7 +70,7 @@ func (c *Capture) see(body []byte) {
 }
 
 // answer is an exchange without what is somebody's own.
-func (a *anonymous) answer(e providers.Exchange) Answer {
+func (a *anonymizer) answer(e providers.Exchange) Answer {
 	out := Answer{Status: e.Status, Silent: e.Silent, Milliseconds: e.Took.Milliseconds()}
 	for _, name := range []string{"Location", "X-Auth-Token", "Etag", "Retry-After"} {
 		value := e.Header.Get(name)

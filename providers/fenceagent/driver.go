@@ -64,7 +64,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), metadataTimeout)
 	defer cancel()
 	var wrong *optionError
-	if _, err := d.describe(ctx); errors.As(err, &wrong) {
+	if _, err := d.loadMetadata(ctx); errors.As(err, &wrong) {
 		return nil, wrong
 	}
 	return d, nil
@@ -76,11 +76,11 @@ func (d *driver) path() string { return filepath.Join(d.opts.Directory, d.opts.A
 func (*driver) AmbientCredentials() string { return "none, for agents that need none" }
 
 // describe gives the agent's metadata, after a look at whether the options fit it.
-func (d *driver) describe(ctx context.Context) (*metadata, error) {
+func (d *driver) loadMetadata(ctx context.Context) (*metadata, error) {
 	if m := d.meta.Load(); m != nil {
 		return m, nil
 	}
-	if err := trustworthy(d.path()); err != nil {
+	if err := checkExecutable(d.path()); err != nil {
 		return nil, err
 	}
 	out, err := d.runner.run(ctx, d.path(), []byte("action=metadata\n"))
@@ -99,7 +99,7 @@ func (d *driver) describe(ctx context.Context) (*metadata, error) {
 }
 
 // trustworthy refuses a program that others than its owner can replace: it is given the password.
-func trustworthy(path string) error {
+func checkExecutable(path string) error {
 	for _, p := range []string{path, filepath.Dir(path)} {
 		st, err := os.Stat(p)
 		switch {
@@ -146,7 +146,7 @@ type state struct {
 }
 
 func (d *driver) status(ctx context.Context, m providers.Machine, plug string) (state, error) {
-	out, err := d.act(ctx, m, plug, "status")
+	out, err := d.runAction(ctx, m, plug, "status")
 	if err != nil {
 		return state{}, err
 	}
@@ -156,16 +156,16 @@ func (d *driver) status(ctx context.Context, m providers.Machine, plug string) (
 		return s, err
 	}
 	s.raw = fmt.Sprintf("%s %s: exit code %d, %s; ", d.opts.Agent, plug, out.code, s.power)
-	if s.power == fencing.Off && d.meta.Load().confirms() {
-		err = d.confirm(ctx, m, plug)
+	if s.power == fencing.Off && d.meta.Load().needsPlugCheck() {
+		err = d.checkPlug(ctx, m, plug)
 	}
 	return s, err
 }
 
 // confirm asks whether the device has the plug that is called off, where the agent calls
 // everything off that is not on, and so also an outlet that does not exist.
-func (d *driver) confirm(ctx context.Context, m providers.Machine, plug string) error {
-	out, err := d.act(ctx, m, plug, "list")
+func (d *driver) checkPlug(ctx context.Context, m providers.Machine, plug string) error {
+	out, err := d.runAction(ctx, m, plug, "list")
 	switch {
 	case err != nil:
 		return err
@@ -197,7 +197,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	var err error
 	for _, plug := range plugs(m) {
 		// The other supplies are switched, too, when one fails: the next attempt has less to do.
-		out, failed := d.act(ctx, m, plug, action)
+		out, failed := d.runAction(ctx, m, plug, action)
 		if failed == nil && out.code != 0 {
 			failed = explain(out, m.Credentials)
 		}
@@ -214,8 +214,8 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 }
 
 // act runs one action of the agent for one plug.
-func (d *driver) act(ctx context.Context, m providers.Machine, plug, action string) (outcome, error) {
-	meta, err := d.describe(ctx)
+func (d *driver) runAction(ctx context.Context, m providers.Machine, plug, action string) (outcome, error) {
+	meta, err := d.loadMetadata(ctx)
 	if err != nil {
 		return outcome{}, err
 	}
@@ -228,7 +228,7 @@ func (d *driver) act(ctx context.Context, m providers.Machine, plug, action stri
 
 // Audit tells of parameters that leave the device unproved.
 func (d *driver) Audit(context.Context, providers.Machine) ([]providers.Weakness, error) {
-	if !truth(d.opts.Parameters["ssl_insecure"]) {
+	if !isTrue(d.opts.Parameters["ssl_insecure"]) {
 		return nil, nil
 	}
 	w := providers.Unverified

@@ -38,7 +38,7 @@ type parameter struct {
 func parseMetadata(o outcome) (*metadata, error) {
 	m := &metadata{}
 	if o.code != 0 {
-		return nil, providers.Refusedf(fencing.Misconfigured, "the agent failed to print its metadata: exit code %d: %s", o.code, lastWords(o.stderr))
+		return nil, providers.Refusedf(fencing.Misconfigured, "the agent failed to print its metadata: exit code %d: %s", o.code, errorLine(o.stderr))
 	}
 	if err := xml.Unmarshal([]byte(o.stdout), m); err != nil {
 		return nil, providers.Refusedf(fencing.Misconfigured, "the agent's metadata is not valid XML: %v", err)
@@ -50,7 +50,7 @@ func parseMetadata(o outcome) (*metadata, error) {
 func (m *metadata) find(names ...string) *parameter {
 	for _, name := range names {
 		for i := range m.Parameters {
-			if plain(m.Parameters[i].Name) == name {
+			if normalize(m.Parameters[i].Name) == name {
 				return &m.Parameters[i]
 			}
 		}
@@ -77,7 +77,7 @@ func (m *metadata) single() bool { return m.find("port_as_ip") != nil || m.plug(
 
 // confirms tells whether an Off has to be confirmed by the list of plugs. Agents that speak SNMP
 // compare one number with that for on: an outlet that does not exist is off to them.
-func (m *metadata) confirms() bool { return m.find("community") != nil && m.has("list") }
+func (m *metadata) needsPlugCheck() bool { return m.find("community") != nil && m.has("list") }
 
 // fabric tells whether the agent cuts machines off from storage or network, where they go on
 // running. Such agents have no reboot, and may have to act when a node starts.
@@ -103,7 +103,7 @@ func (m *metadata) check(o options) error {
 		if p == nil {
 			return optionf("options.parameters.%s: %s has no such parameter; `%s -o metadata` lists them", key, o.Agent, o.Agent)
 		}
-		if why := p.refuses(string(v)); why != "" {
+		if why := p.validate(string(v)); why != "" {
 			return optionf("options.parameters.%s: %s", key, why)
 		}
 	}
@@ -113,8 +113,8 @@ func (m *metadata) check(o options) error {
 		}
 	}
 	for _, p := range m.Parameters {
-		key := plain(p.Name)
-		if p.Required != "1" || p.Deprecated == "1" || p.Content.Default != "" || taken[key] != "" || slices.Contains(o.PasswordAs, key) {
+		key := normalize(p.Name)
+		if p.Required != "1" || p.Deprecated == "1" || p.Content.Default != "" || reservedParameters[key] != "" || slices.Contains(o.PasswordAs, key) {
 			continue
 		}
 		if _, ok := o.Parameters[key]; !ok {
@@ -126,14 +126,14 @@ func (m *metadata) check(o options) error {
 
 // refuses says why a value is not what the parameter takes: the agent would ignore it, or fail
 // when it is needed.
-func (p *parameter) refuses(v string) string {
+func (p *parameter) validate(v string) string {
 	switch p.Content.Type {
 	case "integer", "second":
 		if _, err := strconv.Atoi(v); err != nil {
 			return "must be a whole number"
 		}
 	case "boolean":
-		if !truth(value(v)) && !slices.Contains([]string{"0", "no", "off", "false"}, strings.ToLower(v)) {
+		if !isTrue(value(v)) && !slices.Contains([]string{"0", "no", "off", "false"}, strings.ToLower(v)) {
 			return "must be true or false"
 		}
 	case "select":

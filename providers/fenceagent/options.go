@@ -54,7 +54,7 @@ func (v *value) UnmarshalJSON(data []byte) error {
 }
 
 // truth reads a boolean as the agents' library does.
-func truth(v value) bool {
+func isTrue(v value) bool {
 	return slices.Contains([]string{"1", "yes", "on", "true"}, strings.ToLower(string(v)))
 }
 
@@ -84,7 +84,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	if !filepath.IsAbs(o.Directory) || filepath.Clean(o.Directory) != o.Directory || strings.ContainsRune(o.Directory, 0) {
 		return o, errors.New("options.directory: must be an absolute path, such as /usr/sbin")
 	}
-	if err := judge(o); err != nil {
+	if err := checkAgent(o); err != nil {
 		return o, err
 	}
 	parameters := map[string]value{}
@@ -92,43 +92,43 @@ func parseOptions(raw json.RawMessage) (options, error) {
 		if err := checkParameter(key, o.Parameters[key]); err != nil {
 			return o, err
 		}
-		parameters[plain(key)] = o.Parameters[key]
+		parameters[normalize(key)] = o.Parameters[key]
 	}
 	o.Parameters = parameters
 	for i, key := range o.PasswordAs {
-		if !parameterForm.MatchString(key) || taken[plain(key)] != "" && !secret(plain(key)) {
+		if !parameterForm.MatchString(key) || reservedParameters[normalize(key)] != "" && !isSecret(normalize(key)) {
 			return o, fmt.Errorf("options.passwordAs[%d]: is not a parameter that takes a password", i)
 		}
-		o.PasswordAs[i] = plain(key)
+		o.PasswordAs[i] = normalize(key)
 	}
 	return o, nil
 }
 
 // plain is how parameters are compared: to agents the two signs are one.
-func plain(key string) string { return strings.ReplaceAll(key, "-", "_") }
+func normalize(key string) string { return strings.ReplaceAll(key, "-", "_") }
 
 // Why a parameter may not be set.
 const (
-	byDriver   = "nodefence sets this parameter itself"
-	byMachine  = "it comes from the machine's address and system"
-	bySecret   = "do not put passwords here: store the password in the Secret, and list the parameter in options.passwordAs"
-	writesDown = "it makes the agent log passwords"
-	runs       = "it would let the configuration run an arbitrary program; only agents and their helper programs in the image may run"
-	notOff     = "a machine that is missing or has lost its network is not necessarily off"
+	byDriver    = "nodefence sets this parameter itself"
+	byMachine   = "it comes from the machine's address and system"
+	bySecret    = "do not put passwords here: store the password in the Secret, and list the parameter in options.passwordAs"
+	logsSecrets = "it makes the agent log passwords"
+	runsProgram = "it would let the configuration run an arbitrary program; only agents and their helper programs in the image may run"
+	notOff      = "a machine that is missing or has lost its network is not necessarily off"
 )
 
-var taken = map[string]string{
+var reservedParameters = map[string]string{
 	"action": byDriver, "option": byDriver, "nodename": byDriver, "agent": byDriver, "help": byDriver, "version": byDriver, "delay": byDriver,
 	"disable_timeout": byDriver, "retry_on": byDriver, "separator": byDriver, "plug_separator": byDriver, "quiet": byDriver,
 	"ip": byMachine, "ipaddr": byMachine, "ipport": byMachine, "plug": byMachine, "port": byMachine, "port_as_ip": byMachine,
 	"username": "it comes from the Secret", "login": "it comes from the Secret", "password": bySecret, "passwd": bySecret,
-	"verbose": writesDown, "verbose_level": writesDown, "debug": writesDown, "debug_file": writesDown,
-	"exec": runs, "ssh_options": runs,
+	"verbose": logsSecrets, "verbose_level": logsSecrets, "debug": logsSecrets, "debug_file": logsSecrets,
+	"exec": runsProgram, "ssh_options": runsProgram,
 	"missing_as_off": notOff, "network_fencing": notOff,
 }
 
 // secret tells whether a parameter holds one, by the words that agents use in their names.
-func secret(key string) bool {
+func isSecret(key string) bool {
 	return slices.ContainsFunc([]string{"passw", "community", "secret", "token", "apikey", "api_key", "hexadecimal_kg"}, func(word string) bool {
 		return strings.Contains(strings.ToLower(key), word)
 	})
@@ -138,12 +138,12 @@ func checkParameter(key string, v value) error {
 	if !parameterForm.MatchString(key) {
 		return errors.New("options.parameters: names may contain only letters, digits, hyphens and underscores")
 	}
-	why := taken[plain(key)]
+	why := reservedParameters[normalize(key)]
 	switch {
 	case why != "":
-	case strings.HasSuffix(plain(key), "_path"), strings.HasSuffix(plain(key), "_script"):
-		why = runs
-	case secret(key):
+	case strings.HasSuffix(normalize(key), "_path"), strings.HasSuffix(normalize(key), "_script"):
+		why = runsProgram
+	case isSecret(key):
 		why = bySecret
 	case strings.ContainsFunc(string(v), unicode.IsControl):
 		why = "the value contains a line break or another control character"

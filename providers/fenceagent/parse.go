@@ -31,12 +31,12 @@ func powerOf(o outcome, c providers.Credentials) (fencing.PowerState, error) {
 	case o.code == codeOff && word == "OFF;":
 		return fencing.Off, nil
 	}
-	return fencing.Unknown, providers.Refusedf(fencing.Malformed, "the agent exited with code %d without the matching status line (Status: ON for 0, Status: OFF for 2): %s", o.code, hide(lastWords(o.stderr), c))
+	return fencing.Unknown, providers.Refusedf(fencing.Malformed, "the agent exited with code %d without the matching status line (Status: ON for 0, Status: OFF for 2): %s", o.code, redact(errorLine(o.stderr), c))
 }
 
 // absent are what net-snmp's tools say of a table that the device does not have (snmpwalk(1)).
 // Agents list that as a plug, whose number is the last one of the table's own OID.
-var absent = []string{"No Such Object", "No Such Instance", "No more variables"}
+var snmpMissing = []string{"No Such Object", "No Such Instance", "No more variables"}
 
 // listed tells whether the answer to the action list has a plug, by its number or name.
 func listed(list, plug, group string) bool {
@@ -44,7 +44,7 @@ func listed(list, plug, group string) bool {
 		group = "1"
 	}
 	for line := range strings.Lines(list) {
-		if slices.ContainsFunc(absent, func(words string) bool { return strings.Contains(line, words) }) {
+		if slices.ContainsFunc(snmpMissing, func(words string) bool { return strings.Contains(line, words) }) {
 			continue
 		}
 		for _, field := range strings.Split(strings.TrimSpace(line), ",") {
@@ -58,7 +58,7 @@ func listed(list, plug, group string) bool {
 }
 
 // known are the words in which the agents' library says what went wrong.
-var known = []struct {
+var knownErrors = []struct {
 	begins string
 	kind   fencing.FailureKind
 	words  string
@@ -81,8 +81,8 @@ var known = []struct {
 
 // explain says why an agent failed. Its own words are shown where they are none of the known ones.
 func explain(o outcome, c providers.Credentials) *providers.Problem {
-	words := lastWords(o.stderr)
-	for _, k := range known {
+	words := errorLine(o.stderr)
+	for _, k := range knownErrors {
 		if strings.HasPrefix(words, k.begins) {
 			return providers.Problemf(k.kind, "%s (exit code %d)", k.words, o.code)
 		}
@@ -90,7 +90,7 @@ func explain(o outcome, c providers.Credentials) *providers.Problem {
 	if words == "" {
 		words = "no error message"
 	}
-	return providers.Problemf(fencing.Failed, "the agent failed with exit code %d: %s", o.code, hide(words, c))
+	return providers.Problemf(fencing.Failed, "the agent failed with exit code %d: %s", o.code, redact(words, c))
 }
 
 // logged is a line as the agents' library writes it, with and without the time.
@@ -98,7 +98,7 @@ var logged = regexp.MustCompile(`^(?:[0-9-]{10} [0-9:,]{8,12} )?(?:ERROR|CRITICA
 
 // lastWords finds the line of the errors that says most: the first one that is logged as an error,
 // or the last one, as at the end of a Python traceback.
-func lastWords(stderr string) string {
+func errorLine(stderr string) string {
 	last := ""
 	for line := range strings.Lines(stderr) {
 		line = strings.TrimSpace(line)
@@ -114,7 +114,7 @@ func lastWords(stderr string) string {
 
 // hide takes out every word that has a piece of the password, whether it was quoted for a shell,
 // escaped, encoded or cut (S13). It takes too much rather than too little.
-func hide(text string, c providers.Credentials) string {
+func redact(text string, c providers.Credentials) string {
 	const piece = 4
 	var pieces []string
 	for _, s := range []string{c.Password, base64.StdEncoding.EncodeToString([]byte(c.Password)), base64.StdEncoding.EncodeToString([]byte(c.Username + ":" + c.Password))} {

@@ -14,7 +14,7 @@ import (
 // family is an agent and all that it has started. Agents that speak by telnet or SSH start it in
 // a session of its own, so that the process group is not enough: what belongs to the family has
 // its mark in the environment.
-type family struct {
+type processTree struct {
 	mark string
 	dead []int
 }
@@ -23,15 +23,15 @@ func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true
 
 // kill ends all of them. What is left could still switch a machine, long after somebody has
 // decided otherwise.
-func (f *family) kill(leader *os.Process) error {
-	f.sweep()
+func (f *processTree) kill(leader *os.Process) error {
+	f.killMarked()
 	return syscall.Kill(-leader.Pid, syscall.SIGKILL)
 }
 
 // bury ends what the agent has left behind. It also takes the dead out of the table of processes,
 // which nobody else does where nodefence is the first process of its container.
-func (f *family) bury() {
-	f.sweep()
+func (f *processTree) reap() {
+	f.killMarked()
 	for _, pid := range f.dead {
 		for range 20 {
 			if got, err := syscall.Wait4(pid, nil, syscall.WNOHANG, nil); got == pid || err != nil {
@@ -44,7 +44,7 @@ func (f *family) bury() {
 
 // sweep kills what bears the mark until there is nothing left, since one may start another in the
 // meantime. Where there is no /proc, the group has to do.
-func (f *family) sweep() {
+func (f *processTree) killMarked() {
 	for range 10 {
 		found := false
 		files, _ := filepath.Glob("/proc/[0-9]*/environ")

@@ -8,10 +8,10 @@ import (
 )
 
 // family is an agent. There are none for this system, but the rest of nodefence runs on it.
-type family struct{ mark string }
+type processTree struct{ mark string }
 
 func ownGroup() *syscall.SysProcAttr { return nil }
 
-func (*family) kill(leader *os.Process) error { return leader.Kill() }
+func (*processTree) kill(leader *os.Process) error { return leader.Kill() }
 
-func (*family) bury() {}
+func (*processTree) reap() {}

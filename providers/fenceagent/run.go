@@ -15,12 +15,12 @@ import (
 
 const (
 	// mostAgents run at once for one provider: each is an interpreter of 20 to 30 MB.
-	mostAgents = 8
+	maxAgents = 8
 	// kept is how much of an agent's output is looked at, and mostOutput how much it may write
 	// before it is ended. Metadata has some 12 KB.
-	kept, mostOutput = 64 << 10, 1 << 20
+	maxKeptOutput, maxOutput = 64 << 10, 1 << 20
 	// linger is how long an agent's end waits for what holds its output open.
-	linger = 100 * time.Millisecond
+	outputWait = 100 * time.Millisecond
 )
 
 // runner starts agents.
@@ -30,7 +30,7 @@ type runner struct {
 }
 
 func newRunner(now func() time.Time) *runner {
-	return &runner{now: now, free: make(chan struct{}, mostAgents)}
+	return &runner{now: now, free: make(chan struct{}, maxAgents)}
 }
 
 // outcome is what an agent that ended by itself leaves.
@@ -40,7 +40,7 @@ type outcome struct {
 	askedAt        time.Time
 }
 
-var errFlood = errors.New("the agent produced too much output")
+var errTooMuchOutput = errors.New("the agent produced too much output")
 
 // run starts an agent with its input, and returns when it and all that it has started are gone.
 func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, error) {
@@ -48,19 +48,19 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	case r.free <- struct{}{}:
 		defer func() { <-r.free }()
 	case <-ctx.Done():
-		return outcome{}, providers.Refusedf(fencing.TimedOut, "%d agents are already running, and none finished before the deadline", mostAgents)
+		return outcome{}, providers.Refusedf(fencing.TimedOut, "%d agents are already running, and none finished before the deadline", maxAgents)
 	}
-	stdin, err := filled(input)
+	stdin, err := inputPipe(input)
 	if err != nil {
 		return outcome{}, providers.Refusedf(fencing.Failed, "cannot create a pipe for the agent: %v", err)
 	}
 	defer func() { _ = stdin.Close() }()
 	inner, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	flood := func() { cancel(errFlood) }
-	stdout := &head{full: flood}
-	stderr := &head{full: flood}
-	f := &family{mark: "NODEFENCE_AGENT_RUN=" + rand.Text()}
+	flood := func() { cancel(errTooMuchOutput) }
+	stdout := &limitedBuffer{full: flood}
+	stderr := &limitedBuffer{full: flood}
+	f := &processTree{mark: "NODEFENCE_AGENT_RUN=" + rand.Text()}
 	cmd := exec.CommandContext(inner, path)
 	cmd.Dir = "/"
 	// Nothing of our own environment: it is no business of the agent's.
@@ -69,7 +69,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	cmd.Stdout = stdout
 	cmd.Stderr = stderr
 	cmd.SysProcAttr = ownGroup()
-	cmd.WaitDelay = linger
+	cmd.WaitDelay = outputWait
 	cmd.Cancel = func() error { return f.kill(cmd.Process) }
 	out := outcome{askedAt: r.now()}
 	if err := cmd.Start(); err != nil {
@@ -79,11 +79,11 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 		return out, providers.Refusedf(fencing.Misconfigured, "the agent cannot be started: %v", err)
 	}
 	_ = cmd.Wait() // the exit code, and the contexts, say all
-	f.bury()
+	f.reap()
 	out.code, out.stdout, out.stderr = cmd.ProcessState.ExitCode(), stdout.text.String(), stderr.text.String()
 	switch {
-	case stdout.total > mostOutput, stderr.total > mostOutput:
-		return out, providers.Problemf(fencing.Malformed, "the agent wrote more than %d bytes and was killed", mostOutput)
+	case stdout.total > maxOutput, stderr.total > maxOutput:
+		return out, providers.Problemf(fencing.Malformed, "the agent wrote more than %d bytes and was killed", maxOutput)
 	case ctx.Err() != nil:
 		return out, providers.Problemf(fencing.TimedOut, "the agent did not respond within the deadline and was killed")
 	case out.code < 0:
@@ -93,7 +93,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 }
 
 // filled is a pipe that holds the whole input, and ends with it.
-func filled(input []byte) (*os.File, error) {
+func inputPipe(input []byte) (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
 		return nil, err
@@ -111,19 +111,19 @@ func filled(input []byte) (*os.File, error) {
 
 // head keeps the beginning of what is written to it. The buffer is no embedded field: its ReadFrom
 // would take everything.
-type head struct {
+type limitedBuffer struct {
 	text  bytes.Buffer
 	total int
 	full  func()
 }
 
 // Write never fails: an agent must not be stopped by what it says.
-func (h *head) Write(p []byte) (int, error) {
-	if room := kept - h.text.Len(); room > 0 {
+func (h *limitedBuffer) Write(p []byte) (int, error) {
+	if room := maxKeptOutput - h.text.Len(); room > 0 {
 		h.text.Write(p[:min(room, len(p))])
 	}
 	h.total += len(p)
-	if h.total > mostOutput {
+	if h.total > maxOutput {
 		h.full()
 	}
 	return len(p), nil

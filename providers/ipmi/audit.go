@@ -16,7 +16,7 @@ import (
 
 // question bounds each question of an audit, so that one that a controller leaves
 // without an answer does not use up the time of the others.
-const question = 2500 * time.Millisecond
+const probeTimeout = 2500 * time.Millisecond
 
 var (
 	weakCipherZero = providers.Weakness{
@@ -74,28 +74,28 @@ func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.We
 	return found, nil
 }
 
-func (l *link) audit(ctx context.Context) ([]providers.Weakness, error) {
-	doors, err := l.doors(ctx)
+func (l *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
+	authCapabilities, err := l.authCapabilities(ctx)
 	if err != nil {
 		return nil, err
 	}
-	found := doors.weaknesses()
-	if !doors.v20 {
+	found := authCapabilities.weaknesses()
+	if !authCapabilities.v20 {
 		return found, nil
 	}
-	open, zeroErr := l.takesCipherZero(ctx)
+	open, zeroErr := l.acceptsCipherZero(ctx)
 	if open {
 		found = append(found, weakCipherZero)
 	}
 	suites, suitesErr := l.suites(ctx)
-	if w, weak := judgeSuites(suites); weak {
+	if w, weak := suiteWeakness(suites); weak {
 		found = append(found, w)
 	}
 	return append(found, weakPasswordHash), errors.Join(zeroErr, suitesErr)
 }
 
 // weaknesses are those that the controller itself tells of.
-func (d doors) weaknesses() (found []providers.Weakness) {
+func (d authCapabilities) weaknesses() (found []providers.Weakness) {
 	for _, w := range []struct {
 		is       bool
 		weakness providers.Weakness
@@ -109,7 +109,7 @@ func (d doors) weaknesses() (found []providers.Weakness) {
 
 // judgeSuites: suite 17 is the only one that this driver speaks and that does not rest
 // on SHA-1 (section 22.15.2). A controller that lists none has said nothing.
-func judgeSuites(listed []byte) (providers.Weakness, bool) {
+func suiteWeakness(listed []byte) (providers.Weakness, bool) {
 	strong := false
 	for _, id := range listed {
 		strong = strong || id == 17
@@ -121,37 +121,37 @@ func judgeSuites(listed []byte) (providers.Weakness, bool) {
 
 // doors asks for the Channel Authentication Capabilities (section 22.13) of each
 // level, because an authentication type may be enabled for one and not for another.
-func (l *link) doors(ctx context.Context) (all doors, err error) {
+func (l *socket) authCapabilities(ctx context.Context) (all authCapabilities, err error) {
 	const thisChannel, extended = 0x0e, 0x80
 	for _, level := range []types.PrivilegeLevel{types.PrivilegeLevelUser, types.PrivilegeLevelOperator, types.PrivilegeLevelAdministrator} {
-		code, data, err := l.ask(ctx, cmdAuthCapabilities, []byte{thisChannel | extended, byte(level)})
+		code, data, err := l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel | extended, byte(level)})
 		if err == nil && code != codeOK {
 			// A controller from before IPMI 2.0 may stumble over the bit that it
 			// does not know.
-			code, data, err = l.ask(ctx, cmdAuthCapabilities, []byte{thisChannel, byte(level)})
+			code, data, err = l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel, byte(level)})
 		}
 		if err != nil {
-			return doors{}, err
+			return authCapabilities{}, err
 		}
 		if err := commandProblem(cmdAuthCapabilities, code); err != nil {
-			return doors{}, err
+			return authCapabilities{}, err
 		}
-		one, err := parseDoors(data)
+		one, err := parseAuthCapabilities(data)
 		if err != nil {
-			return doors{}, providers.Problemf(fencing.Malformed, "%v", err)
+			return authCapabilities{}, providers.Problemf(fencing.Malformed, "%v", err)
 		}
-		all = doors{v20: all.v20 || one.v20, none: all.none || one.none, nullName: all.nullName || one.nullName, anonymous: all.anonymous || one.anonymous}
+		all = authCapabilities{v20: all.v20 || one.v20, none: all.none || one.none, nullName: all.nullName || one.nullName, anonymous: all.anonymous || one.anonymous}
 	}
 	return all, nil
 }
 
 // suites asks for the IDs of the Channel Cipher Suites (section 22.15), which come 16
 // bytes at a time.
-func (l *link) suites(ctx context.Context) ([]byte, error) {
-	const thisChannel, payloadIPMI, bySuite, most, chunk = 0x0e, 0x00, 0x80, 0x40, 16
+func (l *socket) suites(ctx context.Context) ([]byte, error) {
+	const thisChannel, payloadIPMI, bySuite, maxChunks, chunk = 0x0e, 0x00, 0x80, 0x40, 16
 	var records []byte
-	for i := range byte(most) {
-		code, data, err := l.ask(ctx, cmdCipherSuites, []byte{thisChannel, payloadIPMI, bySuite | i})
+	for i := range byte(maxChunks) {
+		code, data, err := l.sendSessionless(ctx, cmdCipherSuites, []byte{thisChannel, payloadIPMI, bySuite | i})
 		switch {
 		case err != nil:
 			return nil, err
@@ -174,17 +174,17 @@ func (l *link) suites(ctx context.Context) ([]byte, error) {
 // at once. That is harmless: until a log-in follows there is no session, only a number
 // reserved for one (section 13.18), and the message that takes it back ends the exchange
 // without an answer (section 13.22).
-func (l *link) takesCipherZero(ctx context.Context) (bool, error) {
-	ctx, cancel := context.WithTimeout(ctx, question)
+func (l *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
-	s := &session{link: l}
+	s := &session{socket: l}
 	s.keys.suite = suite{0, types.AuthAlg_None, types.IntegrityAlg_None, types.CryptAlg_None}
 	err := s.request(ctx)
 	defer s.abandon()
 	switch {
 	case err == nil:
 		return true, nil
-	case refusesSuite(err), providers.KindOf(err) == fencing.Forbidden, providers.KindOf(err) == fencing.Malformed && ended(ctx) == nil:
+	case refusesSuite(err), providers.KindOf(err) == fencing.Forbidden, providers.KindOf(err) == fencing.Malformed && contextErr(ctx) == nil:
 		return false, nil // refused, refused at every level, or answered with other algorithms
 	}
 	return false, err
@@ -192,15 +192,15 @@ func (l *link) takesCipherZero(ctx context.Context) (bool, error) {
 
 // ask sends one command outside any session. Anybody could answer: what comes back may
 // be told to people, and proves nothing.
-func (l *link) ask(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
-	ctx, cancel := context.WithTimeout(ctx, question)
+func (l *socket) sendSessionless(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
+	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	var rqSeq uint8
 	err = l.exchange(ctx, c.name, func() ([]byte, error) {
 		rqSeq++
-		return openPacket(c.request(rqSeq, data)), nil
+		return sessionlessPacket(c.request(rqSeq, data)), nil
 	}, func(pkt []byte) error {
-		msg, err := openMessage(pkt)
+		msg, err := sessionlessMessage(pkt)
 		if err == nil {
 			code, reply, err = c.reply(msg, rqSeq)
 		}

@@ -59,16 +59,18 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 // send the command. Get User Access would say less, since controllers differ in what
 // they let an account do and in whom they let ask.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (r fencing.Reading, a fencing.Access) {
-	foresee := func(ctx context.Context, s *session, power fencing.PowerState) { a.Foreseen = d.foresee(ctx, s, power) }
-	if !powerOff {
-		return d.read(ctx, m, d.opts.Privilege, foresee), a
+	settingWarning := func(ctx context.Context, s *session, power fencing.PowerState) {
+		a.Foreseen = d.settingWarning(ctx, s, power)
 	}
-	r = d.read(ctx, m, d.opts.PowerOffPrivilege, foresee)
+	if !powerOff {
+		return d.read(ctx, m, d.opts.Privilege, settingWarning), a
+	}
+	r = d.read(ctx, m, d.opts.PowerOffPrivilege, settingWarning)
 	switch {
 	case r.Failure.Kind == fencing.Forbidden:
 		a.PowerOff = fencing.Denied
 		a.Account = r.Failure.Message
-		r = d.read(ctx, m, d.opts.Privilege, foresee)
+		r = d.read(ctx, m, d.opts.Privilege, settingWarning)
 	case !r.Failed():
 		a.PowerOff = fencing.Permitted
 		a.Account = "level " + d.opts.PowerOffPrivilege
@@ -78,7 +80,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 
 // foresee tells what this controller would say of the machine once it is off that is not so, or
 // late, and what to set.
-func (d *driver) foresee(ctx context.Context, s *session, power fencing.PowerState) string {
+func (d *driver) settingWarning(ctx context.Context, s *session, power fencing.PowerState) string {
 	if s.silent != 0 {
 		return fmt.Sprintf("the BMC does not respond to cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
 	}
@@ -96,13 +98,13 @@ func (d *driver) foresee(ctx context.Context, s *session, power fencing.PowerSta
 
 // read reads the machine, and then does something more in the same session, whose outcome
 // changes nothing of the reading.
-func (d *driver) read(ctx context.Context, m providers.Machine, level string, more func(context.Context, *session, fencing.PowerState)) fencing.Reading {
+func (d *driver) read(ctx context.Context, m providers.Machine, level string, then func(context.Context, *session, fencing.PowerState)) fencing.Reading {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
-	err := d.with(ctx, m, levels[level], func(ctx context.Context, s *session) error {
+	err := d.withSession(ctx, m, levels[level], func(ctx context.Context, s *session) error {
 		err := d.observe(ctx, s, &r)
 		r.AnsweredAt = d.front.Now()
 		if err == nil {
-			more(ctx, s, r.Power)
+			then(ctx, s, r.Power)
 		}
 		return err
 	})
@@ -172,7 +174,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 // send proves the identity and sends the command in one session.
 func (d *driver) send(ctx context.Context, m providers.Machine, c control) error {
-	err := d.with(ctx, m, levels[d.opts.PowerOffPrivilege], func(ctx context.Context, s *session) error {
+	err := d.withSession(ctx, m, levels[d.opts.PowerOffPrivilege], func(ctx context.Context, s *session) error {
 		uuid, err := s.identity(ctx)
 		if err != nil {
 			return err
@@ -193,7 +195,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 
 // with runs f within a session and closes what was opened on every path. None is kept: unlike a Redfish service, a BMC
 // that has forgotten one says nothing, and the reading would be lost in a time-out.
-func (d *driver) with(ctx context.Context, m providers.Machine, level types.PrivilegeLevel, f func(context.Context, *session) error) error {
+func (d *driver) withSession(ctx context.Context, m providers.Machine, level types.PrivilegeLevel, f func(context.Context, *session) error) error {
 	if err := checkMachine(m); err != nil {
 		return err
 	}

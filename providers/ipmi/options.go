@@ -74,10 +74,10 @@ func (o options) endpoint(address string) (string, error) {
 	case net.ParseIP(address) != nil, strings.Contains(address, "://"): // a URL is refused below, as what it is
 	case strings.HasPrefix(address, "[") && strings.HasSuffix(address, "]"):
 		host = address[1 : len(address)-1]
-		if net.ParseIP(zoneless(host)) == nil {
+		if net.ParseIP(withoutZone(host)) == nil {
 			return "", fmt.Errorf("%q is not a valid IPv6 address in brackets", address)
 		}
-	case strings.Contains(address, ":") && net.ParseIP(zoneless(address)) == nil:
+	case strings.Contains(address, ":") && net.ParseIP(withoutZone(address)) == nil:
 		var err error
 		host, port, err = net.SplitHostPort(address)
 		if err != nil {
@@ -93,7 +93,7 @@ func (o options) endpoint(address string) (string, error) {
 	return net.JoinHostPort(host, port), nil
 }
 
-func zoneless(host string) string { h, _, _ := strings.Cut(host, "%"); return h }
+func withoutZone(host string) string { h, _, _ := strings.Cut(host, "%"); return h }
 
 // checkMachine finds what cannot work before anything is sent. The limits are
 // those of IPMI 2.0 (sections 13.20 and 22.30); a longer password would be cut

@@ -37,7 +37,7 @@ const (
 
 // errNotOurs is for datagrams that are no answer to what was asked: noise,
 // somebody else's, or late. The real answer may still come.
-var errNotOurs = errors.New("not a response to this request")
+var errUnrelated = errors.New("not a response to this request")
 
 // suite is a set of algorithms with authentication, integrity and encryption.
 type suite struct {
@@ -66,27 +66,27 @@ func openPlain(pkt []byte, want types.PayloadType) ([]byte, error) {
 	}
 	id, seq, payload, flags, data, ok := protocol.ParseRMCPPlusHeader(pkt)
 	if !ok || id != 0 || seq != 0 || flags&(flagEncrypted|flagAuthenticated) != 0 || payload != uint8(want) {
-		return nil, fmt.Errorf("%w: no plain payload of type %#02x", errNotOurs, uint8(want))
+		return nil, fmt.Errorf("%w: no plain payload of type %#02x", errUnrelated, uint8(want))
 	}
 	return data, nil
 }
 
 // openPacket carries a command outside any session in the format of IPMI 1.5, which
 // every controller must take (section 22.13): no authentication, no numbers.
-func openPacket(msg []byte) []byte {
+func sessionlessPacket(msg []byte) []byte {
 	pkt := []byte{version, 0, 0xff, classIPMI, 13: byte(len(msg))}
 	return append(pkt, msg...)
 }
 
 // openMessage takes the command's answer out of such a packet.
-func openMessage(pkt []byte) ([]byte, error) {
+func sessionlessMessage(pkt []byte) ([]byte, error) {
 	const start = 14
 	if len(pkt) < start || pkt[0] != version || pkt[3]&0x1f != classIPMI || !bytes.Equal(pkt[4:13], make([]byte, 9)) {
-		return nil, fmt.Errorf("%w: not a sessionless packet", errNotOurs)
+		return nil, fmt.Errorf("%w: not a sessionless packet", errUnrelated)
 	}
 	end := start + int(pkt[13])
 	if len(pkt) < end { // more may follow: old network chips want some lengths padded
-		return nil, fmt.Errorf("%w: truncated", errNotOurs)
+		return nil, fmt.Errorf("%w: truncated", errUnrelated)
 	}
 	return pkt[start:end], nil
 }
@@ -94,7 +94,7 @@ func openMessage(pkt []byte) ([]byte, error) {
 func checkRMCP(pkt []byte) error {
 	const formatRMCPPlus = 0x06
 	if len(pkt) < payloadStart || pkt[0] != version || pkt[3]&0x1f != classIPMI || pkt[4] != formatRMCPPlus {
-		return fmt.Errorf("%w: not an RMCP+ packet", errNotOurs)
+		return fmt.Errorf("%w: not an RMCP+ packet", errUnrelated)
 	}
 	return nil
 }
@@ -137,25 +137,25 @@ func (k *keys) open(pkt []byte) ([]byte, error) {
 	codeLen, known := crypto.IntegrityAuthCodeLen(k.suite.integrity)
 	switch {
 	case !ok || !known:
-		return nil, fmt.Errorf("%w: truncated", errNotOurs)
+		return nil, fmt.Errorf("%w: truncated", errUnrelated)
 	case id != k.consoleID:
-		return nil, fmt.Errorf("%w: it belongs to another session", errNotOurs)
+		return nil, fmt.Errorf("%w: it belongs to another session", errUnrelated)
 	case payload != uint8(types.PayloadTypeIPMI) || flags&(flagEncrypted|flagAuthenticated) != flagEncrypted|flagAuthenticated:
-		return nil, fmt.Errorf("%w: not encrypted and signed", errNotOurs)
+		return nil, fmt.Errorf("%w: not encrypted and signed", errUnrelated)
 	case len(pkt) < payloadStart+len(data)+2+codeLen:
-		return nil, fmt.Errorf("%w: no integrity code", errNotOurs)
+		return nil, fmt.Errorf("%w: no integrity code", errUnrelated)
 	}
 	signed := len(pkt) - codeLen
 	code, err := crypto.SessionIntegrityAuthCode(k.suite.integrity, pkt[rmcpHeader:signed], k.k1, "")
 	if err != nil || !crypto.Equal(code, pkt[signed:]) {
-		return nil, fmt.Errorf("%w: its integrity code is wrong", errNotOurs)
+		return nil, fmt.Errorf("%w: its integrity code is wrong", errUnrelated)
 	}
 	return k.decrypt(data)
 }
 
 func (k *keys) decrypt(data []byte) ([]byte, error) {
 	if len(data) < 2*aes.BlockSize || len(data)%aes.BlockSize != 0 {
-		return nil, fmt.Errorf("%w: encrypted payload of %d bytes", errNotOurs, len(data))
+		return nil, fmt.Errorf("%w: encrypted payload of %d bytes", errUnrelated, len(data))
 	}
 	block, err := aes.NewCipher(k.k2[:16])
 	if err != nil {
@@ -165,7 +165,7 @@ func (k *keys) decrypt(data []byte) ([]byte, error) {
 	cipher.NewCBCDecrypter(block, data[:aes.BlockSize]).CryptBlocks(plain, data[aes.BlockSize:])
 	end := len(plain) - 1 - int(plain[len(plain)-1])
 	if end < 0 {
-		return nil, fmt.Errorf("%w: padding longer than the message", errNotOurs)
+		return nil, fmt.Errorf("%w: padding longer than the message", errUnrelated)
 	}
 	return plain[:end], nil
 }
@@ -201,15 +201,15 @@ func (c command) request(rqSeq uint8, data []byte) []byte {
 func (c command) reply(msg []byte, rqSeq uint8) (code uint8, data []byte, err error) {
 	const header, trailer = 7, 1
 	if len(msg) < header+trailer {
-		return 0, nil, fmt.Errorf("%w: a message of %d bytes", errNotOurs, len(msg))
+		return 0, nil, fmt.Errorf("%w: a message of %d bytes", errUnrelated, len(msg))
 	}
 	// The requester's address (byte 0) is not looked at: some controllers put
 	// their own there, and the session and its numbers say more.
 	if msg[1]>>2 != c.netFn|1 || msg[4]>>2 != rqSeq || msg[5] != c.cmd {
-		return 0, nil, fmt.Errorf("%w: it responds to another command", errNotOurs)
+		return 0, nil, fmt.Errorf("%w: it responds to another command", errUnrelated)
 	}
 	if checksum(msg[:3]) != 0 || checksum(msg[3:]) != 0 {
-		return 0, nil, fmt.Errorf("%w: its checksum is wrong", errNotOurs)
+		return 0, nil, fmt.Errorf("%w: its checksum is wrong", errUnrelated)
 	}
 	return msg[6], msg[header : len(msg)-trailer], nil
 }

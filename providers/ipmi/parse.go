@@ -81,7 +81,7 @@ func formatUUID(u [16]byte) string {
 }
 
 // doors are the ways in that a controller has, beside a name with a password.
-type doors struct {
+type authCapabilities struct {
 	v20       bool // IPMI 2.0, and not 1.5 alone
 	none      bool // sessions without authentication
 	nullName  bool // a user without a name
@@ -89,14 +89,14 @@ type doors struct {
 }
 
 // parseDoors reads the data of Get Channel Authentication Capabilities (table 22-15).
-func parseDoors(data []byte) (doors, error) {
+func parseAuthCapabilities(data []byte) (authCapabilities, error) {
 	if len(data) < 4 {
-		return doors{}, fmt.Errorf("the authentication capabilities have %d bytes (%s), expected 8", len(data), hexOf(data))
+		return authCapabilities{}, fmt.Errorf("the authentication capabilities have %d bytes (%s), expected 8", len(data), hexOf(data))
 	}
 	kinds := data[1]
 	users := data[2]
 	versions := data[3]
-	return doors{v20: kinds&0x80 != 0 && versions&0x02 != 0, none: kinds&0x01 != 0, nullName: users&0x02 != 0, anonymous: users&0x01 != 0}, nil
+	return authCapabilities{v20: kinds&0x80 != 0 && versions&0x02 != 0, none: kinds&0x01 != 0, nullName: users&0x02 != 0, anonymous: users&0x01 != 0}, nil
 }
 
 // parseSuites reads the IDs out of Cipher Suite Records (section 22.15.1). Those of
@@ -132,7 +132,7 @@ const (
 	codeUnspecified       = 0xff
 )
 
-var codeWords = map[uint8]string{
+var codeNames = map[uint8]string{
 	codeNodeBusy: "node busy", codeInvalidCommand: "invalid command", codeInvalidForLUN: "command invalid for this LUN",
 	codeTimeout: "timeout within the BMC", codeOutOfSpace: "out of space", codeBadReservation: "reservation cancelled",
 	codeUpdating: "firmware update in progress", codeInitializing: "BMC initialization in progress",
@@ -145,7 +145,7 @@ func commandProblem(c command, code uint8) error {
 	if code == codeOK {
 		return nil
 	}
-	word := codeWords[code]
+	word := codeNames[code]
 	if word == "" {
 		word = "unknown code"
 	}

@@ -19,11 +19,11 @@ import (
 // session is one RMCP+ session (IPMI 2.0 section 13.15). It belongs to one call
 // and one goroutine.
 type session struct {
-	link  *link
-	keys  keys
-	level types.PrivilegeLevel
-	creds providers.Credentials
-	kuid  []byte
+	socket *socket
+	keys   keys
+	level  types.PrivilegeLevel
+	creds  providers.Credentials
+	kuid   []byte
 
 	role                 uint8
 	consoleRand, bmcRand [16]byte
@@ -52,14 +52,14 @@ func refusesSuite(err error) bool {
 // one is tried only when the controller refused the suite itself, or did not answer
 // at all, as some do then: a second attempt with a wrong password would bring the
 // account nearer to its lock.
-func openSession(ctx context.Context, l *link, creds providers.Credentials, level types.PrivilegeLevel, order []int) (*session, error) {
+func openSession(ctx context.Context, l *socket, creds providers.Credentials, level types.PrivilegeLevel, order []int) (*session, error) {
 	var refused error
 	unanswered := 0
 	for i, id := range order {
-		s := &session{link: l, silent: unanswered, level: level, creds: creds, kuid: crypto.PadPassword20([]byte(creds.Password))}
+		s := &session{socket: l, silent: unanswered, level: level, creds: creds, kuid: crypto.PadPassword20([]byte(creds.Password))}
 		s.keys.suite = suites[id]
 		err := s.propose(ctx, i == len(order)-1)
-		silent := providers.KindOf(err) == fencing.TimedOut && ended(ctx) == nil
+		silent := providers.KindOf(err) == fencing.TimedOut && contextErr(ctx) == nil
 		if err == nil {
 			err = s.open(ctx)
 		}
@@ -85,9 +85,9 @@ func openSession(ctx context.Context, l *link, creds providers.Credentials, leve
 // time for the next one.
 func (s *session) propose(ctx context.Context, last bool) error {
 	if end, ok := ctx.Deadline(); ok && !last {
-		if left := time.Until(end); left > 2*question {
+		if left := time.Until(end); left > 2*probeTimeout {
 			var cancel context.CancelFunc
-			ctx, cancel = context.WithTimeout(ctx, max(question, left/4))
+			ctx, cancel = context.WithTimeout(ctx, max(probeTimeout, left/4))
 			defer cancel()
 		}
 	}
@@ -95,7 +95,7 @@ func (s *session) propose(ctx context.Context, last bool) error {
 }
 
 func (s *session) open(ctx context.Context) error {
-	for _, step := range []func(context.Context) error{s.rakp12, s.rakp34, s.raise} {
+	for _, step := range []func(context.Context) error{s.rakp12, s.rakp34, s.raisePrivilege} {
 		if err := step(ctx); err != nil {
 			return err
 		}
@@ -118,7 +118,7 @@ func (s *session) request(ctx context.Context) error {
 		req.MessageTag = s.tag
 		return plainPacket(types.PayloadTypeRmcpOpenSessionRequest, req.Pack()), nil
 	}
-	return s.link.exchange(ctx, "Open Session", next, func(pkt []byte) error {
+	return s.socket.exchange(ctx, "Open Session", next, func(pkt []byte) error {
 		data, err := openPlain(pkt, types.PayloadTypeRmcpOpenSessionResponse)
 		if err != nil {
 			return err
@@ -128,7 +128,7 @@ func (s *session) request(ctx context.Context) error {
 		}
 		var res rmcpplus.OpenSessionResponse
 		if err := res.Unpack(data); err != nil || res.RemoteConsoleSessionID != s.keys.consoleID {
-			return fmt.Errorf("%w: not a response to Open Session", errNotOurs)
+			return fmt.Errorf("%w: not a response to Open Session", errUnrelated)
 		}
 		if res.AuthAlg != auth.AuthAlg || res.IntegrityAlg != integrity.IntegrityAlg || res.CryptAlg != crypt.CryptAlg || res.ManagedSystemSessionID == 0 {
 			return providers.Problemf(fencing.Malformed, "Open Session: requested cipher suite %d, but the BMC responded with algorithms %d/%d/%d", s.keys.suite.id, res.AuthAlg, res.IntegrityAlg, res.CryptAlg)
@@ -164,7 +164,7 @@ func (s *session) rakp12(ctx context.Context) error {
 		req.MessageTag = s.tag
 		return plainPacket(types.PayloadTypeRAKPMessage1, req.Pack()), nil
 	}
-	return s.link.exchange(ctx, "log in (RAKP 1)", next, func(pkt []byte) error {
+	return s.socket.exchange(ctx, "log in (RAKP 1)", next, func(pkt []byte) error {
 		data, err := openPlain(pkt, types.PayloadTypeRAKPMessage2)
 		if err != nil {
 			return err
@@ -177,10 +177,10 @@ func (s *session) rakp12(ctx context.Context) error {
 		// number for each, and log-in by an older one would fail as if the
 		// password were wrong.
 		if err := res.Unpack(data); err != nil || res.MessageTag != s.tag {
-			return fmt.Errorf("%w: not a response to the last RAKP 1", errNotOurs)
+			return fmt.Errorf("%w: not a response to the last RAKP 1", errUnrelated)
 		}
 		if res.RemoteConsoleSessionID != s.keys.consoleID {
-			return fmt.Errorf("%w: RAKP 2 of another session", errNotOurs)
+			return fmt.Errorf("%w: RAKP 2 of another session", errUnrelated)
 		}
 		want, err := crypto.RAKP2AuthCode(s.keys.suite.auth, s.keys.consoleID, s.keys.bmcID, s.consoleRand[:],
 			res.ManagedSystemRandomNumber[:], res.ManagedSystemGUID[:], s.role, s.creds.Username, s.kuid)
@@ -210,7 +210,7 @@ func (s *session) rakp34(ctx context.Context) error {
 		req.MessageTag = s.tag
 		return plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()), nil
 	}
-	err = s.link.exchange(ctx, "log in (RAKP 3)", next, func(pkt []byte) error {
+	err = s.socket.exchange(ctx, "log in (RAKP 3)", next, func(pkt []byte) error {
 		data, err := openPlain(pkt, types.PayloadTypeRAKPMessage4)
 		if err != nil {
 			return err
@@ -220,7 +220,7 @@ func (s *session) rakp34(ctx context.Context) error {
 		}
 		res := rmcpplus.RAKPMessage4{AuthAlg: alg}
 		if err := res.Unpack(data); err != nil {
-			return fmt.Errorf("%w: not a response to RAKP 3", errNotOurs)
+			return fmt.Errorf("%w: not a response to RAKP 3", errUnrelated)
 		}
 		want, err := crypto.RAKP4ICV(alg, s.consoleRand[:], s.keys.bmcID, s.guid[:], sik)
 		if err != nil || res.MgmtConsoleSessionID != s.keys.consoleID || !crypto.Equal(want, res.IntegrityCheckValue) {
@@ -242,7 +242,7 @@ func (s *session) rakp34(ctx context.Context) error {
 
 // raise goes to the level that is wanted. A session starts as User (section
 // 22.18), so reading needs no more.
-func (s *session) raise(ctx context.Context) error {
+func (s *session) raisePrivilege(ctx context.Context) error {
 	if s.level <= types.PrivilegeLevelUser {
 		return nil
 	}
@@ -264,7 +264,7 @@ func (s *session) do(ctx context.Context, c command, data []byte) (code uint8, r
 			Question: fmt.Sprintf("%s (%02x %02x)", c.name, c.netFn, c.cmd), Body: fmt.Appendf(nil, "%02x % x", code, reply), Silent: err != nil, Took: time.Since(began),
 		}
 	})
-	err = s.link.exchange(ctx, c.name, func() ([]byte, error) {
+	err = s.socket.exchange(ctx, c.name, func() ([]byte, error) {
 		s.seq++
 		s.rqSeq = (s.rqSeq + 1) & 0x3f
 		sent = append(sent, s.rqSeq)
@@ -292,9 +292,9 @@ func (s *session) close(ctx context.Context) {
 		s.abandon()
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, farewell)
+	ctx, cancel := context.WithTimeout(ctx, closeTimeout)
 	defer cancel()
-	if ended(ctx) == nil {
+	if contextErr(ctx) == nil {
 		if _, _, err := s.do(ctx, cmdCloseSession, le32(s.keys.bmcID)); err == nil {
 			s.active = false
 			return
@@ -302,7 +302,7 @@ func (s *session) close(ctx context.Context) {
 	}
 	s.seq++
 	if pkt, err := s.keys.seal(s.seq, cmdCloseSession.request((s.rqSeq+1)&0x3f, le32(s.keys.bmcID))); err == nil {
-		s.link.send(pkt)
+		s.socket.send(pkt)
 	}
 	s.active = false
 }
@@ -322,7 +322,7 @@ func (s *session) abandon() {
 	req := rmcpplus.RAKPMessage3{
 		MessageTag: s.tag + 1, RmcpStatusCode: types.RmcpStatusCodeInvalidIntegrityCheckValue, ManagedSystemSessionID: s.keys.bmcID,
 	}
-	s.link.send(plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()))
+	s.socket.send(plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()))
 }
 
 // randomID makes a session number; zero means none.

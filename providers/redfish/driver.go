@@ -39,11 +39,11 @@ type driver struct {
 	tls   providers.TLS
 	// sessions has one way to each machine's endpoint, which readings use in turns: many
 	// controllers bear no more than one request at once.
-	sessions providers.Kept[access, *link]
+	sessions providers.Kept[sessionKey, *conn]
 	manners  providers.Manners
 	leaks    leaks
 	// chassisJudged: the configuration says whether the chassis can be believed.
-	chassisJudged bool
+	ignoreChassisSet bool
 
 	mu    sync.Mutex
 	roots map[string]rootLinks // what service roots named, by endpoint
@@ -52,7 +52,7 @@ type driver struct {
 	// strangers are the systems that were read as another machine than the one that was looked for.
 	strangers map[stranger]bool
 	// offs counts how often in a row a machine was called off, by endpoint and path.
-	offs map[string]map[string]int
+	offCounts map[string]map[string]int
 }
 
 // New makes the driver from one provider entry.
@@ -71,35 +71,35 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	d := &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS,
-		roots: map[string]rootLinks{}, accounts: map[string]string{}, strangers: map[stranger]bool{}, offs: map[string]map[string]int{},
+		roots: map[string]rootLinks{}, accounts: map[string]string{}, strangers: map[stranger]bool{}, offCounts: map[string]map[string]int{},
 	}
 	if given, err := object(s.Options); err == nil {
-		_, d.chassisJudged = given["ignoreChassis"]
+		_, d.ignoreChassisSet = given["ignoreChassis"]
 	}
-	d.sessions.For, d.sessions.End = o.keep(), func(ctx context.Context, l *link) { l.close(ctx) }
+	d.sessions.For, d.sessions.End = o.keep(), func(ctx context.Context, l *conn) { l.close(ctx) }
 	return d, nil
 }
 
 // Read reads the system and its chassis.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	return d.readAnd(ctx, m, func(context.Context, *link, system) {})
+	return d.readThen(ctx, m, func(context.Context, *conn, system) {})
 }
 
 // readAnd reads, and then does something more in the same session, whose outcome
 // changes nothing of the reading.
-func (d *driver) readAnd(ctx context.Context, m providers.Machine, more func(context.Context, *link, system)) fencing.Reading {
+func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(context.Context, *conn, system)) fencing.Reading {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	var doubt error
-	err := d.with(ctx, m, func(ctx context.Context, l *link) error {
+	err := d.withSession(ctx, m, func(ctx context.Context, l *conn) error {
 		s, err := d.locate(ctx, l, m)
 		if err != nil {
 			return err
 		}
 		doubt = d.observe(ctx, l, &s, &r)
 		if doubt == nil {
-			more(ctx, l, s)
+			then(ctx, l, s)
 		} else {
-			l.proved = sighting{}
+			l.proved = cachedPath{}
 		}
 		return nil
 	})
@@ -117,24 +117,24 @@ func (d *driver) readAnd(ctx context.Context, m providers.Machine, more func(con
 
 // observe fills the reading with what the system says, and others of it. An error is a
 // doubt about the state, and no fault of the session.
-func (d *driver) observe(ctx context.Context, l *link, s *system, r *fencing.Reading) error {
+func (d *driver) observe(ctx context.Context, l *conn, s *system, r *fencing.Reading) error {
 	r.AskedAt = s.askedAt
 	r.AnsweredAt = s.answeredAt
-	r.Identity = fencing.Identity{UUID: l.clean(s.identity.UUID), Serial: l.clean(s.identity.Serial)}
+	r.Identity = fencing.Identity{UUID: l.redact(s.identity.UUID), Serial: l.redact(s.identity.Serial)}
 	r.Hints = s.hints
-	r.Hints.BootProgress = l.clean(s.hints.BootProgress)
-	r.Raw = providers.CleanRaw(l.clean(s.raw))
+	r.Hints.BootProgress = l.redact(s.hints.BootProgress)
+	r.Raw = providers.CleanRaw(l.redact(s.raw))
 	if s.power == fencing.Unknown {
-		return providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.path, l.clean(s.powerFault))
+		return providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.path, l.redact(s.powerFault))
 	}
 	r.Power = s.power
-	d.cross(ctx, l, s, r)
+	d.crossCheck(ctx, l, s, r)
 	return nil
 }
 
 // dial makes the way to a machine's endpoint. Nothing is sent yet.
-func (d *driver) dial(m providers.Machine) (*link, error) {
-	who, err := d.access(m)
+func (d *driver) dial(m providers.Machine) (*conn, error) {
+	key, err := d.sessionKey(m)
 	if err != nil {
 		return nil, err
 	}
@@ -142,16 +142,16 @@ func (d *driver) dial(m providers.Machine) (*link, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &link{
-		endpoint: who.endpoint, http: d.manners.HTTP(who.base, cfg, d.opts.MaxBodyBytes, d.front.Now), now: d.front.Now,
-		creds: who.creds, basic: d.opts.BasicAuth,
+	return &conn{
+		endpoint: key.endpoint, http: d.manners.HTTP(key.base, cfg, d.opts.MaxBodyBytes, d.front.Now), now: d.front.Now,
+		creds: key.creds, basic: d.opts.BasicAuth,
 	}, nil
 }
 
 // root gives what the endpoint's service root names. It is remembered, because
 // it saves a request for each reading and proves nothing: what is found by it
 // must prove itself. After any failure it is read anew.
-func (d *driver) root(ctx context.Context, l *link) (rootLinks, error) {
+func (d *driver) root(ctx context.Context, l *conn) (rootLinks, error) {
 	d.mu.Lock()
 	known, ok := d.roots[l.base]
 	d.mu.Unlock()
@@ -176,13 +176,13 @@ func (d *driver) forget(base string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.roots, base)
-	delete(d.offs, base) // the BMC may have restarted
+	delete(d.offCounts, base) // the BMC may have restarted
 }
 
 // cleaned is err without secrets.
-func cleaned(l *link, err error) error {
+func cleaned(l *conn, err error) error {
 	p := providers.ProblemOf(err)
-	p.Text = l.clean(p.Text)
+	p.Text = l.redact(p.Text)
 	return p
 }
 

@@ -35,7 +35,7 @@ func FuzzParseFault(f *testing.F) {
 	f.Add(200, []byte(`null`), "")
 	f.Add(-1, []byte(`{"error":[[[`), "\x00")
 	f.Fuzz(func(t *testing.T, status int, body []byte, retryAfter string) {
-		p := parseFault("GET x", providers.Answer{Status: status, Body: body, Header: http.Header{"Retry-After": {retryAfter}}}, time.Unix(0, 0))
+		p := responseProblem("GET x", providers.Answer{Status: status, Body: body, Header: http.Header{"Retry-After": {retryAfter}}}, time.Unix(0, 0))
 		if p == nil || p.Kind == fencing.NoFailure || p.Text == "" || p.RetryAfter < 0 || p.RetryAfter != 0 && p.Kind != fencing.Busy {
 			t.Errorf("%d %q: %+v", status, body, p)
 		}

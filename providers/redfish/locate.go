@@ -20,18 +20,18 @@ const (
 	// provedFor is how long a machine is read where it was proved to be, before all systems
 	// are looked at again: a second one may have its identity. It is no longer than Off has to
 	// last at least, with the defaults, to be proved (S1).
-	provedFor = 10 * time.Second
+	cachedPathTTL = 10 * time.Second
 )
 
 // sighting is where a machine was proved to be the only one of its identity.
-type sighting struct {
+type cachedPath struct {
 	path  string
 	until time.Time
 }
 
 // locate finds the machine's ComputerSystem: at the configured path, or where it was
 // proved to be a moment ago, or else by a search.
-func (d *driver) locate(ctx context.Context, l *link, m providers.Machine) (system, error) {
+func (d *driver) locate(ctx context.Context, l *conn, m providers.Machine) (system, error) {
 	path := d.opts.System
 	if m.System != "" {
 		var err error
@@ -44,12 +44,12 @@ func (d *driver) locate(ctx context.Context, l *link, m providers.Machine) (syst
 	if path != "" {
 		return l.system(ctx, path)
 	}
-	if s, found, err := l.again(ctx, m); found || err != nil {
+	if s, found, err := l.readCached(ctx, m); found || err != nil {
 		return s, err
 	}
 	s, err := d.search(ctx, l, m)
 	if err == nil && proves(m, s) {
-		l.proved = sighting{s.path, l.now().Add(provedFor)}
+		l.proved = cachedPath{s.path, l.now().Add(cachedPathTTL)}
 	}
 	return s, err
 }
@@ -57,7 +57,7 @@ func (d *driver) locate(ctx context.Context, l *link, m providers.Machine) (syst
 // again reads the system where the machine was proved to be a moment ago. Only a document
 // that proves it anew counts; else the machine is to be looked for. An error is that of an
 // endpoint which would say no more if it were asked more.
-func (l *link) again(ctx context.Context, m providers.Machine) (s system, found bool, err error) {
+func (l *conn) readCached(ctx context.Context, m providers.Machine) (s system, found bool, err error) {
 	at := l.proved
 	if !l.now().Before(at.until) {
 		return system{}, false, nil
@@ -66,7 +66,7 @@ func (l *link) again(ctx context.Context, m providers.Machine) (s system, found 
 	if err == nil && proves(m, s) {
 		return s, true, nil
 	}
-	l.proved = sighting{}
+	l.proved = cachedPath{}
 	if kind := providers.KindOf(err); l.broken || kind == fencing.Unauthorized || kind == fencing.Busy {
 		return system{}, false, err
 	}
@@ -81,7 +81,7 @@ func proves(m providers.Machine, s system) bool {
 // search takes the only member of the collection, or of several the one that is proved
 // to be the machine. Names and order mean nothing, they change. A single system, or one
 // at a configured path, is given as it is, whatever its identity: the caller judges.
-func (d *driver) search(ctx context.Context, l *link, m providers.Machine) (system, error) {
+func (d *driver) search(ctx context.Context, l *conn, m providers.Machine) (system, error) {
 	root, err := d.root(ctx, l)
 	if err != nil {
 		return system{}, err
@@ -106,7 +106,7 @@ func (d *driver) search(ctx context.Context, l *link, m providers.Machine) (syst
 
 // members lists the collection of systems. Those that are no link are empty
 // strings: they count, because one system of two is not a single system.
-func (l *link) members(ctx context.Context, path string) ([]string, error) {
+func (l *conn) members(ctx context.Context, path string) ([]string, error) {
 	var all []string
 	count := -1
 	for range maxPages {
@@ -139,14 +139,14 @@ type notSystem struct{ *providers.Problem }
 func (n notSystem) Unwrap() []error { return []error{errNotSystem, n.Problem} }
 
 // system reads one ComputerSystem.
-func (l *link) system(ctx context.Context, path string) (system, error) {
+func (l *conn) system(ctx context.Context, path string) (system, error) {
 	a, err := l.get(ctx, path)
 	if err != nil {
 		return system{}, err
 	}
 	s, err := parseSystem(path, a.Body)
 	if err != nil {
-		if p := parseFault("GET "+path, a, l.now()); redfishapi.NotReady(idsOf(parseMessages(a.Body))) {
+		if p := responseProblem("GET "+path, a, l.now()); redfishapi.NotReady(idsOf(parseMessages(a.Body))) {
 			p.Kind = fencing.Busy
 			return system{}, p // "not ready", with a status of 200
 		}

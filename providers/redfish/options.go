@@ -38,7 +38,7 @@ var optionNames = []string{"system", "basicAuth", "ignoreChassis", "maxBodyBytes
 
 const (
 	// mostKeep bounds KeepSession: controllers have few sessions, and others need them, too.
-	mostKeep = 10 * time.Minute
+	maxKeepSession = 10 * time.Minute
 
 	minBody = 16 << 10
 	maxBody = 16 << 20
@@ -79,8 +79,8 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	if o.MaxBodyBytes < minBody || o.MaxBodyBytes > maxBody {
 		return o, fmt.Errorf("options.maxBodyBytes: %d is not between %d and %d", o.MaxBodyBytes, minBody, maxBody)
 	}
-	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > mostKeep {
-		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 30s", o.KeepSession, mostKeep)
+	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > maxKeepSession {
+		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 30s", o.KeepSession, maxKeepSession)
 	}
 	return o, nil
 }

@@ -27,8 +27,8 @@ type system struct {
 	powerFault string
 	identity   fencing.Identity
 	// maker is its Manufacturer.
-	maker string
-	hints fencing.Hints
+	manufacturer string
+	hints        fencing.Hints
 	// raw is the part of the document that counted.
 	raw string
 	// chassis are the paths of the chassis that it says it is in.
@@ -85,9 +85,9 @@ func parseSystem(path string, body []byte) (system, error) {
 		return system{}, err
 	}
 	s := system{
-		path:     path,
-		identity: fencing.Identity{UUID: providers.OwnUUID(word(doc["UUID"])), Serial: word(doc["SerialNumber"])},
-		maker:    word(doc["Manufacturer"]),
+		path:         path,
+		identity:     fencing.Identity{UUID: providers.OwnUUID(word(doc["UUID"])), Serial: word(doc["SerialNumber"])},
+		manufacturer: word(doc["Manufacturer"]),
 		hints: fencing.Hints{
 			LastReset:     parseLastReset(doc["LastResetTime"]),
 			BootProgress:  word(member(doc["BootProgress"], "LastState")),
@@ -206,14 +206,14 @@ func parseChassis(path string, body []byte) (chassis, error) {
 
 // holdsOnly tells whether a chassis names this system and no other. An enclosure is on
 // while any of its systems is, whether it names them or not.
-func (c chassis) holdsOnly(s system) bool {
+func (c chassis) containsOnly(s system) bool {
 	return len(c.systems) == 1 && redfishapi.SamePath(c.systems[0], s.path)
 }
 
 // disagrees is the text of Hints.Conflict when a chassis says otherwise than the only
 // system in it.
-func (c chassis) disagrees(s system) string {
-	if !c.holdsOnly(s) {
+func (c chassis) conflictWith(s system) string {
+	if !c.containsOnly(s) {
 		return ""
 	}
 	against := false
@@ -231,14 +231,14 @@ func (c chassis) disagrees(s system) string {
 
 // onlyChassisOn tells whether all that stands against the system's Off are chassis that say On.
 func (s system) onlyChassisOn() bool {
-	return !slices.ContainsFunc(s.seen, func(c chassis) bool { return c.disagrees(s) != "" && c.power != fencing.On })
+	return !slices.ContainsFunc(s.seen, func(c chassis) bool { return c.conflictWith(s) != "" && c.power != fencing.On })
 }
 
 var errNotManager = errors.New("it is not the requested Manager")
 
 // parseAwake gives for how long a Manager has been running, by its own clock; zero when it does not say, or
 // its clock was set since.
-func parseAwake(path string, body []byte) (time.Duration, error) {
+func parseUptime(path string, body []byte) (time.Duration, error) {
 	doc, err := resource(path, body, "Manager", errNotManager)
 	if err != nil {
 		return 0, err

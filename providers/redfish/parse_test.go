@@ -188,7 +188,7 @@ func TestChassisVetoes(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		text := ch.disagrees(system{path: testPath, power: c.system})
+		text := ch.conflictWith(system{path: testPath, power: c.system})
 		if (text != "") != c.veto {
 			t.Errorf("%v against %s in %s: %q", c.system, c.chassis, c.links, text)
 		}
@@ -251,7 +251,7 @@ func TestParseFault(t *testing.T) {
 		{302, "", fencing.Failed},
 		{204, "", fencing.Malformed},
 	} {
-		p := parseFault("GET x", providers.Answer{Status: c.status, Body: []byte(c.body), Header: http.Header{"Retry-After": {"7"}}}, time.Now())
+		p := responseProblem("GET x", providers.Answer{Status: c.status, Body: []byte(c.body), Header: http.Header{"Retry-After": {"7"}}}, time.Now())
 		if p.Kind != c.want || !strings.Contains(p.Text, fmt.Sprint(c.status)) {
 			t.Errorf("%d %s: %v, wanted %v: %s", c.status, c.body, p.Kind, c.want, p.Text)
 		}
@@ -321,7 +321,7 @@ func TestParseAwake(t *testing.T) {
 	const path = "/redfish/v1/Managers/bmc"
 	for _, c := range []struct {
 		reset, now string
-		awake      time.Duration
+		uptime     time.Duration
 	}{
 		{`"2026-01-01T12:00:00Z"`, `"2026-01-01T12:01:30Z"`, 90 * time.Second},
 		{`"2026-01-01T12:00:00+00:00"`, `"2026-01-01T14:00:30+02:00"`, 30 * time.Second},
@@ -331,11 +331,11 @@ func TestParseAwake(t *testing.T) {
 		{`7`, `{}`, 0},
 	} {
 		body := fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Manager.v1_15_0.Manager","LastResetTime":%s,"DateTime":%s}`, path, c.reset, c.now)
-		if awake, err := parseAwake(path, []byte(body)); err != nil || awake != c.awake {
-			t.Errorf("%s, %s: %s, %v", c.reset, c.now, awake, err)
+		if uptime, err := parseUptime(path, []byte(body)); err != nil || uptime != c.uptime {
+			t.Errorf("%s, %s: %s, %v", c.reset, c.now, uptime, err)
 		}
 	}
-	if _, err := parseAwake(path, []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot"}`)); err == nil {
+	if _, err := parseUptime(path, []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot"}`)); err == nil {
 		t.Error("a service root is taken for a manager")
 	}
 }

@@ -14,15 +14,15 @@ import (
 const (
 	// leaveTime is kept of a deadline to close the session in: a fifth of it, and
 	// no more than this.
-	leaveTime = time.Second
+	logOutReserve = time.Second
 	// late is how long a request that our side no longer waits for may take to
 	// be put in order in the background: a log-in whose answer comes late is a
 	// session to close.
-	late = 5 * time.Second
+	backgroundTimeout = 5 * time.Second
 )
 
 // access is who asks, where, and about which Node's machine. Calls of one access share a session.
-type access struct {
+type sessionKey struct {
 	endpoint
 	node        string
 	fingerprint string
@@ -37,15 +37,15 @@ func (d *driver) Close() error {
 
 // with runs do within a session, which is kept for the next call or closed on every path; one
 // call waits for the other. What do gets ends before ctx, so that there is time to close.
-func (d *driver) with(ctx context.Context, m providers.Machine, do func(context.Context, *link) error) error {
+func (d *driver) withSession(ctx context.Context, m providers.Machine, do func(context.Context, *conn) error) error {
 	return d.run(ctx, m, do, d.sessions.Use)
 }
 
 // withNow does the same and waits for nobody: what a last look has permitted is sent at once,
 // in a session of its own where a reading has the one that is kept (S4, S5).
-func (d *driver) withNow(ctx context.Context, m providers.Machine, do func(context.Context, *link) error) error {
-	return d.run(ctx, m, do, func(ctx context.Context, who access, use func(*link) *link) error {
-		if !d.sessions.UseNow(ctx, who, use) {
+func (d *driver) withSessionNow(ctx context.Context, m providers.Machine, do func(context.Context, *conn) error) error {
+	return d.run(ctx, m, do, func(ctx context.Context, key sessionKey, use func(*conn) *conn) error {
+		if !d.sessions.UseNow(ctx, key, use) {
 			if l := use(nil); l != nil {
 				l.close(ctx)
 			}
@@ -54,22 +54,22 @@ func (d *driver) withNow(ctx context.Context, m providers.Machine, do func(conte
 	})
 }
 
-func (d *driver) run(ctx context.Context, m providers.Machine, do func(context.Context, *link) error, in func(context.Context, access, func(*link) *link) error) error {
+func (d *driver) run(ctx context.Context, m providers.Machine, do func(context.Context, *conn) error, in func(context.Context, sessionKey, func(*conn) *conn) error) error {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
 	if ctx.Err() != nil {
 		return providers.Problemf(fencing.TimedOut, "nothing was sent: %v", ctx.Err())
 	}
-	who, err := d.access(m)
+	key, err := d.sessionKey(m)
 	if err != nil {
 		return err
 	}
 	end, _ := ctx.Deadline()
-	work, cancel := context.WithDeadline(ctx, end.Add(-min(time.Until(end)/5, leaveTime)))
+	work, cancel := context.WithDeadline(ctx, end.Add(-min(time.Until(end)/5, logOutReserve)))
 	defer cancel()
-	waited := in(ctx, who, func(l *link) *link {
-		l, err = d.within(work, m, l, do)
-		if l == nil || l.serves(err) {
+	waited := in(ctx, key, func(l *conn) *conn {
+		l, err = d.inSession(work, m, l, do)
+		if l == nil || l.reusable(err) {
 			return l
 		}
 		l.close(ctx)
@@ -82,30 +82,30 @@ func (d *driver) run(ctx context.Context, m providers.Machine, do func(context.C
 }
 
 // access checks what can be checked before anything is sent.
-func (d *driver) access(m providers.Machine) (access, error) {
+func (d *driver) sessionKey(m providers.Machine) (sessionKey, error) {
 	e, err := parseAddress(m.Address, d.tls.Insecure)
 	if err != nil {
-		return access{}, providers.Problemf(fencing.Misconfigured, "%v", err)
+		return sessionKey{}, providers.Problemf(fencing.Misconfigured, "%v", err)
 	}
 	if m.Credentials.Username == "" || m.Credentials.Password == "" {
-		return access{}, providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
+		return sessionKey{}, providers.Problemf(fencing.Misconfigured, "the credentials are missing the username or the password; check the Secret")
 	}
-	return access{endpoint: e, node: m.Node, fingerprint: m.Fingerprint, creds: m.Credentials}, nil
+	return sessionKey{endpoint: e, node: m.Node, fingerprint: m.Fingerprint, creds: m.Credentials}, nil
 }
 
 // within runs do in the session that was kept, if there is one, and in a new one if the
 // endpoint knows it no more. There is one log-in at most, because controllers lock accounts.
-func (d *driver) within(ctx context.Context, m providers.Machine, l *link, do func(context.Context, *link) error) (*link, error) {
+func (d *driver) inSession(ctx context.Context, m providers.Machine, l *conn, do func(context.Context, *conn) error) (*conn, error) {
 	if ctx.Err() != nil {
 		return l, providers.Refusedf(fencing.TimedOut, "nothing was sent: an earlier request to the same endpoint used up the deadline")
 	}
 	if l != nil {
-		l.acted = false
+		l.commandSent = false
 		err := do(ctx, l)
-		if !l.outdated(ctx, err) {
+		if !l.sessionExpired(ctx, err) {
 			return l, d.failed(l, err)
 		}
-		d.mayHaveRestarted(l.base)
+		d.resetOffCounts(l.base)
 		l.close(ctx)
 	}
 	l, err := d.dial(m)
@@ -120,7 +120,7 @@ func (d *driver) within(ctx context.Context, m providers.Machine, l *link, do fu
 }
 
 // failed is err without secrets. After any failure the service root is read anew.
-func (d *driver) failed(l *link, err error) error {
+func (d *driver) failed(l *conn, err error) error {
 	if err == nil {
 		return nil
 	}
@@ -134,8 +134,8 @@ func (d *driver) failed(l *link, err error) error {
 // outdated tells whether a session that was kept is what has failed: the endpoint has
 // forgotten it, or dropped the connection. Then all can be done anew in another, unless a
 // command may have been carried out.
-func (l *link) outdated(ctx context.Context, err error) bool {
-	if err == nil || l.acted || ctx.Err() != nil {
+func (l *conn) sessionExpired(ctx context.Context, err error) bool {
+	if err == nil || l.commandSent || ctx.Err() != nil {
 		return false
 	}
 	switch providers.KindOf(err) {
@@ -150,7 +150,7 @@ func (l *link) outdated(ctx context.Context, err error) bool {
 // serves tells whether the next call may use the session: nothing has failed, or only what
 // would fail in any other as well. Where several machines have one endpoint, they would have all
 // its sessions.
-func (l *link) serves(err error) bool {
+func (l *conn) reusable(err error) bool {
 	if l.broken || l.shared || l.session == "" && !l.basic {
 		return false
 	}
@@ -162,7 +162,7 @@ func (l *link) serves(err error) bool {
 }
 
 // logIn opens a session, or does nothing with basic authentication.
-func (d *driver) logIn(ctx context.Context, l *link) error {
+func (d *driver) logIn(ctx context.Context, l *conn) error {
 	if l.basic || ctx.Err() != nil {
 		return ctx.Err() // a log-in for which no time is left would only be closed again
 	}
@@ -210,8 +210,8 @@ func (l *leaks) note(base string, now time.Time) {
 // lock accounts. If ctx ends before the answer comes, the session may come to be all
 // the same, and would stay: so the wait goes on in the background, and what comes is
 // closed.
-func (l *link) logIn(ctx context.Context, path string) error {
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), untilEnd(ctx)+late)
+func (l *conn) logIn(ctx context.Context, path string) error {
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), timeLeft(ctx)+backgroundTimeout)
 	done := make(chan error)
 	abandoned := make(chan struct{})
 	background := *l
@@ -232,20 +232,20 @@ func (l *link) logIn(ctx context.Context, path string) error {
 		return err
 	case <-ctx.Done():
 		close(abandoned)
-		l.adopted = true
+		l.logInAbandoned = true
 		return providers.Problemf(fencing.TimedOut, "POST %s: no complete response to the login within the deadline", path)
 	}
 }
 
 // untilEnd is the time until ctx's deadline; without one there is none to add.
-func untilEnd(ctx context.Context) time.Duration {
+func timeLeft(ctx context.Context) time.Duration {
 	if end, ok := ctx.Deadline(); ok {
 		return max(time.Until(end), 0)
 	}
 	return 0
 }
 
-func (l *link) createSession(ctx context.Context, path string) error {
+func (l *conn) createSession(ctx context.Context, path string) error {
 	a, err := l.sendOn(ctx, http.MethodPost, path, map[string]string{"UserName": l.creds.Username, "Password": l.creds.Password})
 	if err != nil {
 		return err
@@ -255,7 +255,7 @@ func (l *link) createSession(ctx context.Context, path string) error {
 		return redirectProblem(what, a.Status, host)
 	}
 	if a.Status != http.StatusCreated && a.Status != http.StatusOK {
-		return parseFault(what, a, l.now())
+		return responseProblem(what, a, l.now())
 	}
 	session := redfishapi.SessionPath(path, a.Header, a.Body)
 	token := a.Header.Get("X-Auth-Token")
@@ -274,7 +274,7 @@ func (l *link) createSession(ctx context.Context, path string) error {
 
 // logOut closes the session. Its failure is nobody's concern but the endpoint's:
 // there, it ends by its time-out.
-func (l *link) logOut(ctx context.Context) {
+func (l *conn) logOut(ctx context.Context) {
 	if l.session != "" {
 		_, _ = l.sendOn(ctx, http.MethodDelete, l.session, nil)
 		l.session = ""
@@ -285,15 +285,15 @@ func (l *link) logOut(ctx context.Context) {
 // close ends the session and the connection on every path, also when ctx is
 // over. It waits for that a little, so that the next call finds the endpoint's
 // sessions free, and leaves a slow endpoint to a goroutine that ends by itself.
-func (l *link) close(ctx context.Context) {
-	if l.adopted {
+func (l *conn) close(ctx context.Context) {
+	if l.logInAbandoned {
 		return
 	}
 	if l.session == "" {
 		l.http.Close()
 		return
 	}
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), late)
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), backgroundTimeout)
 	done := make(chan struct{})
 	background := *l
 	go func() {

@@ -13,12 +13,12 @@ import (
 
 // The files of a simulator, beneath its folder.
 const (
-	lanConf    = "lan.conf"
-	emuConf    = "emu.cmd"
-	stateDir   = "state"
-	scriptFile = "chassis"
-	askFIFO    = "ask"
-	answerFIFO = "answer"
+	lanConf      = "lan.conf"
+	emuConf      = "emu.cmd"
+	stateDir     = "state"
+	scriptFile   = "chassis"
+	requestFIFO  = "ask"
+	responseFIFO = "answer"
 )
 
 // emulator is one management controller at the usual address.

@@ -35,7 +35,7 @@ type Sim struct {
 	cmd     *exec.Cmd
 	output  *bytes.Buffer // what it printed; read it only when exited is closed
 	exited  chan struct{}
-	desk    *desk
+	chassis *chassis
 	tempDir string
 	once    sync.Once
 }
@@ -68,7 +68,7 @@ func Start(ctx context.Context, m *lab.Machine, cfg Config) (*Sim, error) {
 		}
 		cfg.Dir = s.tempDir
 	}
-	s.desk, err = openDesk(cfg.Dir, m, cfg.CycleOff)
+	s.chassis, err = openChassis(cfg.Dir, m, cfg.CycleOff)
 	if err != nil {
 		s.removeFiles()
 		return nil, err
@@ -81,7 +81,7 @@ func Start(ctx context.Context, m *lab.Machine, cfg Config) (*Sim, error) {
 		}
 	}
 	if err != nil {
-		s.desk.close()
+		s.chassis.close()
 		s.removeFiles()
 		return nil, err
 	}
@@ -137,7 +137,7 @@ func (s *Sim) waitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
 	// Get Channel Authentication Capabilities, which needs no session.
-	ask := []byte{6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0x20, 0x18, 0xc8, 0x81, 0, 0x38, 0x8e, 4, 0xb5}
+	request := []byte{6, 0, 0xff, 7, 0, 0, 0, 0, 0, 0, 0, 0, 0, 9, 0x20, 0x18, 0xc8, 0x81, 0, 0x38, 0x8e, 4, 0xb5}
 	conn, err := (&net.Dialer{}).DialContext(ctx, "udp4", s.Addr())
 	if err != nil {
 		return err
@@ -145,7 +145,7 @@ func (s *Sim) waitReady(ctx context.Context) error {
 	defer func() { _ = conn.Close() }()
 	for {
 		// Refused while the port is closed: ask again.
-		_, _ = conn.Write(ask)
+		_, _ = conn.Write(request)
 		_ = conn.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
 		if n, err := conn.Read(make([]byte, 64)); err == nil && n > 0 {
 			return nil
@@ -171,11 +171,11 @@ func (s *Sim) Port() int { return s.port }
 
 // SetScriptDelay makes every chassis command slow. The simulator does one thing
 // at a time, so what is asked meanwhile waits in line.
-func (s *Sim) SetScriptDelay(d time.Duration) { s.desk.setDelay(d) }
+func (s *Sim) SetScriptDelay(d time.Duration) { s.chassis.setDelay(d) }
 
 // SetScriptFails makes every chassis command fail ("Unspecified error"), as
 // controllers do whose power sequencer does not answer.
-func (s *Sim) SetScriptFails(fails bool) { s.desk.setFails(fails) }
+func (s *Sim) SetScriptFails(fails bool) { s.chassis.setFails(fails) }
 
 // Stop freezes the process: the port is open and nobody answers.
 func (s *Sim) Stop() error { return s.signal(syscall.SIGSTOP) }
@@ -212,7 +212,7 @@ func (s *Sim) signal(sig syscall.Signal) error {
 func (s *Sim) Close() {
 	s.once.Do(func() {
 		s.Kill()
-		s.desk.close()
+		s.chassis.close()
 		s.removeFiles()
 	})
 }

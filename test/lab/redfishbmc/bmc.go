@@ -46,18 +46,18 @@ type BMC struct {
 	served   chan struct{}
 	ctx      context.Context // ends with the service, and every request with it
 	cancel   context.CancelFunc
-	later    sync.WaitGroup
+	pending  sync.WaitGroup
 
-	mu        sync.Mutex // guards all below
-	quirks    []Quirk
-	sessions  map[string]*session // by token
-	opened    int
-	requests  []*Request
-	underWay  int // requests now
-	most      int // of underWay
-	panics    []string
-	downUntil time.Time // a restarting controller
-	offUntil  time.Time // reads Off after its restart
+	mu          sync.Mutex // guards all below
+	quirks      []Quirk
+	sessions    map[string]*session // by token
+	opened      int
+	requests    []*Request
+	inFlight    int // requests now
+	maxInFlight int // of underWay
+	panics      []string
+	downUntil   time.Time // a restarting controller
+	offUntil    time.Time // reads Off after its restart
 }
 
 // system is a System and what the controller remembers of it.
@@ -190,7 +190,7 @@ func (b *BMC) RestartBMC(down, readsOff time.Duration) {
 		reapplies = reapplies || q.reapplies
 	}
 	if reapplies {
-		b.afterwards(down, func() {
+		b.schedule(down, func() {
 			for _, s := range b.systems {
 				if s.machine().Power() == lab.Off {
 					_ = s.machine().PowerOn("bmc restart")
@@ -213,10 +213,10 @@ func (b *BMC) startedAt() time.Time {
 func (s *system) machine() *lab.Machine { return s.System.Machine }
 
 // afterwards does something later, unless the service is closed before.
-func (b *BMC) afterwards(d time.Duration, do func()) {
-	b.later.Add(1)
+func (b *BMC) schedule(d time.Duration, do func()) {
+	b.pending.Add(1)
 	go func() {
-		defer b.later.Done()
+		defer b.pending.Done()
 		if b.sleep(b.ctx, d) {
 			do()
 		}
@@ -242,7 +242,7 @@ func (b *BMC) Close() error {
 	b.cancel()
 	err := b.server.Close()
 	<-b.served
-	b.later.Wait()
+	b.pending.Wait()
 	if errors.Is(err, net.ErrClosed) {
 		err = nil
 	}

@@ -48,7 +48,7 @@ func (b *BMC) Requests() []Request {
 func (b *BMC) MostAtOnce() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	return b.most
+	return b.maxInFlight
 }
 
 // Panics are the handlers that panicked. There should be none; Close says so
@@ -88,14 +88,14 @@ func (b *BMC) serve(w http.ResponseWriter, r *http.Request) {
 	c.log = &Request{At: time.Now(), Method: r.Method, Path: r.URL.Path, IfMatch: r.Header.Get("If-Match")}
 	b.mu.Lock()
 	b.requests = append(b.requests, c.log)
-	b.underWay++
-	b.most = max(b.most, b.underWay)
+	b.inFlight++
+	b.maxInFlight = max(b.maxInFlight, b.inFlight)
 	down := time.Now().Before(b.downUntil)
 	b.mu.Unlock()
 	defer func() {
 		p := recover()
 		b.mu.Lock()
-		b.underWay--
+		b.inFlight--
 		if p != nil {
 			b.panics = append(b.panics, fmt.Sprintf("%s %s: %v", r.Method, r.URL.Path, p))
 		}

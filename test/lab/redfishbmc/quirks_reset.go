@@ -80,7 +80,7 @@ func QueuedForceOff(after time.Duration) Quirk {
 		sys := c.sys
 		by := "redfish:" + c.account.Name
 		sys.accept(true)
-		c.b.afterwards(after, func() {
+		c.b.schedule(after, func() {
 			_ = sys.machine().ForceOff(by)
 			sys.accept(false)
 		})

@@ -140,13 +140,13 @@ func etag(doc map[string]any) string {
 func (b *BMC) powerState(s *system, st lab.State) string {
 	now := time.Now()
 	b.mu.Lock()
-	notLooked := now.Before(b.offUntil)
+	stateUnread := now.Before(b.offUntil)
 	b.mu.Unlock()
 	s.mu.Lock()
 	stale := now.Before(s.staleUntil)
 	s.mu.Unlock()
 	switch {
-	case notLooked:
+	case stateUnread:
 		return "Off"
 	case stale:
 		return "On"

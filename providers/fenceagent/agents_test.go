@@ -22,7 +22,7 @@ var sound = strings.Fields(`
 // has to be read first.
 func TestEveryAgentIsJudged(t *testing.T) {
 	places := func(agent string) (n int) {
-		for _, there := range []bool{never[agent] != "", loose[agent] != "", slices.Contains(sound, agent)} {
+		for _, there := range []bool{rejectedAgents[agent] != "", looseOffAgents[agent] != "", slices.Contains(sound, agent)} {
 			if there {
 				n++
 			}

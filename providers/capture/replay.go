@@ -14,7 +14,7 @@ import (
 )
 
 // playTime bounds a reading: what is played answers at once, or not at all.
-const playTime = 8 * time.Second
+const replayTimeout = 8 * time.Second
 
 // endpoint plays a capture on the loopback address.
 type endpoint interface {
@@ -59,7 +59,7 @@ func Play(ctx context.Context, c *Capture, drivers providers.Registry) (p Played
 		m.Expected.UUID = c.Expected.UUID
 		m.Expected.Serial = c.Expected.Serial
 	}
-	ctx, cancel := context.WithTimeout(ctx, playTime)
+	ctx, cancel := context.WithTimeout(ctx, replayTimeout)
 	defer cancel()
 	p.Reading = d.Read(ctx, m)
 	p.Match, p.MatchWhy = m.Expected.Match(p.Reading.Identity)
@@ -74,13 +74,13 @@ func Play(ctx context.Context, c *Capture, drivers providers.Registry) (p Played
 }
 
 // players are by driver. What others ask is neither written down nor played.
-var players = map[string]func(*Capture) (endpoint, error){"redfish": serveHTTP, "bmc": serveHTTP, "ipmi": serveIPMI}
+var replayServers = map[string]func(*Capture) (endpoint, error){"redfish": serveHTTP, "bmc": serveHTTP, "ipmi": serveIPMI}
 
 // Drivers are those whose machines can be captured.
-func Drivers() []string { return slices.Sorted(maps.Keys(players)) }
+func Drivers() []string { return slices.Sorted(maps.Keys(replayServers)) }
 
 func open(c *Capture) (endpoint, error) {
-	player := players[c.Driver]
+	player := replayServers[c.Driver]
 	if player == nil {
 		return nil, fmt.Errorf("captures of the %s driver cannot be replayed; supported drivers: %s", c.Driver, strings.Join(Drivers(), ", "))
 	}

@@ -7,42 +7,42 @@ import "fmt"
 // only, and some say off where they do not mean it.
 
 // never lists agents whose off is not about the machine's power at all.
-var never = map[string]string{
-	"fence_ack_manual":          mute,
+var rejectedAgents = map[string]string{
+	"fence_ack_manual":          noPowerState,
 	"fence_aws_vpc":             cutOff,
 	"fence_aws_vpc_net":         cutOff,
 	"fence_azure_arm_network":   cutOff,
 	"fence_brocade":             cutOff,
 	"fence_cisco_mds":           cutOff,
-	"fence_compute":             givenUp,
+	"fence_compute":             markedDown,
 	"fence_crosslink":           "it reports a machine as off if the machine does not respond to ping",
 	"fence_dummy":               "it does not control any real device",
-	"fence_evacuate":            givenUp,
-	"fence_heuristics_ping":     mute,
-	"fence_heuristics_resource": mute,
+	"fence_evacuate":            markedDown,
+	"fence_heuristics_ping":     noPowerState,
+	"fence_heuristics_resource": noPowerState,
 	"fence_ifmib":               cutOff,
-	"fence_kdump":               mute,
+	"fence_kdump":               noPowerState,
 	"fence_mpath":               cutOff,
 	"fence_ovh":                 rescued,
 	"fence_ovh_cloud_rest":      rescued,
-	"fence_rcd_serial":          mute,
+	"fence_rcd_serial":          noPowerState,
 	"fence_sanbox2":             cutOff,
 	"fence_sbd":                 "it leaves a message for the node and reports it as off without knowing whether the message was read",
 	"fence_scsi":                cutOff,
 }
 
 const (
-	mute    = "it does not read a power state"
-	cutOff  = "it cuts the machine off from its storage or network, and leaves it running"
-	givenUp = "it reads whether Nova has marked the host as down, not whether the host is off"
-	rescued = "its off action boots another operating system on the machine"
+	noPowerState = "it does not read a power state"
+	cutOff       = "it cuts the machine off from its storage or network, and leaves it running"
+	markedDown   = "it reads whether Nova has marked the host as down, not whether the host is off"
+	rescued      = "its off action boots another operating system on the machine"
 
 	notOn      = "every state other than on"
 	hibernated = "a hibernated machine"
 )
 
 // loose lists agents that also call off what may still write, or may wake with its old memory (S12).
-var loose = map[string]string{
+var looseOffAgents = map[string]string{
 	"fence_aliyun":        hibernated,
 	"fence_amt":           "a sleeping machine",
 	"fence_aws":           hibernated,
@@ -77,11 +77,11 @@ var loose = map[string]string{
 
 // judge refuses agents whose Off would be no proof. Those of users are taken at their word: who has written one
 // knows what it calls off.
-func judge(o options) error {
-	if why, ok := never[o.Agent]; ok {
+func checkAgent(o options) error {
+	if why, ok := rejectedAgents[o.Agent]; ok {
 		return fmt.Errorf("options.agent: %s cannot prove that a machine is off: %s", o.Agent, why)
 	}
-	if also, ok := loose[o.Agent]; ok && !o.AcceptLooseOff {
+	if also, ok := looseOffAgents[o.Agent]; ok && !o.AcceptLooseOff {
 		return fmt.Errorf("options.agent: %s also reports Off for %s. Use another driver or agent, or accept the risk with options.acceptLooseOff: true", o.Agent, also)
 	}
 	return nil

@@ -19,7 +19,7 @@ const maxRedirects = 3
 
 // link is the way to one endpoint: its connection, its session. It belongs to one
 // call at a time.
-type link struct {
+type conn struct {
 	endpoint
 	http  *providers.HTTP
 	now   func() time.Time
@@ -31,19 +31,19 @@ type link struct {
 	// trustedUntil is when the endpoint's certificate expires, if its date counts.
 	trustedUntil time.Time
 	// adopted: the log-in goes on in the background and closes what it opens.
-	adopted bool
+	logInAbandoned bool
 	// broken: a request had no complete answer, so the connection may lead nowhere.
 	broken bool
 	// acted: a power command may have been carried out in this call.
-	acted bool
+	commandSent bool
 	// shared: the endpoint has several machines.
 	shared bool
 	// proved is where the machine was proved to be, if it was.
-	proved sighting
+	proved cachedPath
 }
 
 // header is that of a request with authentication.
-func (l *link) header() http.Header {
+func (l *conn) header() http.Header {
 	h := http.Header{"Accept": {"application/json"}, "Odata-Version": {"4.0"}, "User-Agent": {"nodefence"}}
 	switch {
 	case l.token != "":
@@ -54,12 +54,12 @@ func (l *link) header() http.Header {
 	return h
 }
 
-func (l *link) basicToken() string {
+func (l *conn) basicToken() string {
 	return base64.StdEncoding.EncodeToString([]byte(l.creds.Username + ":" + l.creds.Password))
 }
 
 // exchange makes one request.
-func (l *link) exchange(ctx context.Context, r providers.Request) (providers.Answer, error) {
+func (l *conn) exchange(ctx context.Context, r providers.Request) (providers.Answer, error) {
 	a, err := l.http.Do(ctx, r)
 	l.broken = l.broken || err != nil
 	a.Body = redfishapi.Readable(a.Body)
@@ -67,7 +67,7 @@ func (l *link) exchange(ctx context.Context, r providers.Request) (providers.Ans
 }
 
 // send makes one request and gives whatever is answered.
-func (l *link) send(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
+func (l *conn) send(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
 	r := providers.Request{Method: method, URL: l.base + path, Header: l.header()}
 	if payload != nil {
 		body, err := json.Marshal(payload)
@@ -88,7 +88,7 @@ func (l *link) send(ctx context.Context, method, path string, payload any) (prov
 
 // sendOn is send for what is no GET, and follows an endpoint that wants the same path
 // with a slash, or without: it has done nothing yet.
-func (l *link) sendOn(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
+func (l *conn) sendOn(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
 	a, err := l.send(ctx, method, path, payload)
 	if to := slashOf(l.endpoint, a, path); err == nil && to != "" {
 		return l.send(ctx, method, to, payload)
@@ -97,7 +97,7 @@ func (l *link) sendOn(ctx context.Context, method, path string, payload any) (pr
 }
 
 // get reads a resource. Redirects are followed on the endpoint itself only.
-func (l *link) get(ctx context.Context, path string) (providers.Answer, error) {
+func (l *conn) get(ctx context.Context, path string) (providers.Answer, error) {
 	for range maxRedirects + 1 {
 		a, err := l.send(ctx, http.MethodGet, path, nil)
 		if err != nil {
@@ -108,7 +108,7 @@ func (l *link) get(ctx context.Context, path string) (providers.Answer, error) {
 		case a.Status == http.StatusOK:
 			return a, nil
 		case !redirected:
-			return a, parseFault("GET "+path, a, l.now())
+			return a, responseProblem("GET "+path, a, l.now())
 		case to == "":
 			return a, redirectProblem("GET "+path, a.Status, host)
 		}
@@ -123,11 +123,11 @@ func redirectProblem(what string, status int, host string) *providers.Problem {
 
 // clean removes from text of the outside what must not leave the driver (S13),
 // in the forms in which an endpoint could send it back.
-func (l *link) clean(text string) string {
-	return cleanSecrets(text, l.creds, l.token)
+func (l *conn) redact(text string) string {
+	return redactSecrets(text, l.creds, l.token)
 }
 
-func cleanSecrets(text string, c providers.Credentials, token string) string {
+func redactSecrets(text string, c providers.Credentials, token string) string {
 	secrets := []string{token}
 	if c.Password != "" {
 		inJSON, _ := json.Marshal(c.Password)

@@ -33,7 +33,7 @@ func TestScrub(t *testing.T) {
 	s := &session{creds: providers.Credentials{Username: "fencer", Password: pass}}
 	quoted, _ := json.Marshal(pass)
 	for _, text := range []string{pass, string(quoted), "a%2Fs3cret%2F%26%2B%22xb", "czNjcmV0LyYrIng=", "ZmVuY2VyOnMzY3JldC8mKyJ4"} {
-		if got := s.scrub("before " + text + " after"); strings.Contains(got, "s3cret") || strings.Contains(got, "czNjcmV0") || strings.Contains(got, "ZmVuY2Vy") || !strings.Contains(got, "after") {
+		if got := s.redact("before " + text + " after"); strings.Contains(got, "s3cret") || strings.Contains(got, "czNjcmV0") || strings.Contains(got, "ZmVuY2Vy") || !strings.Contains(got, "after") {
 			t.Errorf("%s: %s", text, got)
 		}
 	}

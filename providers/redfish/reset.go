@@ -42,16 +42,16 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // all systems, whatever was proved before.
 func (d *driver) send(ctx context.Context, m providers.Machine, c command) error {
 	return d.front.Command(ctx, m, c.op, func(ctx context.Context) error {
-		return d.withNow(ctx, m, func(ctx context.Context, l *link) error {
+		return d.withSessionNow(ctx, m, func(ctx context.Context, l *conn) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-				l.proved = sighting{}
+				l.proved = cachedPath{}
 				s, err := d.locate(ctx, l, m)
 				if err != nil {
 					return providers.Target{}, err
 				}
 				return providers.Target{
 					Name: s.path, Identity: s.identity, Proof: "configure the machine's serial number, or set identity.allowUnproved for the group",
-					Against: l.offers(ctx, s, c), Done: slices.Contains(c.states, s.power), Repeat: true, // it may be in a power cycle
+					Against: l.checkReset(ctx, s, c), Done: slices.Contains(c.states, s.power), Repeat: true, // it may be in a power cycle
 					Send: func(ctx context.Context) error { return l.command(ctx, s, c) },
 				}, nil
 			})
@@ -60,7 +60,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 }
 
 // offers finds what stands against the command before it is sent.
-func (l *link) offers(ctx context.Context, s system, c command) error {
+func (l *conn) checkReset(ctx context.Context, s system, c command) error {
 	if s.reset.target == "" {
 		return providers.Problemf(fencing.Failed, "%s offers no Reset action; it may not be a separate machine, or the action may be hidden from this account", s.path)
 	}
@@ -83,7 +83,7 @@ func (l *link) offers(ctx context.Context, s system, c command) error {
 // command sends the command, once. It is sent a second time only after 412 or
 // 428, which say that it was not carried out: some endpoints want the document's
 // ETag, and some cannot bear one.
-func (l *link) command(ctx context.Context, s system, c command) error {
+func (l *conn) command(ctx context.Context, s system, c command) error {
 	if ctx.Err() != nil {
 		return providers.Refusedf(fencing.TimedOut, "nothing was sent: no time was left for the command")
 	}
@@ -106,11 +106,11 @@ func (l *link) command(ctx context.Context, s system, c command) error {
 	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
 		return nil
 	}
-	return parseFault(what, a, l.now())
+	return responseProblem(what, a, l.now())
 }
 
 // postReset sends the command. The transport does not repeat a POST.
-func (l *link) postReset(ctx context.Context, s system, c command, etag string) (providers.Answer, error) {
+func (l *conn) postReset(ctx context.Context, s system, c command, etag string) (providers.Answer, error) {
 	r := providers.Request{Method: http.MethodPost, URL: l.base + s.reset.target, Header: l.header()}
 	r.Body = []byte(`{"ResetType":"` + string(c.reset) + `"}`)
 	r.Header.Set("Content-Type", "application/json")
@@ -119,13 +119,13 @@ func (l *link) postReset(ctx context.Context, s system, c command, etag string) 
 	}
 	a, err := l.exchange(ctx, r)
 	if err == nil {
-		l.acted = a.Status != http.StatusUnauthorized
+		l.commandSent = a.Status != http.StatusUnauthorized
 		return a, nil
 	}
 	kind, words := providers.ExplainHTTP(err)
 	var lost *providers.SendError
 	p := providers.Problemf(kind, "POST %s: %s", s.reset.target, words)
 	p.Refused = errors.As(err, &lost) && !lost.Sent
-	l.acted = !p.Refused
+	l.commandSent = !p.Refused
 	return a, p
 }

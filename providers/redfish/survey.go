@@ -14,30 +14,30 @@ import (
 
 // mayReset is the privilege that the Reset of a ComputerSystem needs (DSP8011, the
 // base registry of privileges).
-const mayReset = "ConfigureComponents"
+const resetPrivilege = "ConfigureComponents"
 
 // Survey reads as Read does, and looks, in the same session, which privileges the
 // account has, whether the machine can be forced off at all, and what is known of its
 // make.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (r fencing.Reading, a fencing.Access) {
-	r = d.readAnd(ctx, m, func(ctx context.Context, l *link, s system) {
+	r = d.readThen(ctx, m, func(ctx context.Context, l *conn, s system) {
 		if powerOff {
 			a.PowerOff, a.Account = d.permission(ctx, l)
-			if err := l.offers(ctx, s, forceOff); err != nil && a.PowerOff != fencing.Denied && ctx.Err() == nil {
+			if err := l.checkReset(ctx, s, forceOff); err != nil && a.PowerOff != fencing.Denied && ctx.Err() == nil {
 				a.PowerOff, a.Account = fencing.Denied, err.Error()
 			}
-			a.Account = providers.CleanRaw(l.clean(a.Account))
+			a.Account = providers.CleanRaw(l.redact(a.Account))
 		}
 		a.TrustedUntil = l.trustedUntil
-		a.Foreseen = providers.CleanRaw(l.clean(d.foresee(s)))
-		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangersBeside(l, m)
+		a.Foreseen = providers.CleanRaw(l.redact(d.chassisWarning(s)))
+		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangerPaths(l, m)
 	})
 	return r, a
 }
 
 // permission finds out by the account's role whether it may reset systems. Many
 // services show that to nobody, or not to this account: then it is not known.
-func (d *driver) permission(ctx context.Context, l *link) (fencing.Permission, string) {
+func (d *driver) permission(ctx context.Context, l *conn) (fencing.Permission, string) {
 	root, err := d.root(ctx, l)
 	if err != nil || root.accounts == "" {
 		return fencing.PermissionUnknown, ""
@@ -56,19 +56,19 @@ func (d *driver) permission(ctx context.Context, l *link) (fencing.Permission, s
 			return fencing.PermissionUnknown, ""
 		}
 		found = append(found, fmt.Sprintf("role %s has %s", path[strings.LastIndexByte(path, '/')+1:], strings.Join(privileges, ", ")))
-		if slices.Contains(privileges, mayReset) {
+		if slices.Contains(privileges, resetPrivilege) {
 			return fencing.Permitted, found[len(found)-1]
 		}
 	}
 	if len(found) == 0 {
 		return fencing.PermissionUnknown, ""
 	}
-	return fencing.Denied, strings.Join(found, "; ") + "; " + mayReset + " is required"
+	return fencing.Denied, strings.Join(found, "; ") + "; " + resetPrivilege + " is required"
 }
 
 // rolesOfSession gives the roles that the session names, where it does: it is the one
 // place that also knows those of accounts in a directory.
-func (l *link) rolesOfSession(ctx context.Context, all string) (paths []string) {
+func (l *conn) rolesOfSession(ctx context.Context, all string) (paths []string) {
 	if l.session == "" || all == "" {
 		return nil
 	}
@@ -83,7 +83,7 @@ func (l *link) rolesOfSession(ctx context.Context, all string) (paths []string) 
 
 // rolesOfAccount gives the role of the account that has our name. An account may
 // always read itself, and often no other; where it is, is remembered.
-func (d *driver) rolesOfAccount(ctx context.Context, l *link, service map[string]json.RawMessage, all string) []string {
+func (d *driver) rolesOfAccount(ctx context.Context, l *conn, service map[string]json.RawMessage, all string) []string {
 	key := l.base + " " + l.creds.Username
 	d.mu.Lock()
 	known := d.accounts[key]
@@ -112,7 +112,7 @@ func (d *driver) rolesOfAccount(ctx context.Context, l *link, service map[string
 }
 
 // roleOf gives the path of an account's role, if the account is ours.
-func (l *link) roleOf(ctx context.Context, account, all string) (role string, ours bool) {
+func (l *conn) roleOf(ctx context.Context, account, all string) (role string, ours bool) {
 	if account == "" {
 		return "", false
 	}
@@ -128,7 +128,7 @@ func (l *link) roleOf(ctx context.Context, account, all string) (role string, ou
 }
 
 // document reads a resource that may be missing: then it has no properties.
-func (l *link) document(ctx context.Context, path string) map[string]json.RawMessage {
+func (l *conn) document(ctx context.Context, path string) map[string]json.RawMessage {
 	if path == "" {
 		return nil
 	}

@@ -23,7 +23,7 @@ import (
 const (
 	// farewell is how long a session may take to be closed after a call's
 	// context has ended. The call itself does not wait for it.
-	farewell = 500 * time.Millisecond
+	logOutTimeout = 500 * time.Millisecond
 	// maxBytes bounds what one call may receive; one answer is bounded by
 	// providers.DefaultMaxBody.
 	maxBytes = 32 << 20
@@ -33,8 +33,8 @@ const (
 )
 
 var (
-	errTooMuch = errors.New("the BMC sent too much data")
-	errGivenUp = errors.New("aborted after an earlier failure")
+	errTooMuchData = errors.New("the BMC sent too much data")
+	errAborted     = errors.New("aborted after an earlier failure")
 )
 
 // exchange is the network of one call. bmclib's drivers keep to no context, bound
@@ -42,7 +42,7 @@ var (
 // nobody can catch it, when a document is null. So they get a connection that
 // ends within this process: what they ask is asked by providers.HTTP, and what
 // they could not bear they never see.
-type exchange struct {
+type proxy struct {
 	base string
 	http *providers.HTTP
 
@@ -62,16 +62,16 @@ type exchange struct {
 
 // newExchange makes the network to one controller. All requests go to host and
 // port, whatever a driver or a redirect names: no other host sees the credentials.
-func newExchange(ctx context.Context, host, port string, cfg *tls.Config, d *driver) *exchange {
+func newProxy(ctx context.Context, host, port string, cfg *tls.Config, d *driver) *proxy {
 	base := "https://" + net.JoinHostPort(host, port)
-	return &exchange{
+	return &proxy{
 		ctx: ctx, base: base, http: d.manners.HTTP(base, cfg, 0, d.front.Now), pipes: map[net.Conn]bool{}, systems: map[string]string{},
 	}
 }
 
 // client is an HTTP client over the exchange. Its transport is a plain
 // *http.Transport, because bmclib panics on others.
-func (x *exchange) client() *http.Client {
+func (x *proxy) client() *http.Client {
 	jar, _ := cookiejar.New(nil) // never fails
 	return &http.Client{
 		Jar: jar,
@@ -91,7 +91,7 @@ func (x *exchange) client() *http.Client {
 }
 
 // dial makes a connection whose other end is answered by forward.
-func (x *exchange) dial() (net.Conn, error) {
+func (x *proxy) dial() (net.Conn, error) {
 	near, far := net.Pipe()
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -104,7 +104,7 @@ func (x *exchange) dial() (net.Conn, error) {
 }
 
 // serve answers the requests of one connection until there is no answer.
-func (x *exchange) serve(conn net.Conn) {
+func (x *proxy) serve(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	from := bufio.NewReader(conn)
 	for {
@@ -122,11 +122,11 @@ func (x *exchange) serve(conn net.Conn) {
 		}
 		a.Header.Del("Content-Length")
 		a.Header.Del("Transfer-Encoding")
-		answer := http.Response{
+		resp := http.Response{
 			StatusCode: a.Status, ProtoMajor: 1, ProtoMinor: 1, Request: req, Header: a.Header,
 			Body: io.NopCloser(bytes.NewReader(a.Body)), ContentLength: int64(len(a.Body)),
 		}
-		if answer.Write(conn) != nil {
+		if resp.Write(conn) != nil {
 			return
 		}
 	}
@@ -134,13 +134,13 @@ func (x *exchange) serve(conn net.Conn) {
 
 // forward asks the controller. After a request without an answer there are no
 // more, except to log out: what cannot be reached is not asked dozens of times.
-func (x *exchange) forward(req *http.Request, body []byte) (providers.Answer, error) {
+func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error) {
 	x.mu.Lock()
 	ctx := x.ctx
 	over := x.closed || x.failed != nil && req.Method != http.MethodDelete
 	x.mu.Unlock()
 	if over {
-		return providers.Answer{}, errGivenUp
+		return providers.Answer{}, errAborted
 	}
 	header := req.Header.Clone()
 	header.Del("Accept-Encoding")
@@ -151,15 +151,15 @@ func (x *exchange) forward(req *http.Request, body []byte) (providers.Answer, er
 		body = nil
 	}
 	path := req.URL.EscapedPath()
-	ask := func(uri string) (providers.Answer, error) {
+	send := func(uri string) (providers.Answer, error) {
 		return x.http.Do(ctx, providers.Request{Method: req.Method, URL: x.base + uri, Header: header, Body: body})
 	}
-	a, err := ask(req.URL.RequestURI())
+	a, err := send(req.URL.RequestURI())
 	if to := redfishapi.Slash(x.base, path, a.Status, a.Header.Get("Location")); err == nil && to != "" {
-		a, err = ask(to)
+		a, err = send(to)
 	}
-	if err == nil && req.Method == http.MethodPost && x.otherMatch(a.Status, header) {
-		a, err = ask(req.URL.RequestURI()) // neither status says that anything was done
+	if err == nil && req.Method == http.MethodPost && x.toggleIfMatch(a.Status, header) {
+		a, err = send(req.URL.RequestURI()) // neither status says that anything was done
 	}
 	if token := a.Header.Get("X-Auth-Token"); token != "" && req.Method == http.MethodPost {
 		// gofish knows the session by its Location alone, and would leave it open.
@@ -171,7 +171,7 @@ func (x *exchange) forward(req *http.Request, body []byte) (providers.Answer, er
 	x.trustedUntil = a.TrustedUntil
 	x.got += len(a.Body)
 	if err == nil && x.got > maxBytes {
-		err = errTooMuch
+		err = errTooMuchData
 	}
 	if err != nil {
 		if x.failed == nil {
@@ -182,13 +182,13 @@ func (x *exchange) forward(req *http.Request, body []byte) (providers.Answer, er
 	if req.Method == http.MethodGet && a.Status == http.StatusOK && strings.HasPrefix(req.URL.Path, "/redfish/") && !isObject(a.Body) {
 		a.Status, a.Body = http.StatusBadGateway, noObject(req.URL.Path)
 	}
-	x.notice(path, a)
+	x.recordSystem(path, a)
 	return a, nil
 }
 
 // otherMatch turns If-Match round where it is in the way, or is missing: some controllers demand the
 // document's ETag, which the library knows from the header alone, and others cannot bear one.
-func (x *exchange) otherMatch(status int, header http.Header) bool {
+func (x *proxy) toggleIfMatch(status int, header http.Header) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	switch {
@@ -204,7 +204,7 @@ func (x *exchange) otherMatch(status int, header http.Header) bool {
 
 // notice takes serial number and ETag out of a ComputerSystem that passes by: the library tells the
 // first in an inventory only, for which it reads the whole machine.
-func (x *exchange) notice(path string, a providers.Answer) {
+func (x *proxy) recordSystem(path string, a providers.Answer) {
 	var system struct {
 		Type         string `json:"@odata.type"`
 		ETag         string `json:"@odata.etag"`
@@ -229,8 +229,8 @@ func noObject(path string) []byte {
 
 // lingerOn lets the exchange live a little beyond its context, to close the
 // session.
-func (x *exchange) lingerOn() context.CancelFunc {
-	ctx, cancel := context.WithTimeout(context.Background(), farewell)
+func (x *proxy) extendForLogOut() context.CancelFunc {
+	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
 	x.mu.Lock()
 	x.ctx = ctx
 	x.mu.Unlock()
@@ -238,7 +238,7 @@ func (x *exchange) lingerOn() context.CancelFunc {
 }
 
 // close ends every connection.
-func (x *exchange) close() {
+func (x *proxy) close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.closed = true
@@ -249,14 +249,14 @@ func (x *exchange) close() {
 }
 
 // failure is why a request had no answer, or nil.
-func (x *exchange) failure() error {
+func (x *proxy) failure() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.failed
 }
 
 // forgetSystem has only count what is read from now on.
-func (x *exchange) forgetSystem() {
+func (x *proxy) forgetSystem() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	clear(x.systems)
@@ -265,7 +265,7 @@ func (x *exchange) forgetSystem() {
 
 // systemSerial is the serial number of the system that was read, or empty when there were several: the
 // library refuses to choose among them.
-func (x *exchange) systemSerial() string {
+func (x *proxy) systemSerial() string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	if len(x.systems) != 1 {
@@ -278,7 +278,7 @@ func (x *exchange) systemSerial() string {
 }
 
 // trust is when the controller's certificate expires, if its date counts.
-func (x *exchange) trust() time.Time {
+func (x *proxy) certificateExpiry() time.Time {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.trustedUntil
@@ -286,7 +286,7 @@ func (x *exchange) trust() time.Time {
 
 // forgive lets requests through again, to see what became of a command whose
 // answer was lost.
-func (x *exchange) forgive() {
+func (x *proxy) clearFailure() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.failed = nil

@@ -51,19 +51,19 @@ var notReady = []string{
 
 // refusedLogIn are the messages that mean a wrong name or password, whatever the status (HPE iLO
 // answers 400).
-var refusedLogIn = []string{"UnauthorizedLoginAttempt", "NoValidSession", "LoginFailed"}
+var loginRejected = []string{"UnauthorizedLoginAttempt", "NoValidSession", "LoginFailed"}
 
 // NotReady tells whether one of the messages asks to come again. They count exactly.
-func NotReady(messageIDs []string) bool { return anyOf(messageIDs, notReady) }
+func NotReady(messageIDs []string) bool { return containsAny(messageIDs, notReady) }
 
 // Refusal is the meaning of an answer that is no success, by its status and the ids of its messages.
 // A table of sessions that is full may come with the status of a wrong password, and must not be
 // taken for one.
 func Refusal(status int, messageIDs []string) fencing.FailureKind {
 	switch {
-	case anyOf(messageIDs, refusedLogIn):
+	case containsAny(messageIDs, loginRejected):
 		return fencing.Unauthorized
-	case anyOf(messageIDs, notReady):
+	case containsAny(messageIDs, notReady):
 		return fencing.Busy
 	}
 	switch status {
@@ -79,7 +79,7 @@ func Refusal(status int, messageIDs []string) fencing.FailureKind {
 	return fencing.Failed
 }
 
-func anyOf(messageIDs, known []string) bool {
+func containsAny(messageIDs, known []string) bool {
 	return slices.ContainsFunc(messageIDs, func(id string) bool {
 		return slices.Contains(known, id[strings.LastIndexByte(id, '.')+1:])
 	})

@@ -18,7 +18,7 @@ import (
 
 // harmless are the properties whose texts tell what a machine is and does, and not whose it is. The
 // texts of all others are left out, whatever they are: vendors have many of their own.
-var harmless = []string{
+var publicProperties = []string{
 	"@odata.id", "@odata.type", "@odata.etag", "@Redfish.ActionInfo", "ResetType@Redfish.AllowableValues", "AllowableValues", "target",
 	"Id", "UUID", "SerialNumber", "Manufacturer", "Model", "Vendor", "Product", "RedfishVersion", "FirmwareVersion", "BiosVersion",
 	"PowerState", "LastState", "LastResetTime", "DateTime", "PowerRestorePolicy", "State", "Health", "ChassisType", "SystemType", "ManagerType",
@@ -35,25 +35,25 @@ var (
 )
 
 // anonymous replaces what is somebody's own by what is nobody's, the same by the same.
-type anonymous struct {
+type anonymizer struct {
 	// known are the texts to replace, and by what.
 	known map[string]string
 	// drawn are UUIDs that stand for others.
-	drawn []drawn
+	uuidMapping []uuidMapping
 }
 
-type drawn struct{ own, made [16]byte }
+type uuidMapping struct{ original, substitute [16]byte }
 
-func newAnonymous(m providers.Machine) *anonymous {
-	a := &anonymous{known: map[string]string{}}
+func newAnonymizer(m providers.Machine) *anonymizer {
+	a := &anonymizer{known: map[string]string{}}
 	host := strings.TrimPrefix(strings.TrimPrefix(m.Address, "https://"), "http://")
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
 	}
 	a.replace(strings.Trim(host, "[]/"), "bmc.example")
 	a.replace(m.Node, "node")
-	a.replace(m.Credentials.Username, secret.Username)
-	a.replace(m.Credentials.Password, secret.Password)
+	a.replace(m.Credentials.Username, replayCredentials.Username)
+	a.replace(m.Credentials.Password, replayCredentials.Password)
 	a.serial(m.Expected.Serial)
 	return a
 }
@@ -62,14 +62,14 @@ func newAnonymous(m providers.Machine) *anonymous {
 const vocabulary = "/redfish/v1/SessionService/Sessions/Systems/Self/System.Embedded.1/Chassis/Managers/Actions/ComputerSystem.Reset PowerState Off"
 
 // replace notes a text that must not be seen. One of a letter or two would be found in any word.
-func (a *anonymous) replace(text, by string) {
+func (a *anonymizer) replace(text, by string) {
 	if _, ok := a.known[text]; !ok && len(text) > 2 && !strings.Contains(strings.ToLower(vocabulary), strings.ToLower(text)) {
 		a.known[text] = by
 	}
 }
 
 // serial notes a serial number. Fillers, which many machines have, are what a reader has to see.
-func (a *anonymous) serial(number string) {
+func (a *anonymizer) serial(number string) {
 	number = strings.TrimSpace(number)
 	if fencing.UsableSerial(number) {
 		a.replace(number, fmt.Sprintf("SERIAL%d", len(a.known)))
@@ -78,7 +78,7 @@ func (a *anonymous) serial(number string) {
 
 // learn finds the serial numbers in a document, which may stand elsewhere, too: Cisco has them in
 // paths.
-func (a *anonymous) learn(body []byte) {
+func (a *anonymizer) learn(body []byte) {
 	var document any
 	if json.Unmarshal(body, &document) == nil {
 		a.walk("", document, func(name, text string) string {
@@ -91,7 +91,7 @@ func (a *anonymous) learn(body []byte) {
 }
 
 // document gives a JSON object with its texts replaced or left out.
-func (a *anonymous) document(body []byte) json.RawMessage {
+func (a *anonymizer) document(body []byte) json.RawMessage {
 	var document any
 	d := json.NewDecoder(bytes.NewReader(body))
 	d.UseNumber()
@@ -99,7 +99,7 @@ func (a *anonymous) document(body []byte) json.RawMessage {
 		return nil
 	}
 	out, err := json.Marshal(a.walk("", document, func(name, text string) string {
-		if !slices.Contains(harmless, name) {
+		if !slices.Contains(publicProperties, name) {
 			return "(left out)"
 		}
 		if strings.HasSuffix(name, "Version") {
@@ -114,7 +114,7 @@ func (a *anonymous) document(body []byte) json.RawMessage {
 }
 
 // walk gives a value with each text in it changed, which has the name of the property that it is in.
-func (a *anonymous) walk(name string, value any, change func(name, text string) string) any {
+func (a *anonymizer) walk(name string, value any, change func(name, text string) string) any {
 	switch v := value.(type) {
 	case string:
 		return change(name, v)
@@ -131,7 +131,7 @@ func (a *anonymous) walk(name string, value any, change func(name, text string) 
 }
 
 // text replaces all that is known or looks like somebody's own.
-func (a *anonymous) text(s string) string {
+func (a *anonymizer) text(s string) string {
 	if guids.MatchString(s) {
 		b, _ := hex.DecodeString(strings.ReplaceAll(s[3:], " ", ""))
 		if providers.OwnUUID(hex.EncodeToString(b)) == "" {
@@ -140,40 +140,40 @@ func (a *anonymous) text(s string) string {
 		return fmt.Sprintf("00 % x", a.uuid([16]byte(b)))
 	}
 	s = hosts.ReplaceAllString(s, "https://bmc.example")
-	for _, own := range slices.SortedFunc(maps.Keys(a.known), func(x, y string) int { return len(y) - len(x) }) {
-		s = strings.ReplaceAll(s, own, a.known[own])
+	for _, original := range slices.SortedFunc(maps.Keys(a.known), func(x, y string) int { return len(y) - len(x) }) {
+		s = strings.ReplaceAll(s, original, a.known[original])
 	}
 	s = uuids.ReplaceAllStringFunc(s, func(u string) string {
 		b, err := hex.DecodeString(strings.ReplaceAll(u, "-", ""))
 		if err != nil || !fencing.UsableUUID(u) || providers.OwnUUID(u) == "" {
 			return u // a default that many machines have
 		}
-		made := a.uuid([16]byte(b))
-		h := hex.EncodeToString(made[:])
+		substitute := a.uuid([16]byte(b))
+		h := hex.EncodeToString(substitute[:])
 		return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
 	})
 	return addresses.ReplaceAllString(s, "192.0.2.1")
 }
 
 // uuid gives what stands for a UUID. Those that are one in another order of bytes stay so.
-func (a *anonymous) uuid(own [16]byte) [16]byte {
-	for _, d := range a.drawn {
-		x := orders(d.own)
-		y := orders(d.made)
-		if i := slices.Index(x, own); i >= 0 {
+func (a *anonymizer) uuid(original [16]byte) [16]byte {
+	for _, d := range a.uuidMapping {
+		x := byteOrders(d.original)
+		y := byteOrders(d.substitute)
+		if i := slices.Index(x, original); i >= 0 {
 			return y[i]
 		}
 	}
-	d := drawn{own: own}
-	_, _ = rand.Read(d.made[:]) // never fails
-	d.made[6] = d.made[6]&0x0f | 0x40
-	d.made[8] = d.made[8]&0x3f | 0x80
-	a.drawn = append(a.drawn, d)
-	return d.made
+	d := uuidMapping{original: original}
+	_, _ = rand.Read(d.substitute[:]) // never fails
+	d.substitute[6] = d.substitute[6]&0x0f | 0x40
+	d.substitute[8] = d.substitute[8]&0x3f | 0x80
+	a.uuidMapping = append(a.uuidMapping, d)
+	return d.substitute
 }
 
 // orders are a UUID in all orders that swapping its first three fields and reversing it lead to.
-func orders(u [16]byte) (all [][16]byte) {
+func byteOrders(u [16]byte) (all [][16]byte) {
 	for range 4 {
 		all = append(all, u)
 		slices.Reverse(u[0:4])

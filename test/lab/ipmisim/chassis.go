@@ -15,11 +15,11 @@ import (
 )
 
 // desk answers the simulator's script.
-type desk struct {
+type chassis struct {
 	machine  *lab.Machine
 	cycleOff time.Duration
-	ask      *os.File
-	answer   *os.File
+	request  *os.File
+	response *os.File
 	closed   chan struct{}
 	done     chan struct{}
 
@@ -28,16 +28,16 @@ type desk struct {
 	fails bool
 }
 
-func openDesk(dir string, m *lab.Machine, cycleOff time.Duration) (*desk, error) {
-	d := &desk{machine: m, cycleOff: cycleOff, closed: make(chan struct{}), done: make(chan struct{})}
+func openChassis(dir string, m *lab.Machine, cycleOff time.Duration) (*chassis, error) {
+	d := &chassis{machine: m, cycleOff: cycleOff, closed: make(chan struct{}), done: make(chan struct{})}
 	var err error
-	d.ask, err = openFIFO(filepath.Join(dir, askFIFO))
+	d.request, err = openFIFO(filepath.Join(dir, requestFIFO))
 	if err != nil {
 		return nil, err
 	}
-	d.answer, err = openFIFO(filepath.Join(dir, answerFIFO))
+	d.response, err = openFIFO(filepath.Join(dir, responseFIFO))
 	if err != nil {
-		_ = d.ask.Close()
+		_ = d.request.Close()
 		return nil, err
 	}
 	go d.serve()
@@ -57,35 +57,35 @@ func openFIFO(path string) (*os.File, error) {
 	return f, nil
 }
 
-func (d *desk) close() {
+func (d *chassis) close() {
 	close(d.closed)
-	_ = d.ask.Close()
-	_ = d.answer.Close()
+	_ = d.request.Close()
+	_ = d.response.Close()
 	<-d.done
 }
 
-func (d *desk) setDelay(delay time.Duration) {
+func (d *chassis) setDelay(delay time.Duration) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.delay = delay
 }
 
-func (d *desk) setFails(fails bool) {
+func (d *chassis) setFails(fails bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.fails = fails
 }
 
-func (d *desk) faults() (time.Duration, bool) {
+func (d *chassis) faults() (time.Duration, bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.delay, d.fails
 }
 
 // serve answers one question after the other, as the simulator asks them.
-func (d *desk) serve() {
+func (d *chassis) serve() {
 	defer close(d.done)
-	lines := bufio.NewScanner(d.ask)
+	lines := bufio.NewScanner(d.request)
 	for lines.Scan() {
 		words := strings.Fields(lines.Text())
 		if len(words) < 2 {
@@ -108,14 +108,14 @@ func (d *desk) serve() {
 		if err != nil {
 			status = 1
 		}
-		if _, err := fmt.Fprintf(d.answer, "%s %d %s\n", words[0], status, text); err != nil {
+		if _, err := fmt.Fprintf(d.response, "%s %d %s\n", words[0], status, text); err != nil {
 			return
 		}
 	}
 }
 
 // do carries out "get PARM…", "set PARM VALUE…" or "check PARM…".
-func (d *desk) do(words []string) (string, error) {
+func (d *chassis) do(words []string) (string, error) {
 	var out strings.Builder
 	switch args := words[1:]; words[0] {
 	case "get":
@@ -145,7 +145,7 @@ func (d *desk) do(words []string) (string, error) {
 	return out.String(), nil
 }
 
-func (d *desk) set(parm, value string) error {
+func (d *chassis) set(parm, value string) error {
 	const by = "ipmi_sim"
 	switch {
 	case parm == "power" && value == "0":

@@ -61,7 +61,7 @@ var advice = map[fencing.FailureKind]string{
 
 // parseFault classifies an answer whose status is not the one that was hoped
 // for. what is the request, in words.
-func parseFault(what string, a providers.Answer, now time.Time) *providers.Problem {
+func responseProblem(what string, a providers.Answer, now time.Time) *providers.Problem {
 	messages := parseMessages(a.Body)
 	said := fmt.Sprintf("%s: HTTP %d", what, a.Status)
 	if len(messages) > 0 {

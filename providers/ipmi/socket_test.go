@@ -8,7 +8,7 @@ import (
 )
 
 // slowLink leads to a controller that never answers, and would send nothing again for a minute.
-func slowLink(t *testing.T) *link {
+func slowLink(t *testing.T) *socket {
 	t.Helper()
 	mute, err := new(net.ListenConfig).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
 	if err != nil {
@@ -20,7 +20,7 @@ func slowLink(t *testing.T) *link {
 		t.Fatal(err)
 	}
 	t.Cleanup(l.close)
-	l.patience = time.Minute
+	l.retryWait = time.Minute
 	return l
 }
 
@@ -29,15 +29,15 @@ func TestExchangeEndsWithItsOwnContext(t *testing.T) {
 	l := slowLink(t)
 	step, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	ended := make(chan error, 1)
+	contextErr := make(chan error, 1)
 	go func() {
-		ended <- l.exchange(step, "ask", func() ([]byte, error) {
+		contextErr <- l.exchange(step, "ask", func() ([]byte, error) {
 			time.AfterFunc(50*time.Millisecond, cancel)
 			return []byte{0}, nil
 		}, nil)
 	}()
 	select {
-	case err := <-ended:
+	case err := <-contextErr:
 		if err == nil {
 			t.Error("silence is taken for an answer")
 		}
@@ -54,7 +54,7 @@ func TestEndOfAnEarlierStepSendsNoCopy(t *testing.T) {
 	sent := 0
 	_ = l.exchange(step, "ask", func() ([]byte, error) {
 		sent++
-		time.AfterFunc(20*time.Millisecond, l.wake)
+		time.AfterFunc(20*time.Millisecond, l.interruptRead)
 		time.AfterFunc(200*time.Millisecond, cancel)
 		return []byte{0}, nil
 	}, nil)

@@ -22,7 +22,7 @@ type stranger struct {
 // be read now may have the same identity, unless it has told of another one before.
 // The board of accelerators in an NVIDIA DGX is a system that answers 503 exactly while
 // the host is off.
-func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, members []string) (system, error) {
+func (d *driver) choose(ctx context.Context, l *conn, m providers.Machine, members []string) (system, error) {
 	var proved []system
 	var others []string
 	var unread error
@@ -30,7 +30,7 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 		if path == "" || slices.Contains(members[:i], path) {
 			continue
 		}
-		who := stranger{l.base, path, m.Expected.Identity}
+		key := stranger{l.base, path, m.Expected.Identity}
 		s, err := l.system(ctx, path)
 		switch {
 		case errors.Is(err, errNotSystem):
@@ -38,8 +38,8 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 			continue
 		case err != nil && (ctx.Err() != nil || providers.KindOf(err) == fencing.Unauthorized):
 			return system{}, err // the next would fare no better
-		case err != nil && (d.isStranger(who) || slices.Contains(strings.Fields(m.Strangers), path)):
-			d.meet(who, true)
+		case err != nil && (d.isStranger(key) || slices.Contains(strings.Fields(m.Strangers), path)):
+			d.setStranger(key, true)
 			others = append(others, path+" (a different machine when last read)")
 			continue
 		case err != nil:
@@ -50,7 +50,7 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 		if match == fencing.IdentityProved {
 			proved = append(proved, s)
 		}
-		d.meet(who, match == fencing.IdentityMismatch)
+		d.setStranger(key, match == fencing.IdentityMismatch)
 		others = append(others, fmt.Sprintf("%s (UUID %q, serial %q: %s)", path, s.identity.UUID, s.identity.Serial, match))
 	}
 	const remedy = "set `system` to the path of the machine's ComputerSystem"
@@ -67,20 +67,20 @@ func (d *driver) choose(ctx context.Context, l *link, m providers.Machine, membe
 	return system{}, providers.Problemf(fencing.Ambiguous, "none of the %d systems has the expected identity; %s, or correct the expected identity: %s", len(members), remedy, strings.Join(others, ", "))
 }
 
-func (d *driver) isStranger(who stranger) bool {
+func (d *driver) isStranger(key stranger) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.strangers[who]
+	return d.strangers[key]
 }
 
 // strangersBeside names the systems at the machine's endpoint that are other machines.
-func (d *driver) strangersBeside(l *link, m providers.Machine) string {
+func (d *driver) strangerPaths(l *conn, m providers.Machine) string {
 	var paths []string
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	for who := range d.strangers {
-		if who.base == l.base && who.expected == m.Expected.Identity {
-			paths = append(paths, who.path)
+	for key := range d.strangers {
+		if key.base == l.base && key.expected == m.Expected.Identity {
+			paths = append(paths, key.path)
 		}
 	}
 	slices.Sort(paths)
@@ -88,11 +88,11 @@ func (d *driver) strangersBeside(l *link, m providers.Machine) string {
 }
 
 // meet notes what a system is that could be read.
-func (d *driver) meet(who stranger, strange bool) {
+func (d *driver) setStranger(key stranger, strange bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	delete(d.strangers, who)
+	delete(d.strangers, key)
 	if strange {
-		d.strangers[who] = true
+		d.strangers[key] = true
 	}
 }
