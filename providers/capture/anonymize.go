@@ -16,8 +16,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// harmless are the properties whose texts tell what a machine is and does, and not whose it is. The
-// texts of all others are left out, whatever they are: vendors have many of their own.
+// publicProperties describe a machine without identifying its owner. The strings of all other
+// properties are omitted, because vendors add many of their own.
 var publicProperties = []string{
 	"@odata.id", "@odata.type", "@odata.etag", "@Redfish.ActionInfo", "ResetType@Redfish.AllowableValues", "AllowableValues", "target",
 	"Id", "UUID", "SerialNumber", "Manufacturer", "Model", "Vendor", "Product", "RedfishVersion", "FirmwareVersion", "BiosVersion",
@@ -25,20 +25,19 @@ var publicProperties = []string{
 	"MessageId", "code", "Members@odata.nextLink",
 }
 
-// Texts that name somebody's machine or network wherever they stand.
+// Patterns that identify a machine or network in any string.
 var (
 	uuids = regexp.MustCompile(`(?i)\b[0-9a-f]{8}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{4}-[0-9a-f]{12}\b`)
-	// A GUID of IPMI, after its completion code.
+	// An IPMI GUID, after its completion code.
 	guids     = regexp.MustCompile(`^00( [0-9a-f]{2}){16}$`)
 	hosts     = regexp.MustCompile(`(https?:)?//[^/\s]+`)
 	addresses = regexp.MustCompile(`(?i)\b\d{1,3}(\.\d{1,3}){3}\b|\b([0-9a-f]{2}[:-]){5}[0-9a-f]{2}\b`)
 )
 
-// anonymous replaces what is somebody's own by what is nobody's, the same by the same.
+// anonymizer replaces identifying values, always with the same substitute for the same value.
 type anonymizer struct {
-	// known are the texts to replace, and by what.
-	known map[string]string
-	// drawn are UUIDs that stand for others.
+	// known maps a string to its substitute.
+	known       map[string]string
 	uuidMapping []uuidMapping
 }
 
@@ -58,17 +57,18 @@ func newAnonymizer(m providers.Machine) *anonymizer {
 	return a
 }
 
-// vocabulary are words that every endpoint uses. Whoever has one of them as a name is not told by it.
+// vocabulary contains words that every BMC uses. A name among them identifies nobody.
 const vocabulary = "/redfish/v1/SessionService/Sessions/Systems/Self/System.Embedded.1/Chassis/Managers/Actions/ComputerSystem.Reset PowerState Off"
 
-// replace notes a text that must not be seen. One of a letter or two would be found in any word.
+// replace registers a substitute for text. It skips strings of 1 or 2 bytes, which would match
+// inside other words.
 func (a *anonymizer) replace(text, by string) {
 	if _, ok := a.known[text]; !ok && len(text) > 2 && !strings.Contains(strings.ToLower(vocabulary), strings.ToLower(text)) {
 		a.known[text] = by
 	}
 }
 
-// serial notes a serial number. Fillers, which many machines have, are what a reader has to see.
+// serial registers a serial number. Vendor defaults are kept, because the reader needs to see them.
 func (a *anonymizer) serial(number string) {
 	number = strings.TrimSpace(number)
 	if fencing.UsableSerial(number) {
@@ -76,8 +76,8 @@ func (a *anonymizer) serial(number string) {
 	}
 }
 
-// learn finds the serial numbers in a document, which may stand elsewhere, too: Cisco has them in
-// paths.
+// learn registers the serial numbers in a document. They can also appear elsewhere: Cisco uses them
+// in paths.
 func (a *anonymizer) learn(body []byte) {
 	var document any
 	if json.Unmarshal(body, &document) == nil {
@@ -90,7 +90,7 @@ func (a *anonymizer) learn(body []byte) {
 	}
 }
 
-// document gives a JSON object with its texts replaced or left out.
+// document returns a JSON object with its strings replaced or omitted.
 func (a *anonymizer) document(body []byte) json.RawMessage {
 	var document any
 	d := json.NewDecoder(bytes.NewReader(body))
@@ -103,17 +103,18 @@ func (a *anonymizer) document(body []byte) json.RawMessage {
 			return "(left out)"
 		}
 		if strings.HasSuffix(name, "Version") {
-			return text // some look like an address
+			return text // a version can look like an IP address
 		}
 		return a.text(text)
 	}))
 	if err != nil {
-		return nil // what was decoded can be encoded
+		return nil // unreachable: the value was decoded from JSON
 	}
 	return out
 }
 
-// walk gives a value with each text in it changed, which has the name of the property that it is in.
+// walk replaces each string in value with the result of change, which also receives the property's
+// name.
 func (a *anonymizer) walk(name string, value any, change func(name, text string) string) any {
 	switch v := value.(type) {
 	case string:
@@ -130,7 +131,7 @@ func (a *anonymizer) walk(name string, value any, change func(name, text string)
 	return value
 }
 
-// text replaces all that is known or looks like somebody's own.
+// text replaces the registered strings in s, and all hosts, UUIDs and addresses.
 func (a *anonymizer) text(s string) string {
 	if guids.MatchString(s) {
 		b, _ := hex.DecodeString(strings.ReplaceAll(s[3:], " ", ""))
@@ -146,7 +147,7 @@ func (a *anonymizer) text(s string) string {
 	s = uuids.ReplaceAllStringFunc(s, func(u string) string {
 		b, err := hex.DecodeString(strings.ReplaceAll(u, "-", ""))
 		if err != nil || !fencing.UsableUUID(u) || providers.OwnUUID(u) == "" {
-			return u // a default that many machines have
+			return u // a vendor default
 		}
 		substitute := a.uuid([16]byte(b))
 		h := hex.EncodeToString(substitute[:])
@@ -155,7 +156,8 @@ func (a *anonymizer) text(s string) string {
 	return addresses.ReplaceAllString(s, "192.0.2.1")
 }
 
-// uuid gives what stands for a UUID. Those that are one in another order of bytes stay so.
+// uuid returns the substitute for a UUID. UUIDs that differ only in byte order get substitutes that
+// differ in the same manner.
 func (a *anonymizer) uuid(original [16]byte) [16]byte {
 	for _, d := range a.uuidMapping {
 		x := byteOrders(d.original)
@@ -172,7 +174,8 @@ func (a *anonymizer) uuid(original [16]byte) [16]byte {
 	return d.substitute
 }
 
-// orders are a UUID in all orders that swapping its first three fields and reversing it lead to.
+// byteOrders returns every order of u that results from swapping its first three fields and
+// reversing it.
 func byteOrders(u [16]byte) (all [][16]byte) {
 	for range 4 {
 		all = append(all, u)

@@ -1,11 +1,7 @@
-// Package capture keeps what a machine's endpoint has answered to one reading, so that it can be
-// read again without the machine: by whoever looks into a report, and by a test.
+// Package capture records a BMC's responses to one reading and replays them, so that a bug report
+// or a test can repeat the reading without the machine.
 //
-// What lives here: the file (this one), the endpoint that plays it (play.go and the servers), and
-// what is taken out before a file leaves its owner (anonymous.go).
-//
-// What must not live here: any understanding of what an endpoint says. The driver itself reads
-// what is played.
+// The package does not derive a power state from the responses. The driver itself reads the replay.
 package capture
 
 import (
@@ -21,80 +17,81 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// maxFile bounds a capture: a whole reading has some tens of kilobytes.
+// maxFile limits the size of a capture file. A typical one has tens of kilobytes.
 const maxFile = 16 << 20
 
-// Capture is one reading of one machine: what was asked and answered. Names, addresses, serial
-// numbers and passwords in it are made up.
+// Capture holds the requests and responses of one reading. Its names, addresses, serial numbers and
+// passwords are substitutes.
 type Capture struct {
-	// What says in a sentence what is special about it.
+	// What describes in one sentence what is special about the capture.
 	What string `json:"what,omitempty"`
-	// Seen says what has answered, as far as it tells.
+	// Seen identifies the hardware, if known.
 	Seen *Seen `json:"seen,omitempty"`
-	// Source is where it comes from, if not from nodefence capture, and Licence what it is under.
+	// Source and Licence credit data that does not come from nodefence capture.
 	Source  string `json:"source,omitempty"`
 	Licence string `json:"licence,omitempty"`
-	// Over names a file in the same folder whose answers count where this one has none.
+	// Over names a file in the same directory that supplies the missing responses.
 	Over string `json:"over,omitempty"`
-	// Driver and Options are those that the machine was read with.
+	// Driver and Options are the provider settings used for the reading.
 	Driver  string          `json:"driver,omitempty"`
 	Options json.RawMessage `json:"options,omitempty"`
-	// Expected is the identity that the Node's machine must have, System its machine.system.
+	// Expected is the machine's expected identity, and System its machine.system.
 	Expected *Expected `json:"expected,omitempty"`
 	System   string    `json:"system,omitempty"`
-	// Answers are by question: "GET /redfish/v1/Systems/1", or a command of IPMI. A question that was
-	// asked twice has its last answer.
+	// Answers maps a request, such as "GET /redfish/v1/Systems/1" or an IPMI command, to its last
+	// response.
 	Answers map[string]Answer `json:"answers,omitempty"`
-	// Right is what has to be concluded, which a person has verified.
+	// Right is the correct result of the reading.
 	Right *Right `json:"right,omitempty"`
 }
 
-// Seen is a machine's make.
+// Seen is a machine's make and model.
 type Seen struct {
 	Vendor   string `json:"vendor"`
 	Model    string `json:"model,omitempty"`
 	Firmware string `json:"firmware,omitempty"`
 }
 
-// Expected is an identity as the configuration writes it.
+// Expected is an identity as written in the configuration.
 type Expected struct {
 	UUID   string `json:"uuid,omitempty"`
 	Serial string `json:"serial,omitempty"`
 }
 
-// Answer is one answer.
+// Answer is one response.
 type Answer struct {
-	// Status is HTTP's; 200 when it is not given.
+	// Status is the HTTP status. The default is 200.
 	Status int               `json:"status,omitempty"`
 	Header map[string]string `json:"header,omitempty"`
-	// Body is the answer when it is JSON, and Text when it is not: for IPMI the completion code and
-	// the data, as hexadecimal bytes.
+	// Body is a JSON response, and Text any other. For IPMI, Text is the completion code and the
+	// data, as hexadecimal bytes.
 	Body json.RawMessage `json:"body,omitempty"`
 	Text string          `json:"text,omitempty"`
-	// Needs are headers without which the answer is 428.
+	// Needs lists request headers without which the response is 428.
 	Needs map[string]string `json:"needs,omitempty"`
-	// Silent: there was none.
+	// Silent is set if there was no response.
 	Silent bool `json:"silent,omitempty"`
-	// Milliseconds is how long it took. It is not played.
+	// Milliseconds is the response time. A replay ignores it.
 	Milliseconds int64 `json:"milliseconds,omitempty"`
 }
 
-// Right is what has to be concluded from a capture.
+// Right is the correct result for a capture.
 type Right struct {
 	Power    fencing.PowerState    `json:"power"`
 	Identity fencing.IdentityMatch `json:"identity"`
 	Failure  fencing.FailureKind   `json:"failure,omitempty"`
-	// Conflict: a second witness says otherwise.
+	// Conflict is set if the chassis contradicts the power state.
 	Conflict bool `json:"conflict,omitempty"`
-	// Says is a part of the message, such as the setting that it has to name.
+	// Says is text that the message must contain.
 	Says string `json:"says,omitempty"`
-	// Command is a question that a power-off must ask.
+	// Command is a request that a power-off must send.
 	Command string `json:"command,omitempty"`
 }
 
-// Load reads a file, and those that it lies over; - is the standard input.
+// Load reads a capture file and the files that its Over refers to. The name "-" means standard
+// input.
 func Load(name string) (*Capture, error) {
-	const most = 4 // files, each over the next
+	const most = 4 // length of the Over chain
 	var c *Capture
 	for range most {
 		under, err := read(name)
@@ -118,7 +115,6 @@ func Load(name string) (*Capture, error) {
 	return nil, fmt.Errorf("%s: the chain of \"over\" references has more than %d files", name, most)
 }
 
-// stdin is the name that stands for the standard input.
 const stdin = "-"
 
 func read(name string) (*Capture, error) {
@@ -144,7 +140,7 @@ func read(name string) (*Capture, error) {
 	return c, nil
 }
 
-// fill takes from another capture what c does not say.
+// fill copies the fields and responses that c lacks from under.
 func (c *Capture) fill(under *Capture) {
 	if c.Driver == "" {
 		c.Driver = under.Driver

@@ -21,10 +21,10 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// secret is what machines that are played are logged in to with; any would do.
+// replayCredentials are the credentials of every replayed machine.
 var replayCredentials = providers.Credentials{Username: "fence", Password: "played"}
 
-// httpEndpoint answers what a capture has, and 404 to anything else.
+// httpEndpoint serves a capture's responses, and 404 for any other request.
 type httpEndpoint struct {
 	answers     map[string]Answer
 	server      *http.Server
@@ -51,8 +51,7 @@ func serveHTTP(c *Capture) (endpoint, error) {
 	return e, nil
 }
 
-// ServeHTTP answers one request. Whether a path ends in a slash does not count, unless the capture
-// has both.
+// ServeHTTP responds to one request. A trailing slash is ignored unless the capture has both paths.
 func (e *httpEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	question := r.Method + " " + r.URL.EscapedPath()
 	e.mu.Lock()
@@ -64,7 +63,7 @@ func (e *httpEndpoint) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	switch {
 	case !ok && r.Method == http.MethodDelete:
-		a = Answer{Status: http.StatusNoContent} // a log-out, which no reading waits for
+		a = Answer{Status: http.StatusNoContent} // a logout, which captures do not include
 	case !ok:
 		a = Answer{Status: http.StatusNotFound}
 	case a.Silent:
@@ -110,10 +109,10 @@ func (e *httpEndpoint) asked() []string {
 	return slices.Clone(e.questions)
 }
 
-// Close ends it, whatever is under way.
+// Close stops the server immediately.
 func (e *httpEndpoint) Close() error { return e.server.Close() }
 
-// selfSigned makes the certificate of one endpoint, which its driver pins.
+// selfSigned returns a new certificate for the driver to pin.
 func selfSigned() (tls.Certificate, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -18,13 +18,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The questions that are no commands: the log-in with a cipher suite, and the GUID that it names.
+// Keys of Capture.Answers for the session setup, which has no command numbers.
 const (
 	openWithSuite = "Open Session, suite %d"
 	loginGUID     = "RAKP Message 2, GUID"
 )
 
-// ipmiEndpoint has go-ipmi's controller answer with what was captured. Its sessions are real.
+// ipmiEndpoint serves a capture from go-ipmi's BMC, with real sessions.
 type ipmiEndpoint struct {
 	conn    *net.UDPConn
 	answers map[string]Answer
@@ -57,7 +57,7 @@ func serveIPMI(c *Capture) (endpoint, error) {
 	}
 	e := &ipmiEndpoint{conn: conn, answers: c.Answers, served: make(chan struct{})}
 	commands := handlers.NewRegistry()
-	handlers.RegisterAllHandlers(commands) // for those of the session itself
+	handlers.RegisterAllHandlers(commands) // for the session commands
 	for _, known := range []types.Command{types.CommandGetSystemGUID, types.CommandGetChassisStatus, types.CommandGetACPIPowerState, types.CommandChassisControl} {
 		commands.RegisterFunc(known, e.answer(known))
 	}
@@ -71,7 +71,8 @@ func serveIPMI(c *Capture) (endpoint, error) {
 	return e, nil
 }
 
-// answer gives what was captured of a command; one that was not is unknown to the controller.
+// answer returns a handler that replays the response to c, or "invalid command" if none was
+// captured.
 func (e *ipmiEndpoint) answer(c types.Command) func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
 	number := fmt.Sprintf("(%02x %02x)", uint8(c.NetFn), c.ID)
 	return func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
@@ -87,7 +88,7 @@ func (e *ipmiEndpoint) answer(c types.Command) func(context.Context, *handlers.H
 	}
 }
 
-// bytes are an answer's completion code and data.
+// bytes returns the completion code and data of an IPMI response.
 func (a Answer) bytes() (types.CompletionCode, []byte, error) {
 	b, err := hex.DecodeString(strings.ReplaceAll(a.Text, " ", ""))
 	if err != nil || len(b) == 0 {
@@ -102,14 +103,13 @@ func (e *ipmiEndpoint) note(question string) {
 	e.questions = append(e.questions, question)
 }
 
-// hearing is the network as the controller has it: some do not hear a proposal with a cipher suite
-// that they do not know.
+// filteringConn drops the cipher suite proposals that the captured BMC ignored.
 type filteringConn struct {
 	*net.UDPConn
 	e *ipmiEndpoint
 }
 
-// ReadFrom gives the next packet that is heard.
+// ReadFrom returns the next packet that is not dropped.
 func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	e := h.e
 	for {
@@ -125,8 +125,8 @@ func (h filteringConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	}
 }
 
-// proposed is the cipher suite of an Open Session Request, by its authentication algorithm (IPMI
-// 2.0 section 13.17); 0 for any other packet.
+// proposedSuite returns the cipher suite of an Open Session Request, based on its authentication
+// algorithm (IPMI 2.0 section 13.17). It returns 0 for any other packet.
 func proposedSuite(packet []byte) int {
 	const payloadType, openSession, algorithm = 5, 0x10, 28
 	if len(packet) <= algorithm || packet[payloadType] != openSession {
@@ -145,7 +145,7 @@ func (e *ipmiEndpoint) asked() []string {
 	return slices.Clone(e.questions)
 }
 
-// Close ends it.
+// Close stops the server.
 func (e *ipmiEndpoint) Close() error {
 	e.stop()
 	err := e.server.Close()

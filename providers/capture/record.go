@@ -11,9 +11,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Take has a driver read a machine, and keeps what was asked and answered. Nothing in what it returns
-// tells whose machine it is. The driver must be a new one, made with these options: what it remembers
-// it would not ask.
+// Take reads a machine and returns an anonymized capture of the reading. d must be newly created
+// with the given options, because a driver skips requests whose responses it has cached.
 func Take(ctx context.Context, d providers.Driver, m providers.Machine, options json.RawMessage) (*Capture, fencing.Reading) {
 	var mu sync.Mutex
 	var exchanges []providers.Exchange
@@ -42,7 +41,7 @@ func Take(ctx context.Context, d providers.Driver, m providers.Machine, options 
 	return c, r
 }
 
-// see takes a machine's make out of what it tells, as far as it does.
+// recordModel copies the vendor, model or firmware version in a response to c.Seen.
 func (c *Capture) recordModel(body []byte) {
 	var doc struct {
 		Type            string `json:"@odata.type"`
@@ -69,7 +68,7 @@ func (c *Capture) recordModel(body []byte) {
 	}
 }
 
-// answer is an exchange without what is somebody's own.
+// answer returns the anonymized response of e.
 func (a *anonymizer) answer(e providers.Exchange) Answer {
 	out := Answer{Status: e.Status, Silent: e.Silent, Milliseconds: e.Took.Milliseconds()}
 	for _, name := range []string{"Location", "X-Auth-Token", "Etag", "Retry-After"} {

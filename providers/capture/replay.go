@@ -13,31 +13,30 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// playTime bounds a reading: what is played answers at once, or not at all.
+// replayTimeout limits a replayed reading. A replay responds immediately or never.
 const replayTimeout = 8 * time.Second
 
-// endpoint plays a capture on the loopback address.
+// endpoint replays a capture on the loopback address.
 type endpoint interface {
-	// machine is how to get there.
+	// machine returns the endpoint's address and credentials.
 	machine() providers.Machine
-	// asked are the questions until now.
+	// asked returns the requests received so far.
 	asked() []string
 	io.Closer
 }
 
-// Played is what a driver made of a capture.
+// Played is the result of a replay.
 type Played struct {
 	Reading  fencing.Reading
 	Match    fencing.IdentityMatch
 	MatchWhy string
-	// Asked are the questions of the readings and, after them, of the power-off.
+	// Asked lists the requests of the reading, followed by those of the power-off.
 	Asked []string
-	// PowerOff is what the power-off came to, where there was one.
+	// PowerOff is the power-off's error, if any.
 	PowerOff error
 }
 
-// Play has a driver read the capture as if it were the machine, and power it off where the capture
-// says what that must ask.
+// Play replays c to its driver for one reading. If c names a command, it also calls PowerOff.
 func Play(ctx context.Context, c *Capture, drivers providers.Registry) (p Played, err error) {
 	factory := drivers[c.Driver]
 	if factory == nil {
@@ -67,16 +66,16 @@ func Play(ctx context.Context, c *Capture, drivers providers.Registry) (p Played
 		p.PowerOff = d.PowerOff(ctx, m)
 	}
 	if closer, ok := d.(io.Closer); ok {
-		_ = closer.Close() // so that its log-outs are among the questions
+		_ = closer.Close() // so that Asked includes the logout
 	}
 	p.Asked = e.asked()
 	return p, nil
 }
 
-// players are by driver. What others ask is neither written down nor played.
+// replayServers maps a driver to its replay server. Other drivers cannot be captured.
 var replayServers = map[string]func(*Capture) (endpoint, error){"redfish": serveHTTP, "bmc": serveHTTP, "ipmi": serveIPMI}
 
-// Drivers are those whose machines can be captured.
+// Drivers returns the names of the drivers that support captures.
 func Drivers() []string { return slices.Sorted(maps.Keys(replayServers)) }
 
 func open(c *Capture) (endpoint, error) {
@@ -87,7 +86,7 @@ func open(c *Capture) (endpoint, error) {
 	return player(c)
 }
 
-// Wrong tells what is not as it has to be; nothing when all is right.
+// Wrong returns the differences between p and the correct result.
 func (r Right) Wrong(p Played) (wrong []string) {
 	add := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	got := p.Reading

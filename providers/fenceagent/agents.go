@@ -2,11 +2,11 @@ package fenceagent
 
 import "fmt"
 
-// What is known of agents, read in the source of fence-agents 4.12.1, and of 4.17 for those that
-// came later (https://github.com/ClusterLabs/fence-agents/tree/main/agents): an agent knows two words
-// only, and some say off where they do not mean it.
+// Agents report only on or off, and some report off for machines that are not. These lists are
+// based on the source of fence-agents 4.12.1, and 4.17 for newer agents
+// (https://github.com/ClusterLabs/fence-agents/tree/main/agents).
 
-// never lists agents whose off is not about the machine's power at all.
+// rejectedAgents lists agents whose off state is unrelated to the machine's power.
 var rejectedAgents = map[string]string{
 	"fence_ack_manual":          noPowerState,
 	"fence_aws_vpc":             cutOff,
@@ -41,7 +41,8 @@ const (
 	hibernated = "a hibernated machine"
 )
 
-// loose lists agents that also call off what may still write, or may wake with its old memory (S12).
+// looseOffAgents lists agents that also report off for a machine that may still write, or may
+// resume with its old memory (S12).
 var looseOffAgents = map[string]string{
 	"fence_aliyun":        hibernated,
 	"fence_amt":           "a sleeping machine",
@@ -75,8 +76,8 @@ var looseOffAgents = map[string]string{
 	"fence_zvmip":         "a guest that is not found",
 }
 
-// judge refuses agents whose Off would be no proof. Those of users are taken at their word: who has written one
-// knows what it calls off.
+// checkAgent rejects agents whose Off is not a proof. Custom agents are trusted, because their
+// authors know what they report as off.
 func checkAgent(o options) error {
 	if why, ok := rejectedAgents[o.Agent]; ok {
 		return fmt.Errorf("options.agent: %s cannot prove that a machine is off: %s", o.Agent, why)

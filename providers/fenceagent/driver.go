@@ -1,12 +1,8 @@
-// Package fenceagent reads machines, and powers them off and on, through the fence agents of
-// ClusterLabs: programs named fence_*, one for each kind of device, which answer by their exit
+// Package fenceagent reads and controls the power of machines through ClusterLabs fence agents.
+// These are programs named fence_*, one for each kind of device, that report through their exit
 // code (https://github.com/ClusterLabs/fence-agents/blob/main/doc/FenceAgentAPI.md).
 //
-// What lives here: driver.go is the driver, options.go the configuration, metadata.go what an
-// agent says of itself, known.go what is known against some of them, input.go what they are
-// told, run.go and processes.go their processes, parse.go all understanding of what they answer.
-//
-// What must not live here: anything of a device, and the action reboot.
+// The package implements no device protocol and never uses the reboot action.
 package fenceagent
 
 import (
@@ -23,15 +19,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "fenceagent"
 
-// Times for calls that bring none.
+// metadataTimeout limits the metadata query in New, which has no context.
 const (
 	metadataTimeout = 10 * time.Second
 )
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "any device with a ClusterLabs fence agent, such as PDU outlets", Identity: "none: you must verify the address",
 	PowerOff: true, PowerOn: true, ToRead: "depends on the agent", ToPowerOff: "depends on the agent",
@@ -41,14 +36,13 @@ type driver struct {
 	front  providers.Front
 	opts   options
 	runner *runner
-	// meta is what the agent says of itself, once it was asked.
+	// meta caches the agent's metadata.
 	meta atomic.Pointer[metadata]
 }
 
-// New makes the driver from one provider entry. Where the agent is installed, it is asked for
-// its parameters, so that a misspelt one is an error at once: an agent ignores what it does not
-// know, and goes on with its default. Elsewhere, as on the computer of somebody who writes a
-// configuration, that is left to the first reading.
+// New returns the driver for one provider entry. If the agent is installed, New checks the
+// parameters against its metadata, because an agent silently ignores a misspelled one. Otherwise,
+// as on a workstation, the first reading does that.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -72,10 +66,10 @@ func New(s providers.Settings) (providers.Driver, error) {
 
 func (d *driver) path() string { return filepath.Join(d.opts.Directory, d.opts.Agent) }
 
-// AmbientCredentials: some agents need none.
+// AmbientCredentials marks credentials as optional, because some agents need none.
 func (*driver) AmbientCredentials() string { return "none, for agents that need none" }
 
-// describe gives the agent's metadata, after a look at whether the options fit it.
+// loadMetadata returns the agent's metadata, after checking the options against it.
 func (d *driver) loadMetadata(ctx context.Context) (*metadata, error) {
 	if m := d.meta.Load(); m != nil {
 		return m, nil
@@ -98,7 +92,8 @@ func (d *driver) loadMetadata(ctx context.Context) (*metadata, error) {
 	return m, nil
 }
 
-// trustworthy refuses a program that others than its owner can replace: it is given the password.
+// checkExecutable rejects a program that anyone but its owner can replace, because it receives the
+// password.
 func checkExecutable(path string) error {
 	for _, p := range []string{path, filepath.Dir(path)} {
 		st, err := os.Stat(p)
@@ -116,7 +111,7 @@ func checkExecutable(path string) error {
 	return nil
 }
 
-// Read runs the agent's action status, for each of the machine's plugs.
+// Read runs the agent's status action for each of the machine's plugs.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
 		for i, plug := range plugs(m) {
@@ -124,7 +119,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 			if err != nil {
 				return said, err
 			}
-			// With several supplies, one that is on is enough to run, and the first question counts.
+			// One live plug keeps the machine running. The reading dates from the first query.
 			if i == 0 {
 				said.AskedAt = s.askedAt
 			}
@@ -138,7 +133,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 	})
 }
 
-// state is what an agent says of one plug.
+// state is the reported state of one plug.
 type state struct {
 	power   fencing.PowerState
 	askedAt time.Time
@@ -162,8 +157,8 @@ func (d *driver) status(ctx context.Context, m providers.Machine, plug string) (
 	return s, err
 }
 
-// confirm asks whether the device has the plug that is called off, where the agent calls
-// everything off that is not on, and so also an outlet that does not exist.
+// checkPlug verifies that the device lists plug. Some agents report an outlet that does not exist
+// as off.
 func (d *driver) checkPlug(ctx context.Context, m providers.Machine, plug string) error {
 	out, err := d.runAction(ctx, m, plug, "list")
 	switch {
@@ -177,12 +172,12 @@ func (d *driver) checkPlug(ctx context.Context, m providers.Machine, plug string
 	return nil
 }
 
-// PowerOff runs the agent's action off.
+// PowerOff runs the agent's off action.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", "off")
 }
 
-// PowerOn runs the agent's action on.
+// PowerOn runs the agent's on action.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", "on")
 }
@@ -190,13 +185,13 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string) error {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
-	// S3, S5: an agent tells nothing by which the machine could be known.
+	// An agent reports no identity (S3, S5).
 	if _, why := m.Expected.Match(fencing.Identity{}); !m.AllowUnproved {
 		return d.front.Fail(m, op, providers.Refusedf(fencing.Ambiguous, "nothing was sent: %s; a fence agent cannot prove identity. If you have verified the address, set supply or allowUnproved for this path", why))
 	}
 	var err error
 	for _, plug := range plugs(m) {
-		// The other supplies are switched, too, when one fails: the next attempt has less to do.
+		// Continue after a failure, so that the next attempt has fewer plugs left to switch.
 		out, failed := d.runAction(ctx, m, plug, action)
 		if failed == nil && out.code != 0 {
 			failed = explain(out, m.Credentials)
@@ -213,7 +208,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	return d.front.Fail(m, op, p)
 }
 
-// act runs one action of the agent for one plug.
+// runAction runs one action of the agent for one plug.
 func (d *driver) runAction(ctx context.Context, m providers.Machine, plug, action string) (outcome, error) {
 	meta, err := d.loadMetadata(ctx)
 	if err != nil {
@@ -226,7 +221,7 @@ func (d *driver) runAction(ctx context.Context, m providers.Machine, plug, actio
 	return d.runner.run(ctx, d.path(), input)
 }
 
-// Audit tells of parameters that leave the device unproved.
+// Audit reports parameters that disable certificate verification.
 func (d *driver) Audit(context.Context, providers.Machine) ([]providers.Weakness, error) {
 	if !isTrue(d.opts.Parameters["ssl_insecure"]) {
 		return nil, nil

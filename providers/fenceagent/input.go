@@ -12,18 +12,18 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// plugSeparator stands between the plugs of a machine with several supplies.
+// plugSeparator separates the plugs of a machine with several power supplies.
 const plugSeparator = ","
 
-// plugs are the machine's. Each is asked for and switched by a run of its own: agents take several
-// at once, but fence_apc_snmp then does everything to the first one.
+// plugs returns the machine's plugs. Each gets its own agent run, because fence_apc_snmp applies
+// everything to the first plug of a list.
 func plugs(m providers.Machine) []string { return strings.Split(m.System, plugSeparator) }
 
-// maxInput is what a pipe takes at once, however many pipes there are: the agent finds all of it
-// or nothing. One that finds no action reboots the machine.
+// maxInput is the size that a pipe always accepts in one write, so that the agent never gets
+// partial input. An agent that finds no action reboots the machine.
 const maxInput = 4096
 
-// input is what the agent finds on its standard input.
+// input returns the agent's standard input.
 func (d *driver) input(meta *metadata, m providers.Machine, plug, action string) ([]byte, error) {
 	if err := checkMachine(meta, m); err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (d *driver) input(meta *metadata, m providers.Machine, plug, action string)
 		add(meta.find("ipport"), port)
 	}
 	switch {
-	case meta.address() == nil: // then the address is the plug, as with clouds
+	case meta.address() == nil: // the address is the plug, as with cloud agents
 		add(meta.plug(), m.Address)
 	case !meta.single():
 		add(meta.plug(), plug)
@@ -58,9 +58,9 @@ func (d *driver) input(meta *metadata, m providers.Machine, plug, action string)
 	for _, key := range slices.Sorted(maps.Keys(d.opts.Parameters)) {
 		add(meta.find(key), string(d.opts.Parameters[key]))
 	}
-	// As under Pacemaker, the time is kept by who calls the agent.
+	// The caller enforces the timeout, as under Pacemaker.
 	add(meta.find("disable_timeout"), "1")
-	// A command is given once.
+	// Send a command only once.
 	add(meta.find("retry_on"), "0")
 	return join(lines)
 }
@@ -79,8 +79,8 @@ func join(lines [][2]string) ([]byte, error) {
 	return []byte(b.String()), nil
 }
 
-// quoted protects a value from the agents' library, which takes away white space at the end, and
-// quotation marks around all of it.
+// quoted protects a value from the agents' library, which strips trailing white space and enclosing
+// quotation marks.
 func quoted(v string) string {
 	if strings.TrimSpace(v) != v || len(v) > 1 && v[0] == '"' && v[len(v)-1] == '"' {
 		return `"` + v + `"`
@@ -88,7 +88,7 @@ func quoted(v string) string {
 	return v
 }
 
-// splitPort takes the port off an address that has one.
+// splitPort splits an address into its host and optional port.
 func splitPort(address string) (host, port string) {
 	if net.ParseIP(address) != nil {
 		return address, ""
@@ -99,7 +99,7 @@ func splitPort(address string) (host, port string) {
 	return address, ""
 }
 
-// checkMachine finds what cannot work before anything is started.
+// checkMachine validates m before the agent is started.
 func checkMachine(meta *metadata, m providers.Machine) error {
 	switch {
 	case m.Address == "":

@@ -10,14 +10,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// metadata is what an agent says of itself
+// metadata is an agent's self-description
 // (https://github.com/ClusterLabs/fence-agents/blob/main/lib/metadata.rng).
 type metadata struct {
 	XMLName    xml.Name    `xml:"resource-agent"`
 	Parameters []parameter `xml:"parameters>parameter"`
 	Actions    []struct {
 		Name string `xml:"name,attr"`
-		// Automatic is set for agents that let a node back in when it starts.
+		// Automatic is "1" if the action runs when a node starts, to unfence it.
 		Automatic string `xml:"automatic,attr"`
 	} `xml:"actions>action"`
 }
@@ -46,7 +46,7 @@ func parseMetadata(o outcome) (*metadata, error) {
 	return m, nil
 }
 
-// find gives the first of the parameters that the agent has, or nil.
+// find returns the first of the named parameters that the agent has, or nil.
 func (m *metadata) find(names ...string) *parameter {
 	for _, name := range names {
 		for i := range m.Parameters {
@@ -67,20 +67,20 @@ func (m *metadata) has(action string) bool {
 	})
 }
 
-// The parameters that newer and older agents have for the same.
+// Newer and older agents name these parameters differently.
 func (m *metadata) address() *parameter  { return m.find("ip", "ipaddr") }
 func (m *metadata) plug() *parameter     { return m.find("plug", "port") }
 func (m *metadata) username() *parameter { return m.find("username", "login") }
 
-// single tells whether a device of this agent has one machine, and no plugs.
+// single reports whether the agent's devices control one machine and have no plugs.
 func (m *metadata) single() bool { return m.find("port_as_ip") != nil || m.plug() == nil }
 
-// confirms tells whether an Off has to be confirmed by the list of plugs. Agents that speak SNMP
-// compare one number with that for on: an outlet that does not exist is off to them.
+// needsPlugCheck reports whether Off must be checked against the list of plugs. SNMP agents report
+// every value other than "on" as off, including a missing outlet.
 func (m *metadata) needsPlugCheck() bool { return m.find("community") != nil && m.has("list") }
 
-// fabric tells whether the agent cuts machines off from storage or network, where they go on
-// running. Such agents have no reboot, and may have to act when a node starts.
+// fabric reports whether the agent only cuts a running machine off from its storage or network.
+// Such agents lack the reboot action, or unfence a node when it starts.
 func (m *metadata) fabric() bool {
 	for _, a := range m.Actions {
 		if a.Name == "on" && a.Automatic == "1" {
@@ -90,7 +90,7 @@ func (m *metadata) fabric() bool {
 	return !m.has("reboot")
 }
 
-// check compares a provider entry with what the agent says. Its errors are *optionError.
+// check validates the options against the metadata. Its errors are *optionError.
 func (m *metadata) check(o options) error {
 	switch {
 	case !m.has("status") || !m.has("off"):
@@ -124,8 +124,8 @@ func (m *metadata) check(o options) error {
 	return nil
 }
 
-// refuses says why a value is not what the parameter takes: the agent would ignore it, or fail
-// when it is needed.
+// validate returns the reason why v is invalid for p, or "". The agent would ignore such a value,
+// or fail when it is needed.
 func (p *parameter) validate(v string) string {
 	switch p.Content.Type {
 	case "integer", "second":

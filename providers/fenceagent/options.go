@@ -32,10 +32,10 @@ type options struct {
 	AcceptLooseOff bool `json:"acceptLooseOff"`
 }
 
-// value is a parameter's value: text, or a number or boolean as YAML has them.
+// value is a parameter's value, given in YAML as a string, number or Boolean.
 type value string
 
-// UnmarshalJSON takes no lists and mappings.
+// UnmarshalJSON rejects lists and objects.
 func (v *value) UnmarshalJSON(data []byte) error {
 	var text string
 	switch {
@@ -53,18 +53,18 @@ func (v *value) UnmarshalJSON(data []byte) error {
 	return nil
 }
 
-// truth reads a boolean as the agents' library does.
+// isTrue parses a Boolean as the agents' library does.
 func isTrue(v value) bool {
 	return slices.Contains([]string{"1", "yes", "on", "true"}, strings.ToLower(string(v)))
 }
 
 var (
-	// agentForm has no slash and no dot: a name cannot leave the directory.
+	// agentForm excludes slashes and dots, so that a name cannot escape the directory.
 	agentForm     = regexp.MustCompile(`^fence_[a-z0-9_]{1,40}$`)
 	parameterForm = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9_.-]{0,63}$`)
 )
 
-// optionError is about a provider entry, and not about a machine.
+// optionError is an error in the provider entry, as opposed to one machine's settings.
 type optionError struct{ text string }
 
 func (e *optionError) Error() string { return e.text }
@@ -104,10 +104,10 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	return o, nil
 }
 
-// plain is how parameters are compared: to agents the two signs are one.
+// normalize replaces hyphens with underscores, which agents treat as equal.
 func normalize(key string) string { return strings.ReplaceAll(key, "-", "_") }
 
-// Why a parameter may not be set.
+// Reasons why a parameter is reserved.
 const (
 	byDriver    = "nodefence sets this parameter itself"
 	byMachine   = "it comes from the machine's address and system"
@@ -127,7 +127,7 @@ var reservedParameters = map[string]string{
 	"missing_as_off": notOff, "network_fencing": notOff,
 }
 
-// secret tells whether a parameter holds one, by the words that agents use in their names.
+// isSecret reports whether a parameter's name suggests that it contains a secret.
 func isSecret(key string) bool {
 	return slices.ContainsFunc([]string{"passw", "community", "secret", "token", "apikey", "api_key", "hexadecimal_kg"}, func(word string) bool {
 		return strings.Contains(strings.ToLower(key), word)

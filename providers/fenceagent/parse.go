@@ -10,11 +10,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The exit codes of the action status.
+// Exit codes of the status action.
 const codeOn, codeOff = 0, 2
 
-// powerOf reads the answer to the action status. The exit code is not enough: 2 is also how shells
-// and Python end when they cannot read a script. All agents say the state in words as well.
+// powerOf parses the result of the status action. It requires the status line that all agents
+// print, because shells and Python also exit with 2 if they cannot read a script.
 func powerOf(o outcome, c providers.Credentials) (fencing.PowerState, error) {
 	if o.code != codeOn && o.code != codeOff {
 		return fencing.Unknown, explain(o, c)
@@ -34,11 +34,11 @@ func powerOf(o outcome, c providers.Credentials) (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Refusedf(fencing.Malformed, "the agent exited with code %d without the matching status line (Status: ON for 0, Status: OFF for 2): %s", o.code, redact(errorLine(o.stderr), c))
 }
 
-// absent are what net-snmp's tools say of a table that the device does not have (snmpwalk(1)).
-// Agents list that as a plug, whose number is the last one of the table's own OID.
+// snmpMissing are net-snmp's messages for a table that the device lacks (snmpwalk(1)). Agents list
+// such a message as a plug, numbered by the last part of the table's OID.
 var snmpMissing = []string{"No Such Object", "No Such Instance", "No more variables"}
 
-// listed tells whether the answer to the action list has a plug, by its number or name.
+// listed reports whether the output of the list action contains plug, as a number or a name.
 func listed(list, plug, group string) bool {
 	if group == "" {
 		group = "1"
@@ -57,7 +57,7 @@ func listed(list, plug, group string) bool {
 	return false
 }
 
-// known are the words in which the agents' library says what went wrong.
+// knownErrors classifies the error messages of the agents' library.
 var knownErrors = []struct {
 	begins string
 	kind   fencing.FailureKind
@@ -79,7 +79,7 @@ var knownErrors = []struct {
 	{"Unable to run", fencing.Misconfigured, "a program that the agent needs is not installed"},
 }
 
-// explain says why an agent failed. Its own words are shown where they are none of the known ones.
+// explain returns the reason why an agent failed. It quotes messages that it does not recognize.
 func explain(o outcome, c providers.Credentials) *providers.Problem {
 	words := errorLine(o.stderr)
 	for _, k := range knownErrors {
@@ -93,11 +93,11 @@ func explain(o outcome, c providers.Credentials) *providers.Problem {
 	return providers.Problemf(fencing.Failed, "the agent failed with exit code %d: %s", o.code, redact(words, c))
 }
 
-// logged is a line as the agents' library writes it, with and without the time.
+// logged matches an error logged by the agents' library, with or without a timestamp.
 var logged = regexp.MustCompile(`^(?:[0-9-]{10} [0-9:,]{8,12} )?(?:ERROR|CRITICAL):\s*(?:root:)?(.*)$`)
 
-// lastWords finds the line of the errors that says most: the first one that is logged as an error,
-// or the last one, as at the end of a Python traceback.
+// errorLine returns the first logged error in stderr, or else the last line, as in a Python
+// traceback.
 func errorLine(stderr string) string {
 	last := ""
 	for line := range strings.Lines(stderr) {
@@ -112,8 +112,8 @@ func errorLine(stderr string) string {
 	return last
 }
 
-// hide takes out every word that has a piece of the password, whether it was quoted for a shell,
-// escaped, encoded or cut (S13). It takes too much rather than too little.
+// redact removes every word that contains a fragment of the password, even if it was quoted,
+// escaped, encoded or truncated (S13). It errs towards removing too much.
 func redact(text string, c providers.Credentials) string {
 	const piece = 4
 	var pieces []string

@@ -11,9 +11,8 @@ import (
 	"time"
 )
 
-// family is an agent and all that it has started. Agents that speak by telnet or SSH start it in
-// a session of its own, so that the process group is not enough: what belongs to the family has
-// its mark in the environment.
+// processTree is an agent and all its descendants, identified by a mark in their environment. The
+// process group is not enough, because agents start telnet and SSH in a new session.
 type processTree struct {
 	mark string
 	dead []int
@@ -21,15 +20,14 @@ type processTree struct {
 
 func ownGroup() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
 
-// kill ends all of them. What is left could still switch a machine, long after somebody has
-// decided otherwise.
+// kill kills the whole tree. A survivor could switch a machine long after the decision has changed.
 func (f *processTree) kill(leader *os.Process) error {
 	f.killMarked()
 	return syscall.Kill(-leader.Pid, syscall.SIGKILL)
 }
 
-// bury ends what the agent has left behind. It also takes the dead out of the table of processes,
-// which nobody else does where nodefence is the first process of its container.
+// reap kills leftover processes and waits for them. Nothing else reaps them if nodefence is the
+// container's first process.
 func (f *processTree) reap() {
 	f.killMarked()
 	for _, pid := range f.dead {
@@ -42,8 +40,8 @@ func (f *processTree) reap() {
 	}
 }
 
-// sweep kills what bears the mark until there is nothing left, since one may start another in the
-// meantime. Where there is no /proc, the group has to do.
+// killMarked kills the marked processes, repeatedly because they may start others. Without /proc,
+// only the process group is killed.
 func (f *processTree) killMarked() {
 	for range 10 {
 		found := false

@@ -7,7 +7,7 @@ import (
 	"syscall"
 )
 
-// family is an agent. There are none for this system, but the rest of nodefence runs on it.
+// processTree is a stub. No agents exist for this platform, but the rest of nodefence runs on it.
 type processTree struct{ mark string }
 
 func ownGroup() *syscall.SysProcAttr { return nil }

@@ -14,12 +14,12 @@ import (
 )
 
 const (
-	// mostAgents run at once for one provider: each is an interpreter of 20 to 30 MB.
+	// maxAgents limits the concurrent agents per provider. Each is an interpreter of 20 to 30 MB.
 	maxAgents = 8
-	// kept is how much of an agent's output is looked at, and mostOutput how much it may write
-	// before it is ended. Metadata has some 12 KB.
+	// maxKeptOutput bytes of output are parsed, and an agent that exceeds maxOutput is killed.
+	// Metadata has about 12 KB.
 	maxKeptOutput, maxOutput = 64 << 10, 1 << 20
-	// linger is how long an agent's end waits for what holds its output open.
+	// outputWait limits the wait for child processes that keep the agent's output open.
 	outputWait = 100 * time.Millisecond
 )
 
@@ -33,7 +33,7 @@ func newRunner(now func() time.Time) *runner {
 	return &runner{now: now, free: make(chan struct{}, maxAgents)}
 }
 
-// outcome is what an agent that ended by itself leaves.
+// outcome is the result of an agent that exited.
 type outcome struct {
 	code           int
 	stdout, stderr string
@@ -42,7 +42,8 @@ type outcome struct {
 
 var errTooMuchOutput = errors.New("the agent produced too much output")
 
-// run starts an agent with its input, and returns when it and all that it has started are gone.
+// run runs an agent with the given input. It returns after the agent and all its child processes
+// have ended.
 func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, error) {
 	select {
 	case r.free <- struct{}{}:
@@ -63,7 +64,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	f := &processTree{mark: "NODEFENCE_AGENT_RUN=" + rand.Text()}
 	cmd := exec.CommandContext(inner, path)
 	cmd.Dir = "/"
-	// Nothing of our own environment: it is no business of the agent's.
+	// The agent does not inherit nodefence's environment.
 	cmd.Env = []string{"PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "HOME=/", "PYTHONWARNINGS=ignore", "PYTHONDONTWRITEBYTECODE=1", f.mark}
 	cmd.Stdin = stdin
 	cmd.Stdout = stdout
@@ -78,7 +79,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 		}
 		return out, providers.Refusedf(fencing.Misconfigured, "the agent cannot be started: %v", err)
 	}
-	_ = cmd.Wait() // the exit code, and the contexts, say all
+	_ = cmd.Wait() // the exit code and contexts are checked below
 	f.reap()
 	out.code, out.stdout, out.stderr = cmd.ProcessState.ExitCode(), stdout.text.String(), stderr.text.String()
 	switch {
@@ -92,7 +93,7 @@ func (r *runner) run(ctx context.Context, path string, input []byte) (outcome, e
 	return out, nil
 }
 
-// filled is a pipe that holds the whole input, and ends with it.
+// inputPipe returns a pipe that already contains all of input, followed by EOF.
 func inputPipe(input []byte) (*os.File, error) {
 	r, w, err := os.Pipe()
 	if err != nil {
@@ -109,15 +110,15 @@ func inputPipe(input []byte) (*os.File, error) {
 	return r, nil
 }
 
-// head keeps the beginning of what is written to it. The buffer is no embedded field: its ReadFrom
-// would take everything.
+// limitedBuffer keeps the start of what is written to it. The buffer is not embedded, because its
+// ReadFrom would bypass the limit.
 type limitedBuffer struct {
 	text  bytes.Buffer
 	total int
 	full  func()
 }
 
-// Write never fails: an agent must not be stopped by what it says.
+// Write never fails, so that output does not interrupt the agent.
 func (h *limitedBuffer) Write(p []byte) (int, error) {
 	if room := maxKeptOutput - h.text.Len(); room > 0 {
 		h.text.Write(p[:min(room, len(p))])

@@ -2,21 +2,19 @@ package ipmi
 
 import "github.com/nodefence/nodefence/fencing"
 
-// dontChange is a bit of Set ACPI Power State that some controllers give back.
+// dontChange is a flag of Set ACPI Power State that some BMCs echo in the state.
 const dontChange = 0x80
 
-// acpiState is one system power state, and what becomes of a machine whose power bit is 0 with it.
+// acpiState is an ACPI system power state, and its meaning if the power bit is 0.
 type acpiState struct {
 	word  string
 	power fencing.PowerState
 }
 
-// acpiStates has every system power state of IPMI 2.0 (section 20.6, which Get ACPI Power State
-// refers to). One that is not here makes the power Unknown.
+// acpiStates lists every system power state of section 20.6. Any other state is Unknown.
 //
-// States that cannot be while there is no main power leave it at Off, because many controllers never
-// set them. So do those that leave open whether the machine hibernates: they say no more than the
-// power bit alone.
+// States that are impossible without main power map to Off, because many BMCs never update them. So
+// do states that are ambiguous about hibernation, because they add nothing to the power bit.
 var acpiStates = map[byte]acpiState{
 	0x00: {"S0/G0 (working)", fencing.Off},
 	0x01: {"S1 (sleeping)", fencing.Suspended},
@@ -35,9 +33,9 @@ var acpiStates = map[byte]acpiState{
 	0x7f: {"no change", fencing.Off},
 }
 
-// parseACPI reads the data of Get ACPI Power State. It can only speak against Off: a machine that
-// sleeps resumes with its old memory (S12). An answer of another length says nothing, as that of a
-// controller without the command.
+// parseACPI parses the response to Get ACPI Power State. The result can only veto Off, because a
+// sleeping machine resumes with its old memory (S12). A response of the wrong length is treated
+// like a BMC that lacks the command.
 func parseACPI(data []byte) acpiState {
 	if len(data) != 2 {
 		return acpiState{"", fencing.Off}

@@ -12,10 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// What a controller tells everybody, before any log-in, about how it lets people in.
-
-// question bounds each question of an audit, so that one that a controller leaves
-// without an answer does not use up the time of the others.
+// probeTimeout limits each probe, so that an unanswered one leaves time for the others.
 const probeTimeout = 2500 * time.Millisecond
 
 var (
@@ -56,7 +53,7 @@ var (
 	}
 )
 
-// Audit asks what the controller lets in. Nothing here logs in.
+// Audit probes the BMC for security weaknesses, without logging in.
 func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	address, err := d.opts.endpoint(m.Address)
 	if err != nil {
@@ -94,7 +91,7 @@ func (l *socket) audit(ctx context.Context) ([]providers.Weakness, error) {
 	return append(found, weakPasswordHash), errors.Join(zeroErr, suitesErr)
 }
 
-// weaknesses are those that the controller itself tells of.
+// weaknesses returns the weaknesses that the capabilities reveal.
 func (d authCapabilities) weaknesses() (found []providers.Weakness) {
 	for _, w := range []struct {
 		is       bool
@@ -107,8 +104,8 @@ func (d authCapabilities) weaknesses() (found []providers.Weakness) {
 	return found
 }
 
-// judgeSuites: suite 17 is the only one that this driver speaks and that does not rest
-// on SHA-1 (section 22.15.2). A controller that lists none has said nothing.
+// suiteWeakness reports whether the BMC lacks suite 17, the only supported suite that does not rely
+// on SHA-1 (section 22.15.2). An empty list is inconclusive.
 func suiteWeakness(listed []byte) (providers.Weakness, bool) {
 	strong := false
 	for _, id := range listed {
@@ -119,15 +116,14 @@ func suiteWeakness(listed []byte) (providers.Weakness, bool) {
 	return w, len(listed) > 0 && !strong
 }
 
-// doors asks for the Channel Authentication Capabilities (section 22.13) of each
-// level, because an authentication type may be enabled for one and not for another.
+// authCapabilities merges the Channel Authentication Capabilities (section 22.13) of all privilege
+// levels, because each level enables its own authentication types.
 func (l *socket) authCapabilities(ctx context.Context) (all authCapabilities, err error) {
 	const thisChannel, extended = 0x0e, 0x80
 	for _, level := range []types.PrivilegeLevel{types.PrivilegeLevelUser, types.PrivilegeLevelOperator, types.PrivilegeLevelAdministrator} {
 		code, data, err := l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel | extended, byte(level)})
 		if err == nil && code != codeOK {
-			// A controller from before IPMI 2.0 may stumble over the bit that it
-			// does not know.
+			// A BMC older than IPMI 2.0 may reject the extended bit.
 			code, data, err = l.sendSessionless(ctx, cmdAuthCapabilities, []byte{thisChannel, byte(level)})
 		}
 		if err != nil {
@@ -145,8 +141,8 @@ func (l *socket) authCapabilities(ctx context.Context) (all authCapabilities, er
 	return all, nil
 }
 
-// suites asks for the IDs of the Channel Cipher Suites (section 22.15), which come 16
-// bytes at a time.
+// suites returns the IDs of the Channel Cipher Suites (section 22.15), which arrive 16 bytes at a
+// time.
 func (l *socket) suites(ctx context.Context) ([]byte, error) {
 	const thisChannel, payloadIPMI, bySuite, maxChunks, chunk = 0x0e, 0x00, 0x80, 0x40, 16
 	var records []byte
@@ -162,7 +158,7 @@ func (l *socket) suites(ctx context.Context) ([]byte, error) {
 		case len(data) == 0:
 			return nil, providers.Problemf(fencing.Malformed, "%s: the response has no data", cmdCipherSuites.name)
 		}
-		records = append(records, data[1:]...) // after the channel's number
+		records = append(records, data[1:]...) // data[0] is the channel number
 		if len(data)-1 < chunk {
 			break
 		}
@@ -170,10 +166,8 @@ func (l *socket) suites(ctx context.Context) ([]byte, error) {
 	return parseSuites(records), nil
 }
 
-// takesCipherZero proposes a session without any algorithm and takes the proposal back
-// at once. That is harmless: until a log-in follows there is no session, only a number
-// reserved for one (section 13.18), and the message that takes it back ends the exchange
-// without an answer (section 13.22).
+// acceptsCipherZero reports whether the BMC accepts a proposal for cipher suite 0. The probe only
+// reserves a session ID (section 13.18), which it immediately cancels (section 13.22).
 func (l *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -185,13 +179,13 @@ func (l *socket) acceptsCipherZero(ctx context.Context) (bool, error) {
 	case err == nil:
 		return true, nil
 	case refusesSuite(err), providers.KindOf(err) == fencing.Forbidden, providers.KindOf(err) == fencing.Malformed && contextErr(ctx) == nil:
-		return false, nil // refused, refused at every level, or answered with other algorithms
+		return false, nil // rejected, or answered with other algorithms
 	}
 	return false, err
 }
 
-// ask sends one command outside any session. Anybody could answer: what comes back may
-// be told to people, and proves nothing.
+// sendSessionless sends one command outside any session. The response is unauthenticated, so it may
+// be reported but proves nothing.
 func (l *socket) sendSessionless(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()

@@ -1,15 +1,11 @@
-// Package ipmi reads machines, and powers them off and on, through IPMI 2.0 controllers
-// (RMCP+ over UDP, "lanplus").
+// Package ipmi reads and controls the power of machines through IPMI 2.0 BMCs (RMCP+ over UDP,
+// "lanplus"). Section numbers refer to the IPMI 2.0 specification.
 //
-// What lives here: the protocol of one short session. The messages and the key
-// derivations are those of github.com/bougou/go-ipmi; the exchange of packets
-// is our own, because a reply that is not proved to be the controller's must
-// not be taken for its power state (docs/decisions/0001-ipmi-driver.md).
-// driver.go is the driver, session.go the log-in, packet.go the bytes, link.go
-// the socket, and parse.go all understanding of what a controller says.
+// The message types and key derivation come from github.com/bougou/go-ipmi. The packet exchange is
+// implemented here, because only an authenticated response may count as a power state
+// (docs/decisions/0001-ipmi-driver.md).
 //
-// What must not live here: judgement, retries across calls, limits per
-// controller.
+// The package does not evaluate readings, retry across calls or limit the request rate.
 package ipmi
 
 import (
@@ -24,10 +20,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "ipmi"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "servers whose BMC supports IPMI 2.0", Identity: "system GUID", PowerOff: true, PowerOn: true,
 	ToRead: "privilege level User", ToPowerOff: "privilege level Operator",
@@ -38,7 +33,7 @@ type driver struct {
 	opts  options
 }
 
-// New makes the driver from one provider entry.
+// New returns the driver for one provider entry.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -50,14 +45,14 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o}, nil
 }
 
-// Read opens a session, reads identity and power, and closes it.
+// Read returns the machine's identity and power state, in a session of its own.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.read(ctx, m, d.opts.Privilege, func(context.Context, *session, fencing.PowerState) {})
 }
 
-// Survey reads in a session of the level that a power-off needs: whoever gets one may
-// send the command. Get User Access would say less, since controllers differ in what
-// they let an account do and in whom they let ask.
+// Survey is like Read. If powerOff is set, it tests the account by opening the session at the
+// power-off privilege level. Get User Access would be less reliable, because BMCs differ in what
+// they permit and in who may query it.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (r fencing.Reading, a fencing.Access) {
 	settingWarning := func(ctx context.Context, s *session, power fencing.PowerState) {
 		a.Foreseen = d.settingWarning(ctx, s, power)
@@ -78,8 +73,8 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, a
 }
 
-// foresee tells what this controller would say of the machine once it is off that is not so, or
-// late, and what to set.
+// settingWarning returns the option to set if this BMC would respond slowly, or would report a
+// wrong state once the machine is off. Otherwise it returns "".
 func (d *driver) settingWarning(ctx context.Context, s *session, power fencing.PowerState) string {
 	if s.silent != 0 {
 		return fmt.Sprintf("the BMC does not respond to cipher suite %d, which delays each reading; set cipherSuites to [%d]", s.silent, s.keys.suite.id)
@@ -96,8 +91,8 @@ func (d *driver) settingWarning(ctx context.Context, s *session, power fencing.P
 	return ""
 }
 
-// read reads the machine, and then does something more in the same session, whose outcome
-// changes nothing of the reading.
+// read takes a reading at the given privilege level. If that succeeds, it calls then in the same
+// session.
 func (d *driver) read(ctx context.Context, m providers.Machine, level string, then func(context.Context, *session, fencing.PowerState)) fencing.Reading {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	err := d.withSession(ctx, m, levels[level], func(ctx context.Context, s *session) error {
@@ -117,8 +112,7 @@ func (d *driver) read(ctx context.Context, m providers.Machine, level string, th
 	return r
 }
 
-// observe fills a reading. Identity comes first, so that a power state never
-// comes without the identity that belongs to it.
+// observe fills in r. It reads the identity first, so that no power state is reported without it.
 func (d *driver) observe(ctx context.Context, s *session, r *fencing.Reading) error {
 	uuid, err := s.identity(ctx)
 	if err != nil {
@@ -149,8 +143,7 @@ func (d *driver) observe(ctx context.Context, s *session, r *fencing.Reading) er
 	return nil
 }
 
-// control is a request of Chassis Control (section 28.3), and the state that it leads
-// to.
+// control is a Chassis Control request (section 28.3) and its target state.
 type control struct {
 	op    string
 	code  byte
@@ -162,17 +155,17 @@ var (
 	powerUp   = control{"power on", 0x01, fencing.On}
 )
 
-// PowerOff sends the hard power down.
+// PowerOff sends a hard power down.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.send(ctx, m, powerDown)
 }
 
-// PowerOn sends the power up.
+// PowerOn sends a power up.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.send(ctx, m, powerUp)
 }
 
-// send proves the identity and sends the command in one session.
+// send verifies the identity and sends the command in the same session (S3, S5).
 func (d *driver) send(ctx context.Context, m providers.Machine, c control) error {
 	err := d.withSession(ctx, m, levels[d.opts.PowerOffPrivilege], func(ctx context.Context, s *session) error {
 		uuid, err := s.identity(ctx)
@@ -193,8 +186,8 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c control) error
 	return nil
 }
 
-// with runs f within a session and closes what was opened on every path. None is kept: unlike a Redfish service, a BMC
-// that has forgotten one says nothing, and the reading would be lost in a time-out.
+// withSession runs f in a new session and always closes it. Sessions are not reused, because a BMC
+// that has forgotten one does not respond, and the reading would time out.
 func (d *driver) withSession(ctx context.Context, m providers.Machine, level types.PrivilegeLevel, f func(context.Context, *session) error) error {
 	if err := checkMachine(m); err != nil {
 		return err
@@ -221,9 +214,9 @@ func (d *driver) withSession(ctx context.Context, m providers.Machine, level typ
 	return f(ctx, s)
 }
 
-// identity is the system GUID as a UUID, or empty when the controller has none.
-// One that cannot tell it has still named one when it logged us in. One that is not
-// ready is asked again later: what it names then may be another.
+// identity returns the system GUID as a UUID, or "" if the BMC has none. If Get System GUID fails,
+// it falls back to the GUID from the login. A busy BMC is an error instead, because it may report
+// another GUID once it is ready.
 func (s *session) identity(ctx context.Context) (string, error) {
 	code, data, err := s.do(ctx, cmdSystemGUID, nil)
 	if err != nil {
@@ -241,7 +234,7 @@ func (s *session) identity(ctx context.Context) (string, error) {
 	return uuid, nil
 }
 
-// status asks for the power state. raw is what came, for the record.
+// status returns the chassis status, and the raw response for the record.
 func (s *session) status(ctx context.Context) (st status, raw string, err error) {
 	code, data, err := s.do(ctx, cmdChassisStatus, nil)
 	if err != nil {
@@ -258,9 +251,8 @@ func (s *session) status(ctx context.Context) (st status, raw string, err error)
 	return st, raw, nil
 }
 
-// acpi asks whether a machine without main power sleeps. The command is
-// optional: a controller that lacks it is taken at its power bit, one that is
-// busy is not.
+// acpi returns the ACPI state, which shows whether a machine without main power is sleeping. The
+// command is optional, so the power bit alone decides if it fails. A busy BMC is an error.
 func (s *session) acpi(ctx context.Context) (acpiState, error) {
 	code, data, err := s.do(ctx, cmdACPIState, nil)
 	if err != nil {
@@ -279,8 +271,8 @@ func (s *session) acpi(ctx context.Context) (acpiState, error) {
 	return state, nil
 }
 
-// control cuts the power or restores it. A controller that refuses may do so because
-// the machine is off, or on, already: its state tells, not its answer.
+// control sends c. A BMC may reject the command because the machine is already in the target state,
+// so a rejection is checked against the state.
 func (s *session) control(ctx context.Context, c control) error {
 	code, _, err := s.do(ctx, cmdChassisControl, []byte{c.code})
 	if err != nil {
@@ -300,7 +292,7 @@ func (s *session) control(ctx context.Context, c control) error {
 	return refused
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress returns an error if the address is malformed.
 func (d *driver) CheckAddress(address string) error {
 	_, err := d.opts.endpoint(address)
 	return err

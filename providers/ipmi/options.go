@@ -34,7 +34,7 @@ var levels = map[string]types.PrivilegeLevel{
 	"User": types.PrivilegeLevelUser, "Operator": types.PrivilegeLevelOperator, "Administrator": types.PrivilegeLevelAdministrator,
 }
 
-// parseOptions takes only what it knows.
+// parseOptions decodes and validates the options, and fills in the defaults.
 func parseOptions(raw json.RawMessage) (options, error) {
 	o := options{Port: 623, CipherSuites: []int{17, 3}, Privilege: "User", PowerOffPrivilege: "Operator"}
 	if err := providers.DecodeOptions(raw, &o); err != nil {
@@ -63,15 +63,14 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	return o, nil
 }
 
-// endpoint gives host:port of a machine: a name or an address, IPv6 bracketed
-// or, without a port, bare.
+// endpoint returns the host:port for an address.
 func (o options) endpoint(address string) (string, error) {
 	host := address
 	port := strconv.Itoa(o.Port)
 	switch {
 	case address == "":
 		return "", errors.New("the address is empty")
-	case net.ParseIP(address) != nil, strings.Contains(address, "://"): // a URL is refused below, as what it is
+	case net.ParseIP(address) != nil, strings.Contains(address, "://"): // a URL is rejected below
 	case strings.HasPrefix(address, "[") && strings.HasSuffix(address, "]"):
 		host = address[1 : len(address)-1]
 		if net.ParseIP(withoutZone(host)) == nil {
@@ -95,9 +94,8 @@ func (o options) endpoint(address string) (string, error) {
 
 func withoutZone(host string) string { h, _, _ := strings.Cut(host, "%"); return h }
 
-// checkMachine finds what cannot work before anything is sent. The limits are
-// those of IPMI 2.0 (sections 13.20 and 22.30); a longer password would be cut
-// silently, by us or by the controller, and then be wrong.
+// checkMachine validates m before anything is sent. The limits are those of sections 13.20 and
+// 22.30. A longer password would be truncated silently and then rejected.
 func checkMachine(m providers.Machine) error {
 	const maxName, maxPassword = 16, 20
 	c := m.Credentials

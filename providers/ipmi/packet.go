@@ -14,12 +14,11 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// RMCP+ packets (IPMI 2.0 section 13). Every reply within a session is taken
-// only if it is encrypted, bears the number of its session and its integrity code
-// is right: a reply that anybody could have sent proves nothing about power.
+// This file encodes RMCP+ packets (section 13). Within a session, a response is accepted only if it
+// is encrypted and has the session's ID and a valid integrity code.
 
 const (
-	version   = 0x06 // of RMCP
+	version   = 0x06 // RMCP version
 	classIPMI = 0x07
 
 	rmcpHeader    = 4
@@ -35,11 +34,11 @@ const (
 	consoleAddress = 0x81
 )
 
-// errNotOurs is for datagrams that are no answer to what was asked: noise,
-// somebody else's, or late. The real answer may still come.
+// errUnrelated marks a datagram that is invalid, late or meant for another client. The real
+// response may still arrive.
 var errUnrelated = errors.New("not a response to this request")
 
-// suite is a set of algorithms with authentication, integrity and encryption.
+// suite is a cipher suite: an authentication, an integrity and an encryption algorithm.
 type suite struct {
 	id        int
 	auth      types.AuthAlg
@@ -47,19 +46,19 @@ type suite struct {
 	crypt     types.CryptAlg
 }
 
-// suites are the ones that this driver speaks. Suites without integrity or
-// encryption are missing on purpose.
+// suites are the supported cipher suites. Those without integrity protection or encryption are
+// deliberately omitted.
 var suites = map[int]suite{
 	3:  {3, types.AuthAlg_HMAC_SHA1, types.IntegrityAlg_HMAC_SHA1_96, types.CryptAlg_AES_CBC_128},
 	17: {17, types.AuthAlg_HMAC_SHA256, types.IntegrityAlg_HMAC_SHA256_128, types.CryptAlg_AES_CBC_128},
 }
 
-// plainPacket is a packet outside any session.
+// plainPacket returns an RMCP+ packet outside any session.
 func plainPacket(payload types.PayloadType, data []byte) []byte {
 	return protocol.BuildRMCPPlusPacket(uint8(payload), 0, 0, 0, data)
 }
 
-// openPlain takes the payload out of a packet outside any session.
+// openPlain returns the payload of an RMCP+ packet outside any session.
 func openPlain(pkt []byte, want types.PayloadType) ([]byte, error) {
 	if err := checkRMCP(pkt); err != nil {
 		return nil, err
@@ -71,21 +70,21 @@ func openPlain(pkt []byte, want types.PayloadType) ([]byte, error) {
 	return data, nil
 }
 
-// openPacket carries a command outside any session in the format of IPMI 1.5, which
-// every controller must take (section 22.13): no authentication, no numbers.
+// sessionlessPacket wraps msg in an unauthenticated IPMI 1.5 packet, which every BMC must accept
+// (section 22.13).
 func sessionlessPacket(msg []byte) []byte {
 	pkt := []byte{version, 0, 0xff, classIPMI, 13: byte(len(msg))}
 	return append(pkt, msg...)
 }
 
-// openMessage takes the command's answer out of such a packet.
+// sessionlessMessage returns the message in an unauthenticated IPMI 1.5 packet.
 func sessionlessMessage(pkt []byte) ([]byte, error) {
 	const start = 14
 	if len(pkt) < start || pkt[0] != version || pkt[3]&0x1f != classIPMI || !bytes.Equal(pkt[4:13], make([]byte, 9)) {
 		return nil, fmt.Errorf("%w: not a sessionless packet", errUnrelated)
 	}
 	end := start + int(pkt[13])
-	if len(pkt) < end { // more may follow: old network chips want some lengths padded
+	if len(pkt) < end { // a longer packet is valid: old network chips need padding
 		return nil, fmt.Errorf("%w: truncated", errUnrelated)
 	}
 	return pkt[start:end], nil
@@ -99,15 +98,15 @@ func checkRMCP(pkt []byte) error {
 	return nil
 }
 
-// keys are what a session's packets are sealed with.
+// keys holds the IDs and keys that protect a session's packets.
 type keys struct {
 	suite     suite
-	bmcID     uint32 // in packets to the controller
-	consoleID uint32 // in packets from it
+	bmcID     uint32 // session ID in packets to the BMC
+	consoleID uint32 // session ID in packets from the BMC
 	k1, k2    []byte
 }
 
-// seal encrypts and signs one message to the controller.
+// seal encrypts and signs one message to the BMC.
 func (k *keys) seal(seq uint32, msg []byte) ([]byte, error) {
 	block, err := aes.NewCipher(k.k2[:16])
 	if err != nil {
@@ -128,7 +127,7 @@ func (k *keys) seal(seq uint32, msg []byte) ([]byte, error) {
 	return append(pkt, code...), nil
 }
 
-// open checks and decrypts one packet from the controller.
+// open verifies and decrypts one packet from the BMC.
 func (k *keys) open(pkt []byte) ([]byte, error) {
 	if err := checkRMCP(pkt); err != nil {
 		return nil, err
@@ -170,7 +169,7 @@ func (k *keys) decrypt(data []byte) ([]byte, error) {
 	return plain[:end], nil
 }
 
-// command is an IPMI command: network function and number.
+// command identifies an IPMI command.
 type command struct {
 	netFn, cmd uint8
 	name       string
@@ -188,7 +187,7 @@ var (
 	cmdCipherSuites     = command{0x06, 0x54, "Get Channel Cipher Suites"}
 )
 
-// request is the message that carries a command (section 13.8).
+// request returns the request message for c (section 13.8).
 func (c command) request(rqSeq uint8, data []byte) []byte {
 	msg := []byte{bmcAddress, c.netFn << 2, 0, consoleAddress, rqSeq << 2, c.cmd}
 	msg[2] = checksum(msg[:2])
@@ -196,15 +195,15 @@ func (c command) request(rqSeq uint8, data []byte) []byte {
 	return append(msg, checksum(msg[3:]))
 }
 
-// reply takes completion code and data out of the answer to the request with
-// this sequence number.
+// reply returns the completion code and data in msg, which must be the response to the request with
+// sequence number rqSeq.
 func (c command) reply(msg []byte, rqSeq uint8) (code uint8, data []byte, err error) {
 	const header, trailer = 7, 1
 	if len(msg) < header+trailer {
 		return 0, nil, fmt.Errorf("%w: a message of %d bytes", errUnrelated, len(msg))
 	}
-	// The requester's address (byte 0) is not looked at: some controllers put
-	// their own there, and the session and its numbers say more.
+	// The requester's address (byte 0) is not checked. Some BMCs put their own address there, and
+	// the session and sequence number already identify the response.
 	if msg[1]>>2 != c.netFn|1 || msg[4]>>2 != rqSeq || msg[5] != c.cmd {
 		return 0, nil, fmt.Errorf("%w: it responds to another command", errUnrelated)
 	}
@@ -214,7 +213,7 @@ func (c command) reply(msg []byte, rqSeq uint8) (code uint8, data []byte, err er
 	return msg[6], msg[header : len(msg)-trailer], nil
 }
 
-// checksum makes the sum of all bytes, itself included, zero.
+// checksum returns the byte that makes the sum of b zero.
 func checksum(b []byte) (sum uint8) {
 	for _, v := range b {
 		sum -= v

@@ -12,20 +12,18 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Everything that a controller says is understood here, byte by byte, and
-// nowhere else. What is not known is Unknown, never Off.
+// This file interprets the BMC's responses. Anything unrecognized is Unknown, never Off.
 
-// status is what Get Chassis Status says (section 28.2).
+// status is the response to Get Chassis Status (section 28.2).
 type status struct {
 	power   fencing.PowerState
 	restore fencing.RestorePolicy
-	// words are the faults and the last event, for people.
+	// words describes faults and the last power event.
 	words []string
 }
 
-// parseStatus reads the data of a successful Get Chassis Status. The
-// specification has three bytes and an optional fourth: of an answer with any
-// other length the first byte is not the power state, even if there is one.
+// parseStatus parses a successful Get Chassis Status, which has 3 bytes and an optional fourth.
+// With any other length, the first byte is not trusted as the power state.
 func parseStatus(data []byte) (status, error) {
 	if len(data) != 3 && len(data) != 4 {
 		return status{}, fmt.Errorf("the chassis status has %d bytes (%s), expected 3 or 4", len(data), hexOf(data))
@@ -53,19 +51,18 @@ func parseStatus(data []byte) (status, error) {
 	return s, nil
 }
 
-// parseGUID reads the data of Get System GUID. Controllers send it in several
-// byte orders; the one in which it looks most like a UUID is given, and
-// package fencing compares in all of them.
+// parseGUID parses the response to Get System GUID. BMCs use several byte orders, so it returns the
+// one that looks most like a UUID. Package fencing compares all orders.
 func parseGUID(data []byte) (string, error) {
 	if len(data) != 16 {
 		return "", fmt.Errorf("the system GUID has %d bytes (%s), expected 16", len(data), hexOf(data))
 	}
 	u := [16]byte(data)
-	swapped := u // as SMBIOS keeps it in memory; the most common
+	swapped := u // SMBIOS order, the most common
 	slices.Reverse(swapped[0:4])
 	slices.Reverse(swapped[4:6])
 	slices.Reverse(swapped[6:8])
-	reversed := u // as the IPMI specification says
+	reversed := u // the order in the IPMI specification
 	slices.Reverse(reversed[:])
 	for _, v := range [][16]byte{swapped, reversed, u} {
 		if version := v[6] >> 4; version >= 1 && version <= 8 && v[8]>>6 == 2 {
@@ -80,15 +77,16 @@ func formatUUID(u [16]byte) string {
 	return strings.Join([]string{h[:8], h[8:12], h[12:16], h[16:20], h[20:]}, "-")
 }
 
-// doors are the ways in that a controller has, beside a name with a password.
+// authCapabilities lists the login methods that a BMC accepts.
 type authCapabilities struct {
-	v20       bool // IPMI 2.0, and not 1.5 alone
+	v20       bool // IPMI 2.0 is supported
 	none      bool // sessions without authentication
 	nullName  bool // a user without a name
-	anonymous bool // one without a password, too
+	anonymous bool // a user without a name or password
 }
 
-// parseDoors reads the data of Get Channel Authentication Capabilities (table 22-15).
+// parseAuthCapabilities parses the response to Get Channel Authentication Capabilities (table
+// 22-15).
 func parseAuthCapabilities(data []byte) (authCapabilities, error) {
 	if len(data) < 4 {
 		return authCapabilities{}, fmt.Errorf("the authentication capabilities have %d bytes (%s), expected 8", len(data), hexOf(data))
@@ -99,8 +97,8 @@ func parseAuthCapabilities(data []byte) (authCapabilities, error) {
 	return authCapabilities{v20: kinds&0x80 != 0 && versions&0x02 != 0, none: kinds&0x01 != 0, nullName: users&0x02 != 0, anonymous: users&0x01 != 0}, nil
 }
 
-// parseSuites reads the IDs out of Cipher Suite Records (section 22.15.1). Those of
-// vendors are left out: what they stand for is not known.
+// parseSuites returns the IDs in Cipher Suite Records (section 22.15.1). It skips OEM suites, whose
+// meaning is unknown.
 func parseSuites(records []byte) (ids []byte) {
 	const standard, vendors = 0xc0, 0xc1
 	for i := 0; i < len(records); i++ {
@@ -140,7 +138,7 @@ var codeNames = map[uint8]string{
 	codeDisabled: "sub-function disabled", codeUnspecified: "unspecified error",
 }
 
-// commandProblem is the meaning of a completion code, nil for success.
+// commandProblem returns the error for a completion code, or nil for success.
 func commandProblem(c command, code uint8) error {
 	if code == codeOK {
 		return nil
@@ -159,7 +157,7 @@ func commandProblem(c command, code uint8) error {
 		kind = fencing.Forbidden
 		advice = "; grant the account the Operator privilege level, or set privilege and powerOffPrivilege"
 	}
-	// The command's own codes.
+	// Command-specific codes.
 	if c == cmdPrivilege && code >= 0x80 && code <= 0x82 {
 		kind = fencing.Forbidden
 		word = "privilege level refused"
@@ -168,14 +166,12 @@ func commandProblem(c command, code uint8) error {
 	return providers.Problemf(kind, "%s: completion code %#02x (%s)%s", c.name, code, word, advice)
 }
 
-// notImplemented tells whether the code says that the controller lacks the
-// command, as it may where the command is optional.
+// notImplemented reports whether code means that the BMC lacks the command.
 func notImplemented(code uint8) bool {
 	return code == codeInvalidCommand || code == codeInvalidForLUN || code == codeDisabled
 }
 
-// setupProblem is the meaning of a status code of the session setup (section
-// 13.24).
+// setupProblem returns the error for a session setup status code (section 13.24).
 func setupProblem(what string, code types.RmcpStatusCode) error {
 	p := providers.Problemf(fencing.Failed, "%s: status %#02x (%s)", what, uint8(code), code)
 	switch code {
@@ -200,7 +196,7 @@ func setupProblem(what string, code types.RmcpStatusCode) error {
 	return p
 }
 
-// hexOf shows bytes, cut short.
+// hexOf formats the first 20 bytes of b.
 func hexOf(b []byte) string {
 	if len(b) > 20 {
 		b = b[:20]

@@ -16,8 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// session is one RMCP+ session (IPMI 2.0 section 13.15). It belongs to one call
-// and one goroutine.
+// session is one RMCP+ session (section 13.15). It is not safe for concurrent use.
 type session struct {
 	socket *socket
 	keys   keys
@@ -27,20 +26,18 @@ type session struct {
 
 	role                 uint8
 	consoleRand, bmcRand [16]byte
-	// guid is the system GUID as RAKP message 2 gives it, covered by its
-	// authentication code.
+	// guid is the system GUID from RAKP message 2, which authenticates it.
 	guid [16]byte
-	// silent is the cipher suite that was tried before, and got no answer; 0 for none.
+	// silent is an earlier cipher suite that got no response, or 0.
 	silent int
 
-	tag    uint8  // of the session setup's messages
-	seq    uint32 // of the session's packets
-	rqSeq  uint8  // of the commands, 6 bits
+	tag    uint8  // message tag during session setup
+	seq    uint32 // session sequence number
+	rqSeq  uint8  // command sequence number, 6 bits
 	active bool
 }
 
-// suiteRefused is the code of a problem: the controller does not want this cipher suite; another
-// may do.
+// suiteRefused is the Problem.Code for a cipher suite that the BMC rejects.
 const suiteRefused = "cipher suite refused"
 
 func refusesSuite(err error) bool {
@@ -48,10 +45,9 @@ func refusesSuite(err error) bool {
 	return errors.As(err, &p) && p.Code == suiteRefused
 }
 
-// openSession logs in with the first suite that the controller takes. The next
-// one is tried only when the controller refused the suite itself, or did not answer
-// at all, as some do then: a second attempt with a wrong password would bring the
-// account nearer to its lock.
+// openSession logs in with the first cipher suite that the BMC accepts. It tries the next suite
+// only if the BMC rejects or ignores the proposal, because repeating a wrong password could lock
+// the account.
 func openSession(ctx context.Context, l *socket, creds providers.Credentials, level types.PrivilegeLevel, order []int) (*session, error) {
 	var refused error
 	unanswered := 0
@@ -81,8 +77,7 @@ func openSession(ctx context.Context, l *socket, creds providers.Credentials, le
 	return nil, providers.Problemf(fencing.Failed, "the BMC accepts none of the cipher suites %v (last error: %v); enable 17 or 3 on the BMC, or set cipherSuites", order, refused)
 }
 
-// propose asks for a session. Unless it is the last suite, an answer must come while there is
-// time for the next one.
+// propose calls request. Unless this is the last suite, it leaves time for the next one.
 func (s *session) propose(ctx context.Context, last bool) error {
 	if end, ok := ctx.Deadline(); ok && !last {
 		if left := time.Until(end); left > 2*probeTimeout {
@@ -103,9 +98,8 @@ func (s *session) open(ctx context.Context) error {
 	return nil
 }
 
-// request asks for a session with exactly one suite, and takes no other: a
-// controller, or somebody between, that answers with weaker algorithms would
-// make its replies forgeable.
+// request sends Open Session with exactly one suite. It rejects a response with other algorithms,
+// because a downgrade would allow forged responses.
 func (s *session) request(ctx context.Context) error {
 	auth, integrity, crypt := rmcpplus.NewAlgorithmPayloads(s.keys.suite.auth, s.keys.suite.integrity, s.keys.suite.crypt)
 	s.keys.consoleID = randomID()
@@ -138,9 +132,9 @@ func (s *session) request(ctx context.Context) error {
 	})
 }
 
-// refusal is the meaning of an answer of the session's setup whose status is not
-// success. It may be as short as tag and status: OpenIPMI sends no more. No
-// refusal proves anything, so that a forged one can do no harm but delay.
+// refusal returns the error in a session setup response, or nil. The response may contain only the
+// tag and status, as OpenIPMI's does. It is unauthenticated, but a forged error can only cause a
+// delay.
 func (s *session) refusal(what string, data []byte) error {
 	if len(data) < 2 || data[0] > s.tag || data[1] == 0 {
 		return nil
@@ -148,9 +142,8 @@ func (s *session) refusal(what string, data []byte) error {
 	return setupProblem(what, types.RmcpStatusCode(data[1]))
 }
 
-// rakp12 names the user, and lets the controller prove that it knows the
-// password. A wrong password shows here, before anything is sent that the
-// controller could count as a failed log-in.
+// rakp12 sends the username and verifies that the BMC knows the password. A wrong password is
+// detected here, before the BMC could count a failed login.
 func (s *session) rakp12(ctx context.Context) error {
 	_, _ = rand.Read(s.consoleRand[:]) // never fails
 	req := rmcpplus.RAKPMessage1{
@@ -173,9 +166,8 @@ func (s *session) rakp12(ctx context.Context) error {
 			return err
 		}
 		res := rmcpplus.RAKPMessage2{AuthAlg: s.keys.suite.auth}
-		// Only the answer to the last copy: a controller makes a new random
-		// number for each, and log-in by an older one would fail as if the
-		// password were wrong.
+		// Accept only the response to the latest retransmission. The BMC draws a new random number
+		// for each, and an older one would fail like a wrong password.
 		if err := res.Unpack(data); err != nil || res.MessageTag != s.tag {
 			return fmt.Errorf("%w: not a response to the last RAKP 1", errUnrelated)
 		}
@@ -193,7 +185,7 @@ func (s *session) rakp12(ctx context.Context) error {
 	})
 }
 
-// rakp34 proves that we know the password, and makes the session's keys.
+// rakp34 proves knowledge of the password and derives the session keys.
 func (s *session) rakp34(ctx context.Context) error {
 	alg := s.keys.suite.auth
 	sik, k1, k2, err := crypto.DeriveSessionKeys(alg, s.consoleRand[:], s.bmcRand[:], s.role, s.creds.Username, s.kuid)
@@ -240,8 +232,8 @@ func (s *session) rakp34(ctx context.Context) error {
 	return nil
 }
 
-// raise goes to the level that is wanted. A session starts as User (section
-// 22.18), so reading needs no more.
+// raisePrivilege sets the session's privilege level. A session starts as User (section 22.18),
+// which is enough for reading.
 func (s *session) raisePrivilege(ctx context.Context) error {
 	if s.level <= types.PrivilegeLevelUser {
 		return nil
@@ -253,9 +245,9 @@ func (s *session) raisePrivilege(ctx context.Context) error {
 	return commandProblem(cmdPrivilege, code)
 }
 
-// do sends one command and gives its completion code and data. A request that is
-// sent again bears new numbers, so that the controller does not take it for an
-// echo; the answer to any of them is an answer.
+// do sends one command and returns its completion code and data. Each retransmission has new
+// sequence numbers, so that the BMC does not drop it as a duplicate. A response to any of them is
+// accepted.
 func (s *session) do(ctx context.Context, c command, data []byte) (code uint8, reply []byte, err error) {
 	var sent []uint8
 	began := time.Now()
@@ -285,8 +277,8 @@ func (s *session) do(ctx context.Context, c command, data []byte) (code uint8, r
 	return code, reply, err
 }
 
-// close ends the session: controllers have four or so. It waits for the
-// answer only as long as ctx lasts, and sends in any case.
+// close ends the session, because BMCs have only about four. It sends the request even if ctx has
+// ended, but then does not wait for the response.
 func (s *session) close(ctx context.Context) {
 	if !s.active {
 		s.abandon()
@@ -307,8 +299,7 @@ func (s *session) close(ctx context.Context) {
 	s.active = false
 }
 
-// abandon takes back a session that is only half set up, by the one message that
-// the protocol has for it, which has no answer.
+// abandon cancels a partly established session with a failed RAKP message 3, which has no response.
 func (s *session) abandon() {
 	switch {
 	case s.keys.bmcID == 0:
@@ -325,7 +316,7 @@ func (s *session) abandon() {
 	s.socket.send(plainPacket(types.PayloadTypeRAKPMessage3, req.Pack()))
 }
 
-// randomID makes a session number; zero means none.
+// randomID returns a random session ID other than 0, which means "no session".
 func randomID() uint32 {
 	var b [4]byte
 	for {

@@ -12,22 +12,21 @@ import (
 )
 
 const (
-	// firstWait is how long an answer may take before the request is sent
-	// again; it grows, so that a controller that is merely slow is not flooded.
+	// initialRetryWait is the delay before the first retransmission. Later delays grow, so that a
+	// slow BMC is not flooded.
 	initialRetryWait = time.Second
-	// farewell is what saying goodbye may take, beyond what the context allows
-	// only by sending, never by waiting.
+	// closeTimeout limits the wait for the response to Close Session.
 	closeTimeout = 300 * time.Millisecond
-	// maxDatagram is more than any answer to what is asked here.
+	// maxDatagram exceeds the size of every expected response.
 	maxDatagram = 1024
 )
 
-// link is a UDP socket to one controller, for one call.
+// socket is a UDP socket to one BMC, for one call.
 type socket struct {
 	conn net.Conn
-	// patience is how long the next answer may take, after the slowest so far: a controller
-	// that needs a while for each would else be asked for more than it can do, and the log-in
-	// takes the answer to the last copy alone.
+	// retryWait adapts the retransmission delay to the slowest response so far. Otherwise a slow
+	// BMC would be overloaded, and could never complete the login, which accepts only the response
+	// to the latest retransmission.
 	retryWait time.Duration
 }
 
@@ -42,17 +41,16 @@ func dial(ctx context.Context, address string) (*socket, error) {
 
 func (l *socket) close() { _ = l.conn.Close() }
 
-// wake ends the read that waits.
+// interruptRead makes a blocked read return.
 func (l *socket) interruptRead() { _ = l.conn.SetReadDeadline(time.Unix(1, 0)) }
 
-// send sends once and waits for nothing.
+// send writes pkt once, without waiting for a response.
 func (l *socket) send(pkt []byte) { _, _ = l.conn.Write(pkt) }
 
-// exchange sends what next makes, again when no answer comes, until accept takes
-// a datagram (nil, or an error that is final) or ctx ends. Datagrams of which
-// accept says errNotOurs are passed over: anybody may send one.
+// exchange sends the packets that next returns, retransmitting until accept returns a result or ctx
+// ends. It skips datagrams for which accept returns errUnrelated, because anyone can send those.
 func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte, error), accept func(pkt []byte) error) error {
-	// By this very context: woken by its parent, we might not see it ended yet, and wait again.
+	// Register on ctx itself: if its parent interrupted the read, ctx might not have ended yet.
 	defer context.AfterFunc(ctx, l.interruptRead)()
 	buf := make([]byte, maxDatagram)
 	var lastIgnored error
@@ -77,7 +75,7 @@ func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte,
 			n, err := l.conn.Read(buf)
 			var timeout net.Error
 			if errors.As(err, &timeout) && timeout.Timeout() {
-				continue // it may be the end of an earlier exchange that woke us
+				continue // possibly interrupted by the end of an earlier exchange
 			}
 			if err != nil {
 				return l.socketProblem(ctx, what, err)
@@ -93,8 +91,8 @@ func (l *socket) exchange(ctx context.Context, what string, next func() ([]byte,
 	}
 }
 
-// setDeadline bounds the next read. The context may end while it is set and its
-// own deadline be overwritten, so it is looked at once more after.
+// setDeadline sets the read deadline. It checks ctx afterwards, because it may have overwritten the
+// deadline that interruptRead set.
 func (l *socket) setDeadline(ctx context.Context, t time.Time) error {
 	if d, ok := ctx.Deadline(); ok && d.Before(t) {
 		t = d
@@ -105,8 +103,8 @@ func (l *socket) setDeadline(ctx context.Context, t time.Time) error {
 	return contextErr(ctx)
 }
 
-// ended is ctx.Err, but does not wait for the context's timer to run: between
-// the deadline and that moment every read would fail at once.
+// contextErr is like ctx.Err, but reports an expired deadline before the context's timer fires. In
+// that interval, every read would fail immediately.
 func contextErr(ctx context.Context) error {
 	if d, ok := ctx.Deadline(); ok && !time.Now().Before(d) {
 		return context.DeadlineExceeded
@@ -114,7 +112,7 @@ func contextErr(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// broken says why the socket failed.
+// socketProblem classifies a socket error.
 func (l *socket) socketProblem(ctx context.Context, what string, err error) error {
 	switch {
 	case contextErr(ctx) != nil:
@@ -129,7 +127,7 @@ func (l *socket) socketProblem(ctx context.Context, what string, err error) erro
 	return providers.Problemf(kind, "%s: %v", what, err)
 }
 
-// silence says what did not come in time.
+// timeoutProblem describes a request that got no valid response in time.
 func timeoutProblem(ctx context.Context, what string, sent, ignored int, lastIgnored error) error {
 	p := providers.Problemf(fencing.TimedOut, "%s: no response in time after %d attempts; check that the BMC has power and a network connection, and that IPMI over LAN is enabled", what, sent)
 	if ignored > 0 {

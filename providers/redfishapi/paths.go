@@ -9,13 +9,12 @@ import (
 	"unicode"
 )
 
-// Root is where every Redfish service begins (DSP0266 section 6.3).
+// Root is the path of the service root (DSP0266 section 6.3).
 const Root = "/redfish/v1/"
 
-// LocalPath takes only the path of a resource on the same endpoint. What
-// endpoints link to passes through here too: a link to another host would carry
-// our token there. A path is used as it was given, and what is encoded in it must
-// not change where it leads.
+// LocalPath returns s and true if s is the path of a Redfish resource on the same endpoint. Every
+// link must pass this check, because a link to another host would send the token there. It rejects
+// escapes that change where the path leads.
 func LocalPath(s string) (string, bool) {
 	plain, err := url.PathUnescape(s)
 	switch {
@@ -29,8 +28,8 @@ func LocalPath(s string) (string, bool) {
 	return s, true
 }
 
-// SamePath tells whether two paths lead to the same resource: some endpoints add a
-// slash, or encode in one place what they do not in another.
+// SamePath reports whether two paths name the same resource, ignoring percent-encoding and a
+// trailing slash. BMCs are inconsistent in both.
 func SamePath(a, b string) bool {
 	plain := func(s string) string {
 		if p, err := url.PathUnescape(s); err == nil {
@@ -41,15 +40,14 @@ func SamePath(a, b string) bool {
 	return plain(a) == plain(b)
 }
 
-// SessionPath is where the session is that an answer to a log-in at path has opened.
-// Some give a URL with a host of their own liking, or one relative to nothing that is
-// there: then the session's Id names it among all sessions.
+// SessionPath returns the path of the session that a login at path opened, or "". It ignores the
+// host in Location, and falls back to the session's Id if Location is unusable.
 func SessionPath(path string, header http.Header, body []byte) string {
 	var session struct {
 		At string `json:"@odata.id"`
 		ID string `json:"Id"`
 	}
-	_ = json.Unmarshal(body, &session) // one without a body has its Location
+	_ = json.Unmarshal(body, &session) // without a body, Location is used
 	location, err := url.Parse(header.Get("Location"))
 	if err != nil {
 		location = &url.URL{}
@@ -65,8 +63,8 @@ func SessionPath(path string, header http.Header, body []byte) string {
 	return ""
 }
 
-// Redirect is where an answer from the endpoint at base (scheme and authority) redirects
-// to: a path on the same endpoint, or else the host in words.
+// Redirect reports whether a response from base (scheme and authority) is a redirect. It returns
+// the target's path if that is on the same endpoint, and a description of the target's host.
 func Redirect(base string, status int, location string) (path, host string, ok bool) {
 	if status < 300 || status >= 400 {
 		return "", "", false
@@ -88,7 +86,7 @@ func Redirect(base string, status int, location string) (path, host string, ok b
 	return "", from.Host + ", outside of Redfish", true
 }
 
-// authority is host and port, whether the port is named or not.
+// authority returns the host and port of u, with the scheme's default port filled in.
 func authority(u *url.URL) string {
 	port := u.Port()
 	if port == "" {
@@ -97,9 +95,9 @@ func authority(u *url.URL) string {
 	return strings.ToLower(u.Hostname()) + " " + port
 }
 
-// Slash is where a redirect leads that differs from path by its last slash alone, or
-// empty: then the endpoint has done nothing yet, whatever was asked. 303 (RFC 9110
-// section 15.4.4) tells of a result elsewhere, and asks for no repetition.
+// Slash returns the target of a redirect that only adds or removes the trailing slash of path, or
+// "". The request was then not executed, and can be repeated. This excludes 303, which points to a
+// result (RFC 9110 section 15.4.4).
 func Slash(base, path string, status int, location string) string {
 	to, _, _ := Redirect(base, status, location)
 	if status == http.StatusSeeOther || to == path || strings.TrimSuffix(to, "/") != strings.TrimSuffix(path, "/") {

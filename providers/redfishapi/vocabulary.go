@@ -1,6 +1,5 @@
-// Package redfishapi has what the drivers share whose endpoints speak Redfish: what its words mean.
-//
-// What must not live here: requests, and the reading of documents. Each driver has its own.
+// Package redfishapi defines the meaning of Redfish power states, errors and paths for the drivers
+// that use Redfish. It sends no requests.
 package redfishapi
 
 import (
@@ -14,51 +13,50 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// powerStates has every value of a ComputerSystem's PowerState (DSP0268, Resource.PowerState). One
-// that the schema gains later is Unknown until it is judged here.
+// powerStates maps each value of a ComputerSystem's PowerState (DSP0268, Resource.PowerState). Any
+// other value is Unknown.
 //
-// The system's Status.State is no witness: it says whether a resource is in use, and vendors leave
-// it Enabled while the machine is off.
+// Status.State is deliberately ignored. It shows whether a resource is in use, and vendors leave it
+// Enabled while the machine is off.
 var powerStates = map[redfish.PowerState]fencing.PowerState{
 	redfish.OnPowerState:          fencing.On,
-	redfish.OffPowerState:         fencing.Off, // some parts may have auxiliary power, such as the BMC
+	redfish.OffPowerState:         fencing.Off, // parts such as the BMC may have auxiliary power
 	redfish.PoweringOnPowerState:  fencing.PoweringOn,
-	redfish.PoweringOffPowerState: fencing.PoweringOff, // an operating system may take its time
-	redfish.PausedPowerState:      fencing.Suspended,   // it goes on with its old memory
+	redfish.PoweringOffPowerState: fencing.PoweringOff, // the operating system may still be running
+	redfish.PausedPowerState:      fencing.Suspended,   // resumes with its old memory
 }
 
-// PowerState is the meaning of a word. Only the exact words count: comparing without case, or by a
-// part of the word, has turned PoweringOff into Off elsewhere.
+// PowerState returns the meaning of a PowerState value. It matches exactly, because looser matching
+// has turned PoweringOff into Off in other tools.
 func PowerState(word string) fencing.PowerState { return powerStates[redfish.PowerState(word)] }
 
-// notReady are the messages that mean: come again, whatever the status. What is before the last part
-// of a MessageId is the registry and its version.
+// notReady lists the messages that mean "retry later", whatever the status. Each is the last part
+// of a MessageId, after the registry and its version.
 var notReady = []string{
 	"ResourceNotReadyRetry",             // HPE iLO
 	"SWC0700",                           // iDRAC: not ready
 	"RAC0218",                           // iDRAC: too many sessions
-	"ServiceTemporarilyUnavailable",     // Base registry, as are the next
+	"ServiceTemporarilyUnavailable",     // Base registry, like the following
 	"ServiceInUnknownState",             //
 	"ServiceShuttingDown",               //
 	"SessionLimitExceeded",              //
-	"CreateLimitReachedForResource",     // of services that say it of sessions, with 400
-	"EventSubscriptionLimitExceeded",    // the same
+	"CreateLimitReachedForResource",     // sent with 400 when sessions run out
+	"EventSubscriptionLimitExceeded",    // likewise
 	"CouldNotEstablishConnection",       //
 	"UnableToModifyDuringSystemPOST",    // HPE iLO
 	"ResourceTemporarilyUnavailable",    //
 	"ServerTemporarilyUnavailableRetry", //
 }
 
-// refusedLogIn are the messages that mean a wrong name or password, whatever the status (HPE iLO
-// answers 400).
+// loginRejected lists the messages that mean wrong credentials, whatever the status (HPE iLO
+// responds with 400).
 var loginRejected = []string{"UnauthorizedLoginAttempt", "NoValidSession", "LoginFailed"}
 
-// NotReady tells whether one of the messages asks to come again. They count exactly.
+// NotReady reports whether one of the messages means "retry later".
 func NotReady(messageIDs []string) bool { return containsAny(messageIDs, notReady) }
 
-// Refusal is the meaning of an answer that is no success, by its status and the ids of its messages.
-// A table of sessions that is full may come with the status of a wrong password, and must not be
-// taken for one.
+// Refusal classifies an error response by its status and message IDs. The IDs take precedence,
+// because a full session table can have the same status as a wrong password.
 func Refusal(status int, messageIDs []string) fencing.FailureKind {
 	switch {
 	case containsAny(messageIDs, loginRejected):
@@ -85,8 +83,8 @@ func containsAny(messageIDs, known []string) bool {
 	})
 }
 
-// Readable mends a document that parsers refuse for what nobody needs: control characters that
-// stand as they are in texts (RFC 8259 section 7 forbids that), and a byte order mark before all.
+// Readable returns document without a leading byte order mark, and with the raw control characters
+// in its strings replaced by spaces. JSON parsers reject both (RFC 8259 section 7).
 func Readable(document []byte) []byte {
 	document = bytes.TrimPrefix(document, []byte("\ufeff"))
 	if !slices.ContainsFunc(document, func(c byte) bool { return c < ' ' }) {

@@ -18,11 +18,11 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// Privilege is what an account may do at most.
+// Privilege is an account's maximum privilege level.
 type Privilege int
 
 const (
-	// ReadOnly is IPMI's level "user": it reads the power state and no more.
+	// ReadOnly is IPMI's User level, which can read the power state.
 	ReadOnly Privilege = iota
 	// Operator may also control the power.
 	Operator
@@ -30,14 +30,14 @@ const (
 	Administrator
 )
 
-// User is an account of the controller.
+// User is an account on the BMC.
 type User struct {
 	Name      string // at most 16 bytes
 	Password  string // at most 20 bytes
 	Privilege Privilege
 }
 
-// DefaultUsers are the accounts of a controller whose Config names none.
+// DefaultUsers returns the accounts used if Config lists none.
 func DefaultUsers() []User {
 	return []User{
 		{Name: "admin", Password: "adminpass", Privilege: Administrator},
@@ -46,19 +46,18 @@ func DefaultUsers() []User {
 	}
 }
 
-// Config describes a controller; the zero value is usable.
+// Config describes a BMC. The zero value is usable.
 type Config struct {
 	Users        []User        // DefaultUsers when nil
 	CipherSuites []uint8       // 3 and 17 when nil
 	CycleOff     time.Duration // how long a power cycle reads off; 1 s when 0
-	// DiesWithMains: the controller has no supply of its own and falls silent
-	// while the machine has no mains.
+	// DiesWithMains makes the BMC unresponsive while the machine has no mains power.
 	DiesWithMains bool
-	// Doors are ways in that a careful operator would have closed.
+	// Doors enables insecure login methods.
 	Doors Doors
 }
 
-// BMC is a running controller. Start it with [Start].
+// BMC is a running fake. Create it with [Start].
 type BMC struct {
 	machine *lab.Machine
 	cfg     Config
@@ -72,7 +71,7 @@ type BMC struct {
 	faults Faults
 }
 
-// Start runs a controller for a machine.
+// Start runs a BMC for a machine.
 func Start(m *lab.Machine, cfg Config) (*BMC, error) {
 	if cfg.Users == nil {
 		cfg.Users = DefaultUsers()
@@ -90,7 +89,7 @@ func Start(m *lab.Machine, cfg Config) (*BMC, error) {
 		}
 		suites = append(suites, types.CipherSuiteID(s))
 	}
-	// The first three fields of a UUID travel byte-swapped, as SMBIOS holds them.
+	// The first three fields are sent byte-swapped, as in SMBIOS.
 	guid := m.UUID().Swapped()
 	b := &BMC{machine: m, cfg: cfg, served: make(chan struct{})}
 	b.bmc = bmc.New(bmc.DeviceInfo{
@@ -138,7 +137,6 @@ func (b *BMC) addUsers() error {
 	return nil
 }
 
-// lanChannel is the number of the controller's network channel.
 const lanChannel = 1
 
 func (p Privilege) level() bmc.PrivilegeLevel {
@@ -151,23 +149,23 @@ func (p Privilege) level() bmc.PrivilegeLevel {
 	return bmc.PrivilegeLevelUser
 }
 
-// Addr is the controller's host:port.
+// Addr returns the BMC's host:port.
 func (b *BMC) Addr() string { return b.conn.LocalAddr().String() }
 
-// Host is the controller's address without the port.
+// Host returns the BMC's address without the port.
 func (b *BMC) Host() string { h, _, _ := net.SplitHostPort(b.Addr()); return h }
 
-// Port is the controller's UDP port.
+// Port returns the BMC's UDP port.
 func (b *BMC) Port() int {
 	_, p, _ := net.SplitHostPort(b.Addr())
 	n, _ := strconv.Atoi(p)
 	return n
 }
 
-// Sessions is the number of sessions that are open or being opened.
+// Sessions returns the number of sessions that are open or being opened.
 func (b *BMC) Sessions() int { return b.bmc.Sessions.Count() }
 
-// SetFaults replaces the controller's faults.
+// SetFaults replaces the BMC's faults.
 func (b *BMC) SetFaults(f Faults) {
 	b.mu.Lock()
 	b.faults = f
@@ -177,19 +175,19 @@ func (b *BMC) SetFaults(f Faults) {
 		if f.WrongPassword {
 			pass = "changed by somebody"
 		}
-		// The slot exists since Start, and its only error is that it does not.
+		// Update fails only for a missing slot, and Start created this one.
 		_ = b.bmc.Users.Update(uint8(i+2), func(u *bmc.User) error { u.SetPassword([]byte(pass)); return nil })
 	}
 }
 
-// Faults returns the controller's present faults.
+// Faults returns the BMC's current faults.
 func (b *BMC) Faults() Faults {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.faults
 }
 
-// Close stops the controller and frees its port. It may be called again.
+// Close stops the BMC and frees its port. It is idempotent.
 func (b *BMC) Close() error {
 	b.cancel()
 	err := b.srv.Close()

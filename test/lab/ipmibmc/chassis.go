@@ -21,8 +21,8 @@ const (
 	codeDataTooShort types.CompletionCode = 0xC7
 )
 
-// register puts the machine's own commands in place of the library's, which
-// know neither restore policy nor who asks.
+// register replaces the library's chassis commands, which know neither the restore policy nor the
+// caller.
 func (b *BMC) register(reg *handlers.Registry) {
 	reg.RegisterFunc(types.CommandGetChassisStatus, b.faulty(b.chassisStatus))
 	reg.RegisterFunc(types.CommandChassisControl, b.faulty(b.chassisControl))
@@ -36,7 +36,7 @@ func (b *BMC) register(reg *handlers.Registry) {
 
 type handler = func(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error)
 
-// faulty fails a command while the controller is not ready.
+// faulty wraps h so that it fails while the BMC is booting or busy.
 func (b *BMC) faulty(h handler) handler {
 	return func(ctx context.Context, hctx *handlers.HandlerContext, req []byte) ([]byte, types.CompletionCode, error) {
 		switch f := b.Faults(); {
@@ -53,7 +53,7 @@ func (b *BMC) chassisStatus(context.Context, *handlers.HandlerContext, []byte) (
 	f := b.Faults()
 	st := b.machine.State()
 	r := chassis.GetChassisStatusResponse{
-		// One bit cannot say more: whatever is not off is on.
+		// With only one bit, every state other than off is on.
 		PowerIsOn:            (st.Power != lab.Off || f.ReadsOn) && !f.ReadsOff && !f.OtherMachine,
 		PowerFault:           f.PowerFault,
 		PowerControlFault:    f.PowerFault,
@@ -109,8 +109,8 @@ func (b *BMC) chassisControl(_ context.Context, hctx *handlers.HandlerContext, r
 	case chassis.ChassisControlPowerCycle:
 		err = b.machine.PowerCycle(by, b.cfg.CycleOff)
 	case chassis.ChassisControlHardReset:
-		// Many controllers answer OK to the reset of a machine that is off, and
-		// nothing happens: so no conclusion can be drawn from the answer.
+		// Many BMCs accept the reset of a machine that is off and do nothing, so the response
+		// proves nothing.
 		_ = b.machine.Reset(by)
 	case chassis.ChassisControlSoftShutdown:
 		err = b.machine.GracefulShutdown(by)
@@ -137,8 +137,8 @@ func (b *BMC) restartCause(context.Context, *handlers.HandlerContext, []byte) ([
 	return []byte{cause, lanChannel}, types.CodeOK, nil
 }
 
-// powerOnTime counts minutes since the machine was switched on. Real ones count
-// over the machine's life; only a change can be concluded from either.
+// powerOnTime returns the minutes since the last power-on. Real BMCs count over the machine's
+// lifetime, so only a change is meaningful.
 func (b *BMC) powerOnTime(context.Context, *handlers.HandlerContext, []byte) ([]byte, types.CompletionCode, error) {
 	minutes := uint32(b.machine.State().OnFor / time.Minute)
 	return binary.LittleEndian.AppendUint32([]byte{1}, minutes), types.CodeOK, nil

@@ -7,18 +7,18 @@ import (
 	"time"
 )
 
-// faultyConn is the controller's network: what it loses, delays and spoils.
+// faultyConn drops, delays and corrupts packets according to the BMC's faults.
 type faultyConn struct {
 	*net.UDPConn
 	bmc     *BMC
 	once    sync.Once
 	closed  chan struct{}
 	writers sync.WaitGroup
-	// mu guards that no writer begins once closed is closed.
+	// mu ensures that no writer starts after closed is closed.
 	mu sync.Mutex
 }
 
-// begin tells whether a packet may still be sent; then the writer is waited for.
+// begin registers a writer. It returns false if the connection is closed.
 func (c *faultyConn) begin() bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -31,7 +31,7 @@ func (c *faultyConn) begin() bool {
 	}
 }
 
-// ReadFrom returns the next packet that reaches the controller.
+// ReadFrom returns the next packet that is not dropped.
 func (c *faultyConn) ReadFrom(buf []byte) (int, net.Addr, error) {
 	for {
 		n, addr, err := c.UDPConn.ReadFrom(buf)
@@ -48,7 +48,7 @@ func (c *faultyConn) silent() bool {
 	return c.bmc.cfg.DiesWithMains && !c.bmc.machine.State().Mains
 }
 
-// WriteTo sends a packet, or what the faults leave of it.
+// WriteTo applies the faults to a packet and sends it.
 func (c *faultyConn) WriteTo(data []byte, addr net.Addr) (int, error) {
 	if !c.begin() {
 		return 0, net.ErrClosed
@@ -76,14 +76,13 @@ func (c *faultyConn) WriteTo(data []byte, addr net.Addr) (int, error) {
 	return n, err
 }
 
-// inSession tells a command's answer from the packets that set up a session:
-// the session ID lies behind the RMCP header, the authentication type and the
-// payload type, and is zero before a session exists.
+// inSession reports whether pkt has a session ID, which is zero during session setup. The ID
+// follows the RMCP header, authentication type and payload type.
 func inSession(pkt []byte) bool {
 	return len(pkt) >= 10 && (pkt[6]|pkt[7]|pkt[8]|pkt[9]) != 0
 }
 
-// noise is the same at every run, so that a failure can be repeated.
+// noise returns n pseudo-random bytes, the same in every run.
 func noise(n int) []byte {
 	b := make([]byte, n)
 	x := uint32(2463534242)

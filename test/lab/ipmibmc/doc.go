@@ -1,11 +1,9 @@
-// Package ipmibmc is an IPMI management controller in the test's own process:
-// RMCP+ over UDP on a free port of 127.0.0.1, tied to one lab machine.
+// Package ipmibmc is an in-process fake IPMI BMC for one lab machine. It serves RMCP+ on a free UDP
+// port of 127.0.0.1, and its [Faults] can be changed while it runs.
 //
-// It is quick (a session and a reading take about a millisecond), and every
-// fault in [Faults] can be switched on and off while it runs. Its protocol code
-// comes from the same module as the client that nodefence uses, so the two
-// could agree on a mistake: run what matters against package ipmisim too,
-// which is OpenIPMI's own simulator.
+// It is built on the server of github.com/bougou/go-ipmi v0.9.1, and follows IPMI 2.0 in its
+// privilege levels and its limits on names (16 bytes) and passwords (20 bytes). The driver uses the
+// same module, so both could share a mistake. Run important tests against package ipmisim too.
 //
-// What must not live here: anything that knows what nodefence concludes.
+// The package does not know what nodefence should conclude.
 package ipmibmc

@@ -2,49 +2,42 @@ package ipmibmc
 
 import "time"
 
-// Faults are the ways in which a controller misleads. They may be combined; the
-// zero value is a healthy controller.
+// Faults are misbehaviours of a BMC, which can be combined. The zero value is a healthy BMC.
 type Faults struct {
-	// Dead: no packet is answered. A controller without power or network, as in
-	// a rack that lost its supply.
+	// Dead drops all packets, like a BMC without power or network.
 	Dead bool
-	// Hang: sessions open, and no command within them is ever answered. A
-	// controller whose network stack outlives its IPMI task.
+	// Hang opens sessions but responds to no command, like a BMC whose IPMI task has died.
 	Hang bool
-	// Delay before each packet of an answer: a busy controller. A session takes
-	// about four packets, so it multiplies.
+	// Delay delays each response packet. A session takes about four.
 	Delay time.Duration
-	// WrongPassword: the accounts' passwords were changed on the controller.
+	// WrongPassword changes the passwords of all accounts.
 	WrongPassword bool
-	// Garbage: answers of the right length full of noise; a broken network
-	// sideband port does that.
+	// Garbage replaces responses with noise of the same length, like a broken sideband port.
 	Garbage bool
-	// Truncated: datagrams end half-way.
+	// Truncated cuts datagrams in half.
 	Truncated bool
-	// ShortReply: chassis status with one byte instead of three.
+	// ShortReply returns 1 byte of chassis status instead of 3.
 	ShortReply bool
-	// EmptyReply: chassis status is "OK" without any byte. A reader that takes
-	// byte 0 without looking at the length reads power off.
+	// EmptyReply returns a successful chassis status without data. A client that does not check the
+	// length reads that as off.
 	EmptyReply bool
-	// Booting: every chassis command fails with "Unspecified error" (0xFF), as
-	// OpenBMC does while its own services start.
+	// Booting fails chassis commands with "Unspecified error" (0xFF), as OpenBMC does while it
+	// starts.
 	Booting bool
-	// Busy: every chassis command fails with "Node busy" (0xC0).
+	// Busy fails chassis commands with "Node busy" (0xC0).
 	Busy bool
-	// ReadsOff: the power bit is 0 whatever the machine does. A controller that
-	// has just restarted and not yet looked, or lies.
+	// ReadsOff forces the power bit to 0, like a BMC that has just restarted.
 	ReadsOff bool
-	// ReadsOn: the power bit is 1 whatever the machine does. A stale state.
+	// ReadsOn forces the power bit to 1, like a stale state.
 	ReadsOn bool
-	// PowerFault: the status has the power fault and control fault bits set.
+	// PowerFault sets the power fault and control fault bits.
 	PowerFault bool
-	// IgnoresControl: chassis control is answered OK and nothing happens.
+	// IgnoresControl accepts Chassis Control and does nothing.
 	IgnoresControl bool
-	// RefusesControl: chassis control fails with "not supported in present
-	// state" (0xD5).
+	// RefusesControl fails Chassis Control with "not supported in present state" (0xD5).
 	RefusesControl bool
-	// ZeroGUID: the system GUID was never programmed.
+	// ZeroGUID reports an unprogrammed system GUID.
 	ZeroGUID bool
-	// OtherMachine: the address leads to another machine, which is off.
+	// OtherMachine responds for another machine, which is off.
 	OtherMachine bool
 }

@@ -8,16 +8,16 @@ import (
 	"github.com/bougou/go-ipmi/pkg/types"
 )
 
-// Doors are ways into a controller that many are delivered with. Cipher suite 0, which
-// asks for no password, is one more: name it in Config.CipherSuites.
+// Doors are insecure login methods that many BMCs enable by default. For cipher suite 0, which
+// needs no password, use Config.CipherSuites.
 type Doors struct {
-	// Anonymous: user 1 has neither name nor password, and may log in.
+	// Anonymous enables user 1 without a name or password.
 	Anonymous bool
-	// NullUserPassword: user 1 has no name, but this password.
+	// NullUserPassword enables user 1 without a name, with this password.
 	NullUserPassword string
-	// NoAuthentication: sessions of IPMI 1.5 are accepted without any.
+	// NoAuthentication accepts unauthenticated IPMI 1.5 sessions.
 	NoAuthentication bool
-	// OnlyV15: the controller is from before IPMI 2.0 and knows nothing of it.
+	// OnlyV15 disables IPMI 2.0.
 	OnlyV15 bool
 }
 
@@ -28,7 +28,7 @@ func (d Doors) options() []bmc.Option {
 	return []bmc.Option{bmc.WithV15Disabled()}
 }
 
-// firstUser makes what slot 1 is kept for: the user without a name.
+// firstUser configures slot 1, which is reserved for the unnamed user.
 func (d Doors) firstUser(u *bmc.User) error {
 	u.Enabled = d.Anonymous || d.NullUserPassword != ""
 	if d.NullUserPassword != "" {
@@ -38,8 +38,7 @@ func (d Doors) firstUser(u *bmc.User) error {
 	return nil
 }
 
-// oldCapabilities are those of a controller that stumbles over the bit that asks for
-// IPMI 2.0, which was reserved before.
+// oldCapabilities imitates a BMC that rejects the IPMI 2.0 bit, which used to be reserved.
 func oldCapabilities(_ context.Context, _ *handlers.HandlerContext, req []byte) ([]byte, types.CompletionCode, error) {
 	const md5, namedUsers, codeInvalidField = 0x04, 0x04, 0xCC
 	if len(req) != 2 || req[0]&0x80 != 0 {
@@ -48,5 +47,5 @@ func oldCapabilities(_ context.Context, _ *handlers.HandlerContext, req []byte) 
 	return []byte{lanChannel, md5, namedUsers, 0, 0, 0, 0, 0}, types.CodeOK, nil
 }
 
-// isV20 tells RMCP+ packets by their format, the byte behind the RMCP header.
+// isV20 reports whether pkt is an RMCP+ packet, by the byte after the RMCP header.
 func isV20(pkt []byte) bool { return len(pkt) > 4 && pkt[4] == 0x06 }

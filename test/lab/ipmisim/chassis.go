@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// desk answers the simulator's script.
+// chassis serves the requests of the simulator's chassis script.
 type chassis struct {
 	machine  *lab.Machine
 	cycleOff time.Duration
@@ -44,8 +44,8 @@ func openChassis(dir string, m *lab.Machine, cycleOff time.Duration) (*chassis, 
 	return d, nil
 }
 
-// openFIFO makes and opens a FIFO for both directions: then neither opening it
-// blocks, nor does reading end when a script has gone.
+// openFIFO creates a FIFO and opens it for reading and writing, so that opening does not block and
+// reading does not end when a script exits.
 func openFIFO(path string) (*os.File, error) {
 	if err := syscall.Mkfifo(path, 0o600); err != nil {
 		return nil, fmt.Errorf("ipmisim: %s: %w", path, err)
@@ -82,7 +82,7 @@ func (d *chassis) faults() (time.Duration, bool) {
 	return d.delay, d.fails
 }
 
-// serve answers one question after the other, as the simulator asks them.
+// serve handles the script's requests sequentially.
 func (d *chassis) serve() {
 	defer close(d.done)
 	lines := bufio.NewScanner(d.request)
@@ -114,7 +114,7 @@ func (d *chassis) serve() {
 	}
 }
 
-// do carries out "get PARM…", "set PARM VALUE…" or "check PARM…".
+// do executes "get PARM…", "set PARM VALUE…" or "check PARM…".
 func (d *chassis) do(words []string) (string, error) {
 	var out strings.Builder
 	switch args := words[1:]; words[0] {
@@ -151,8 +151,7 @@ func (d *chassis) set(parm, value string) error {
 	case parm == "power" && value == "0":
 		return d.machine.ForceOff(by)
 	case parm == "power":
-		// The simulator makes a power cycle of two commands a second apart; this
-		// lengthens the time between.
+		// The simulator's power cycle is two commands, 1 s apart. Extend that gap.
 		if st := d.machine.State(); st.Power == lab.Off && st.LastOffBy == by {
 			if rest := d.cycleOff - time.Since(st.OffSince); rest > 0 {
 				select {
@@ -163,9 +162,9 @@ func (d *chassis) set(parm, value string) error {
 		}
 		return d.machine.PowerOn(by)
 	case parm == "reset":
-		_ = d.machine.Reset(by) // answers OK for a machine that is off, as many do
+		_ = d.machine.Reset(by) // succeeds for a machine that is off, as on many BMCs
 	case parm == "shutdown":
 		return d.machine.GracefulShutdown(by)
 	}
-	return nil // identify, boot device and the like do not concern us
+	return nil // ignore identify, boot device and the like
 }

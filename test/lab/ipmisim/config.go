@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// The files of a simulator, beneath its folder.
+// Names of the files in a simulator's directory.
 const (
 	lanConf      = "lan.conf"
 	emuConf      = "emu.cmd"
@@ -21,16 +21,16 @@ const (
 	responseFIFO = "answer"
 )
 
-// emulator is one management controller at the usual address.
+// emulator defines one BMC at the standard address.
 const emulator = `mc_setbmc 0x20
 mc_add 0x20 0 no-device-sdrs 0x23 9 8 0x9f 0x1291 0xf02 persist_sdr
 sel_enable 0x20 1000 0x0a
 mc_enable 0x20
 `
 
-// script passes its arguments on and waits for the answer that bears its own
-// process ID: an answer to a script that was killed may lie before it. The
-// FIFOs are opened for both directions, because opening for one blocks.
+// script forwards its arguments and waits for the response with its own process ID, skipping
+// responses to killed scripts. It opens the FIFOs for reading and writing, because opening one
+// direction blocks.
 const script = `#!/bin/sh
 exec 3<>"${0%/*}/ask" 4<>"${0%/*}/answer"
 echo "$$ $*" >&3
@@ -76,7 +76,7 @@ func writeConfig(cfg Config, port int, uuid lab.UUID) error {
 	return nil
 }
 
-// isPlain: the simulator's configuration has quotes and no escapes.
+// isPlain reports whether s can be quoted in the simulator's configuration, which has no escapes.
 func isPlain(s string) bool {
 	for _, r := range s {
 		if r <= ' ' || r > '~' || r == '"' || r == '\\' {

@@ -1,16 +1,13 @@
-// Package ipmisim runs OpenIPMI's ipmi_sim (Debian package openipmi) as the
-// management controller of a lab machine: IPMI by people who wrote neither
-// nodefence nor the library that it uses.
+// Package ipmisim runs OpenIPMI's ipmi_sim (Debian 12's package openipmi, version 2.0.33) as the
+// BMC of a lab machine. It shares no code with nodefence or go-ipmi. This version accepts cipher
+// suite 3 and rejects 17.
 //
-// It listens on loopback only, lives in a temporary folder, and ends with the
-// test's process, whatever ends that. This version speaks cipher suite 3 and
-// refuses 17.
+// The simulator listens on loopback only, keeps its files in a temporary directory, and dies with
+// the test process.
 //
-// ipmi_sim runs a script for everything that concerns the chassis. Ours passes
-// the question to the test's process through one FIFO and prints what comes
-// back through another: so an answer is the machine's state at that very
-// moment, and a command has been carried out when it is answered.
+// ipmi_sim runs a script for each chassis command. The script forwards the command to the test
+// process through two FIFOs. A response therefore shows the machine's current state, and a command
+// is complete when it is answered.
 //
-// What must not live here: faults of the machine (they are package lab's), and
-// other ways to speak IPMI.
+// Faults of the machine belong in package lab.
 package ipmisim

@@ -19,21 +19,21 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// CipherSuite is the one that this simulator accepts.
+// CipherSuite is the only suite that the simulator accepts.
 const CipherSuite = 3
 
 // Config describes a simulator; the zero value is usable.
 type Config struct {
 	Users    []ipmibmc.User // ipmibmc.DefaultUsers when nil
-	CycleOff time.Duration  // how much longer than the simulator's own second a power cycle reads off
-	Dir      string         // where its files live; a new temporary folder, removed by Close, when empty
+	CycleOff time.Duration  // added to the 1 s for which a power cycle reads off
+	Dir      string         // defaults to a temporary directory that Close removes
 }
 
 // Sim is a running simulator. Start it with [Start].
 type Sim struct {
 	port    int
 	cmd     *exec.Cmd
-	output  *bytes.Buffer // what it printed; read it only when exited is closed
+	output  *bytes.Buffer // read only after exited is closed
 	exited  chan struct{}
 	chassis *chassis
 	tempDir string
@@ -50,8 +50,7 @@ func Available() (string, error) {
 	return path, nil
 }
 
-// Start runs a simulator for a machine and returns when it answers. The context
-// bounds the start only.
+// Start runs a simulator for a machine and waits until it responds. ctx limits only the start.
 func Start(ctx context.Context, m *lab.Machine, cfg Config) (*Sim, error) {
 	exe, err := Available()
 	if err != nil {
@@ -73,7 +72,7 @@ func Start(ctx context.Context, m *lab.Machine, cfg Config) (*Sim, error) {
 		s.removeFiles()
 		return nil, err
 	}
-	// A free port may be taken by somebody else before the simulator binds it.
+	// Another process may take the free port before the simulator binds it.
 	for range 3 {
 		err = s.run(ctx, exe, m, cfg)
 		if err == nil || ctx.Err() != nil {
@@ -88,7 +87,7 @@ func Start(ctx context.Context, m *lab.Machine, cfg Config) (*Sim, error) {
 	return s, nil
 }
 
-// run starts the process on a free port and waits for its first answer.
+// run starts the process on a free port and waits for its first response.
 func (s *Sim) run(ctx context.Context, exe string, m *lab.Machine, cfg Config) error {
 	port, err := freePort()
 	if err != nil {
@@ -105,14 +104,13 @@ func (s *Sim) run(ctx context.Context, exe string, m *lab.Machine, cfg Config) e
 	s.cmd.Dir = cfg.Dir
 	s.cmd.Stdout = s.output
 	s.cmd.Stderr = s.output
-	s.cmd.WaitDelay = time.Second // a script that outlives it must not hold us
-	// A group of its own, so that its script ends with it; and it dies with us.
+	s.cmd.WaitDelay = time.Second // do not wait for a script that outlives it
+	// Use a process group so that the script can be killed too, and die with the test process.
 	s.cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGKILL}
 	s.exited = make(chan struct{})
 	started := make(chan error)
 	go func() {
-		// The kernel sends Pdeathsig when the thread ends that started the
-		// process: keep it as long as the process lives.
+		// The kernel sends Pdeathsig when the starting thread ends, so keep that thread alive.
 		runtime.LockOSThread()
 		defer runtime.UnlockOSThread()
 		defer close(s.exited)
@@ -132,7 +130,7 @@ func (s *Sim) run(ctx context.Context, exe string, m *lab.Machine, cfg Config) e
 	return nil
 }
 
-// waitReady asks until something answers on the port.
+// waitReady polls the port until it responds.
 func (s *Sim) waitReady(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -144,7 +142,7 @@ func (s *Sim) waitReady(ctx context.Context) error {
 	}
 	defer func() { _ = conn.Close() }()
 	for {
-		// Refused while the port is closed: ask again.
+		// Errors are expected while the port is closed.
 		_, _ = conn.Write(request)
 		_ = conn.SetReadDeadline(time.Now().Add(20 * time.Millisecond))
 		if n, err := conn.Read(make([]byte, 64)); err == nil && n > 0 {
@@ -160,33 +158,32 @@ func (s *Sim) waitReady(ctx context.Context) error {
 	}
 }
 
-// Addr is the simulator's host:port.
+// Addr returns the simulator's host:port.
 func (s *Sim) Addr() string { return net.JoinHostPort(s.Host(), strconv.Itoa(s.port)) }
 
-// Host is its address without the port.
+// Host returns its address without the port.
 func (s *Sim) Host() string { return "127.0.0.1" }
 
-// Port is its UDP port.
+// Port returns its UDP port.
 func (s *Sim) Port() int { return s.port }
 
-// SetScriptDelay makes every chassis command slow. The simulator does one thing
-// at a time, so what is asked meanwhile waits in line.
+// SetScriptDelay delays every chassis command. The simulator is sequential, so other requests queue
+// behind it.
 func (s *Sim) SetScriptDelay(d time.Duration) { s.chassis.setDelay(d) }
 
-// SetScriptFails makes every chassis command fail ("Unspecified error"), as
-// controllers do whose power sequencer does not answer.
+// SetScriptFails makes every chassis command fail with "Unspecified error", like a BMC whose power
+// sequencer does not respond.
 func (s *Sim) SetScriptFails(fails bool) { s.chassis.setFails(fails) }
 
-// Stop freezes the process: the port is open and nobody answers.
+// Stop freezes the process. The port stays open, but does not respond.
 func (s *Sim) Stop() error { return s.signal(syscall.SIGSTOP) }
 
-// Continue lets it go on.
+// Continue resumes the process.
 func (s *Sim) Continue() error { return s.signal(syscall.SIGCONT) }
 
-// Kill ends the process: the port is closed. The machine is not touched.
+// Kill ends the process, which closes the port. The machine is not affected.
 func (s *Sim) Kill() {
-	// A frozen process would not hear a polite signal, so the last word is
-	// SIGKILL, which needs no thawing.
+	// A frozen process does not handle SIGTERM, so resume it first and fall back to SIGKILL.
 	_ = s.signal(syscall.SIGCONT)
 	_ = s.signal(syscall.SIGTERM)
 	select {
@@ -195,7 +192,7 @@ func (s *Sim) Kill() {
 		_ = s.signal(syscall.SIGKILL)
 		<-s.exited
 	}
-	// The script may be waiting for an answer still.
+	// The script may still be waiting for a response.
 	_ = syscall.Kill(-s.cmd.Process.Pid, syscall.SIGKILL)
 }
 
@@ -208,7 +205,7 @@ func (s *Sim) signal(sig syscall.Signal) error {
 	}
 }
 
-// Close ends the simulator and removes its files. It may be called again.
+// Close stops the simulator and removes its files. It is idempotent.
 func (s *Sim) Close() {
 	s.once.Do(func() {
 		s.Kill()

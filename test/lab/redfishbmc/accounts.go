@@ -11,7 +11,7 @@ import (
 	"strings"
 )
 
-// Role is what an account may do.
+// Role determines an account's privileges.
 type Role string
 
 // The roles that the Redfish specification defines.
@@ -28,7 +28,7 @@ type Account struct {
 	Role     Role
 }
 
-// DefaultAccounts are the accounts of a service whose Config names none.
+// DefaultAccounts returns the accounts used if Config lists none.
 func DefaultAccounts() []Account {
 	return []Account{
 		{"admin", "adminpass", Administrator},
@@ -42,29 +42,28 @@ type session struct {
 	account Account
 }
 
-// OpenSessions is the number of sessions that nobody has closed.
+// OpenSessions returns the number of open sessions.
 func (b *BMC) OpenSessions() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return len(b.sessions)
 }
 
-// SessionsOpened counts all sessions that were ever opened.
+// SessionsOpened returns the number of sessions opened so far.
 func (b *BMC) SessionsOpened() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.opened
 }
 
-// ForgetSessions ends all sessions without a word, as a controller does that
-// restarts or runs short of memory.
+// ForgetSessions drops all sessions, like a BMC that restarts or runs out of memory.
 func (b *BMC) ForgetSessions() {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.sessions = map[string]*session{}
 }
 
-// SetPassword gives an account another password. Its sessions stay open.
+// SetPassword changes an account's password. Its sessions stay open.
 func (b *BMC) SetPassword(name, password string) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -86,7 +85,7 @@ func (b *BMC) check(name, password string) (Account, bool) {
 	return Account{}, false
 }
 
-// authenticate finds out who asks; false when the call has been refused.
+// authenticate identifies the caller. If that fails, it responds with 401 and returns false.
 func (c *call) authenticate() bool {
 	if c.public() {
 		return true
@@ -112,7 +111,7 @@ func (c *call) authenticate() bool {
 	return false
 }
 
-// public: the service root and the login need no authentication (DSP0266).
+// public reports whether the request needs no authentication (DSP0266).
 func (c *call) public() bool {
 	switch c.path {
 	case "/redfish", rootPath, rootPath + "/odata", rootPath + "/$metadata":
@@ -195,7 +194,7 @@ func sessionDoc(s *session) map[string]any {
 	}
 }
 
-// sessionLimit is what iDRACs answer when too many sessions are open.
+// sessionLimit sends iDRAC's response for too many sessions.
 func (c *call) sessionLimit() {
 	c.fail(http.StatusServiceUnavailable, "IDRAC.2.8.RAC0218", "The maximum number of user sessions is reached.")
 }

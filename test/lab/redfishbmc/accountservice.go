@@ -12,15 +12,14 @@ const (
 	rolesPath      = accountService + "/Roles"
 )
 
-// privileges are those of the roles, as the specification has them (DSP0266).
+// privileges lists the privileges of the standard roles (DSP0266).
 var privileges = map[Role][]any{
 	Administrator: {"Login", "ConfigureManager", "ConfigureUsers", "ConfigureSelf", "ConfigureComponents"},
 	Operator:      {"Login", "ConfigureSelf", "ConfigureComponents"},
 	ReadOnly:      {"Login", "ConfigureSelf"},
 }
 
-// accounts serves the AccountService, to read. An account sees itself, and an
-// administrator all.
+// accounts serves a read-only AccountService. Only administrators can read other accounts.
 func (c *call) accounts() {
 	base := c.path[:strings.LastIndexByte(c.path, '/')]
 	id := c.path[strings.LastIndexByte(c.path, '/')+1:]
@@ -68,7 +67,7 @@ func (c *call) oneAccount(id string) {
 	})
 }
 
-// SessionNamesItsRole: newer services say so, also of accounts that a directory holds.
+// SessionNamesItsRole adds Roles to a session, as newer services do, even for directory accounts.
 var SessionNamesItsRole = Quirk{Name: "SessionNamesItsRole", area: AreaSessions, edit: func(c *call, v any) any {
 	if doc, ok := v.(map[string]any); ok && doc["UserName"] != nil {
 		doc["Roles"] = []any{string(c.account.Role)}

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// action carries out ComputerSystem.Reset, the only action there is.
+// action handles ComputerSystem.Reset, the only action.
 func (c *call) action() {
 	if c.sys == nil || !strings.HasSuffix(c.path, resetSuffix) {
 		c.notFound()
@@ -53,7 +53,7 @@ func (c *call) action() {
 	c.sendNothing()
 }
 
-// apply does to the machine what was asked.
+// apply performs a reset type on the machine.
 func (c *call) apply(resetType string) error {
 	m := c.sys.machine()
 	by := "redfish:" + c.account.Name
@@ -72,7 +72,7 @@ func (c *call) apply(resetType string) error {
 	return errors.New("redfishbmc: unknown reset type")
 }
 
-// refuse says that the system is not in a state for the command.
+// refuse responds that the system's state does not allow the command.
 func (c *call) refuse(status int, err error) {
 	id := "Base.1.8.ResourceInUse"
 	if errors.Is(err, lab.ErrOff) {

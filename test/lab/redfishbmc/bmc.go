@@ -18,19 +18,18 @@ import (
 
 // System is one ComputerSystem of the service.
 type System struct {
-	ID      string // last part of its URI; "1", "2", … when empty
-	Name    string // "System" when empty, for all alike, as on real devices
+	ID      string // last part of its URI; defaults to "1", "2", …
+	Name    string // defaults to "System" for all, as on real devices
 	Machine *lab.Machine
 }
 
-// Config describes a service. Only Systems is needed.
+// Config describes a service. Only Systems is required.
 type Config struct {
 	Systems     []System
 	Accounts    []Account     // DefaultAccounts when nil
-	MaxSessions int           // 16 when 0; one more is answered 503 RAC0218
+	MaxSessions int           // defaults to 16; further logins get 503 RAC0218
 	CycleOff    time.Duration // how long a PowerCycle reads Off; 1 s when 0
-	// DiesWithMains: the controller is silent while its first machine has no
-	// mains.
+	// DiesWithMains makes the BMC unresponsive while its first machine has no mains power.
 	DiesWithMains bool
 }
 
@@ -38,34 +37,34 @@ type Config struct {
 type BMC struct {
 	cfg      Config
 	systems  []*system
-	uuid     lab.UUID // the manager's own
+	uuid     lab.UUID // the manager's UUID
 	rootUUID lab.UUID
 	certs    *certificates
 	listener net.Listener
 	server   *http.Server
 	served   chan struct{}
-	ctx      context.Context // ends with the service, and every request with it
+	ctx      context.Context // canceled by Close, which ends every request
 	cancel   context.CancelFunc
 	pending  sync.WaitGroup
 
-	mu          sync.Mutex // guards all below
+	mu          sync.Mutex // guards the following fields
 	quirks      []Quirk
 	sessions    map[string]*session // by token
 	opened      int
 	requests    []*Request
-	inFlight    int // requests now
-	maxInFlight int // of underWay
+	inFlight    int
+	maxInFlight int
 	panics      []string
-	downUntil   time.Time // a restarting controller
-	offUntil    time.Time // reads Off after its restart
+	downUntil   time.Time // end of a BMC restart
+	offUntil    time.Time // systems read Off until then
 }
 
-// system is a System and what the controller remembers of it.
+// system is a System and the BMC's state for it.
 type system struct {
 	System
 	mu          sync.Mutex
 	staleUntil  time.Time // reads On until then
-	offAccepted bool      // a shutdown was accepted and has not been done
+	offAccepted bool      // a shutdown is accepted but pending
 }
 
 // StartOne runs a service for one machine, at /redfish/v1/Systems/1.
@@ -117,8 +116,8 @@ func Start(cfg Config) (*BMC, error) {
 		Handler:           http.HandlerFunc(b.serve),
 		BaseContext:       func(net.Listener) context.Context { return b.ctx },
 		ReadHeaderTimeout: 10 * time.Second,
-		ErrorLog:          log.New(io.Discard, "", 0), // handshakes that a client gave up, as some tests want
-		// HTTP/1.1 only, as controllers speak it; a connection can be cut then.
+		ErrorLog:          log.New(io.Discard, "", 0), // some tests abort handshakes on purpose
+		// Serve only HTTP/1.1, as BMCs do. This also allows cutting a connection.
 		TLSNextProto: map[string]func(*http.Server, *tls.Conn, http.Handler){},
 	}
 	go func() {
@@ -130,17 +129,17 @@ func Start(cfg Config) (*BMC, error) {
 	return b, nil
 }
 
-// URL is the service's base, without the path.
+// URL returns the service's base URL.
 func (b *BMC) URL() string { return "https://" + b.Addr() }
 
-// Addr is the service's host:port.
+// Addr returns the service's host:port.
 func (b *BMC) Addr() string { return b.listener.Addr().String() }
 
-// SystemURI is the path of a system.
+// SystemURI returns the path of a system.
 func (b *BMC) SystemURI(id string) string { return systemsPath + "/" + id }
 
-// Set replaces all quirks. The first in the list that answers a request wins;
-// those that change an answer are applied in order.
+// Set replaces all quirks. The first quirk that handles a request wins, and those that edit a
+// response apply in order.
 func (b *BMC) Set(quirks ...Quirk) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -154,10 +153,10 @@ func (b *BMC) Add(quirks ...Quirk) {
 	b.quirks = append(append([]Quirk(nil), b.quirks...), quirks...)
 }
 
-// Clear makes the service healthy.
+// Clear removes all quirks.
 func (b *BMC) Clear() { b.Set() }
 
-// active are the quirks that concern an area.
+// active returns the quirks that apply to an area.
 func (b *BMC) active(a Area) []Quirk {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -170,14 +169,14 @@ func (b *BMC) active(a Area) []Quirk {
 	return out
 }
 
-// SetCertificate changes what the service shows to new connections.
+// SetCertificate selects the certificate for new connections.
 func (b *BMC) SetCertificate(kind Certificate) error {
 	return b.certs.use(kind)
 }
 
-// RestartBMC restarts the controller, not the machines: it is silent for down,
-// forgets its sessions, and says Off of every system for readsOff more, though
-// they run. OpenBMC does so until it has looked at the host.
+// RestartBMC restarts the BMC but not the machines. The BMC drops its sessions, is unresponsive for
+// down, and then reports every system as Off for readsOff, as OpenBMC does until it has checked the
+// host.
 func (b *BMC) RestartBMC(down, readsOff time.Duration) {
 	b.mu.Lock()
 	now := time.Now()
@@ -200,7 +199,7 @@ func (b *BMC) RestartBMC(down, readsOff time.Duration) {
 	}
 }
 
-// startedAt is when the controller was back after its last restart; long ago when there was none.
+// startedAt returns the end of the last restart, or a fixed past date.
 func (b *BMC) startedAt() time.Time {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -212,7 +211,7 @@ func (b *BMC) startedAt() time.Time {
 
 func (s *system) machine() *lab.Machine { return s.System.Machine }
 
-// afterwards does something later, unless the service is closed before.
+// schedule calls do after d, unless the service is closed first.
 func (b *BMC) schedule(d time.Duration, do func()) {
 	b.pending.Add(1)
 	go func() {
@@ -223,7 +222,7 @@ func (b *BMC) schedule(d time.Duration, do func()) {
 	}()
 }
 
-// sleep waits, and says whether it waited to the end.
+// sleep waits for d and reports whether it was not interrupted.
 func (b *BMC) sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -236,8 +235,7 @@ func (b *BMC) sleep(ctx context.Context, d time.Duration) bool {
 	return false
 }
 
-// Close ends the service and every request that hangs in it. It may be called
-// again. The machines are not touched.
+// Close stops the service and its pending requests, but not the machines. It is idempotent.
 func (b *BMC) Close() error {
 	b.cancel()
 	err := b.server.Close()

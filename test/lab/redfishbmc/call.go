@@ -21,7 +21,7 @@ const (
 	resetSuffix    = "/Actions/ComputerSystem.Reset"
 )
 
-// Request is one line of the service's log.
+// Request is an entry in the service's request log.
 type Request struct {
 	At        time.Time
 	Method    string
@@ -30,10 +30,10 @@ type Request struct {
 	User      string
 	ResetType string // of a Reset action
 	IfMatch   string // the header
-	Status    int    // 0: no answer (yet), or cut
+	Status    int    // 0 if pending or cut
 }
 
-// Requests is the log of all requests, oldest first.
+// Requests returns all requests, oldest first.
 func (b *BMC) Requests() []Request {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -44,35 +44,34 @@ func (b *BMC) Requests() []Request {
 	return out
 }
 
-// MostAtOnce is the most requests that were ever under way at the same time.
+// MostAtOnce returns the highest number of concurrent requests so far.
 func (b *BMC) MostAtOnce() int {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.maxInFlight
 }
 
-// Panics are the handlers that panicked. There should be none; Close says so
-// too.
+// Panics returns the panics of the handlers. Close also reports them.
 func (b *BMC) Panics() []string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return slices.Clone(b.panics)
 }
 
-// call is one request under way.
+// call is a request in progress.
 type call struct {
 	b       *BMC
 	w       http.ResponseWriter
 	r       *http.Request
 	path    string
 	area    Area
-	sys     *system // of a system's or action's path
+	sys     *system // the system that the path belongs to, if any
 	account Account
 	session string
 	log     *Request
 }
 
-// note brings the log up to date.
+// note records the call's session and user in the log.
 func (b *BMC) note(c *call) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -80,8 +79,7 @@ func (b *BMC) note(c *call) {
 	c.log.User = c.account.Name
 }
 
-// serve answers one request. Nothing that a quirk does may take the test's
-// process with it.
+// serve handles one request. It recovers panics, so that a quirk cannot crash the test process.
 func (b *BMC) serve(w http.ResponseWriter, r *http.Request) {
 	c := &call{b: b, w: w, r: r, path: strings.TrimSuffix(r.URL.Path, "/")}
 	c.area, c.sys = b.locate(c.path)
@@ -120,7 +118,7 @@ func (b *BMC) serve(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// locate tells what part of the service a path belongs to.
+// locate returns the area and system that path belongs to.
 func (b *BMC) locate(path string) (Area, *system) {
 	under := func(p string) bool { return path == p || strings.HasPrefix(path, p+"/") }
 	switch {
@@ -152,7 +150,7 @@ func (b *BMC) locate(path string) (Area, *system) {
 
 func (c *call) isGet() bool { return c.r.Method == http.MethodGet || c.r.Method == http.MethodHead }
 
-// send writes a document, as the quirks leave it.
+// send applies the quirks to doc and writes it.
 func (c *call) send(status int, doc any) {
 	quirks := c.b.active(c.area)
 	for _, q := range quirks {
@@ -162,7 +160,7 @@ func (c *call) send(status int, doc any) {
 	}
 	body, err := json.Marshal(doc)
 	if err != nil {
-		panic(err) // documents are made of what JSON can say
+		panic(err) // documents contain only JSON values
 	}
 	c.w.Header().Set("Content-Type", "application/json;odata.metadata=minimal;charset=utf-8")
 	for _, q := range quirks {
@@ -178,7 +176,7 @@ func (c *call) write(status int, body []byte) {
 	c.w.Header().Set("Content-Length", strconv.Itoa(len(body)))
 	c.w.WriteHeader(status)
 	if c.r.Method != http.MethodHead {
-		_, _ = c.w.Write(body) // a client that has gone is its own affair
+		_, _ = c.w.Write(body) // the client may have disconnected
 	}
 }
 
@@ -193,14 +191,14 @@ func (c *call) sendNothing() {
 	c.w.WriteHeader(http.StatusNoContent)
 }
 
-// cut closes the connection without another word.
+// cut closes the connection without a response.
 func (c *call) cut() {
 	if conn, _, err := http.NewResponseController(c.w).Hijack(); err == nil {
 		_ = conn.Close()
 	}
 }
 
-// fail answers with an error in Redfish's form.
+// fail sends a Redfish error response.
 func (c *call) fail(status int, id, message string) {
 	c.send(status, map[string]any{"error": map[string]any{
 		"code": "Base.1.8.GeneralError", "message": "A general error has occurred. See ExtendedInfo for more information.",

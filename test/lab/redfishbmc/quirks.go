@@ -19,29 +19,28 @@ const (
 	Everything = AreaOther<<1 - 1
 )
 
-// Quirk is one way in which a controller misleads. Each has an area in which it
-// works at first, the one in which the device that it is taken from shows it;
-// At moves it.
+// Quirk is one misbehaviour of a BMC. It applies to the area in which real devices show it, unless
+// At selects another.
 type Quirk struct {
 	Name string
 
 	area Area
-	// answer answers instead of the service; false lets the service go on.
+	// answer reports whether it handled the request in place of the service.
 	answer func(*call) bool
-	// edit changes a document, or puts something else in its place.
+	// edit changes or replaces a document.
 	edit func(*call, any) any
-	// body changes the bytes.
+	// body changes the encoded response.
 	body func(*call, []byte) []byte
-	// reset takes a Reset command over; false lets the service go on.
+	// reset reports whether it handled a Reset command in place of the service.
 	reset func(*call, string) bool
-	// reapplies: a restart of the controller starts machines that are off.
+	// reapplies makes a BMC restart power on machines that are off.
 	reapplies bool
 }
 
 // At returns the same quirk for another area.
 func (q Quirk) At(a Area) Quirk { q.area = a; return q }
 
-// Times returns the same quirk, which answers n requests and no more.
+// Times returns the same quirk, limited to n requests.
 func (q Quirk) Times(n int64) Quirk {
 	answer := q.answer
 	left := new(atomic.Int64)
@@ -50,10 +49,10 @@ func (q Quirk) Times(n int64) Quirk {
 	return q
 }
 
-// onSystem makes a quirk that changes a ComputerSystem's document.
+// onSystem returns a quirk that edits a ComputerSystem.
 func onSystem(name string, change func(c *call, doc map[string]any)) Quirk {
 	return Quirk{Name: name, area: AreaSystem, edit: func(c *call, v any) any {
-		// The document of this system, and not an error's.
+		// Skip error responses.
 		if doc, ok := v.(map[string]any); ok && c.sys != nil && doc["error"] == nil {
 			change(c, doc)
 		}
@@ -61,12 +60,12 @@ func onSystem(name string, change func(c *call, doc map[string]any)) Quirk {
 	}}
 }
 
-// setSystem makes a quirk that gives a property of a system a fixed value.
+// setSystem returns a quirk that sets a property of a ComputerSystem.
 func setSystem(name, property string, value any) Quirk {
 	return onSystem(name, func(_ *call, doc map[string]any) { doc[property] = value })
 }
 
-// onMembers makes a quirk that changes the members of the systems' collection.
+// onMembers returns a quirk that edits the members of the Systems collection.
 func onMembers(name string, change func(members []any) []any) Quirk {
 	return Quirk{Name: name, area: AreaCollection, edit: func(_ *call, v any) any {
 		if doc, ok := v.(map[string]any); ok {

@@ -10,39 +10,36 @@ import (
 	"time"
 )
 
-// Answers that are no answers. They work on the system unless moved by At.
+// Invalid responses. Most apply to the ComputerSystem by default.
 var (
-	// HTMLBody: 200 with a web page, as a login page or a proxy in front gives.
+	// HTMLBody returns 200 with a web page, like a login page or a proxy.
 	HTMLBody = Quirk{Name: "HTMLBody", area: AreaSystem, answer: func(c *call) bool {
 		c.w.Header().Set("Content-Type", "text/html")
 		c.write(http.StatusOK, []byte("<!DOCTYPE html><html><body>Please log in. PowerState: Off</body></html>"))
 		return true
 	}}
-	// NullBody: 200 with the JSON value null; a service whose backend is down.
+	// NullBody returns 200 with JSON null, like a service whose backend is down.
 	NullBody = raw("NullBody", "null")
-	// EmptyBody: 200 with nothing.
+	// EmptyBody returns 200 without a body.
 	EmptyBody = raw("EmptyBody", "")
-	// EmptyObject: 200 with {}.
+	// EmptyObject returns 200 with {}.
 	EmptyObject = raw("EmptyObject", "{}")
-	// TruncatedJSON: the document ends half-way, in a complete HTTP answer; a
-	// buffer of the controller was too small.
+	// TruncatedJSON returns half the document in a complete HTTP response, like a BMC whose buffer
+	// is too small.
 	TruncatedJSON = Quirk{Name: "TruncatedJSON", area: AreaSystem, body: func(_ *call, b []byte) []byte { return b[:len(b)/2] }}
-	// CutHalfway: the connection closes in the middle of the answer; the web
-	// server of the controller crashed.
+	// CutHalfway closes the connection in mid-response, like a crashing web server.
 	CutHalfway = Quirk{Name: "CutHalfway", area: AreaSystem, answer: cutHalfway}
-	// CutAtOnce: the connection closes without an answer.
+	// CutAtOnce closes the connection without a response.
 	CutAtOnce = Quirk{Name: "CutAtOnce", area: Everything, answer: func(c *call) bool { c.cut(); return true }}
-	// Megabyte: a good answer with a megabyte of blanks before it.
+	// Megabyte prepends a megabyte of spaces to a valid response.
 	Megabyte = Quirk{Name: "Megabyte", area: AreaSystem, body: func(_ *call, b []byte) []byte {
 		return append(blanks(1<<20), b...)
 	}}
-	// EndlessBody: an answer that never ends; a controller gone mad, or somebody
-	// else's server.
+	// EndlessBody returns a response that never ends.
 	EndlessBody = Quirk{Name: "EndlessBody", area: AreaSystem, answer: endless}
-	// HangForever: the request is taken and never answered; the most common
-	// death of a controller.
+	// HangForever accepts the request and never responds, the most common BMC failure.
 	HangForever = Quirk{Name: "HangForever", area: Everything, answer: func(c *call) bool {
-		// The server notices that a client has gone only when the body is read.
+		// The server detects a disconnect only after the body has been read.
 		_, _ = io.Copy(io.Discard, c.r.Body)
 		<-c.r.Context().Done()
 		c.cut()
@@ -50,22 +47,21 @@ var (
 	}}
 )
 
-// Refusals.
+// Error responses.
 var (
-	// Unauthorized: 401 whatever the credentials; the account is locked.
+	// Unauthorized returns 401 for any credentials, as for a locked account.
 	Unauthorized = Quirk{Name: "Unauthorized", area: Everything &^ AreaRoot, answer: func(c *call) bool { c.unauthorized(); return true }}
-	// Forbidden: 403, as for an account without the privilege.
+	// Forbidden returns 403, as for an account without the privilege.
 	Forbidden = Quirk{Name: "Forbidden", area: AreaSystem, answer: func(c *call) bool { c.forbidden(); return true }}
-	// NotFound: 404; the inventory of the controller is not built yet.
+	// NotFound returns 404, like a BMC that is still building its inventory.
 	NotFound = Quirk{Name: "NotFound", area: AreaSystem, answer: func(c *call) bool { c.notFound(); return true }}
-	// InternalError: 500.
+	// InternalError returns 500.
 	InternalError = status("InternalError", http.StatusInternalServerError, "Base.1.8.InternalError")
-	// HPENotReady: iLO's answer while the host initialises: come again.
+	// HPENotReady is iLO's "retry later" while the host initializes.
 	HPENotReady = status("HPENotReady", http.StatusServiceUnavailable, "iLO.2.14.ResourceNotReadyRetry")
-	// IDRACNotReady: iDRAC's answer after its own restart: 400, though the
-	// request is right.
+	// IDRACNotReady is iDRAC's 400 for a valid request after its own restart.
 	IDRACNotReady = status("IDRACNotReady", http.StatusBadRequest, "IDRAC.2.8.SWC0700")
-	// SessionLimit: no session is to be had; somebody leaks them.
+	// SessionLimit rejects logins because no session is free.
 	SessionLimit = Quirk{Name: "SessionLimit", area: AreaSessions, answer: func(c *call) bool {
 		if c.r.Method != http.MethodPost {
 			return false
@@ -73,7 +69,7 @@ var (
 		c.sessionLimit()
 		return true
 	}}
-	// SessionDeleteFails: DELETE of a session answers 500 and the session stays.
+	// SessionDeleteFails returns 500 for a logout and keeps the session.
 	SessionDeleteFails = Quirk{Name: "SessionDeleteFails", area: AreaSessions, answer: func(c *call) bool {
 		if c.r.Method != http.MethodDelete {
 			return false
@@ -83,8 +79,8 @@ var (
 	}}
 )
 
-// UnauthorizedNowAndThen answers every nth request 401 though the credentials
-// are good, as iLOs do under load.
+// UnauthorizedNowAndThen returns 401 for every nth request despite valid credentials, as iLO does
+// under load.
 func UnauthorizedNowAndThen(n int64) Quirk {
 	var count atomic.Int64
 	return Quirk{Name: "UnauthorizedNowAndThen", area: Everything &^ AreaRoot, answer: func(c *call) bool {
@@ -96,8 +92,8 @@ func UnauthorizedNowAndThen(n int64) Quirk {
 	}}
 }
 
-// Unavailable answers 503 and asks to come again; while the service root says
-// 200, as controllers do that still start.
+// Unavailable returns 503 with Retry-After while the service root works, like a BMC that is still
+// starting.
 func Unavailable(retryAfter time.Duration) Quirk {
 	return Quirk{Name: "Unavailable", area: AreaSystem, answer: func(c *call) bool {
 		c.w.Header().Set("Retry-After", strconv.Itoa(int(retryAfter.Round(time.Second)/time.Second)))
@@ -107,8 +103,8 @@ func Unavailable(retryAfter time.Duration) Quirk {
 	}}
 }
 
-// Redirect answers with a redirect (301, 302, 307 or 308) to the same path on
-// another host, as a controller's load balancer or an attacker does.
+// Redirect redirects (301, 302, 307 or 308) to the same path on another host, like a load balancer
+// or an attacker.
 func Redirect(status int, base string) Quirk {
 	return Quirk{Name: "Redirect", area: AreaSystem, answer: func(c *call) bool {
 		c.w.Header().Set("Location", base+c.r.URL.Path)
@@ -117,18 +113,18 @@ func Redirect(status int, base string) Quirk {
 	}}
 }
 
-// SessionRedirect redirects the login: a client that follows a 301 turns the
-// POST into a GET and may go on without a session.
+// SessionRedirect redirects the login. A client that follows a 301 turns the POST into a GET, and
+// may continue without a session.
 func SessionRedirect(status int, base string) Quirk {
 	q := Redirect(status, base).At(AreaSessions)
 	q.Name = "SessionRedirect"
 	return q
 }
 
-// Slow delays every answer: a controller with a slow processor that is busy.
+// Slow delays every response, like a busy BMC.
 func Slow(d time.Duration) Quirk {
 	return Quirk{Name: "Slow", area: Everything, answer: func(c *call) bool {
-		// When the client or the service has gone there is nobody to answer.
+		// Do not respond after the client or the service has gone.
 		if c.b.sleep(c.r.Context(), d) {
 			return false
 		}
@@ -137,8 +133,8 @@ func Slow(d time.Duration) Quirk {
 	}}
 }
 
-// CrashesWhenPolled restarts the controller when it gets more than n requests
-// within a time: polling too often kills some.
+// CrashesWhenPolled restarts the BMC if it gets more than n requests within the given time, as some
+// real BMCs do.
 func CrashesWhenPolled(n int, within, down time.Duration) Quirk {
 	var mu sync.Mutex
 	var recent []time.Time
@@ -185,7 +181,7 @@ func blanks(n int) []byte {
 	return b
 }
 
-// cutHalfway promises more than it sends.
+// cutHalfway sends less than its Content-Length.
 func cutHalfway(c *call) bool {
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.Header().Set("Content-Length", "1000")
@@ -196,7 +192,7 @@ func cutHalfway(c *call) bool {
 	return true
 }
 
-// endless sends blanks until the client or the service has had enough.
+// endless sends spaces until the client disconnects or the service stops.
 func endless(c *call) bool {
 	c.w.Header().Set("Content-Type", "application/json")
 	c.w.WriteHeader(http.StatusOK)

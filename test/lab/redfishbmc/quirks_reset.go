@@ -8,15 +8,14 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// What becomes of commands.
+// Quirks of the Reset action.
 var (
-	// IgnoresReset: 204, and nothing happens; some firmware after an update.
+	// IgnoresReset returns 204 and does nothing, like some firmware after an update.
 	IgnoresReset = Quirk{Name: "IgnoresReset", area: AreaAction, reset: func(c *call, _ string) bool {
 		c.sendNothing()
 		return true
 	}}
-	// PreconditionFailed: 412 to any action with If-Match, even a right one
-	// (iDRAC10).
+	// PreconditionFailed returns 412 for any If-Match, even a correct one (iDRAC10).
 	PreconditionFailed = Quirk{Name: "PreconditionFailed", area: AreaAction, answer: func(c *call) bool {
 		if c.r.Header.Get("If-Match") == "" {
 			return false
@@ -24,29 +23,26 @@ var (
 		c.preconditionFailed()
 		return true
 	}}
-	// WithoutForceOff: the action does not list ForceOff.
+	// WithoutForceOff omits ForceOff from the allowed values.
 	WithoutForceOff = onSystem("WithoutForceOff", func(c *call, doc map[string]any) {
 		doc["Actions"] = map[string]any{"#ComputerSystem.Reset": map[string]any{
 			"target":                            systemsPath + "/" + c.sys.ID + resetSuffix,
 			"ResetType@Redfish.AllowableValues": []any{"On", "GracefulShutdown", "GracefulRestart", "ForceRestart"},
 		}}
 	})
-	// WithoutReset: a system that cannot be switched (a baseboard).
+	// WithoutReset removes the action, as on a baseboard.
 	WithoutReset = without("WithoutReset", AreaSystem, "Actions")
-	// ResetDoneAnswerLost: the command is carried out and the answer never
-	// comes; the connection closes.
+	// ResetDoneAnswerLost executes the command and closes the connection without a response.
 	ResetDoneAnswerLost = Quirk{Name: "ResetDoneAnswerLost", area: AreaAction, reset: func(c *call, t string) bool {
 		_ = c.apply(t)
 		c.cut()
 		return true
 	}}
-	// RestartReapplies: when the controller restarts, it starts machines that
-	// are off, because it believes that they should run (OpenBMC).
+	// RestartReapplies makes a BMC restart power on machines that are off (OpenBMC).
 	RestartReapplies = Quirk{Name: "RestartReapplies", area: AreaAction, reapplies: true}
 )
 
-// ForceOffRefusedWhenOff answers ForceOff with 409 or 400 when the machine is
-// off already.
+// ForceOffRefusedWhenOff rejects ForceOff with status (409 or 400) if the machine is already off.
 func ForceOffRefusedWhenOff(status int) Quirk {
 	return Quirk{Name: "ForceOffRefusedWhenOff", area: AreaAction, reset: func(c *call, t string) bool {
 		if t != "ForceOff" || c.sys.machine().Power() != lab.Off {
@@ -57,7 +53,7 @@ func ForceOffRefusedWhenOff(status int) Quirk {
 	}}
 }
 
-// OnRefusedWhenOn answers On with 409 or 400 when the machine is on already.
+// OnRefusedWhenOn rejects On with status (409 or 400) if the machine is already on.
 func OnRefusedWhenOn(status int) Quirk {
 	return Quirk{Name: "OnRefusedWhenOn", area: AreaAction, reset: func(c *call, t string) bool {
 		if t != "On" || c.sys.machine().Power() != lab.On {
@@ -70,8 +66,8 @@ func OnRefusedWhenOn(status int) Quirk {
 
 var errOn = errors.New("redfishbmc: the machine is on already")
 
-// QueuedForceOff accepts ForceOff (202) and carries it out later; until then
-// the machine runs and reads On.
+// QueuedForceOff accepts ForceOff with 202 and executes it later. Until then, the machine runs and
+// reads On.
 func QueuedForceOff(after time.Duration) Quirk {
 	return Quirk{Name: "QueuedForceOff", area: AreaAction, reset: func(c *call, t string) bool {
 		if t != "ForceOff" {
@@ -89,7 +85,7 @@ func QueuedForceOff(after time.Duration) Quirk {
 	}}
 }
 
-// StaleAfterForceOff carries ForceOff out at once and reads On for a while.
+// StaleAfterForceOff executes ForceOff immediately, but reports On for d.
 func StaleAfterForceOff(d time.Duration) Quirk {
 	return Quirk{Name: "StaleAfterForceOff", area: AreaAction, reset: func(c *call, t string) bool {
 		if t == "ForceOff" {

@@ -7,20 +7,18 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// What is said about power.
+// Quirks of the power state.
 var (
-	// PowerStateNull: null while the host's state service starts (HPE, OpenBMC).
+	// PowerStateNull reports null, as while the host's state service starts (HPE, OpenBMC).
 	PowerStateNull = setSystem("PowerStateNull", "PowerState", nil)
-	// PowerStateMissing: the property is left out when the service behind it is
-	// down (OpenBMC).
+	// PowerStateMissing omits the property, as when the state service is down (OpenBMC).
 	PowerStateMissing = without("PowerStateMissing", AreaSystem, "PowerState")
-	// ReadsOff: Off, whatever the machine does. OpenBMC maps host states that it
-	// does not list to Off.
+	// ReadsOff always reports Off. OpenBMC maps unrecognized host states to Off.
 	ReadsOff = PowerStateText("Off")
-	// ReadsOn: On, whatever the machine does; for days, on some.
+	// ReadsOn always reports On, as some BMCs do for days.
 	ReadsOn = PowerStateText("On")
-	// OffWhenAccepted: Off as soon as a shutdown or power-off was accepted,
-	// while the machine still runs.
+	// OffWhenAccepted reports Off as soon as a shutdown or power-off is accepted, while the machine
+	// is still running.
 	OffWhenAccepted = onSystem("OffWhenAccepted", func(c *call, doc map[string]any) {
 		c.sys.mu.Lock()
 		accepted := c.sys.offAccepted
@@ -29,41 +27,39 @@ var (
 			doc["PowerState"] = "Off"
 		}
 	})
-	// OnWhileShuttingDown: On until the machine is off; controllers that know no
-	// state between.
+	// OnWhileShuttingDown reports On instead of PoweringOff.
 	OnWhileShuttingDown = onSystem("OnWhileShuttingDown", func(c *call, doc map[string]any) {
 		if c.sys.machine().Power() == lab.PoweringOff {
 			doc["PowerState"] = "On"
 		}
 	})
-	// SuspendedReadsOff: a machine suspended to memory reads Off, because its
-	// main rails are down.
+	// SuspendedReadsOff reports Off for a machine that is suspended to memory, because its main
+	// power rails are down.
 	SuspendedReadsOff = onSystem("SuspendedReadsOff", func(c *call, doc map[string]any) {
 		if c.sys.machine().Power() == lab.Suspended {
 			doc["PowerState"] = "Off"
 		}
 	})
-	// ManagerWithoutPowerState: many leave it out; it says nothing about the
-	// system either way.
+	// ManagerWithoutPowerState omits the Manager's PowerState, as many BMCs do.
 	ManagerWithoutPowerState = without("ManagerWithoutPowerState", AreaManager, "PowerState")
 )
 
-// PowerStateText is any other text: HPE says "Reset" and "Unknown", others
-// "PoweringOn", "Paused", "off".
+// PowerStateText reports any string. HPE reports "Reset" and "Unknown", and others "PoweringOn",
+// "Paused" or "off".
 func PowerStateText(text string) Quirk { return setSystem("PowerStateText", "PowerState", text) }
 
-// PowerStateValue is a value of the wrong type: a number, a list, an object.
+// PowerStateValue reports a value of the wrong JSON type.
 func PowerStateValue(v any) Quirk { return setSystem("PowerStateValue", "PowerState", v) }
 
-// SystemProperty sets or, with nil, nulls any other property: a number where
-// the schema has a text makes some libraries' decoding fail as a whole.
+// SystemProperty sets any other property, or makes it null. A value of the wrong type makes some
+// libraries reject the whole document.
 func SystemProperty(name string, v any) Quirk { return setSystem("SystemProperty "+name, name, v) }
 
-// NotANumber: "N/A" where the schema has a number (several vendors).
+// NotANumber reports "N/A" where the schema has a number (several vendors).
 var NotANumber = setSystem("NotANumber", "MemorySummary", map[string]any{"TotalSystemMemoryGiB": "N/A"})
 
-// ChassisPower makes the chassis say something else than the system (OpenBMC:
-// two services, two opinions).
+// ChassisPower sets the chassis power state independently of the system's. OpenBMC takes them from
+// different services.
 func ChassisPower(state any) Quirk {
 	return Quirk{Name: "ChassisPower", area: AreaChassis, edit: func(_ *call, v any) any {
 		if doc, ok := v.(map[string]any); ok && doc["ChassisType"] != nil {
@@ -73,35 +69,34 @@ func ChassisPower(state any) Quirk {
 	}}
 }
 
-// Who a system is.
+// Quirks of the identity.
 var (
-	// UUIDVendorDefault: the board was never programmed.
+	// UUIDVendorDefault reports the UUID of an unprogrammed board.
 	UUIDVendorDefault = SystemUUID("03000200-0400-0500-0006-000700080009")
-	// UUIDZero: likewise.
+	// UUIDZero reports a UUID of zeros.
 	UUIDZero = SystemUUID("00000000-0000-0000-0000-000000000000")
-	// UUIDMissing: not said at all.
+	// UUIDMissing omits the UUID.
 	UUIDMissing = without("UUIDMissing", AreaSystem, "UUID")
-	// UUIDUpperCase: the same machine in capitals.
+	// UUIDUpperCase reports the UUID in upper case.
 	UUIDUpperCase = onSystem("UUIDUpperCase", func(c *call, doc map[string]any) {
 		doc["UUID"] = strings.ToUpper(c.sys.machine().UUID().String())
 	})
-	// UUIDSwapped: the same machine, first three fields as they lie in memory.
+	// UUIDSwapped reports the UUID's first three fields in memory order.
 	UUIDSwapped = onSystem("UUIDSwapped", func(c *call, doc map[string]any) {
 		doc["UUID"] = c.sys.machine().UUID().Swapped().String()
 	})
-	// UUIDReversed: the same machine, all bytes the other way round.
+	// UUIDReversed reports the UUID's bytes in reverse.
 	UUIDReversed = onSystem("UUIDReversed", func(c *call, doc map[string]any) {
 		doc["UUID"] = c.sys.machine().UUID().Reversed().String()
 	})
-	// UUIDRawReversed: the same machine, the bytes in memory read from their end
-	// (the third order in a dump of a Dell).
+	// UUIDRawReversed reports the memory order in reverse, as seen in a Dell dump.
 	UUIDRawReversed = onSystem("UUIDRawReversed", func(c *call, doc map[string]any) {
 		doc["UUID"] = c.sys.machine().UUID().Swapped().Reversed().String()
 	})
-	// SerialDefault: the board was never programmed.
+	// SerialDefault reports the serial number of an unprogrammed board.
 	SerialDefault = setSystem("SerialDefault", "SerialNumber", "To be filled by O.E.M.")
-	// RootUUIDIsSystems: the service root and the manager bear the system's UUID
-	// (Lenovo, Supermicro).
+	// RootUUIDIsSystems gives the service root and the Manager the system's UUID (Lenovo,
+	// Supermicro).
 	RootUUIDIsSystems = Quirk{Name: "RootUUIDIsSystems", area: AreaRoot | AreaManager, edit: func(c *call, v any) any {
 		if doc, ok := v.(map[string]any); ok && doc["UUID"] != nil {
 			doc["UUID"] = c.b.systems[0].machine().UUID().String()
@@ -110,11 +105,10 @@ var (
 	}}
 )
 
-// SystemUUID is a UUID as it stands.
+// SystemUUID reports text as the UUID.
 func SystemUUID(text string) Quirk { return setSystem("SystemUUID", "UUID", text) }
 
-// WrongMachine: the address answers for another machine; a cable was moved, an
-// address was given out twice.
+// WrongMachine reports another machine's identity, as after a cabling or address mistake.
 func WrongMachine() Quirk {
 	other := lab.NewUUID().String()
 	return onSystem("WrongMachine", func(_ *call, doc map[string]any) {
@@ -124,45 +118,44 @@ func WrongMachine() Quirk {
 
 // Hints.
 var (
-	// LastReset1970: the controller's clock was not set.
+	// LastReset1970 imitates a BMC whose clock is not set.
 	LastReset1970 = setSystem("LastReset1970", "LastResetTime", "1970-01-01T00:00:12Z")
-	// LastResetZero: no date at all (several vendors).
+	// LastResetZero reports an invalid date (several vendors).
 	LastResetZero = setSystem("LastResetZero", "LastResetTime", "0000-00-00T00:00:00Z")
-	// LastResetMissing: most leave it out.
+	// LastResetMissing omits the property, as most BMCs do.
 	LastResetMissing = without("LastResetMissing", AreaSystem, "LastResetTime")
-	// BootProgressUnspecified: says nothing though the OS is up (OpenBMC).
+	// BootProgressUnspecified reports Unspecified although the OS is running (OpenBMC).
 	BootProgressUnspecified = setSystem("BootProgressUnspecified", "BootProgress", map[string]any{"LastState": "Unspecified"})
-	// BootProgressStuck: stays where the firmware handed over (Supermicro).
+	// BootProgressStuck stays at the firmware's last stage (Supermicro).
 	BootProgressStuck = setSystem("BootProgressStuck", "BootProgress", map[string]any{"LastState": "SystemHardwareInitializationComplete"})
-	// BootProgressMissing: most leave it out.
+	// BootProgressMissing omits the property, as most BMCs do.
 	BootProgressMissing = without("BootProgressMissing", AreaSystem, "BootProgress")
 )
 
-// Where the system is.
+// Quirks of discovery.
 var (
-	// RootWithoutSystems: the service root names no collection (CIMC).
+	// RootWithoutSystems omits the service root's Systems link (CIMC).
 	RootWithoutSystems = without("RootWithoutSystems", AreaRoot, "Systems")
-	// NoMembers: the collection has no Members at all.
+	// NoMembers omits the collection's Members.
 	NoMembers = without("NoMembers", AreaCollection, "Members")
-	// EmptyCollection: the inventory is not built yet.
+	// EmptyCollection lists no systems, as before the inventory is built.
 	EmptyCollection = onMembers("EmptyCollection", func([]any) []any { return []any{} })
-	// MemberNull: a member is null.
+	// MemberNull makes the first member null.
 	MemberNull = firstMember("MemberNull", nil)
-	// MemberEmpty: a member is {}.
+	// MemberEmpty makes the first member {}.
 	MemberEmpty = firstMember("MemberEmpty", map[string]any{})
-	// MemberEmptyID: a member's URI is empty; a library may fetch the service
-	// root in its place and take it for a system.
+	// MemberEmptyID empties the first member's URI. A library may then fetch the service root and
+	// treat it as a system.
 	MemberEmptyID = firstMember("MemberEmptyID", ref(""))
-	// MemberIsRoot: a member's URI is the service root's.
+	// MemberIsRoot links the first member to the service root.
 	MemberIsRoot = firstMember("MemberIsRoot", ref(rootPath+"/"))
-	// WrongODataType: the resource at the system's URI is something else.
+	// WrongODataType serves another resource type at the system's URI.
 	WrongODataType = setSystem("WrongODataType", "@odata.type", "#Chassis.v1_20_0.Chassis")
-	// WrongODataID: the resource says that it lives elsewhere.
+	// WrongODataID makes the system report another URI.
 	WrongODataID = setSystem("WrongODataID", "@odata.id", systemsPath+"/another")
 )
 
-// MembersRotate gives the members in another order at each reading (chassis
-// with several systems: DGX and its baseboard).
+// MembersRotate changes the order of the members with each request (a DGX and its baseboard).
 func MembersRotate() Quirk {
 	var count atomic.Int64
 	return onMembers("MembersRotate", func(members []any) []any {

@@ -21,7 +21,7 @@ func refs(base string, ids []string) []any {
 	return out
 }
 
-// route finds the resource of a call that nobody has answered or refused.
+// route serves an authenticated call that no quirk has handled.
 func (c *call) route() {
 	switch c.area {
 	case AreaSessions:
@@ -93,7 +93,7 @@ func (c *call) root() map[string]any {
 	}
 }
 
-// resetTypes are the values that the Reset action takes.
+// resetTypes are the values that the Reset action accepts.
 var resetTypes = []any{"On", "ForceOff", "GracefulShutdown", "GracefulRestart", "ForceRestart", "PowerCycle"}
 
 func (c *call) system(s *system) map[string]any {
@@ -136,7 +136,7 @@ func etag(doc map[string]any) string {
 	return `"` + hex.EncodeToString(sum[:8]) + `"`
 }
 
-// powerState is what the controller believes of a system.
+// powerState returns the PowerState that the BMC reports for s.
 func (b *BMC) powerState(s *system, st lab.State) string {
 	now := time.Now()
 	b.mu.Lock()
@@ -174,7 +174,7 @@ func bootProgress(p lab.BootProgress) string {
 	return "None"
 }
 
-// chassis holds all systems; it is on while one of them is.
+// chassis returns the chassis of all systems, which is on while any of them is.
 func (c *call) chassis() map[string]any {
 	power := "Off"
 	for _, s := range c.b.systems {
@@ -193,7 +193,7 @@ func (c *call) chassis() map[string]any {
 	}
 }
 
-// manager is the controller itself. Its UUID and power are its own.
+// manager returns the BMC's Manager resource, which has its own UUID and power state.
 func (c *call) manager() map[string]any {
 	return map[string]any{
 		"@odata.id": managersPath + "/1", "@odata.type": "#Manager.v1_15_0.Manager",

@@ -17,22 +17,21 @@ import (
 	"time"
 )
 
-// Certificate is a kind of certificate that the service can show.
+// Certificate selects a server certificate.
 type Certificate int
 
 const (
-	// CertGood is for 127.0.0.1, by the lab's own CA.
+	// CertGood is issued by the lab's CA for 127.0.0.1.
 	CertGood Certificate = iota
-	// CertExpired was good until yesterday: a controller that nobody renewed.
+	// CertExpired expired yesterday.
 	CertExpired
-	// CertSelfSigned is what controllers are delivered with: by itself, for
-	// another name.
+	// CertSelfSigned is self-signed and for another name, like a factory certificate.
 	CertSelfSigned
-	// CertOtherName is by the lab's CA for another controller.
+	// CertOtherName is issued by the lab's CA for another BMC.
 	CertOtherName
 )
 
-// certificates are made when the service starts, and exist nowhere else.
+// certificates are generated in memory when the service starts.
 type certificates struct {
 	caPEM []byte
 	pool  *x509.CertPool
@@ -125,14 +124,13 @@ func (c *certificates) use(kind Certificate) error {
 	return nil
 }
 
-// CAPool trusts the lab's CA.
+// CAPool returns a pool with the lab's CA.
 func (b *BMC) CAPool() *x509.CertPool { return b.certs.pool.Clone() }
 
-// CAPEM is the lab's CA certificate.
+// CAPEM returns the lab's CA certificate.
 func (b *BMC) CAPEM() []byte { return append([]byte(nil), b.certs.caPEM...) }
 
-// Fingerprint is the SHA-256 of the certificate that is shown now, in
-// lower-case hexadecimal.
+// Fingerprint returns the SHA-256 of the current certificate, in lower-case hexadecimal.
 func (b *BMC) Fingerprint() string {
 	sum := sha256.Sum256(b.certs.current().Certificate[0])
 	return hex.EncodeToString(sum[:])
