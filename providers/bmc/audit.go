@@ -2,7 +2,6 @@ package bmc
 
 import (
 	"context"
-	"net"
 
 	"github.com/nodefence/nodefence/providers"
 )
@@ -13,10 +12,4 @@ func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weak
 }
 
 // TLSEndpoint gives host and port of an address.
-func (d *driver) TLSEndpoint(address string) (string, error) {
-	host, port, err := d.opts.endpoint(address)
-	if err != nil {
-		return "", err
-	}
-	return net.JoinHostPort(host, port), nil
-}
+func (d *driver) TLSEndpoint(address string) (string, error) { return d.opts.endpoint(address) }

@@ -29,11 +29,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const (
-	name = "bmc"
-	// noDeadline bounds a call whose context has no deadline.
-	defaultTimeout = time.Minute
-)
+const name = "bmc"
 
 // About is for those who choose a driver.
 var About = providers.About{
@@ -63,7 +59,11 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if os.Getenv("DEBUG_BMCLIB") == "true" {
 		return nil, errors.New("DEBUG_BMCLIB=true is set in the environment, which makes bmclib print passwords; unset it")
 	}
-	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
+	checkAddress := func(address string) error {
+		_, err := o.endpoint(address)
+		return err
+	}
+	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS}, nil
 }
 
 // answer is what one call found out. It belongs to the call's goroutine until
@@ -87,7 +87,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 // Survey reads as Read does. What the account may do, bmclib does not tell.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fencing.Reading, fencing.Access) {
-	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: providers.CleanRaw(m.Address), AskedAt: d.front.Now()}
+	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		a.asked = d.front.Now()
 		err := d.readSystem(ctx, s, a)
@@ -171,7 +171,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	if err := checkMachine(m); err != nil {
 		return result{}, err
 	}
-	host, port, err := d.opts.endpoint(m.Address)
+	address, err := d.opts.endpoint(m.Address)
 	if err != nil {
 		return result{}, problemf(fencing.Misconfigured, "%v", err)
 	}
@@ -179,11 +179,8 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	if err != nil {
 		return result{}, problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	if _, ok := ctx.Deadline(); !ok {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, defaultTimeout)
-		defer cancel()
-	}
+	ctx, cancel := providers.Bounded(ctx)
+	defer cancel()
 	if err := ctx.Err(); err != nil {
 		return result{}, problemf(fencing.TimedOut, "nothing was sent: %v", err)
 	}
@@ -203,10 +200,10 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 		}()
 		r.err = d.tryDrivers(ctx, func(driver string, left int) error {
 			r.a = result{driver: driver}
-			x := newProxy(ctx, host, port, cfg, d)
+			x := newProxy(ctx, address, cfg, d)
 			defer x.close()
 			active.Store(x)
-			s := newSession(x, driver, host, m, d)
+			s := newSession(x, driver, m, d)
 			return s.run(ctx, left, func(ctx context.Context) error { return f(ctx, s, &r.a) })
 		})
 	}()
@@ -230,11 +227,11 @@ func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left in
 	var mismatches []string
 	for i, driver := range d.opts.Drivers {
 		err := try(driver, len(d.opts.Drivers)-i)
-		var misfit *wrongVendorError
-		if !errors.As(err, &misfit) {
+		var mismatch *wrongVendorError
+		if !errors.As(err, &mismatch) {
 			return err
 		}
-		mismatches = append(mismatches, driver+": "+misfit.Error())
+		mismatches = append(mismatches, driver+": "+mismatch.Error())
 		if ctx.Err() != nil {
 			break
 		}
@@ -243,11 +240,9 @@ func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left in
 }
 
 // newSession makes one driver of bmclib. Its client would make all nine, with what they import.
-func newSession(x *proxy, name, host string, m providers.Machine, d *driver) *session {
-	if strings.Contains(host, ":") {
-		host = "[" + host + "]"
-	}
+func newSession(x *proxy, name string, m providers.Machine, d *driver) *session {
 	s := &session{x: x, name: name, creds: m.Credentials, now: d.front.Now}
+	const host = "bmc.invalid" // the proxy sends every request to the configured address
 	user, password := m.Credentials.Username, m.Credentials.Password
 	switch name {
 	case redfish.ProviderName:

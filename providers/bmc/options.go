@@ -3,13 +3,12 @@ package bmc
 import (
 	"encoding/json"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/hostport"
 )
 
 // options are a provider entry's options.
@@ -26,6 +25,9 @@ type options struct {
 	// response, or with it after a 428 response.
 	DisableEtagMatch bool `json:"disableEtagMatch"`
 }
+
+// drivers lists the supported bmclib drivers. All of them use Redfish.
+var drivers = []string{"dell", "gofish", "openbmc"}
 
 // refusedDrivers are those of bmclib that cannot be used, with the reason.
 var unsafeDrivers = map[string]string{
@@ -65,28 +67,9 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	return o, nil
 }
 
-// endpoint gives host and port of a machine: a name or an address, IPv6
-// bracketed or, without a port, bare.
-func (o options) endpoint(address string) (host, port string, err error) {
-	host = strings.TrimPrefix(address, "https://")
-	port = strconv.Itoa(o.Port)
-	switch {
-	case net.ParseIP(host) != nil:
-	case strings.HasPrefix(host, "[") && strings.HasSuffix(host, "]"):
-		host = host[1 : len(host)-1]
-	case strings.Contains(host, ":"):
-		host, port, err = net.SplitHostPort(host)
-		if err != nil {
-			return "", "", fmt.Errorf("%q is not a valid host or host:port", address)
-		}
-	}
-	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", "", fmt.Errorf("%q has an invalid port", address)
-	}
-	if host == "" || strings.ContainsAny(host, "/@ \t\r\n") || strings.Contains(host, ":") && net.ParseIP(host) == nil {
-		return "", "", fmt.Errorf("%q is not a valid host or host:port", address)
-	}
-	return host, port, nil
+// endpoint returns the host:port for an address, which may start with https://.
+func (o options) endpoint(address string) (string, error) {
+	return hostport.WithPort(strings.TrimPrefix(address, "https://"), o.Port)
 }
 
 // checkMachine finds what cannot work before anything is sent.

@@ -62,8 +62,8 @@ type proxy struct {
 
 // newExchange makes the network to one controller. All requests go to host and
 // port, whatever a driver or a redirect names: no other host sees the credentials.
-func newProxy(ctx context.Context, host, port string, cfg *tls.Config, d *driver) *proxy {
-	base := "https://" + net.JoinHostPort(host, port)
+func newProxy(ctx context.Context, address string, cfg *tls.Config, d *driver) *proxy {
+	base := "https://" + address
 	return &proxy{
 		ctx: ctx, base: base, http: d.manners.HTTP(base, cfg, 0, d.front.Now), pipes: map[net.Conn]bool{}, systems: map[string]string{},
 	}

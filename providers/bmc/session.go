@@ -2,15 +2,12 @@ package bmc
 
 import (
 	"context"
-	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
-	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	lib "github.com/bmc-toolbox/bmclib/v2/bmc"
@@ -19,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
@@ -132,11 +130,7 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 // received, so only their text is kept, without the password.
 func (s *session) explain(ctx context.Context, what string, err error) error {
 	kind, words := s.classify(ctx, err)
-	const most = 300 // leaves room for the advice
-	words = s.redact(words)
-	if len(words) > most {
-		words = strings.ToValidUTF8(words[:most], "") + "…"
-	}
+	words = fencing.Truncate(s.redact(words), 300) // leave room for the advice
 	if a := advice[kind]; a != "" {
 		words += "; " + a
 	}
@@ -181,16 +175,5 @@ func firstCause(err error) error {
 
 // scrub takes the password out of a text, in the forms in which it is sent.
 func (s *session) redact(text string) string {
-	pass := s.creds.Password
-	quoted, _ := json.Marshal(pass) // a string always encodes
-	for _, form := range []string{
-		pass, string(quoted[1 : len(quoted)-1]), url.QueryEscape(pass), url.PathEscape(pass),
-		base64.StdEncoding.EncodeToString([]byte(pass)),
-		base64.StdEncoding.EncodeToString([]byte(s.creds.Username + ":" + pass)),
-	} {
-		if form != "" {
-			text = strings.ReplaceAll(text, form, "[redacted]")
-		}
-	}
-	return providers.CleanRaw(text)
+	return providers.CleanRaw(redfishdoc.Redact(text, s.creds, ""))
 }

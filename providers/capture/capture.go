@@ -91,9 +91,9 @@ type Right struct {
 // Load reads a capture file and the files that its Over refers to. The name "-" means standard
 // input.
 func Load(name string) (*Capture, error) {
-	const most = 4 // length of the Over chain
+	const maxFiles = 4 // length of the Over chain
 	var c *Capture
-	for range most {
+	for range maxFiles {
 		under, err := read(name)
 		if err != nil {
 			return nil, err
@@ -112,7 +112,7 @@ func Load(name string) (*Capture, error) {
 		}
 		name = filepath.Join(filepath.Dir(name), under.Over)
 	}
-	return nil, fmt.Errorf("%s: the chain of \"over\" references has more than %d files", name, most)
+	return nil, fmt.Errorf("%s: the chain of \"over\" references has more than %d files", name, maxFiles)
 }
 
 const stdin = "-"

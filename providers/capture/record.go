@@ -89,16 +89,7 @@ func (a *anonymizer) answer(e providers.Exchange) Answer {
 	case body[0] == '{' && json.Valid(body):
 		out.Body = a.document(body)
 	default:
-		out.Text = a.text(clip(string(body)))
+		out.Text = a.text(fencing.Truncate(string(body), 300))
 	}
 	return out
-}
-
-// clip keeps the beginning of what is no document: it shows what it is instead.
-func clip(text string) string {
-	const most = 300
-	if len(text) > most {
-		return strings.ToValidUTF8(text[:most], "") + "…"
-	}
-	return text
 }

@@ -22,9 +22,7 @@ import (
 const name = "fenceagent"
 
 // metadataTimeout limits the metadata query in New, which has no context.
-const (
-	metadataTimeout = 10 * time.Second
-)
+const metadataTimeout = 10 * time.Second
 
 // About describes the driver.
 var About = providers.About{

@@ -15,11 +15,13 @@ import (
 type metadata struct {
 	XMLName    xml.Name    `xml:"resource-agent"`
 	Parameters []parameter `xml:"parameters>parameter"`
-	Actions    []struct {
-		Name string `xml:"name,attr"`
-		// Automatic is "1" if the action runs when a node starts, to unfence it.
-		Automatic string `xml:"automatic,attr"`
-	} `xml:"actions>action"`
+	Actions    []action    `xml:"actions>action"`
+}
+
+type action struct {
+	Name string `xml:"name,attr"`
+	// Automatic is "1" if the action runs when a node starts, to unfence it.
+	Automatic string `xml:"automatic,attr"`
 }
 
 type parameter struct {
@@ -58,13 +60,8 @@ func (m *metadata) find(names ...string) *parameter {
 	return nil
 }
 
-func (m *metadata) has(action string) bool {
-	return slices.ContainsFunc(m.Actions, func(a struct {
-		Name      string `xml:"name,attr"`
-		Automatic string `xml:"automatic,attr"`
-	}) bool {
-		return a.Name == action
-	})
+func (m *metadata) has(name string) bool {
+	return slices.ContainsFunc(m.Actions, func(a action) bool { return a.Name == name })
 }
 
 // Newer and older agents name these parameters differently.
@@ -82,12 +79,7 @@ func (m *metadata) needsPlugCheck() bool { return m.find("community") != nil && 
 // fabric reports whether the agent only cuts a running machine off from its storage or network.
 // Such agents lack the reboot action, or unfence a node when it starts.
 func (m *metadata) fabric() bool {
-	for _, a := range m.Actions {
-		if a.Name == "on" && a.Automatic == "1" {
-			return true
-		}
-	}
-	return !m.has("reboot")
+	return !m.has("reboot") || slices.Contains(m.Actions, action{Name: "on", Automatic: "1"})
 }
 
 // check validates the options against the metadata. Its errors are *optionError.

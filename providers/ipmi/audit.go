@@ -4,12 +4,14 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/bougou/go-ipmi/pkg/types"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/hostport"
 )
 
 // probeTimeout limits each probe, so that an unanswered one leaves time for the others.
@@ -55,7 +57,7 @@ var (
 
 // Audit probes the BMC for security weaknesses, without logging in.
 func (d *driver) Audit(ctx context.Context, m providers.Machine) ([]providers.Weakness, error) {
-	address, err := d.opts.endpoint(m.Address)
+	address, err := hostport.WithPort(m.Address, d.opts.Port)
 	if err != nil {
 		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
 	}
@@ -107,13 +109,9 @@ func (d authCapabilities) weaknesses() (found []providers.Weakness) {
 // suiteWeakness reports whether the BMC lacks suite 17, the only supported suite that does not rely
 // on SHA-1 (section 22.15.2). An empty list is inconclusive.
 func suiteWeakness(listed []byte) (providers.Weakness, bool) {
-	strong := false
-	for _, id := range listed {
-		strong = strong || id == 17
-	}
 	w := weakSuites
 	w.Message = fmt.Sprintf("the BMC offers cipher suites %d but not 17: sessions are protected by SHA-1 or weaker", listed)
-	return w, len(listed) > 0 && !strong
+	return w, len(listed) > 0 && !slices.Contains(listed, 17)
 }
 
 // authCapabilities merges the Channel Authentication Capabilities (section 22.13) of all privilege

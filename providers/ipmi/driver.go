@@ -18,6 +18,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/hostport"
 )
 
 const name = "ipmi"
@@ -42,7 +43,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 || s.TLS.Insecure || s.TLS.AllowRSAKeyExchange {
 		return nil, errors.New("tls: does not apply to IPMI, which authenticates both ends with the password. Remove it")
 	}
-	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o}, nil
+	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o}, nil
 }
 
 // Read returns the machine's identity and power state, in a session of its own.
@@ -192,7 +193,7 @@ func (d *driver) withSession(ctx context.Context, m providers.Machine, level typ
 	if err := checkMachine(m); err != nil {
 		return err
 	}
-	address, err := d.opts.endpoint(m.Address)
+	address, err := hostport.WithPort(m.Address, d.opts.Port)
 	if err != nil {
 		return providers.Problemf(fencing.Misconfigured, "%v", err)
 	}
@@ -293,7 +294,9 @@ func (s *session) control(ctx context.Context, c control) error {
 }
 
 // CheckAddress returns an error if the address is malformed.
-func (d *driver) CheckAddress(address string) error {
-	_, err := d.opts.endpoint(address)
+func (*driver) CheckAddress(address string) error { return checkAddress(address) }
+
+func checkAddress(address string) error {
+	_, _, err := hostport.Split(address)
 	return err
 }

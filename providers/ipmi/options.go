@@ -4,9 +4,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/bougou/go-ipmi/pkg/types"
@@ -62,37 +60,6 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	}
 	return o, nil
 }
-
-// endpoint returns the host:port for an address.
-func (o options) endpoint(address string) (string, error) {
-	host := address
-	port := strconv.Itoa(o.Port)
-	switch {
-	case address == "":
-		return "", errors.New("the address is empty")
-	case net.ParseIP(address) != nil, strings.Contains(address, "://"): // a URL is rejected below
-	case strings.HasPrefix(address, "[") && strings.HasSuffix(address, "]"):
-		host = address[1 : len(address)-1]
-		if net.ParseIP(withoutZone(host)) == nil {
-			return "", fmt.Errorf("%q is not a valid IPv6 address in brackets", address)
-		}
-	case strings.Contains(address, ":") && net.ParseIP(withoutZone(address)) == nil:
-		var err error
-		host, port, err = net.SplitHostPort(address)
-		if err != nil {
-			return "", fmt.Errorf("%q is not a valid host or host:port", address)
-		}
-	}
-	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-		return "", fmt.Errorf("%q has an invalid port", address)
-	}
-	if host == "" || strings.ContainsAny(host, "/@ \t\r\n") {
-		return "", fmt.Errorf("%q is not a valid host or host:port (URLs are not accepted)", address)
-	}
-	return net.JoinHostPort(host, port), nil
-}
-
-func withoutZone(host string) string { h, _, _ := strings.Cut(host, "%"); return h }
 
 // checkMachine validates m before anything is sent. The limits are those of sections 13.20 and
 // 22.30. A longer password would be truncated silently and then rejected.

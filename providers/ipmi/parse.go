@@ -198,11 +198,8 @@ func setupProblem(what string, code types.RmcpStatusCode) error {
 
 // hexOf formats the first 20 bytes of b.
 func hexOf(b []byte) string {
-	if len(b) > 20 {
-		b = b[:20]
-	}
 	if len(b) == 0 {
 		return "none"
 	}
-	return fmt.Sprintf("% x", b)
+	return fmt.Sprintf("% x", b[:min(len(b), 20)])
 }

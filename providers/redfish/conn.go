@@ -3,142 +3,148 @@ package redfish
 import (
 	"context"
 	"encoding/base64"
-	"encoding/json"
+	"errors"
+	"maps"
 	"net/http"
-	"net/url"
+	"strconv"
 	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// maxRedirects within one endpoint: some add or remove a slash.
+// maxRedirects limits redirects within one endpoint. Some BMCs add or remove a trailing slash.
 const maxRedirects = 3
 
-// link is the way to one endpoint: its connection, its session. It belongs to one
-// call at a time.
+// conn is a connection to one endpoint, and its session. It is used by one call at a time.
 type conn struct {
-	endpoint
+	// base is the endpoint's scheme and authority.
+	base  string
 	http  *providers.HTTP
 	now   func() time.Time
 	creds providers.Credentials
-	// basic: name and password go with each request.
+	// basic selects basic authentication instead of a session.
 	basic bool
-	// token and session are the open session: its X-Auth-Token and its path.
+	// token and session are the X-Auth-Token and the path of the open session.
 	token, session string
-	// trustedUntil is when the endpoint's certificate expires, if its date counts.
+	// trustedUntil is the certificate's expiry, if that is verified.
 	trustedUntil time.Time
-	// adopted: the log-in goes on in the background and closes what it opens.
+	// logInAbandoned is set if a background login now owns the connection.
 	logInAbandoned bool
-	// broken: a request had no complete answer, so the connection may lead nowhere.
+	// broken is set after a request without a complete response.
 	broken bool
-	// acted: a power command may have been carried out in this call.
+	// commandSent is set if the current call may have executed a power command.
 	commandSent bool
-	// shared: the endpoint has several machines.
+	// shared is set if the endpoint has several machines.
 	shared bool
-	// proved is where the machine was proved to be, if it was.
 	proved cachedPath
 }
 
-// header is that of a request with authentication.
-func (l *conn) header() http.Header {
+// send sends one request and returns the response, whatever its status. It rejects every path
+// outside this endpoint's Redfish tree, so that no link can send the credentials elsewhere.
+func (c *conn) send(ctx context.Context, method, path string, body []byte, header http.Header) (providers.Answer, error) {
+	resource, _, _ := strings.Cut(path, "?")
+	if _, ok := redfishapi.LocalPath(resource); !ok {
+		return providers.Answer{}, providers.Refusedf(fencing.Malformed, "%s %q: the link does not lead to a resource of this endpoint", method, fencing.Truncate(path, 100))
+	}
 	h := http.Header{"Accept": {"application/json"}, "Odata-Version": {"4.0"}, "User-Agent": {"nodefence"}}
+	maps.Copy(h, header)
 	switch {
-	case l.token != "":
-		h.Set("X-Auth-Token", l.token)
-	case l.basic:
-		h.Set("Authorization", "Basic "+l.basicToken())
+	case c.token != "":
+		h.Set("X-Auth-Token", c.token)
+	case c.basic:
+		h.Set("Authorization", "Basic "+base64.StdEncoding.EncodeToString([]byte(c.creds.Username+":"+c.creds.Password)))
 	}
-	return h
-}
-
-func (l *conn) basicToken() string {
-	return base64.StdEncoding.EncodeToString([]byte(l.creds.Username + ":" + l.creds.Password))
-}
-
-// exchange makes one request.
-func (l *conn) exchange(ctx context.Context, r providers.Request) (providers.Answer, error) {
-	a, err := l.http.Do(ctx, r)
-	l.broken = l.broken || err != nil
-	a.Body = redfishapi.Readable(a.Body)
-	return a, err
-}
-
-// send makes one request and gives whatever is answered.
-func (l *conn) send(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
-	r := providers.Request{Method: method, URL: l.base + path, Header: l.header()}
-	if payload != nil {
-		body, err := json.Marshal(payload)
-		if err != nil {
-			return providers.Answer{}, providers.Problemf(fencing.Failed, "%s %s: the request cannot be encoded", method, path)
-		}
-		r.Body = body
-		r.Header.Set("Content-Type", "application/json")
-	}
-	a, err := l.exchange(ctx, r)
+	a, err := c.http.Do(ctx, providers.Request{Method: method, URL: c.base + path, Header: h, Body: body})
 	if err != nil {
-		kind, words := providers.ExplainHTTP(err)
-		return a, providers.Problemf(kind, "%s %s: %s", method, path, words)
+		c.broken = true
+		kind, reason := providers.ExplainHTTP(err)
+		p := providers.Problemf(kind, "%s %s: %s", method, path, reason)
+		var lost *providers.SendError
+		p.Refused = errors.As(err, &lost) && !lost.Sent
+		return a, p
 	}
-	l.trustedUntil = a.TrustedUntil
+	a.Body, c.trustedUntil = redfishapi.Readable(a.Body), a.TrustedUntil
 	return a, nil
 }
 
-// sendOn is send for what is no GET, and follows an endpoint that wants the same path
-// with a slash, or without: it has done nothing yet.
-func (l *conn) sendOn(ctx context.Context, method, path string, payload any) (providers.Answer, error) {
-	a, err := l.send(ctx, method, path, payload)
-	if to := slashOf(l.endpoint, a, path); err == nil && to != "" {
-		return l.send(ctx, method, to, payload)
-	}
-	return a, err
-}
-
-// get reads a resource. Redirects are followed on the endpoint itself only.
-func (l *conn) get(ctx context.Context, path string) (providers.Answer, error) {
+// get reads a resource. It follows redirects only within the endpoint.
+func (c *conn) get(ctx context.Context, path string) (providers.Answer, error) {
 	for range maxRedirects + 1 {
-		a, err := l.send(ctx, http.MethodGet, path, nil)
-		if err != nil {
+		a, err := c.send(ctx, http.MethodGet, path, nil, nil)
+		if err != nil || a.Status == http.StatusOK {
 			return a, err
 		}
-		to, host, redirected := redirectTarget(l.endpoint, a)
-		switch {
-		case a.Status == http.StatusOK:
-			return a, nil
-		case !redirected:
-			return a, responseProblem("GET "+path, a, l.now())
-		case to == "":
-			return a, redirectProblem("GET "+path, a.Status, host)
+		to, _, _ := redfishapi.Redirect(c.base, a.Status, a.Header.Get("Location"))
+		if to == "" {
+			return a, c.responseProblem("GET "+path, a)
 		}
 		path = to
 	}
 	return providers.Answer{}, providers.Problemf(fencing.Malformed, "GET %s: redirect loop", path)
 }
 
-func redirectProblem(what string, status int, host string) *providers.Problem {
-	return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s; nodefence does not send credentials to another endpoint: set the machine's address to the right host", what, status, host)
-}
-
-// clean removes from text of the outside what must not leave the driver (S13),
-// in the forms in which an endpoint could send it back.
-func (l *conn) redact(text string) string {
-	return redactSecrets(text, l.creds, l.token)
-}
-
-func redactSecrets(text string, c providers.Credentials, token string) string {
-	secrets := []string{token}
-	if c.Password != "" {
-		inJSON, _ := json.Marshal(c.Password)
-		secrets = append(secrets,
-			base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password)),
-			strings.Trim(string(inJSON), `"`), url.QueryEscape(c.Password), url.PathEscape(c.Password), c.Password)
+// write sends a POST or DELETE. It repeats the request only after a redirect that adds or removes
+// the trailing slash, which means that nothing was done.
+func (c *conn) write(ctx context.Context, method, path string, body []byte, header http.Header) (providers.Answer, error) {
+	a, err := c.send(ctx, method, path, body, header)
+	if to := redfishapi.Slash(c.base, path, a.Status, a.Header.Get("Location")); to != "" {
+		a, err = c.send(ctx, method, to, body, header)
 	}
-	for _, s := range secrets {
-		if s != "" {
-			text = strings.ReplaceAll(text, s, "[redacted]")
+	switch a.Status {
+	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
+	default:
+		if err == nil {
+			err = c.responseProblem(method+" "+path, a)
 		}
 	}
-	return text
+	return a, err
 }
+
+// advice is the next step for each kind of error response.
+var advice = map[fencing.FailureKind]string{
+	fencing.Failed:       "check the BMC's log",
+	fencing.Unauthorized: "check the username and password. nodefence tries only once per call, because BMCs lock accounts",
+	fencing.Busy:         "the BMC requested a retry later, or has no free sessions",
+	fencing.Forbidden:    "the account lacks the privilege, or is locked",
+	fencing.NotFound:     "check the address and `system`; the BMC may also still be building its inventory",
+	fencing.Malformed:    "unexpected status",
+}
+
+// responseProblem classifies an unexpected response to request. The problem's Code is the status.
+func (c *conn) responseProblem(request string, a providers.Answer) *providers.Problem {
+	if _, host, redirected := redfishapi.Redirect(c.base, a.Status, a.Header.Get("Location")); redirected {
+		return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s; nodefence does not send credentials to another endpoint: set the machine's address to the right host",
+			request, a.Status, fencing.Truncate(providers.CleanRaw(host), 100))
+	}
+	kind, description := redfishdoc.ParseError(a.Status, a.Body)
+	if kind == fencing.Failed && a.Status >= 200 && a.Status < 300 {
+		kind = fencing.Malformed
+	}
+	p := providers.Problemf(kind, "%s: %s; %s", request, description, advice[kind])
+	p.Code, p.Refused = strconv.Itoa(a.Status), a.Status < http.StatusInternalServerError
+	if kind == fencing.Busy {
+		p.RetryAfter = providers.RetryAfter(a.Header, c.now())
+	}
+	return p
+}
+
+// statusOf returns the HTTP status that caused err, or 0.
+func statusOf(err error) int {
+	if err == nil {
+		return 0
+	}
+	status, _ := strconv.Atoi(providers.ProblemOf(err).Code)
+	return status
+}
+
+// malformed returns the problem for a response that package redfishdoc has rejected.
+func malformed(path string, err error) *providers.Problem {
+	return providers.Problemf(fencing.Malformed, "GET %s: the response %v", path, err)
+}
+
+// redact removes the password and token from text that came from the endpoint (S13).
+func (c *conn) redact(text string) string { return redfishdoc.Redact(text, c.creds, c.token) }

@@ -3,47 +3,55 @@ package redfish
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 const (
-	// maxChassis is how many of a system's chassis are asked.
+	// maxChassis limits the chassis that are read per system.
 	maxChassis = 2
-	// witnessTime is what the witnesses may take: they can only veto, and a good
-	// answer of the system must not grow old for them.
+	// crossCheckTimeout keeps the cross-check, which can only veto, from making the reading stale.
 	crossCheckTimeout = 2 * time.Second
 )
 
-// cross adds to the reading what others say of the system's power: its chassis, and its BMC of itself, which
-// may call a machine off that runs after it has restarted (openbmc/openbmc#1164).
+// crossCheck adds the chassis power state and the BMC's uptime to r. A BMC that has just restarted
+// may report a running machine as off (openbmc/openbmc#1164).
 //
-// A BMC is not to be asked more than it must. So the second Off in a row that nothing has contradicted asks the BMC
-// in the chassis' place, and the others do without it. Only of a chassis that contradicts both are asked: some do for
-// ever, and then it counts that the BMC has not restarted.
-func (d *driver) crossCheck(ctx context.Context, l *conn, s *system, r *fencing.Reading) {
+// To spare the BMC, only the second consecutive uncontradicted Off reads the uptime, and it skips
+// the chassis. A contradicted Off reads both, because some chassis always report On, and the uptime
+// is then the only safeguard.
+func (d *driver) crossCheck(ctx context.Context, c *conn, s *system, r *fencing.Reading) {
 	ctx, cancel := context.WithTimeout(ctx, crossCheckTimeout)
 	defer cancel()
-	off := r.Power == fencing.Off
-	if d.countOff(l.base, s.path, off) == 2 && len(s.managers) == 1 {
-		r.Hints.Awake = l.uptime(ctx, *s)
+	off := s.Power == fencing.Off
+	if d.countOff(c.base, s.Path, off) == 2 && len(s.Managers) == 1 {
+		r.Hints.Awake = c.uptime(ctx, *s)
 		return
 	}
-	if d.opts.IgnoreChassis {
+	if d.opts.IgnoreChassis || !off && s.Power != fencing.On {
 		return
 	}
-	conflict, note := l.readChassis(ctx, s)
-	r.Hints.Conflict = providers.CleanRaw(l.redact(conflict))
-	r.Raw = providers.CleanRaw(l.redact(s.raw + note))
-	if off && conflict != "" {
-		d.countOff(l.base, s.path, false)
-		r.Hints.ChassisOn, r.Hints.Awake = s.onlyChassisOn(), l.uptime(ctx, *s)
+	r.Raw = providers.CleanRaw(c.redact(s.Raw + c.readChassis(ctx, s)))
+	onlyOn := true // every conflicting chassis reports On
+	for _, chassis := range s.chassis {
+		if conflict := chassis.Conflict(s.System); conflict != "" {
+			onlyOn = onlyOn && chassis.Power == fencing.On
+			if r.Hints.Conflict == "" {
+				r.Hints.Conflict = providers.CleanRaw(c.redact(conflict))
+			}
+		}
+	}
+	if off && r.Hints.Conflict != "" {
+		d.countOff(c.base, s.Path, false)
+		r.Hints.ChassisOn, r.Hints.Awake = onlyOn, c.uptime(ctx, *s)
 	}
 }
 
-// offInARow counts the readings of a machine that said Off.
+// countOff records a reading and returns the number of consecutive Off readings.
 func (d *driver) countOff(base, path string, off bool) int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -58,52 +66,71 @@ func (d *driver) countOff(base, path string, off bool) int {
 	return d.offCounts[base][path]
 }
 
-// mayHaveRestarted has the BMC asked again for how long it has been running.
+// resetOffCounts makes the driver read the uptime again, because the BMC may have restarted.
 func (d *driver) resetOffCounts(base string) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	delete(d.offCounts, base)
 }
 
-// witness asks the chassis that the system says it is in. They may contradict
-// the system, and never confirm it. One that cannot be read says nothing: many
-// accounts and devices show none. The note is for the record.
-func (l *conn) readChassis(ctx context.Context, s *system) (conflict, note string) {
-	if s.power != fencing.Off && s.power != fencing.On {
-		return "", ""
-	}
-	for _, path := range s.chassis[:min(len(s.chassis), maxChassis)] {
-		a, err := l.get(ctx, path)
+// readChassis fills in s.chassis and returns a note for the record. It skips a chassis that cannot
+// be read, because many accounts and devices show none.
+func (c *conn) readChassis(ctx context.Context, s *system) (note string) {
+	for _, path := range s.Chassis[:min(len(s.Chassis), maxChassis)] {
+		a, err := c.get(ctx, path)
 		if err != nil {
 			note += fmt.Sprintf(" %s not read: %s", path, providers.KindOf(err))
 			continue
 		}
-		c, err := parseChassis(path, a.Body)
+		chassis, err := redfishdoc.ParseChassis(path, a.Body)
 		if err != nil {
 			note += fmt.Sprintf(" %s not understood", path)
 			continue
 		}
-		s.seen = append(s.seen, c)
-		note += fmt.Sprintf(" %s PowerState=%q", path, clip(c.word, 20))
-		if text := c.conflictWith(*s); text != "" && conflict == "" {
-			conflict = text
-		}
+		s.chassis = append(s.chassis, chassis)
+		note += fmt.Sprintf(" %s PowerState=%q", path, chassis.PowerText)
 	}
-	return conflict, note
+	return note
 }
 
-// awake gives for how long the machine's BMC has been running, where it says so.
-func (l *conn) uptime(ctx context.Context, s system) time.Duration {
-	if len(s.managers) != 1 {
+// uptime returns how long the system's BMC has been running, or 0 if that is unknown.
+func (c *conn) uptime(ctx context.Context, s system) time.Duration {
+	if len(s.Managers) != 1 {
 		return 0
 	}
-	a, err := l.get(ctx, s.managers[0])
+	a, err := c.get(ctx, s.Managers[0])
 	if err != nil {
 		return 0
 	}
-	uptime, err := parseUptime(s.managers[0], a.Body)
-	if err != nil {
-		return 0 // it can only make the Off more doubtful
-	}
+	uptime, _ := redfishdoc.ParseUptime(s.Managers[0], a.Body)
 	return uptime
+}
+
+// alwaysOnVendors have chassis that report On while their system is off: Cisco's UCS C-series, and
+// the emulator of OpenStack's sushy-tools.
+var alwaysOnVendors = []string{"Cisco Systems Inc", "Cisco Systems Inc.", "Sushy Emulator"}
+
+// OpenBMC did the same until 2019 (openbmc/bmcweb#27). It reports the hardware vendor's name, so it
+// is recognized by its Manager's path and the Chassis schema that it used until the end of that year.
+const openBMCManager, earlyChassisType = "/redfish/v1/Managers/bmc", "#Chassis.v1_4_0.Chassis"
+
+// chassisWarning returns advice if the chassis of a running machine may always report On, or else "".
+// It goes by the vendor, because the fault shows only once the machine is off.
+func (d *driver) chassisWarning(s system) string {
+	if d.ignoreChassisSet || s.Power != fencing.On {
+		return ""
+	}
+	for _, c := range s.chassis {
+		vendor := s.Manufacturer
+		if slices.Contains(c.Managers, openBMCManager) && c.Type == earlyChassisType {
+			vendor = "OpenBMC before 2020"
+		} else if !slices.Contains(alwaysOnVendors, vendor) {
+			continue
+		}
+		if c.Power == fencing.On && c.ContainsOnly(s.System) {
+			return fmt.Sprintf("chassis %s may always report On, like others from %s, and would then block every proof. Power the machine off once: set "+
+				"ignoreChassis to true if the chassis still reports On, otherwise to false", c.Path, vendor)
+		}
+	}
+	return ""
 }

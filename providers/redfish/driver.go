@@ -1,61 +1,59 @@
-// Package redfish reads machines, and powers them off and on, through Redfish services
-// (DMTF DSP0266), as the BMCs of servers have them.
+// Package redfish reads and controls the power of machines through their BMC's Redfish service
+// (DMTF DSP0266).
 //
-// What lives here: driver.go is the driver, session.go the log-ins, link.go the
-// requests, locate.go finds the machine behind an endpoint, command.go the commands,
-// options.go the configuration. All understanding of what an endpoint says is in
-// parse.go and fault.go, in pure functions.
+// Discovery, sessions, accounts and the Reset action use github.com/stmcginnis/gofish, over the
+// bounded client in conn.go. Package redfishdoc parses what a proof depends on, because a false Off
+// costs data (docs/decisions/0003-redfish-driver.md).
 //
-// The words of the protocol are those of github.com/stmcginnis/gofish; the
-// exchange and the reading of documents are our own, because a wrong "Off" costs
-// data (docs/decisions/0003-redfish-driver.md).
-//
-// What must not live here: judgement, retries across calls.
+// The package does not evaluate readings or retry across calls.
 package redfish
 
 import (
 	"context"
 	"fmt"
 	"sync"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "redfish"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "servers whose BMC supports Redfish", Identity: "SMBIOS UUID, serial number", PowerOff: true, PowerOn: true,
 	ToRead: "the ReadOnly role", ToPowerOff: "the Operator role",
 }
 
-// driver keeps sessions, because a log-in costs a BMC two requests and an entry in its log. It subscribes to no events: they
-// prove nothing, each BMC would have to reach us, and many lose their subscriptions when they restart.
+// driver polls BMCs. It does not subscribe to events, because they prove nothing, each BMC would
+// have to reach nodefence, and many BMCs lose their subscriptions when they restart.
 type driver struct {
 	front providers.Front
 	opts  options
 	tls   providers.TLS
-	// sessions has one way to each machine's endpoint, which readings use in turns: many
-	// controllers bear no more than one request at once.
+	// sessions keeps one session per machine, because a login costs two requests and a log entry.
+	// Readings use it sequentially, because many BMCs cannot handle concurrent requests.
 	sessions providers.Kept[sessionKey, *conn]
 	manners  providers.Manners
-	leaks    leaks
-	// chassisJudged: the configuration says whether the chassis can be believed.
+	// ignoreChassisSet is true if the configuration sets ignoreChassis to either value.
 	ignoreChassisSet bool
 
+	// mu guards the following maps, which are keyed by the endpoint's base URL unless noted.
 	mu    sync.Mutex
-	roots map[string]rootLinks // what service roots named, by endpoint
-	// accounts are where the accounts were found, by endpoint and name.
-	accounts map[string]string
-	// strangers are the systems that were read as another machine than the one that was looked for.
+	roots map[string]serviceRoot
+	// leaks has the time of the last login that opened a session without revealing its path.
+	leaks map[string]time.Time
+	// accounts has the path of the account, by base URL and username.
+	accounts map[[2]string]string
+	// strangers is the set of systems that were last read as another machine than the expected one.
 	strangers map[stranger]bool
-	// offs counts how often in a row a machine was called off, by endpoint and path.
+	// offCounts counts consecutive Off readings for each system path.
 	offCounts map[string]map[string]int
 }
 
-// New makes the driver from one provider entry.
+// New returns the driver for one provider entry.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -71,40 +69,45 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	d := &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS,
-		roots: map[string]rootLinks{}, accounts: map[string]string{}, strangers: map[stranger]bool{}, offCounts: map[string]map[string]int{},
+		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
+		strangers: map[stranger]bool{}, offCounts: map[string]map[string]int{},
 	}
-	if given, err := object(s.Options); err == nil {
+	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]
 	}
-	d.sessions.For, d.sessions.End = o.keep(), func(ctx context.Context, l *conn) { l.close(ctx) }
+	d.sessions.For, d.sessions.End = o.keep(), func(ctx context.Context, c *conn) { c.close(ctx) }
 	return d, nil
 }
 
-// Read reads the system and its chassis.
+// Read returns the system's identity and power state, cross-checked with its chassis.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.readThen(ctx, m, func(context.Context, *conn, system) {})
 }
 
-// readAnd reads, and then does something more in the same session, whose outcome
-// changes nothing of the reading.
+// readThen takes a reading. If that succeeds, it calls then in the same session.
 func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(context.Context, *conn, system)) fencing.Reading {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
-	var doubt error
-	err := d.withSession(ctx, m, func(ctx context.Context, l *conn) error {
-		s, err := d.locate(ctx, l, m)
+	var unknown error // an unknown power state fails the reading, but not the session
+	err := d.withSession(ctx, m, func(ctx context.Context, c *conn) error {
+		s, err := d.locate(ctx, c, m)
 		if err != nil {
 			return err
 		}
-		doubt = d.observe(ctx, l, &s, &r)
-		if doubt == nil {
-			then(ctx, l, s)
-		} else {
-			l.proved = cachedPath{}
+		r.AskedAt, r.AnsweredAt = s.askedAt, s.answeredAt
+		r.Identity = fencing.Identity{UUID: c.redact(s.Identity.UUID), Serial: c.redact(s.Identity.Serial)}
+		r.Power, r.Hints, r.Raw = s.Power, s.Hints, providers.CleanRaw(c.redact(s.Raw))
+		r.Hints.BootProgress = c.redact(s.Hints.BootProgress)
+		if s.Power == fencing.Unknown {
+			c.proved = cachedPath{}
+			unknown = providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.Path, c.redact(s.PowerError))
+			return nil
 		}
+		d.crossCheck(ctx, c, &s, &r)
+		then(ctx, c, s)
 		return nil
 	})
 	if err == nil {
-		err = doubt
+		err = unknown
 	}
 	if err != nil {
 		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "read power state", err).Failure()
@@ -114,82 +117,3 @@ func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(co
 	}
 	return r
 }
-
-// observe fills the reading with what the system says, and others of it. An error is a
-// doubt about the state, and no fault of the session.
-func (d *driver) observe(ctx context.Context, l *conn, s *system, r *fencing.Reading) error {
-	r.AskedAt = s.askedAt
-	r.AnsweredAt = s.answeredAt
-	r.Identity = fencing.Identity{UUID: l.redact(s.identity.UUID), Serial: l.redact(s.identity.Serial)}
-	r.Hints = s.hints
-	r.Hints.BootProgress = l.redact(s.hints.BootProgress)
-	r.Raw = providers.CleanRaw(l.redact(s.raw))
-	if s.power == fencing.Unknown {
-		return providers.Problemf(fencing.Malformed, "GET %s: %s; the BMC may not have checked the host yet, so try again", s.path, l.redact(s.powerFault))
-	}
-	r.Power = s.power
-	d.crossCheck(ctx, l, s, r)
-	return nil
-}
-
-// dial makes the way to a machine's endpoint. Nothing is sent yet.
-func (d *driver) dial(m providers.Machine) (*conn, error) {
-	key, err := d.sessionKey(m)
-	if err != nil {
-		return nil, err
-	}
-	cfg, err := d.tls.Config(m)
-	if err != nil {
-		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
-	}
-	return &conn{
-		endpoint: key.endpoint, http: d.manners.HTTP(key.base, cfg, d.opts.MaxBodyBytes, d.front.Now), now: d.front.Now,
-		creds: key.creds, basic: d.opts.BasicAuth,
-	}, nil
-}
-
-// root gives what the endpoint's service root names. It is remembered, because
-// it saves a request for each reading and proves nothing: what is found by it
-// must prove itself. After any failure it is read anew.
-func (d *driver) root(ctx context.Context, l *conn) (rootLinks, error) {
-	d.mu.Lock()
-	known, ok := d.roots[l.base]
-	d.mu.Unlock()
-	if ok {
-		return known, nil
-	}
-	a, err := l.get(ctx, serviceRoot)
-	if err != nil {
-		return rootLinks{}, err
-	}
-	r, err := parseRoot(a.Body)
-	if err != nil {
-		return rootLinks{}, providers.Problemf(fencing.Malformed, "GET %s: %v", serviceRoot, err)
-	}
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.roots[l.base] = r
-	return r, nil
-}
-
-func (d *driver) forget(base string) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	delete(d.roots, base)
-	delete(d.offCounts, base) // the BMC may have restarted
-}
-
-// cleaned is err without secrets.
-func cleaned(l *conn, err error) error {
-	p := providers.ProblemOf(err)
-	p.Text = l.redact(p.Text)
-	return p
-}
-
-func checkAddress(address string) error {
-	_, err := parseAddress(address, true)
-	return err
-}
-
-// CheckAddress tells what is wrong with the form of an address.
-func (*driver) CheckAddress(address string) error { return checkAddress(address) }

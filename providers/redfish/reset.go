@@ -2,7 +2,7 @@ package redfish
 
 import (
 	"context"
-	"errors"
+	"fmt"
 	"net/http"
 	"slices"
 	"strings"
@@ -11,121 +11,77 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
-// command is a type of Reset, and the states that it leads to.
-type command struct {
-	op     string
-	reset  redfish.ResetType
-	states []fencing.PowerState
-}
-
-// There are no other commands that would do: a graceful shutdown asks an operating
-// system that may hang, and a restart or cycle starts the machine again.
-var (
-	forceOff = command{"power off", redfish.ForceOffResetType, []fencing.PowerState{fencing.Off}}
-	turnOn   = command{"power on", redfish.OnResetType, []fencing.PowerState{fencing.On, fencing.PoweringOn}}
-)
-
-// PowerOff sends ForceOff.
+// PowerOff sends ForceOff. A graceful shutdown would depend on an operating system that may hang,
+// and a restart or power cycle would start the machine again.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
-	return d.send(ctx, m, forceOff)
+	return d.switchPower(ctx, m, "power off", redfish.ForceOffResetType, fencing.Off)
 }
 
 // PowerOn sends On.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
-	return d.send(ctx, m, turnOn)
+	return d.switchPower(ctx, m, "power on", redfish.OnResetType, fencing.On, fencing.PoweringOn)
 }
 
-// send proves the identity and sends the command, in one session. The document that proves
-// the machine is the one that names the command's target (S3, S5), and it is looked for among
-// all systems, whatever was proved before.
-func (d *driver) send(ctx context.Context, m providers.Machine, c command) error {
-	return d.front.Command(ctx, m, c.op, func(ctx context.Context) error {
-		return d.withSessionNow(ctx, m, func(ctx context.Context, l *conn) error {
+// switchPower verifies the identity and sends the Reset action in one session. The document that
+// proves the identity also supplies the action's target (S3, S5). The cached path is not used.
+func (d *driver) switchPower(ctx context.Context, m providers.Machine, op string, t redfish.ResetType, done ...fencing.PowerState) error {
+	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
+		return d.withSessionNow(ctx, m, func(ctx context.Context, c *conn) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-				l.proved = cachedPath{}
-				s, err := d.locate(ctx, l, m)
+				c.proved = cachedPath{}
+				s, err := d.locate(ctx, c, m)
 				if err != nil {
 					return providers.Target{}, err
 				}
 				return providers.Target{
-					Name: s.path, Identity: s.identity, Proof: "configure the machine's serial number, or set identity.allowUnproved for the group",
-					Against: l.checkReset(ctx, s, c), Done: slices.Contains(c.states, s.power), Repeat: true, // it may be in a power cycle
-					Send: func(ctx context.Context) error { return l.command(ctx, s, c) },
+					Name: s.Path, Identity: s.Identity, Proof: "configure the machine's serial number, or set identity.allowUnproved for the group",
+					Against: c.checkReset(ctx, s, t), Done: slices.Contains(done, s.Power), Repeat: true, // it may be in a power cycle
+					Send: func(ctx context.Context) error { return c.reset(ctx, s, t) },
 				}, nil
 			})
 		})
 	})
 }
 
-// offers finds what stands against the command before it is sent.
-func (l *conn) checkReset(ctx context.Context, s system, c command) error {
-	if s.reset.target == "" {
-		return providers.Problemf(fencing.Failed, "%s offers no Reset action; it may not be a separate machine, or the action may be hidden from this account", s.path)
+// checkReset returns an error if the system does not offer the reset type.
+func (c *conn) checkReset(ctx context.Context, s system, t redfish.ResetType) error {
+	if err := s.CheckReset(); err != nil {
+		return err
 	}
-	if !s.reset.own(s.path) {
-		return providers.Problemf(fencing.Malformed, "the Reset action of %s has the target %q, which does not belong to that system", s.path, clip(s.reset.target, 100))
-	}
-	allowed := s.reset.allowed
-	if allowed == nil && s.reset.info != "" {
-		// If it cannot be read, the command itself will tell.
-		if a, err := l.get(ctx, s.reset.info); err == nil {
-			allowed = parseActionInfo(a.Body)
+	allowed := s.Reset.Allowed
+	if allowed == nil && s.Reset.Info != "" {
+		// If the ActionInfo cannot be read, the response to the command decides.
+		if a, err := c.get(ctx, s.Reset.Info); err == nil {
+			allowed = redfishdoc.ParseActionInfo(a.Body)
 		}
 	}
-	if allowed != nil && !slices.Contains(allowed, string(c.reset)) {
-		return providers.Problemf(fencing.Failed, "the Reset action of %s does not offer %s, only %s; update the firmware, or use another provider for this machine", s.path, c.reset, clip(strings.Join(allowed, ", "), 150))
+	if allowed != nil && !slices.Contains(allowed, string(t)) {
+		return providers.Problemf(fencing.Failed, "the Reset action of %s does not offer %s, only %s; update the firmware, or use another provider for this machine", s.Path, t, fencing.Truncate(strings.Join(allowed, ", "), 150))
 	}
 	return nil
 }
 
-// command sends the command, once. It is sent a second time only after 412 or
-// 428, which say that it was not carried out: some endpoints want the document's
-// ETag, and some cannot bear one.
-func (l *conn) command(ctx context.Context, s system, c command) error {
+// reset sends the action without If-Match, which some BMCs reject. It repeats it with the ETag only
+// after 412 or 428, which mean that nothing was done.
+func (c *conn) reset(ctx context.Context, s system, t redfish.ResetType) error {
 	if ctx.Err() != nil {
 		return providers.Refusedf(fencing.TimedOut, "nothing was sent: no time was left for the command")
 	}
-	a, err := l.postReset(ctx, s, c, "")
-	if to := slashOf(l.endpoint, a, s.reset.target); err == nil && to != "" {
-		s.reset.target = to // nothing was done yet
-		a, err = l.postReset(ctx, s, c, "")
+	// gofish gets only the verified action, because it rejects a system with any wrongly typed value.
+	var target redfish.ComputerSystem
+	if err := target.UnmarshalJSON(fmt.Appendf(nil, `{"Actions":%s}`, s.Reset.Actions())); err != nil {
+		return providers.Refusedf(fencing.Failed, "nothing was sent: %v", err)
 	}
-	if err == nil && s.etag != "" && (a.Status == http.StatusPreconditionFailed || a.Status == http.StatusPreconditionRequired) {
-		a, err = l.postReset(ctx, s, c, s.etag)
+	target.SetClient(c.gofish(ctx))
+	err := target.Reset(t)
+	if status := statusOf(err); s.ETag != "" && (status == http.StatusPreconditionFailed || status == http.StatusPreconditionRequired) {
+		target.SetETag(s.ETag)
+		err = target.Reset(t)
 	}
-	if err != nil {
-		return err
-	}
-	what := "POST " + s.reset.target + " " + string(c.reset)
-	if _, host, redirected := redirectTarget(l.endpoint, a); redirected {
-		return redirectProblem(what, a.Status, host)
-	}
-	switch a.Status {
-	case http.StatusOK, http.StatusCreated, http.StatusAccepted, http.StatusNoContent:
-		return nil
-	}
-	return responseProblem(what, a, l.now())
-}
-
-// postReset sends the command. The transport does not repeat a POST.
-func (l *conn) postReset(ctx context.Context, s system, c command, etag string) (providers.Answer, error) {
-	r := providers.Request{Method: http.MethodPost, URL: l.base + s.reset.target, Header: l.header()}
-	r.Body = []byte(`{"ResetType":"` + string(c.reset) + `"}`)
-	r.Header.Set("Content-Type", "application/json")
-	if etag != "" {
-		r.Header.Set("If-Match", etag)
-	}
-	a, err := l.exchange(ctx, r)
-	if err == nil {
-		l.commandSent = a.Status != http.StatusUnauthorized
-		return a, nil
-	}
-	kind, words := providers.ExplainHTTP(err)
-	var lost *providers.SendError
-	p := providers.Problemf(kind, "POST %s: %s", s.reset.target, words)
-	p.Refused = errors.As(err, &lost) && !lost.Sent
-	l.commandSent = !p.Refused
-	return a, p
+	unsent := err != nil && statusOf(err) == 0 && providers.ProblemOf(err).Refused
+	c.commandSent = !unsent && statusOf(err) != http.StatusUnauthorized
+	return err
 }

@@ -9,6 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 // stranger is a system at an endpoint that is another machine than the expected one.
@@ -22,7 +23,7 @@ type stranger struct {
 // be read now may have the same identity, unless it has told of another one before.
 // The board of accelerators in an NVIDIA DGX is a system that answers 503 exactly while
 // the host is off.
-func (d *driver) choose(ctx context.Context, l *conn, m providers.Machine, members []string) (system, error) {
+func (d *driver) choose(ctx context.Context, c *conn, m providers.Machine, members []string) (system, error) {
 	var proved []system
 	var others []string
 	var unread error
@@ -30,10 +31,10 @@ func (d *driver) choose(ctx context.Context, l *conn, m providers.Machine, membe
 		if path == "" || slices.Contains(members[:i], path) {
 			continue
 		}
-		key := stranger{l.base, path, m.Expected.Identity}
-		s, err := l.system(ctx, path)
+		key := stranger{c.base, path, m.Expected.Identity}
+		s, err := c.system(ctx, path)
 		switch {
-		case errors.Is(err, errNotSystem):
+		case errors.Is(err, redfishdoc.ErrWrongResource):
 			others = append(others, path+" (not a ComputerSystem)")
 			continue
 		case err != nil && (ctx.Err() != nil || providers.KindOf(err) == fencing.Unauthorized):
@@ -46,12 +47,12 @@ func (d *driver) choose(ctx context.Context, l *conn, m providers.Machine, membe
 			unread = err
 			continue
 		}
-		match, _ := m.Expected.Match(s.identity)
+		match, _ := m.Expected.Match(s.Identity)
 		if match == fencing.IdentityProved {
 			proved = append(proved, s)
 		}
 		d.setStranger(key, match == fencing.IdentityMismatch)
-		others = append(others, fmt.Sprintf("%s (UUID %q, serial %q: %s)", path, s.identity.UUID, s.identity.Serial, match))
+		others = append(others, fmt.Sprintf("%s (UUID %q, serial %q: %s)", path, s.Identity.UUID, s.Identity.Serial, match))
 	}
 	const remedy = "set `system` to the path of the machine's ComputerSystem"
 	switch {
@@ -60,7 +61,7 @@ func (d *driver) choose(ctx context.Context, l *conn, m providers.Machine, membe
 	case len(proved) > 1:
 		return system{}, providers.Problemf(fencing.Ambiguous, "%d of %d systems have the expected identity; %s: %s", len(proved), len(members), remedy, strings.Join(others, ", "))
 	case unread != nil && len(proved) == 1:
-		return system{}, providers.Problemf(fencing.Ambiguous, "%s has the expected identity, but another of the %d systems could not be read and may share it; %s: %v", proved[0].path, len(members), remedy, unread)
+		return system{}, providers.Problemf(fencing.Ambiguous, "%s has the expected identity, but another of the %d systems could not be read and may share it; %s: %v", proved[0].Path, len(members), remedy, unread)
 	case unread != nil:
 		return system{}, unread
 	}
@@ -74,12 +75,12 @@ func (d *driver) isStranger(key stranger) bool {
 }
 
 // strangersBeside names the systems at the machine's endpoint that are other machines.
-func (d *driver) strangerPaths(l *conn, m providers.Machine) string {
+func (d *driver) strangerPaths(c *conn, m providers.Machine) string {
 	var paths []string
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	for key := range d.strangers {
-		if key.base == l.base && key.expected == m.Expected.Identity {
+		if key.base == c.base && key.expected == m.Expected.Identity {
 			paths = append(paths, key.path)
 		}
 	}

@@ -1,144 +1,116 @@
 package redfish
 
 import (
+	"cmp"
 	"context"
-	"encoding/json"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
+	"github.com/stmcginnis/gofish/common"
+	"github.com/stmcginnis/gofish/redfish"
+
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
-	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// mayReset is the privilege that the Reset of a ComputerSystem needs (DSP8011, the
-// base registry of privileges).
-const resetPrivilege = "ConfigureComponents"
+const (
+	// resetPrivilege is required for the Reset of a ComputerSystem (DSP8011, the privilege registry).
+	resetPrivilege = redfish.ConfigureComponentsPrivilegeType
+	// maxRoles limits the roles that are read per session.
+	maxRoles = 4
+)
 
-// Survey reads as Read does, and looks, in the same session, which privileges the
-// account has, whether the machine can be forced off at all, and what is known of its
-// make.
+// Survey is like Read, and also reports known problems with the chassis. If powerOff is set, it
+// checks that the account may force the machine off, and that the system offers that.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (r fencing.Reading, a fencing.Access) {
-	r = d.readThen(ctx, m, func(ctx context.Context, l *conn, s system) {
+	r = d.readThen(ctx, m, func(ctx context.Context, c *conn, s system) {
 		if powerOff {
-			a.PowerOff, a.Account = d.permission(ctx, l)
-			if err := l.checkReset(ctx, s, forceOff); err != nil && a.PowerOff != fencing.Denied && ctx.Err() == nil {
+			a.PowerOff, a.Account = d.permission(ctx, c)
+			if err := c.checkReset(ctx, s, redfish.ForceOffResetType); err != nil && a.PowerOff != fencing.Denied && ctx.Err() == nil {
 				a.PowerOff, a.Account = fencing.Denied, err.Error()
 			}
-			a.Account = providers.CleanRaw(l.redact(a.Account))
+			a.Account = providers.CleanRaw(c.redact(a.Account))
 		}
-		a.TrustedUntil = l.trustedUntil
-		a.Foreseen = providers.CleanRaw(l.redact(d.chassisWarning(s)))
-		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangerPaths(l, m)
+		a.TrustedUntil = c.trustedUntil
+		a.Foreseen = providers.CleanRaw(c.redact(d.chassisWarning(s)))
+		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangerPaths(c, m)
 	})
 	return r, a
 }
 
-// permission finds out by the account's role whether it may reset systems. Many
-// services show that to nobody, or not to this account: then it is not known.
-func (d *driver) permission(ctx context.Context, l *conn) (fencing.Permission, string) {
-	root, err := d.root(ctx, l)
-	if err != nil || root.accounts == "" {
-		return fencing.PermissionUnknown, ""
-	}
-	service := l.document(ctx, root.accounts)
-	all, _ := redfishapi.LocalPath(word(member(service["Roles"], "@odata.id")))
-	roles := l.rolesOfSession(ctx, all)
-	if len(roles) == 0 {
-		roles = d.rolesOfAccount(ctx, l, service, all)
-	}
-	found := make([]string, 0, len(roles))
-	for _, path := range roles {
-		role := l.document(ctx, path)
-		privileges := words(role["AssignedPrivileges"])
-		if privileges == nil {
+// permission returns whether the account's roles allow a reset, and a description. The result is
+// unknown if the service hides the roles, as many do.
+func (d *driver) permission(ctx context.Context, c *conn) (fencing.Permission, string) {
+	var found []string
+	for _, role := range d.roles(ctx, c) {
+		if role == nil || role.AssignedPrivileges == nil {
 			return fencing.PermissionUnknown, ""
 		}
-		found = append(found, fmt.Sprintf("role %s has %s", path[strings.LastIndexByte(path, '/')+1:], strings.Join(privileges, ", ")))
-		if slices.Contains(privileges, resetPrivilege) {
+		privileges := strings.ReplaceAll(strings.Trim(fmt.Sprint(role.AssignedPrivileges), "[]"), " ", ", ")
+		found = append(found, fmt.Sprintf("role %s has %s", cmp.Or(role.RoleID, role.ID, path.Base(role.ODataID)), privileges))
+		if slices.Contains(role.AssignedPrivileges, resetPrivilege) {
 			return fencing.Permitted, found[len(found)-1]
 		}
 	}
 	if len(found) == 0 {
 		return fencing.PermissionUnknown, ""
 	}
-	return fencing.Denied, strings.Join(found, "; ") + "; " + resetPrivilege + " is required"
+	return fencing.Denied, fmt.Sprintf("%s; %s is required", strings.Join(found, "; "), resetPrivilege)
 }
 
-// rolesOfSession gives the roles that the session names, where it does: it is the one
-// place that also knows those of accounts in a directory.
-func (l *conn) rolesOfSession(ctx context.Context, all string) (paths []string) {
-	if l.session == "" || all == "" {
+// roles returns the account's roles, with nil for each that cannot be read. It prefers the roles of
+// the session, which also cover directory accounts.
+func (d *driver) roles(ctx context.Context, c *conn) (roles []*redfish.Role) {
+	var service struct{ Accounts, Roles common.Link }
+	if root, err := d.root(ctx, c); err != nil || c.getInto(ctx, root.AccountService.String(), &service) != nil {
 		return nil
 	}
-	const most = 4
-	for _, id := range words(l.document(ctx, l.session)["Roles"]) {
-		if path, ok := redfishapi.LocalPath(strings.TrimSuffix(all, "/") + "/" + id); ok && id != "" && len(paths) < most {
-			paths = append(paths, path)
+	byID := func(id string) *redfish.Role {
+		role, _ := redfish.GetRole(c.gofish(ctx), strings.TrimSuffix(service.Roles.String(), "/")+"/"+id)
+		return role
+	}
+	if session, err := redfish.GetSession(c.gofish(ctx), c.session); err == nil && service.Roles != "" {
+		for _, id := range session.Roles[:min(len(session.Roles), maxRoles)] {
+			roles = append(roles, byID(id))
 		}
 	}
-	return paths
+	if len(roles) > 0 {
+		return roles
+	}
+	account := d.account(ctx, c, service.Accounts.String())
+	if account == nil {
+		return nil
+	}
+	role, err := account.Role()
+	if role == nil && err == nil && account.RoleID != "" {
+		role = byID(account.RoleID)
+	}
+	return []*redfish.Role{role}
 }
 
-// rolesOfAccount gives the role of the account that has our name. An account may
-// always read itself, and often no other; where it is, is remembered.
-func (d *driver) rolesOfAccount(ctx context.Context, l *conn, service map[string]json.RawMessage, all string) []string {
-	key := l.base + " " + l.creds.Username
-	d.mu.Lock()
-	known := d.accounts[key]
-	d.mu.Unlock()
-	role, ok := l.roleOf(ctx, known, all)
-	if !ok {
-		accounts, _ := redfishapi.LocalPath(word(member(service["Accounts"], "@odata.id")))
-		if accounts == "" {
-			return nil
-		}
-		members, _ := l.members(ctx, accounts)
-		for _, known = range members {
-			role, ok = l.roleOf(ctx, known, all)
-			if ok || ctx.Err() != nil {
-				break
+// account returns the logged-in user's account in the given collection, or nil. It caches the path,
+// because an account can often read only itself.
+func (d *driver) account(ctx context.Context, c *conn, collection string) *redfish.ManagerAccount {
+	key := [2]string{c.base, c.creds.Username}
+	find := func(paths ...string) *redfish.ManagerAccount {
+		for _, p := range paths {
+			if a, err := redfish.GetManagerAccount(c.gofish(ctx), p); err == nil && a.UserName == c.creds.Username {
+				d.mu.Lock()
+				d.accounts[key] = p
+				d.mu.Unlock()
+				return a
 			}
 		}
-	}
-	if !ok || role == "" {
 		return nil
 	}
 	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.accounts[key] = known
-	return []string{role}
-}
-
-// roleOf gives the path of an account's role, if the account is ours.
-func (l *conn) roleOf(ctx context.Context, account, all string) (role string, ours bool) {
-	if account == "" {
-		return "", false
+	cached := d.accounts[key]
+	d.mu.Unlock()
+	if a := find(cached); a != nil {
+		return a
 	}
-	doc := l.document(ctx, account)
-	if word(doc["UserName"]) != l.creds.Username {
-		return "", false
-	}
-	role, ok := redfishapi.LocalPath(word(member(member(doc["Links"], "Role"), "@odata.id")))
-	if id := word(doc["RoleId"]); !ok && id != "" && all != "" {
-		role, _ = redfishapi.LocalPath(strings.TrimSuffix(all, "/") + "/" + id)
-	}
-	return role, true
-}
-
-// document reads a resource that may be missing: then it has no properties.
-func (l *conn) document(ctx context.Context, path string) map[string]json.RawMessage {
-	if path == "" {
-		return nil
-	}
-	a, err := l.get(ctx, path)
-	if err != nil {
-		return nil
-	}
-	doc, err := object(a.Body)
-	if err != nil {
-		return nil
-	}
-	return doc
+	paths, _ := c.members(ctx, collection)
+	return find(paths...)
 }

@@ -1,10 +1,9 @@
-package redfish
+package redfishdoc
 
 import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"net/http"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +11,6 @@ import (
 	"github.com/stmcginnis/gofish/redfish"
 
 	"github.com/nodefence/nodefence/fencing"
-	"github.com/nodefence/nodefence/providers"
 )
 
 // TestParsePower: the whole mapping. Only the exact words count.
@@ -94,9 +92,9 @@ func TestParseSystem(t *testing.T) {
 		{"no type", document("@odata.type", "-"), 0, true},
 		{"web page", []byte("<html>PowerState: Off</html>"), 0, true},
 	} {
-		s, err := parseSystem(testPath, c.body)
-		if (err != nil) != c.refuse || s.power != c.power {
-			t.Errorf("%s: %v, %v", c.name, s.power, err)
+		s, err := ParseSystem(testPath, c.body)
+		if (err != nil) != c.refuse || s.Power != c.power {
+			t.Errorf("%s: %v, %v", c.name, s.Power, err)
 		}
 	}
 }
@@ -121,12 +119,12 @@ func TestParseIdentity(t *testing.T) {
 		{"wrong type", document("UUID", `7`, "SerialNumber", `["5A41GS3"]`), fencing.IdentityUnproved},
 		{"names in another case", document("UUID", "-", "SerialNumber", "-", "uuid", `"4c4c4544-0035-3410-8050-c6c04f314733"`), fencing.IdentityUnproved},
 	} {
-		s, err := parseSystem(testPath, c.body)
+		s, err := ParseSystem(testPath, c.body)
 		if err != nil {
 			t.Fatal(err)
 		}
 		e := fencing.Expectation{Identity: fencing.Identity{UUID: "4c4c4544-0035-3410-8050-c6c04f314733", Serial: "5A41GS3"}}
-		if got, why := e.Match(s.identity); got != c.want {
+		if got, why := e.Match(s.Identity); got != c.want {
 			t.Errorf("%s: %v: %s", c.name, got, why)
 		}
 	}
@@ -138,10 +136,10 @@ func TestParseHints(t *testing.T) {
 		`"1970-01-01T00:00:12Z"`: "", `"0000-00-00T00:00:00Z"`: "", `"0001-01-01T00:00:00Z"`: "", `"2000-01-01T00:00:00Z"`: "",
 		`""`: "", `null`: "", `1777863721`: "", `"2026-05-04"`: "", `"2026-13-04T03:02:01Z"`: "",
 	} {
-		s, err := parseSystem(testPath, document("LastResetTime", raw))
+		s, err := ParseSystem(testPath, document("LastResetTime", raw))
 		got := ""
-		if !s.hints.LastReset.IsZero() {
-			got = s.hints.LastReset.Format(time.RFC3339)
+		if !s.Hints.LastReset.IsZero() {
+			got = s.Hints.LastReset.Format(time.RFC3339)
 		}
 		if err != nil || got != want {
 			t.Errorf("%s: %q, %v", raw, got, err)
@@ -151,9 +149,9 @@ func TestParseHints(t *testing.T) {
 		`"AlwaysOn"`: fencing.RestoreAlwaysOn, `"AlwaysOff"`: fencing.RestoreAlwaysOff, `"LastState"`: fencing.RestoreLastState,
 		`"alwaysOn"`: 0, `"Always"`: 0, `null`: 0, `1`: 0, `""`: 0,
 	} {
-		s, _ := parseSystem(testPath, document("PowerRestorePolicy", raw, "BootProgress", `{"LastState":"OSRunning"}`))
-		if s.hints.RestorePolicy != want || s.hints.BootProgress != "OSRunning" {
-			t.Errorf("%s: %v, boot %q", raw, s.hints.RestorePolicy, s.hints.BootProgress)
+		s, _ := ParseSystem(testPath, document("PowerRestorePolicy", raw, "BootProgress", `{"LastState":"OSRunning"}`))
+		if s.Hints.RestorePolicy != want || s.Hints.BootProgress != "OSRunning" {
+			t.Errorf("%s: %v, boot %q", raw, s.Hints.RestorePolicy, s.Hints.BootProgress)
 		}
 	}
 }
@@ -184,11 +182,11 @@ func TestChassisVetoes(t *testing.T) {
 	} {
 		const path = "/redfish/v1/Chassis/1"
 		body := fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Chassis.v1_0_0.Chassis","PowerState":%s,"Links":%s}`, path, c.chassis, c.links)
-		ch, err := parseChassis(path, []byte(body))
+		ch, err := ParseChassis(path, []byte(body))
 		if err != nil {
 			t.Fatal(err)
 		}
-		text := ch.conflictWith(system{path: testPath, power: c.system})
+		text := ch.Conflict(System{Path: testPath, Power: c.system})
 		if (text != "") != c.veto {
 			t.Errorf("%v against %s in %s: %q", c.system, c.chassis, c.links, text)
 		}
@@ -196,7 +194,7 @@ func TestChassisVetoes(t *testing.T) {
 			t.Errorf("it does not say which two disagree: %q", text)
 		}
 	}
-	if _, err := parseChassis("/redfish/v1/Chassis/1", document()); !errors.Is(err, errNotChassis) {
+	if _, err := ParseChassis("/redfish/v1/Chassis/1", document()); !errors.Is(err, ErrWrongResource) {
 		t.Errorf("a system in the chassis' place: %v", err)
 	}
 }
@@ -213,50 +211,13 @@ func TestParseCollection(t *testing.T) {
 		`{"Members":null}`: "refused", `{"Members":{}}`: "refused", `{}`: "refused", `null`: "refused", `<html>`: "refused",
 		`{"Members":[],"Members@odata.nextLink":"https://other.invalid/redfish/v1/Systems"}`: "refused",
 	} {
-		c, err := parseCollection([]byte(body))
-		got := fmt.Sprint(c.count, " ", c.members)
+		c, err := ParsePage([]byte(body))
+		got := fmt.Sprint(c.Count, " ", c.Members)
 		if err != nil {
 			got = "refused"
 		}
 		if got != want {
 			t.Errorf("%s: %s, wanted %s", body, got, want)
-		}
-	}
-}
-
-// TestParseFault: what answers with another status mean.
-func TestParseFault(t *testing.T) {
-	info := func(id string) string {
-		return `{"error":{"code":"Base.1.0.GeneralError","message":"see","@Message.ExtendedInfo":[{"MessageId":"` + id + `","Message":"words"}]}}`
-	}
-	for _, c := range []struct {
-		status int
-		body   string
-		want   fencing.FailureKind
-	}{
-		{401, "", fencing.Unauthorized},
-		{400, info("iLO.2.14.UnauthorizedLoginAttempt"), fencing.Unauthorized},
-		{403, "", fencing.Forbidden},
-		{404, info("Base.1.8.ResourceMissingAtURI"), fencing.NotFound},
-		{400, info("iLO.2.14.ResourceNotReadyRetry"), fencing.Busy},
-		{400, info("IDRAC.2.8.SWC0700"), fencing.Busy},
-		{503, info("IDRAC.2.8.RAC0218"), fencing.Busy},
-		{403, info("Base.1.8.SessionLimitExceeded"), fencing.Busy},
-		{503, "<html>", fencing.Busy},
-		{429, "", fencing.Busy},
-		{400, `{"@Message.ExtendedInfo":{"MessageId":"SWC0700"}}`, fencing.Busy},
-		{400, info("IDRAC.2.8.SWC07001"), fencing.Failed}, // exactly, not by a part
-		{400, `{"error":7}`, fencing.Failed},
-		{500, "null", fencing.Failed},
-		{302, "", fencing.Failed},
-		{204, "", fencing.Malformed},
-	} {
-		p := responseProblem("GET x", providers.Answer{Status: c.status, Body: []byte(c.body), Header: http.Header{"Retry-After": {"7"}}}, time.Now())
-		if p.Kind != c.want || !strings.Contains(p.Text, fmt.Sprint(c.status)) {
-			t.Errorf("%d %s: %v, wanted %v: %s", c.status, c.body, p.Kind, c.want, p.Text)
-		}
-		if (p.RetryAfter == 7*time.Second) != (c.want == fencing.Busy) {
-			t.Errorf("%d %s: retry after %v", c.status, c.body, p.RetryAfter)
 		}
 	}
 }
@@ -273,15 +234,14 @@ func FuzzParseSystem(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, body []byte) {
-		_, _ = parseRoot(body)
-		_, _ = parseCollection(body)
-		_, _ = parseChassis("/redfish/v1/Chassis/1", body)
-		_ = parseActionInfo(body)
-		_ = parseMessages(body)
-		s, err := parseSystem(testPath, body)
+		_, _ = ParsePage(body)
+		_, _ = ParseChassis("/redfish/v1/Chassis/1", body)
+		_ = ParseActionInfo(body)
+		_, _ = ParseError(200, body)
+		s, err := ParseSystem(testPath, body)
 		if err != nil {
-			if s.power != fencing.Unknown {
-				t.Errorf("%v with %v", s.power, err)
+			if s.Power != fencing.Unknown {
+				t.Errorf("%v with %v", s.Power, err)
 			}
 			return
 		}
@@ -289,7 +249,7 @@ func FuzzParseSystem(f *testing.F) {
 		if json.Unmarshal(body, &doc) != nil {
 			t.Fatal("it is no JSON")
 		}
-		if s.power == fencing.Off && doc["PowerState"] != "Off" {
+		if s.Power == fencing.Off && doc["PowerState"] != "Off" {
 			t.Errorf("Off of %v", doc["PowerState"])
 		}
 		var other redfish.ComputerSystem
@@ -297,7 +257,7 @@ func FuzzParseSystem(f *testing.F) {
 			return
 		}
 		// The library takes names in any case, so it may know more.
-		if s.power == fencing.Off && other.PowerState != redfish.OffPowerState && !caseVariants(doc) {
+		if s.Power == fencing.Off && other.PowerState != redfish.OffPowerState && !caseVariants(doc) {
 			t.Errorf("Off, and the library has %q", other.PowerState)
 		}
 	})
@@ -316,8 +276,8 @@ func caseVariants(doc map[string]any) bool {
 	return false
 }
 
-// TestParseAwake: only what one clock says of itself counts.
-func TestParseAwake(t *testing.T) {
+// TestParseUptime: only what one clock says of itself counts.
+func TestParseUptime(t *testing.T) {
 	const path = "/redfish/v1/Managers/bmc"
 	for _, c := range []struct {
 		reset, now string
@@ -331,11 +291,27 @@ func TestParseAwake(t *testing.T) {
 		{`7`, `{}`, 0},
 	} {
 		body := fmt.Sprintf(`{"@odata.id":%q,"@odata.type":"#Manager.v1_15_0.Manager","LastResetTime":%s,"DateTime":%s}`, path, c.reset, c.now)
-		if uptime, err := parseUptime(path, []byte(body)); err != nil || uptime != c.uptime {
+		if uptime, err := ParseUptime(path, []byte(body)); err != nil || uptime != c.uptime {
 			t.Errorf("%s, %s: %s, %v", c.reset, c.now, uptime, err)
 		}
 	}
-	if _, err := parseUptime(path, []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot"}`)); err == nil {
+	if _, err := ParseUptime(path, []byte(`{"@odata.id":"/redfish/v1/","@odata.type":"#ServiceRoot.v1_11_0.ServiceRoot"}`)); err == nil {
 		t.Error("a service root is taken for a manager")
 	}
+}
+
+// FuzzParsePower: Off comes of one word alone.
+func FuzzParsePower(f *testing.F) {
+	for _, s := range []string{`"Off"`, `"PoweringOff"`, `"off"`, `null`, `""`, `0`, `"Off" `, `"\u004fff"`, `["Off"]`, `"Off`} {
+		f.Add([]byte(s))
+	}
+	f.Fuzz(func(t *testing.T, raw []byte) {
+		got, why := parsePower(raw)
+		if (got == fencing.Unknown) != (why != "") {
+			t.Errorf("%s: %v because %q", raw, got, why)
+		}
+		if got == fencing.Off && strings.TrimSpace(string(raw)) != `"Off"` && !strings.Contains(string(raw), `\u`) {
+			t.Errorf("%s is Off", raw)
+		}
+	})
 }

@@ -1,6 +1,7 @@
 package redfish
 
 import (
+	"fmt"
 	"net/http"
 	"net/url"
 	"strings"
@@ -9,22 +10,44 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// FuzzParsePower: Off comes of one word alone.
-func FuzzParsePower(f *testing.F) {
-	for _, s := range []string{`"Off"`, `"PoweringOff"`, `"off"`, `null`, `""`, `0`, `"Off" `, `"\u004fff"`, `["Off"]`, `"Off`} {
-		f.Add([]byte(s))
+// TestParseFault: what answers with another status mean.
+func TestParseFault(t *testing.T) {
+	info := func(id string) string {
+		return `{"error":{"code":"Base.1.0.GeneralError","message":"see","@Message.ExtendedInfo":[{"MessageId":"` + id + `","Message":"words"}]}}`
 	}
-	f.Fuzz(func(t *testing.T, raw []byte) {
-		got, why := parsePower(raw)
-		if (got == fencing.Unknown) != (why != "") {
-			t.Errorf("%s: %v because %q", raw, got, why)
+	for _, c := range []struct {
+		status int
+		body   string
+		want   fencing.FailureKind
+	}{
+		{401, "", fencing.Unauthorized},
+		{400, info("iLO.2.14.UnauthorizedLoginAttempt"), fencing.Unauthorized},
+		{403, "", fencing.Forbidden},
+		{404, info("Base.1.8.ResourceMissingAtURI"), fencing.NotFound},
+		{400, info("iLO.2.14.ResourceNotReadyRetry"), fencing.Busy},
+		{400, info("IDRAC.2.8.SWC0700"), fencing.Busy},
+		{503, info("IDRAC.2.8.RAC0218"), fencing.Busy},
+		{403, info("Base.1.8.SessionLimitExceeded"), fencing.Busy},
+		{503, "<html>", fencing.Busy},
+		{429, "", fencing.Busy},
+		{400, `{"@Message.ExtendedInfo":{"MessageId":"SWC0700"}}`, fencing.Busy},
+		{400, info("IDRAC.2.8.SWC07001"), fencing.Failed}, // exactly, not by a part
+		{400, `{"error":7}`, fencing.Failed},
+		{500, "null", fencing.Failed},
+		{302, "", fencing.Failed},
+		{204, "", fencing.Malformed},
+	} {
+		p := (&conn{base: "https://bmc-1", now: time.Now}).responseProblem("GET x", providers.Answer{Status: c.status, Body: []byte(c.body), Header: http.Header{"Retry-After": {"7"}}})
+		if p.Kind != c.want || !strings.Contains(p.Text, fmt.Sprint(c.status)) {
+			t.Errorf("%d %s: %v, wanted %v: %s", c.status, c.body, p.Kind, c.want, p.Text)
 		}
-		if got == fencing.Off && strings.TrimSpace(string(raw)) != `"Off"` && !strings.Contains(string(raw), `\u`) {
-			t.Errorf("%s is Off", raw)
+		if (p.RetryAfter == 7*time.Second) != (c.want == fencing.Busy) {
+			t.Errorf("%d %s: retry after %v", c.status, c.body, p.RetryAfter)
 		}
-	})
+	}
 }
 
 // FuzzParseFault: whatever comes with another status is a failure with a kind and
@@ -35,7 +58,7 @@ func FuzzParseFault(f *testing.F) {
 	f.Add(200, []byte(`null`), "")
 	f.Add(-1, []byte(`{"error":[[[`), "\x00")
 	f.Fuzz(func(t *testing.T, status int, body []byte, retryAfter string) {
-		p := responseProblem("GET x", providers.Answer{Status: status, Body: body, Header: http.Header{"Retry-After": {retryAfter}}}, time.Unix(0, 0))
+		p := (&conn{base: "https://bmc-1", now: time.Now}).responseProblem("GET x", providers.Answer{Status: status, Body: body, Header: http.Header{"Retry-After": {retryAfter}}})
 		if p == nil || p.Kind == fencing.NoFailure || p.Text == "" || p.RetryAfter < 0 || p.RetryAfter != 0 && p.Kind != fencing.Busy {
 			t.Errorf("%d %q: %+v", status, body, p)
 		}
@@ -47,17 +70,17 @@ func FuzzRedirectTarget(f *testing.F) {
 	for _, s := range []string{"", "/redfish/v1/Systems/1/", "https://bmc-1/redfish/v1/", "//other/redfish/v1/", "https://bmc-1@other/redfish/v1/", "/redfish/v1/../../x", "https://bmc-1:444/redfish/v1/x", `\\host\redfish`, "/redfish/v1/%2e%2e/x", "/redfish/v1/Systems/Blade%201"} {
 		f.Add(302, s)
 	}
-	e := endpoint{base: "https://bmc-1", host: "bmc-1"}
+	const base = "https://bmc-1"
 	f.Fuzz(func(t *testing.T, status int, location string) {
-		path, host, redirected := redirectTarget(e, providers.Answer{Status: status, Header: http.Header{"Location": {location}}})
+		path, host, redirected := redfishapi.Redirect(base, status, location)
 		if redirected != (status >= 300 && status < 400) || path != "" && !redirected || redirected && host == "" {
 			t.Errorf("%d %q: %q %q %t", status, location, path, host, redirected)
 		}
 		if path == "" {
 			return
 		}
-		u, err := url.Parse(e.base + path)
-		if err != nil || u.Host != e.host || u.EscapedPath() != path || !strings.HasPrefix(path, serviceRoot) || strings.Contains(u.Path+"/", "/../") {
+		u, err := url.Parse(base + path)
+		if err != nil || u.Host != "bmc-1" || u.EscapedPath() != path || !strings.HasPrefix(path, redfishapi.Root) || strings.Contains(u.Path+"/", "/../") {
 			t.Errorf("%q leads to %q", location, path)
 		}
 	})
@@ -70,16 +93,16 @@ func FuzzParseAddress(f *testing.F) {
 		f.Add(s)
 	}
 	f.Fuzz(func(t *testing.T, address string) {
-		e, err := parseAddress(address, false)
+		base, err := parseAddress(address, false)
 		if err != nil {
 			if len(address) > 8 && !strings.Contains(errAddress.Error(), address) && strings.Contains(err.Error(), address) {
 				t.Errorf("the refusal repeats the address: %v", err)
 			}
 			return
 		}
-		u, err := url.Parse(e.base + "/redfish/v1/")
+		u, err := url.Parse(base + "/redfish/v1/")
 		if err != nil || u.Scheme != "https" || u.User != nil || u.Path != "/redfish/v1/" || u.Host == "" || u.RawQuery != "" || u.Fragment != "" {
-			t.Errorf("%q: %q, %v", address, e.base, err)
+			t.Errorf("%q: %q, %v", address, base, err)
 		}
 	})
 }

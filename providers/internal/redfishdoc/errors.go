@@ -1,0 +1,61 @@
+package redfishdoc
+
+import (
+	"encoding/base64"
+	"encoding/json"
+	"fmt"
+	"net/url"
+	"strings"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/redfishapi"
+)
+
+// ParseError returns the failure kind and a description of an error response (DSP0266 section 8.6).
+// It accepts the message layouts of all known vendors. Without a message, the status decides.
+func ParseError(status int, body []byte) (fencing.FailureKind, string) {
+	description := fmt.Sprintf("HTTP %d", status)
+	var ids []string
+	add := func(id, message string) {
+		if id == "" && message == "" {
+			return
+		}
+		if ids = append(ids, id); len(ids) == 1 {
+			description += fmt.Sprintf(" (%s: %s)", fencing.Truncate(id, 60), fencing.Truncate(message, 120))
+		}
+	}
+	const extended = "@Message.ExtendedInfo"
+	top := object(body)
+	e := top.object("error")
+	for _, o := range []Object{e, top} {
+		infos := o.list(extended)
+		if infos == nil {
+			infos = []json.RawMessage{o[extended]} // some BMCs send one object instead of an array
+		}
+		for _, raw := range infos {
+			info := object(raw)
+			add(info.text("MessageId"), info.text("Message"))
+		}
+	}
+	add(e.text("code"), e.text("message"))
+	return redfishapi.Refusal(status, ids), description
+}
+
+// Redact removes the password and the session token from text, in every encoding in which a BMC
+// could echo them (S13).
+func Redact(text string, c providers.Credentials, token string) string {
+	secrets := []string{token}
+	if c.Password != "" {
+		quoted, _ := json.Marshal(c.Password) // strings always encode
+		secrets = append(secrets,
+			base64.StdEncoding.EncodeToString([]byte(c.Username+":"+c.Password)), base64.StdEncoding.EncodeToString([]byte(c.Password)),
+			string(quoted[1:len(quoted)-1]), url.QueryEscape(c.Password), url.PathEscape(c.Password), c.Password)
+	}
+	for _, s := range secrets {
+		if s != "" {
+			text = strings.ReplaceAll(text, s, "[redacted]")
+		}
+	}
+	return text
+}
