@@ -6,10 +6,10 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Audit looks at the settings alone.
+// Audit returns the weaknesses of the TLS settings. It sends no request.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	return d.tls.Weaknesses(m), nil
 }
 
-// TLSEndpoint gives host and port of an address.
+// TLSEndpoint returns the host:port of an address.
 func (d *driver) TLSEndpoint(address string) (string, error) { return d.opts.endpoint(address) }

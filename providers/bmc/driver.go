@@ -1,14 +1,12 @@
-// Package bmc reads machines, and powers them off and on, through the vendor protocols that
-// github.com/bmc-toolbox/bmclib knows, where neither redfish nor ipmi will do.
+// Package bmc reads and controls the power of machines through the vendor drivers of
+// github.com/bmc-toolbox/bmclib, for BMCs that work with neither redfish nor ipmi.
 //
-// What lives here: the fence around that library. bmclib logs in with every
-// driver at once, takes the first answer, does not keep to contexts, and passes
-// on any word as a state (docs/decisions/0002-bmc-driver.md). So one of
-// its drivers is pinned, called directly, over connections that end with the
-// call's context, and its words are compared exactly. What comes after the
-// deadline is never used.
+// By default, bmclib logs in with all its drivers concurrently, takes the first response, ignores
+// contexts and returns any string as a state (docs/decisions/0002-bmc-driver.md). This package
+// therefore calls one driver at a time, through a proxy that ends with the call. It matches states
+// exactly and discards late responses.
 //
-// What must not live here: judgement, and any protocol of our own.
+// The package does not evaluate readings and implements no protocol of its own.
 package bmc
 
 import (
@@ -31,21 +29,20 @@ import (
 
 const name = "bmc"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "servers whose BMC needs a vendor-specific driver", Identity: "serial number", PowerOff: true, PowerOn: true,
 	ToRead: "Redfish role ReadOnly", ToPowerOff: "Redfish role Operator",
 }
 
 type driver struct {
-	front providers.Front
-	opts  options
-	tls   providers.TLS
-	// manners are those of the controllers.
+	front   providers.Front
+	opts    options
+	tls     providers.TLS
 	manners providers.Manners
 }
 
-// New makes the driver from one provider entry.
+// New returns the driver for one provider entry.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -54,8 +51,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := s.TLS.Config(providers.Machine{}); err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	// With this variable bmclib prints every request and answer, the log-in
-	// with its password included (S13).
+	// This variable makes bmclib print every request, including the password (S13).
 	if os.Getenv("DEBUG_BMCLIB") == "true" {
 		return nil, errors.New("DEBUG_BMCLIB=true is set in the environment, which makes bmclib print passwords; unset it")
 	}
@@ -66,8 +62,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS}, nil
 }
 
-// answer is what one call found out. It belongs to the call's goroutine until
-// that is done, so that nothing late gets into a reading.
+// result is the outcome of one call. The call's goroutine owns it until it finishes, so that a late
+// response cannot change a reading.
 type result struct {
 	driver string
 	word   string
@@ -75,7 +71,7 @@ type result struct {
 	serial string
 	asked  time.Time
 	done   time.Time
-	// trusted is until when the controller's certificate is.
+	// trusted is the expiry of the BMC's certificate.
 	trusted time.Time
 }
 
@@ -85,7 +81,7 @@ func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 	return r
 }
 
-// Survey reads as Read does. What the account may do, bmclib does not tell.
+// Survey is like Read. bmclib does not report the account's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fencing.Reading, fencing.Access) {
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
@@ -110,7 +106,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 	return r, fencing.Access{TrustedUntil: a.trusted}
 }
 
-// command is bmclib's word for what is to be done, and the states that it leads to.
+// command is a bmclib power command and its target states.
 type command struct {
 	op, word string
 	states   []fencing.PowerState
@@ -121,20 +117,20 @@ var (
 	turnOn  = command{"power on", "on", []fencing.PowerState{fencing.On, fencing.PoweringOn}}
 )
 
-// PowerOff switches off, by force.
+// PowerOff forces the machine off.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.send(ctx, m, turnOff)
 }
 
-// PowerOn switches on.
+// PowerOn powers the machine on.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.send(ctx, m, turnOn)
 }
 
-// send proves the identity and switches the power in one session.
+// send verifies the identity and sends the command in one session (S3, S5).
 func (d *driver) send(ctx context.Context, m providers.Machine, c command) error {
 	_, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
-		// A state that is not known is no reason to leave the machine running, if the system could be read.
+		// An unknown power state does not block the command if the system itself was read.
 		if err := d.readSystem(ctx, s, a); err != nil && a.word == "" && a.serial == "" {
 			return err
 		}
@@ -155,7 +151,7 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 	return nil
 }
 
-// look reads the power state, and takes the serial number from the same document.
+// readSystem reads the power state and the serial number from the same document.
 func (d *driver) readSystem(ctx context.Context, s *session, a *result) error {
 	s.x.forgetSystem()
 	err := s.power(ctx, a)
@@ -165,8 +161,8 @@ func (d *driver) readSystem(ctx context.Context, s *session, a *result) error {
 	return err
 }
 
-// call runs f within a session of the first driver that fits, in a goroutine of
-// its own, and forgets it when ctx ends.
+// call runs f in a session of the first driver that supports the BMC. f runs in a goroutine, which
+// is abandoned when ctx ends.
 func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.Context, *session, *result) error) (result, error) {
 	if err := checkMachine(m); err != nil {
 		return result{}, err
@@ -212,7 +208,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	case r = <-done:
 	case <-ctx.Done():
 	}
-	// The library gives up a moment before ctx ends.
+	// bmclib's own timeout can fire just before ctx ends.
 	if x := active.Load(); x != nil && (ctx.Err() != nil || providers.KindOf(r.err) == fencing.TimedOut) {
 		d.manners.Silent(x.base, x.http)
 	}
@@ -222,7 +218,7 @@ func (d *driver) call(ctx context.Context, m providers.Machine, f func(context.C
 	return result{}, problemf(fencing.TimedOut, "no complete response in time: %v; a late response is discarded", ctx.Err())
 }
 
-// inOrder tries the configured drivers until one fits the controller.
+// tryDrivers tries the configured drivers in order, until one supports the BMC.
 func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left int) error) error {
 	var mismatches []string
 	for i, driver := range d.opts.Drivers {
@@ -239,7 +235,7 @@ func (d *driver) tryDrivers(ctx context.Context, try func(driver string, left in
 	return problemf(fencing.Failed, "none of the configured drivers supports this BMC: %s", strings.Join(mismatches, "; "))
 }
 
-// newSession makes one driver of bmclib. Its client would make all nine, with what they import.
+// newSession creates one bmclib driver. bmclib's client would create and import all nine.
 func newSession(x *proxy, name string, m providers.Machine, d *driver) *session {
 	s := &session{x: x, name: name, creds: m.Credentials, now: d.front.Now}
 	const host = "bmc.invalid" // the proxy sends every request to the configured address

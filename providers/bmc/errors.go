@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
-// parseRefusal is the meaning of an answer that is no success, and its words.
+// parseRefusal returns the failure kind and a description of an error response.
 func parseRefusal(e *common.Error) (fencing.FailureKind, string) {
 	if e.Code == codeNoObject {
 		return fencing.Malformed, e.Message
@@ -19,7 +19,7 @@ func parseRefusal(e *common.Error) (fencing.FailureKind, string) {
 	return redfishdoc.ParseError(e.HTTPReturnedStatusCode, []byte(body))
 }
 
-// advice is what a person can do about a failure, where its words do not say.
+// advice is the next step for each kind of failure.
 var advice = map[fencing.FailureKind]string{
 	fencing.Unauthorized: "check the username and password",
 	fencing.Forbidden:    "the account lacks the privilege, or is locked",

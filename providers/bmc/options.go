@@ -29,13 +29,13 @@ type options struct {
 // drivers lists the supported bmclib drivers. All of them use Redfish.
 var drivers = []string{"dell", "gofish", "openbmc"}
 
-// refusedDrivers are those of bmclib that cannot be used, with the reason.
+// unsafeDrivers maps each rejected bmclib driver to the reason.
 var unsafeDrivers = map[string]string{
 	"ipmitool": "it starts a process for each request and accepts any output as a valid response; use the ipmi driver",
 	"IntelAMT": "it reports sleep and hibernation as off, ignores deadlines, and uses plain HTTP",
-	// An absent number is 0 to it, and 0 is off.
+	// It decodes a missing number as 0, which means off.
 	"asrockrack": "it treats a response without a power state, even {} or null, as off; use the redfish or ipmi driver",
-	// It drops the HTTP client that it is given.
+	// It ignores the HTTP client that it is given.
 	"supermicro": "it sends the password without verifying the certificate, and sends a wrong password twice; use the redfish or ipmi driver",
 }
 
@@ -72,15 +72,14 @@ func (o options) endpoint(address string) (string, error) {
 	return hostport.WithPort(strings.TrimPrefix(address, "https://"), o.Port)
 }
 
-// checkMachine finds what cannot work before anything is sent.
+// checkMachine validates m before anything is sent.
 func checkMachine(m providers.Machine) error {
 	switch {
 	case m.Credentials.Username == "" || m.Credentials.Password == "":
 		return problemf(fencing.Misconfigured, "the Secret is missing the username or the password")
 	case m.System != "":
-		// bmclib chooses by the system's Name, which vendors give to all alike,
-		// and anew for each question: serial number and power state could be those
-		// of two machines.
+		// bmclib selects a system by its Name, which is not unique, and does so again for each
+		// request. The serial number and power state could come from different machines.
 		return problemf(fencing.Misconfigured, "system is set, but bmclib cannot distinguish systems behind one address; use the redfish driver")
 	}
 	return nil

@@ -21,14 +21,11 @@ import (
 )
 
 const (
-	// farewell is how long a session may take to be closed after a call's
-	// context has ended. The call itself does not wait for it.
+	// logOutTimeout limits a logout, which may continue after the call has returned.
 	logOutTimeout = 500 * time.Millisecond
-	// maxBytes bounds what one call may receive; one answer is bounded by
-	// providers.DefaultMaxBody.
+	// maxBytes limits the responses of one call. providers.DefaultMaxBody limits each of them.
 	maxBytes = 32 << 20
-	// codeNoObject is the code of the answers that the exchange puts in the place
-	// of those that the library could not bear.
+	// codeNoObject is the error code that replaces a response on which bmclib would panic.
 	codeNoObject = "nodefence.NoObject"
 )
 
@@ -37,31 +34,29 @@ var (
 	errAborted     = errors.New("aborted after an earlier failure")
 )
 
-// exchange is the network of one call. bmclib's drivers keep to no context, bound
-// no answer, verify no certificate, and panic in goroutines of their own, where
-// nobody can catch it, when a document is null. So they get a connection that
-// ends within this process: what they ask is asked by providers.HTTP, and what
-// they could not bear they never see.
+// proxy is an in-process HTTP proxy between bmclib and one BMC, for one call. bmclib ignores
+// contexts, limits no response and verifies no certificate. It also panics in its own goroutines if
+// a document is null. The proxy sends its requests through providers.HTTP and filters the
+// responses.
 type proxy struct {
 	base string
 	http *providers.HTTP
 
 	mu     sync.Mutex
-	ctx    context.Context // what requests live by at present
+	ctx    context.Context // applies to new requests
 	pipes  map[net.Conn]bool
 	got    int
 	failed error // the first failure of a request
 	closed bool
-	// systems have the serial number of each system that was read, by its path, and etag is that of
-	// the last one.
+	// systems has the serial number of each system read, by path. etag is the last system's ETag.
 	systems map[string]string
 	etag    string
-	// trustedUntil is when the controller's certificate expires, if its date counts.
+	// trustedUntil is the certificate's expiry, if that is verified.
 	trustedUntil time.Time
 }
 
-// newExchange makes the network to one controller. All requests go to host and
-// port, whatever a driver or a redirect names: no other host sees the credentials.
+// newProxy returns a proxy that sends every request to address, whatever host a driver or redirect
+// names, so that no other host sees the credentials.
 func newProxy(ctx context.Context, address string, cfg *tls.Config, d *driver) *proxy {
 	base := "https://" + address
 	return &proxy{
@@ -69,17 +64,16 @@ func newProxy(ctx context.Context, address string, cfg *tls.Config, d *driver) *
 	}
 }
 
-// client is an HTTP client over the exchange. Its transport is a plain
-// *http.Transport, because bmclib panics on others.
+// client returns an HTTP client that uses the proxy. Its transport must be an *http.Transport,
+// because bmclib panics on any other.
 func (x *proxy) client() *http.Client {
 	jar, _ := cookiejar.New(nil) // never fails
 	return &http.Client{
 		Jar: jar,
-		// A redirected log-in is repeated without its body, and what follows
-		// goes on without a session.
+		// A redirected login would be repeated without its body, and continue without a session.
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 		Transport: &http.Transport{
-			TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, // bmclib expects one; TLS is spoken by providers.HTTP
+			TLSClientConfig: &tls.Config{MinVersion: tls.VersionTLS12}, // required by bmclib, but unused
 			DialTLSContext:  func(context.Context, string, string) (net.Conn, error) { return x.dial() },
 			DialContext: func(context.Context, string, string) (net.Conn, error) {
 				return nil, errors.New("connections without TLS are not allowed")
@@ -90,7 +84,7 @@ func (x *proxy) client() *http.Client {
 	}
 }
 
-// dial makes a connection whose other end is answered by forward.
+// dial returns an in-memory connection to the proxy.
 func (x *proxy) dial() (net.Conn, error) {
 	near, far := net.Pipe()
 	x.mu.Lock()
@@ -103,7 +97,7 @@ func (x *proxy) dial() (net.Conn, error) {
 	return near, nil
 }
 
-// serve answers the requests of one connection until there is no answer.
+// serve handles the requests of one connection until one fails.
 func (x *proxy) serve(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
 	from := bufio.NewReader(conn)
@@ -132,8 +126,8 @@ func (x *proxy) serve(conn net.Conn) {
 	}
 }
 
-// forward asks the controller. After a request without an answer there are no
-// more, except to log out: what cannot be reached is not asked dozens of times.
+// forward sends a request to the BMC. After a request has failed, it sends only the logout, so that
+// an unreachable BMC is not queried dozens of times.
 func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error) {
 	x.mu.Lock()
 	ctx := x.ctx
@@ -144,8 +138,7 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	}
 	header := req.Header.Clone()
 	header.Del("Accept-Encoding")
-	// gofish asks for a new connection each time, and a TLS handshake is the most
-	// that many controllers can be asked for.
+	// gofish closes the connection after each request, but TLS handshakes are expensive for a BMC.
 	header.Del("Connection")
 	if len(body) == 0 {
 		body = nil
@@ -159,10 +152,10 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a, err = send(to)
 	}
 	if err == nil && req.Method == http.MethodPost && x.toggleIfMatch(a.Status, header) {
-		a, err = send(req.URL.RequestURI()) // neither status says that anything was done
+		a, err = send(req.URL.RequestURI()) // 412 and 428 mean that nothing was done
 	}
 	if token := a.Header.Get("X-Auth-Token"); token != "" && req.Method == http.MethodPost {
-		// gofish knows the session by its Location alone, and would leave it open.
+		// gofish knows a session only by its Location, and would otherwise leave it open.
 		a.Header.Set("Location", redfishapi.SessionPath(path, a.Header, a.Body))
 	}
 	a.Body = redfishapi.Readable(a.Body)
@@ -186,8 +179,8 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 	return a, nil
 }
 
-// otherMatch turns If-Match round where it is in the way, or is missing: some controllers demand the
-// document's ETag, which the library knows from the header alone, and others cannot bear one.
+// toggleIfMatch removes If-Match after 412 or adds it after 428, and reports whether it did. Some
+// BMCs reject the header. Others require an ETag from the body, which bmclib does not read.
 func (x *proxy) toggleIfMatch(status int, header http.Header) bool {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -202,8 +195,8 @@ func (x *proxy) toggleIfMatch(status int, header http.Header) bool {
 	return true
 }
 
-// notice takes serial number and ETag out of a ComputerSystem that passes by: the library tells the
-// first in an inventory only, for which it reads the whole machine.
+// recordSystem records the serial number and ETag of a ComputerSystem. bmclib returns the serial
+// number only in an inventory, which reads the whole machine.
 func (x *proxy) recordSystem(path string, a providers.Answer) {
 	var system struct {
 		Type         string `json:"@odata.type"`
@@ -223,12 +216,11 @@ func isObject(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), 
 func noObject(path string) []byte {
 	b, _ := json.Marshal(map[string]any{"error": map[string]string{
 		"code": codeNoObject, "message": "GET " + path + ": expected a JSON object, but got a web page, null or an empty response",
-	}}) // texts always encode
+	}}) // strings always encode
 	return b
 }
 
-// lingerOn lets the exchange live a little beyond its context, to close the
-// session.
+// extendForLogOut detaches the proxy from the call's context for logOutTimeout.
 func (x *proxy) extendForLogOut() context.CancelFunc {
 	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
 	x.mu.Lock()
@@ -237,7 +229,7 @@ func (x *proxy) extendForLogOut() context.CancelFunc {
 	return cancel
 }
 
-// close ends every connection.
+// close closes all connections.
 func (x *proxy) close() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -248,14 +240,14 @@ func (x *proxy) close() {
 	x.http.Close()
 }
 
-// failure is why a request had no answer, or nil.
+// failure returns the first transport error, or nil.
 func (x *proxy) failure() error {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.failed
 }
 
-// forgetSystem has only count what is read from now on.
+// forgetSystem discards the systems read so far.
 func (x *proxy) forgetSystem() {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -263,8 +255,7 @@ func (x *proxy) forgetSystem() {
 	x.etag = ""
 }
 
-// systemSerial is the serial number of the system that was read, or empty when there were several: the
-// library refuses to choose among them.
+// systemSerial returns the serial number of the system that was read, or "" if there were several.
 func (x *proxy) systemSerial() string {
 	x.mu.Lock()
 	defer x.mu.Unlock()
@@ -277,15 +268,13 @@ func (x *proxy) systemSerial() string {
 	return ""
 }
 
-// trust is when the controller's certificate expires, if its date counts.
 func (x *proxy) certificateExpiry() time.Time {
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	return x.trustedUntil
 }
 
-// forgive lets requests through again, to see what became of a command whose
-// answer was lost.
+// clearFailure allows requests again, to check the result of a command whose response was lost.
 func (x *proxy) clearFailure() {
 	x.mu.Lock()
 	defer x.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
-// session is one driver of bmclib, logged in for one call.
+// session is one bmclib driver, logged in for one call.
 type session struct {
 	x      *proxy
 	name   string
@@ -29,19 +29,18 @@ type session struct {
 	now    func() time.Time
 }
 
-// problemf makes a problem of what bmclib says, which may be anything.
+// problemf returns a problem with cleaned text, because bmclib's messages can contain anything.
 func problemf(kind fencing.FailureKind, format string, args ...any) *providers.Problem {
 	return providers.Problemf(kind, "%s", providers.CleanRaw(fmt.Sprintf(format, args...)))
 }
 
-// misfitError: the controller is not of this driver's kind; another may fit.
+// wrongVendorError means that the BMC is from another vendor, so the next driver may work.
 type wrongVendorError struct{ text string }
 
 func (e *wrongVendorError) Error() string { return e.text }
 
-// run logs in, calls f and logs out. The driver's own methods are called, not
-// bmclib's client, which runs them in goroutines where a panic ends the process,
-// and divides the time that is left by the number of drivers.
+// run logs in, calls f and logs out. It calls the driver directly, because bmclib's client divides
+// the deadline among all drivers and runs them in goroutines, where a panic ends the process.
 func (s *session) run(ctx context.Context, left int, f func(context.Context) error) error {
 	opener, ok := s.driver.(lib.Opener)
 	if !ok {
@@ -63,13 +62,12 @@ func (s *session) run(ctx context.Context, left int, f func(context.Context) err
 	return f(ctx)
 }
 
-// isMisfit: bmclib's openbmc driver says only in its text that the controller is
-// no OpenBMC.
+// isWrongVendor recognizes the openbmc driver's error, which has no exported value.
 func isWrongVendor(driver string, err error) bool {
 	return driver == "openbmc" && err.Error() == "not an OpenBMC device"
 }
 
-// close logs out, for a little while even if the call's context has ended.
+// close logs out, even if the call's context has ended.
 func (s *session) close() {
 	closer, ok := s.driver.(lib.Closer)
 	if !ok {
@@ -78,7 +76,7 @@ func (s *session) close() {
 	defer s.x.extendForLogOut()()
 	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
 	defer cancel()
-	defer func() { _ = recover() }() // some drivers cannot close what never opened
+	defer func() { _ = recover() }() // some drivers panic if they were never opened
 	_ = closer.Close(ctx)
 }
 
@@ -100,8 +98,7 @@ func (s *session) power(ctx context.Context, a *result) error {
 	return nil
 }
 
-// command switches the machine. What bmclib returns is not proof of anything; a
-// refusal is judged by the state.
+// command sends c. If the BMC rejects it, the power state decides whether that is an error.
 func (s *session) command(ctx context.Context, a *result, c command) error {
 	setter, ok := s.driver.(lib.PowerSetter)
 	if !ok {
@@ -126,8 +123,8 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 	return refused
 }
 
-// explain classifies what bmclib returned. Its errors may quote what was sent or
-// received, so only their text is kept, without the password.
+// explain classifies an error from bmclib. It keeps only the redacted text, because the error may
+// quote a request or response.
 func (s *session) explain(ctx context.Context, what string, err error) error {
 	kind, words := s.classify(ctx, err)
 	words = fencing.Truncate(s.redact(words), 300) // leave room for the advice
@@ -154,16 +151,15 @@ func (s *session) classify(ctx context.Context, err error) (fencing.FailureKind,
 	case errors.As(err, &syntax), errors.As(err, &typed), errors.Is(err, io.ErrUnexpectedEOF):
 		return fencing.Malformed, err.Error()
 	case errors.Is(err, liberrors.ErrLoginFailed), errors.Is(err, liberrors.ErrNotAuthenticated):
-		// Not always the password's fault; but to take it for that makes the
-		// caller careful with further attempts, which lock accounts.
+		// The password may be right, but Unauthorized makes the caller limit further attempts,
+		// which lock accounts.
 		return fencing.Unauthorized, err.Error()
 	}
 	return providers.ExplainHTTP(err)
 }
 
-// firstOf is the cause of a collection that could not be read: the library's
-// error for it hides its causes from errors.As. The first by path, so that the
-// same failure has the same words.
+// firstCause unwraps a CollectionError, which hides its causes from errors.As. It takes the first
+// by path, so that the message is stable.
 func firstCause(err error) error {
 	var many *common.CollectionError
 	if !errors.As(err, &many) || many.Empty() {
@@ -173,7 +169,7 @@ func firstCause(err error) error {
 	return fmt.Errorf("GET %s: %w", path, many.Failures[path])
 }
 
-// scrub takes the password out of a text, in the forms in which it is sent.
+// redact cleans text and removes the password from it.
 func (s *session) redact(text string) string {
 	return providers.CleanRaw(redfishdoc.Redact(text, s.creds, ""))
 }

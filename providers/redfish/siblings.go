@@ -12,17 +12,15 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
-// stranger is a system at an endpoint that is another machine than the expected one.
+// stranger is a system that is not the expected machine.
 type stranger struct {
 	base, path string
 	expected   fencing.Identity
 }
 
-// choose examines all of several members. Exactly one must be proved to be the
-// machine, and each other one must be known to be another: a member that cannot
-// be read now may have the same identity, unless it has told of another one before.
-// The board of accelerators in an NVIDIA DGX is a system that answers 503 exactly while
-// the host is off.
+// choose reads all members and returns the only one that has the machine's identity. An unreadable
+// member may share that identity, so it fails the search unless it was a stranger before. The
+// accelerator board of an NVIDIA DGX responds with 503 while the host is off.
 func (d *driver) choose(ctx context.Context, c *conn, m providers.Machine, members []string) (system, error) {
 	var proved []system
 	var others []string
@@ -38,7 +36,7 @@ func (d *driver) choose(ctx context.Context, c *conn, m providers.Machine, membe
 			others = append(others, path+" (not a ComputerSystem)")
 			continue
 		case err != nil && (ctx.Err() != nil || providers.KindOf(err) == fencing.Unauthorized):
-			return system{}, err // the next would fare no better
+			return system{}, err // the remaining members would fail too
 		case err != nil && (d.isStranger(key) || slices.Contains(strings.Fields(m.Strangers), path)):
 			d.setStranger(key, true)
 			others = append(others, path+" (a different machine when last read)")
@@ -74,7 +72,7 @@ func (d *driver) isStranger(key stranger) bool {
 	return d.strangers[key]
 }
 
-// strangersBeside names the systems at the machine's endpoint that are other machines.
+// strangerPaths returns the paths of the machine's strangers, separated by spaces.
 func (d *driver) strangerPaths(c *conn, m providers.Machine) string {
 	var paths []string
 	d.mu.Lock()
@@ -88,7 +86,7 @@ func (d *driver) strangerPaths(c *conn, m providers.Machine) string {
 	return strings.Join(paths, " ")
 }
 
-// meet notes what a system is that could be read.
+// setStranger records whether a system is a stranger.
 func (d *driver) setStranger(key stranger, strange bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
