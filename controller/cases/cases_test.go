@@ -55,12 +55,12 @@ func TestHitting(t *testing.T) {
 		}
 	}
 	add(3, "Tainted", "bank,shop")
-	add(mostOpen, "Tainted", "shop")
+	add(maxOpen, "Tainted", "shop")
 	add(5, "Closed", "bank,shopping")
 	add(100, "Closed", "")
 	add(7, "Closed", "a,shop")
 	chosen, more := Hitting(rows, "shop")
-	if len(chosen) != mostOpen+mostSilent+7 || more != 3 {
+	if len(chosen) != maxOpen+maxUnlabelled+7 || more != 3 {
 		t.Errorf("%d are chosen, %d are not", len(chosen), more)
 	}
 	for _, r := range chosen {
@@ -80,12 +80,12 @@ func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
 		if from == kept {
 			state = "Tainted"
 		}
-		rows := strings.Repeat(`,{"cells":["old","Closed","1"]}`, rowsAtOnce-1)
+		rows := strings.Repeat(`,{"cells":["old","Closed","1"]}`, pageSize-1)
 		fmt.Fprintf(w, `{"kind":"Table","metadata":{"continue":"%d"},"columnDefinitions":[{"name":"Name"},{"name":"State"},{"name":"Version"}],`+
-			`"rows":[{"cells":["first",%q,"1"]}%s]}`, from+rowsAtOnce, state, rows)
+			`"rows":[{"cells":["first",%q,"1"]}%s]}`, from+pageSize, state, rows)
 	})
 	rows, err := r.Rows(t.Context())
-	if err != nil || len(rows) != mostRows || !rows[0].Open() {
+	if err != nil || len(rows) != maxRows || !rows[0].Open() {
 		t.Errorf("the open case is not the first of %d rows: %v", len(rows), err)
 	}
 }

@@ -17,11 +17,11 @@ func List[T any](ctx context.Context, r *Reader, resource string) (all []*T, unr
 
 // Select does the same for those that a field selector chooses.
 func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all []*T, unreadable []error, err error) {
-	err = r.eachPart(ctx, listing{resource: resource, fields: fields, accept: runtime.ContentTypeJSON}, func(body []byte) (next string, err error) {
-		var p part[T]
+	err = r.eachPage(ctx, listRequest{resource: resource, fields: fields, accept: runtime.ContentTypeJSON}, func(body []byte) (next string, err error) {
+		var p listPage[T]
 		if json.Unmarshal(body, &p) != nil {
 			var broken []error
-			p, broken, err = readEach[T](body)
+			p, broken, err = decodeItems[T](body)
 			if err != nil {
 				return "", fmt.Errorf("list %s: the API server's response is not a list: %w", resource, err)
 			}
@@ -39,14 +39,14 @@ func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all
 }
 
 // part is an answer with some objects of a list.
-type part[T any] struct {
+type listPage[T any] struct {
 	Metadata metav1.ListMeta `json:"metadata"`
 	Items    []T             `json:"items"`
 }
 
 // readEach reads a part in which something cannot be read.
-func readEach[T any](body []byte) (readable part[T], unreadable []error, err error) {
-	var p part[json.RawMessage]
+func decodeItems[T any](body []byte) (readable listPage[T], unreadable []error, err error) {
+	var p listPage[json.RawMessage]
 	err = json.Unmarshal(body, &p)
 	if err != nil {
 		return readable, nil, err

@@ -15,7 +15,7 @@ import (
 // made of the columns, a twentieth of what whole cases are. Where those cannot be had, or do not tell it all, it is List.
 func (r *Reader) Outlines(ctx context.Context) (all []*v1alpha1.FencingCase, unreadable []error, err error) {
 	rows, err := r.table(ctx, bareCases)
-	enough := err == nil && len(rows) < mostRows && !lackColumns(rows)
+	enough := err == nil && len(rows) < maxRows && !lackColumns(rows)
 	for i := 0; enough && i < len(rows); i++ {
 		var fc *v1alpha1.FencingCase
 		fc, enough = rows[i].outline()

@@ -16,7 +16,7 @@ import (
 )
 
 // atOnce is how many cases are asked for at a time.
-const atOnce = 16
+const maxConcurrentGets = 16
 
 // Reader asks the API server.
 type Reader struct{ api rest.Interface }
@@ -52,12 +52,12 @@ func (r *Reader) Get(ctx context.Context, name string) (*v1alpha1.FencingCase, e
 }
 
 // bodyOf gives an answer, or the error as the API server words it, which Raw alone leaves out.
-func bodyOf(answer rest.Result) ([]byte, error) {
-	err := answer.Error()
+func bodyOf(result rest.Result) ([]byte, error) {
+	err := result.Error()
 	if err != nil {
 		return nil, err
 	}
-	return answer.Raw()
+	return result.Raw()
 }
 
 // Each reads the cases of some rows whole, and gives them in the same order. One that was deleted meanwhile, or that
@@ -65,7 +65,7 @@ func bodyOf(answer rest.Result) ([]byte, error) {
 func (r *Reader) Each(ctx context.Context, rows []Row) ([]*v1alpha1.FencingCase, error) {
 	read := make([]*v1alpha1.FencingCase, len(rows))
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
+	g.SetLimit(maxConcurrentGets)
 	for i := range rows {
 		g.Go(func() error {
 			fc, err := r.Get(ctx, rows[i].Name)

@@ -25,7 +25,7 @@ func TestSpeed(t *testing.T) {
 	for i := range 10 {
 		fc.Status.Timeline = append(fc.Status.Timeline, v1alpha1.TimelineEntry{At: at, Severity: "Info", Reason: "Verdict", Message: strings.Repeat("the machine reads Off ", i)})
 	}
-	items := make([]v1alpha1.FencingCase, rowsAtOnce)
+	items := make([]v1alpha1.FencingCase, pageSize)
 	for i := range items {
 		items[i] = fc
 		items[i].Name = fmt.Sprint("case-", i)
@@ -56,7 +56,7 @@ func TestSpeed(t *testing.T) {
 		return len(all)
 	})
 	theirs := best(t, func() (read int) {
-		opts := metav1.ListOptions{Limit: rowsAtOnce}
+		opts := metav1.ListOptions{Limit: pageSize}
 		for {
 			page, err := client.Resource(v1alpha1.FencingCases).List(t.Context(), opts)
 			if err != nil {

@@ -22,7 +22,7 @@ const (
 	AsTable = "application/json;as=Table;v=v1;g=meta.k8s.io"
 	// rowsAtOnce and mostRows bound an answer and a whole list. The configuration keeps 20,000 closed cases at most, and
 	// no open one may be lost behind them.
-	rowsAtOnce, mostRows = 500, 30_000
+	pageSize, maxRows = 500, 30_000
 )
 
 // Row is an object as a table has it.
@@ -42,7 +42,7 @@ func (r Row) Hits(namespace string) bool {
 }
 
 // bareCases are the columns alone. With the metadata of each case the API server takes four times as long.
-var bareCases = listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable, bare: true}
+var bareCases = listRequest{resource: v1alpha1.FencingCases.Resource, accept: AsTable, bare: true}
 
 // lackColumns tells whether the resource's definition is that of an earlier version, with too few columns for bareCases.
 func lackColumns(rows []Row) bool {
@@ -53,7 +53,7 @@ func lackColumns(rows []Row) bool {
 func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
 	all, err := r.table(ctx, bareCases)
 	if err == nil && lackColumns(all) {
-		all, err = r.table(ctx, listing{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
+		all, err = r.table(ctx, listRequest{resource: v1alpha1.FencingCases.Resource, accept: AsTable})
 	}
 	slices.SortStableFunc(all, func(a, b Row) int {
 		return cmp.Or(compareTrue(a.Open(), b.Open()), b.Created.Compare(a.Created), strings.Compare(a.Name, b.Name))
@@ -74,18 +74,18 @@ func compareTrue(a, b bool) int {
 
 // Machines lists the FencingMachines, with names and columns alone.
 func (r *Reader) Machines(ctx context.Context) ([]Row, error) {
-	return r.table(ctx, listing{resource: v1alpha1.FencingMachines.Resource, accept: AsTable, bare: true})
+	return r.table(ctx, listRequest{resource: v1alpha1.FencingMachines.Resource, accept: AsTable, bare: true})
 }
 
-func (r *Reader) table(ctx context.Context, l listing) ([]Row, error) {
+func (r *Reader) table(ctx context.Context, l listRequest) ([]Row, error) {
 	var all []Row
-	err := r.eachPart(ctx, l, func(body []byte) (string, error) {
+	err := r.eachPage(ctx, l, func(body []byte) (string, error) {
 		var t table
 		if err := json.Unmarshal(body, &t); err != nil || t.Kind != "Table" {
 			return "", fmt.Errorf("list %s: the API server's response is not a table (%s %s): %w", l.resource, t.APIVersion, t.Kind, err)
 		}
 		all = append(all, readTable(&t)...)
-		if len(all) >= mostRows {
+		if len(all) >= maxRows {
 			return "", nil
 		}
 		return t.Metadata.Continue, nil

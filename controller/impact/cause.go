@@ -43,7 +43,7 @@ const (
 const daemon Cause = "DaemonSet"
 
 // leaves tells whether a pod of this fate is gone from its node's object, so that others do not see it there.
-func (c Cause) leaves() bool { return c != StaticPod && c != StaysOnNode }
+func (c Cause) evictable() bool { return c != StaticPod && c != StaysOnNode }
 
 // texts say what each cause means, with its detail, and what an owner can change.
 var texts = map[Cause]struct{ means, remedy string }{
@@ -79,7 +79,7 @@ type Reason struct {
 	detail string
 }
 
-func (r *Reason) speak() {
+func (r *Reason) fillText() {
 	r.Message = fmt.Sprintf(texts[r.Cause].means, r.detail)
 	r.Remedy = texts[r.Cause].remedy
 }
@@ -88,7 +88,7 @@ func (r *Reason) speak() {
 var outOfService = corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}
 
 // fateOf says what is certain of a pod without a look at other nodes; nothing for one that another node may run.
-func fateOf(p *corev1.Pod, owner fencing.Owner) Cause {
+func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	switch owner.Kind {
 	case "DaemonSet":
 		return daemon
@@ -106,9 +106,9 @@ func fateOf(p *corev1.Pod, owner fencing.Owner) Cause {
 }
 
 // describe names what a pod asks for, as its owner has written it.
-func (s *Snapshot) describe(wants []amount) string {
+func (s *Snapshot) describe(requests []amount) string {
 	var words []string
-	for _, a := range wants {
+	for _, a := range requests {
 		switch name := s.resources[a.column]; name {
 		case corev1.ResourceCPU:
 			words = append(words, "cpu "+resource.NewMilliQuantity(a.n, resource.DecimalSI).String())

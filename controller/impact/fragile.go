@@ -23,7 +23,7 @@ type FragileWorkload struct {
 }
 
 // mostFragile bounds those that are named: some 10 KiB.
-const mostFragile = 25
+const maxFragile = 25
 
 // Add takes in what the loss of one node costs.
 func (f *Fragile) Add(l Loss) {
@@ -33,7 +33,7 @@ func (f *Fragile) Add(l Loss) {
 			continue
 		}
 		f.Total++
-		if len(f.First) < mostFragile {
+		if len(f.First) < maxFragile {
 			f.First = append(f.First, FragileWorkload{w.String(), l.Nodes[0], w.Reasons[0].Message, w.Reasons[0].Remedy})
 		}
 	}

@@ -120,39 +120,39 @@ func (s *Snapshot) Lose(names ...string) (Loss, error) {
 }
 
 func (s *Snapshot) lose(names ...string) Loss {
-	s.settle()
-	lost := newSet(len(s.nodes))
+	s.buildIndexes()
+	lost := newNodeSet(len(s.nodes))
 	for _, name := range names {
 		lost.add(s.byName[name])
 	}
-	hits := hits{}
+	all := affectedSet{}
 	var waiting []*pod
 	lost.each(0, func(n int32) bool {
 		for _, at := range s.nodes[n].pods {
 			p := &s.pods[at]
-			if p.by == nil || p.fate == daemon {
+			if p.workload == nil || p.immovable == daemon {
 				continue
 			}
-			hits.of(p).lose(s, p)
-			if p.fate == "" {
+			all.of(p).addLost(s, p)
+			if p.immovable == "" {
 				waiting = append(waiting, p)
 			}
 		}
 		return true
 	})
-	t := s.try(lost)
-	stuck := t.placeAll(waiting)
-	for at := range t.displaced {
-		if p := &s.pods[at]; p.by != nil {
-			hits.of(p).displace(p)
+	sim := s.newSimulation(lost)
+	stuck := sim.placeAll(waiting)
+	for at := range sim.displaced {
+		if p := &s.pods[at]; p.workload != nil {
+			all.of(p).addDisplaced(p)
 		}
 	}
 	for p, why := range stuck {
-		hits.of(p).stick(why)
+		all.of(p).addStuck(why)
 	}
-	s.breakBudgets(hits)
+	s.addBrokenBudgets(all)
 	loss := Loss{Nodes: slices.Sorted(slices.Values(names)), Workloads: []Workload{}}
-	for _, h := range hits {
+	for _, h := range all {
 		if w, counts := h.result(); counts {
 			loss.Workloads = append(loss.Workloads, w)
 			loss.Pods += w.Lost
@@ -166,15 +166,15 @@ func (s *Snapshot) lose(names ...string) Loss {
 
 // placeAll gives the pods that find no other node. Whoever has found none is asked again while others find one: it may
 // have to run beside them.
-func (t *trial) placeAll(waiting []*pod) map[*pod]*Reason {
+func (sim *simulation) placeAll(waiting []*pod) map[*pod]*Reason {
 	slices.SortStableFunc(waiting, func(a, b *pod) int {
-		return cmp.Or(cmp.Compare(priority(b.of), priority(a.of)), strings.Compare(a.of.namespace, b.of.namespace), strings.Compare(a.name, b.name))
+		return cmp.Or(cmp.Compare(priority(b.template), priority(a.template)), strings.Compare(a.template.namespace, b.template.namespace), strings.Compare(a.name, b.name))
 	})
 	stuck := map[*pod]*Reason{}
 	for {
 		var again []*pod
 		for _, p := range waiting {
-			why := t.place(p)
+			why := sim.place(p)
 			if why == nil {
 				delete(stuck, p)
 				continue
@@ -187,8 +187,8 @@ func (t *trial) placeAll(waiting []*pod) map[*pod]*Reason {
 		if len(again) == len(waiting) {
 			return stuck
 		}
-		waiting = slices.Concat(again, t.evicted)
-		t.evicted = nil
+		waiting = slices.Concat(again, sim.evicted)
+		sim.evicted = nil
 	}
 }
 

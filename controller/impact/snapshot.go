@@ -16,36 +16,36 @@ import (
 // Snapshot is a cluster as the judgement needs it. It keeps a few hundred bytes of each pod and nothing of the objects
 // themselves. Objects are added in any order; after the first question none may be.
 type Snapshot struct {
-	nodes     []node
-	byName    map[string]int32
-	pods      []pod
-	demands   map[string]*demand
-	templates map[string]*template
-	workloads map[fencing.Owner]*workload
-	volumes   map[string]volume // by the claim that each is bound to, as NAMESPACE/NAME
-	sites     map[string]*site
-	budgets   map[string][]*budget // by namespace
+	nodes            []node
+	byName           map[string]int32
+	pods             []pod
+	demands          map[string]*demand
+	templates        map[string]*template
+	workloads        map[fencing.Owner]*workload
+	volumes          map[string]volume // by the claim that each is bound to, as NAMESPACE/NAME
+	volumeTopologies map[string]*volumeTopology
+	budgets          map[string][]*budget // by namespace
 	// namespaces are their labels, which rules about pods may ask for.
 	namespaces map[string]labels.Set
 	columns    map[corev1.ResourceName]int
 	resources  []corev1.ResourceName
 	released   map[string]Recovery
-	rules      rules
+	terms      termIndex
 	topologies map[string]*topology
-	choices    map[string]*choice
+	filters    map[string]*nodeFilter
 	scopes     map[scopeKey]*scope
 	// least is the lowest priority of all pods.
-	least int32
+	minPriority int32
 	// present are the nodes that have a Node object; nil until all is known.
-	present set
+	present nodeSet
 }
 
 // NewSnapshot gives one of an empty cluster.
 func NewSnapshot() *Snapshot {
 	s := &Snapshot{
 		byName: map[string]int32{}, demands: map[string]*demand{}, templates: map[string]*template{}, workloads: map[fencing.Owner]*workload{},
-		budgets: map[string][]*budget{}, volumes: map[string]volume{}, sites: map[string]*site{}, namespaces: map[string]labels.Set{},
-		columns: map[corev1.ResourceName]int{}, released: map[string]Recovery{}, topologies: map[string]*topology{}, choices: map[string]*choice{}, scopes: map[scopeKey]*scope{}, least: math.MaxInt32,
+		budgets: map[string][]*budget{}, volumes: map[string]volume{}, volumeTopologies: map[string]*volumeTopology{}, namespaces: map[string]labels.Set{},
+		columns: map[corev1.ResourceName]int{}, released: map[string]Recovery{}, topologies: map[string]*topology{}, filters: map[string]*nodeFilter{}, scopes: map[scopeKey]*scope{}, minPriority: math.MaxInt32,
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods} {
 		s.column(name)
@@ -96,17 +96,17 @@ type node struct {
 	// object has the name, the labels and the taints.
 	object *corev1.Node
 	// has and used are what it can give and what its pods ask for; free is set when all is known.
-	has, used []amount
-	free      []int64
-	ports     []hostPort
-	pods      []int32
+	allocatable, used []amount
+	free              []int64
+	ports             []hostPort
+	pods              []int32
 }
 
 // AddNode takes a Node in.
 func (s *Snapshot) AddNode(n *corev1.Node) {
 	at := s.node(n.Name)
 	s.nodes[at].object = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}, Spec: corev1.NodeSpec{Taints: n.Spec.Taints, Unschedulable: n.Spec.Unschedulable}}
-	s.nodes[at].has = s.amounts(n.Status.Allocatable)
+	s.nodes[at].allocatable = s.amounts(n.Status.Allocatable)
 }
 
 // node gives the index of a node, which may be known by its pods alone.
@@ -144,14 +144,14 @@ func (s *Snapshot) AddBudget(b *policyv1.PodDisruptionBudget) {
 
 // pod is one that runs on a node, or is about to.
 type pod struct {
-	name string
-	node int32
-	of   *template
-	by   *workload // nil for one whose successor runs already
+	name     string
+	node     int32
+	template *template
+	workload *workload // nil for one whose successor runs already
 	// claims are those of its volumes, as NAMESPACE/NAME.
 	claims []string
 	// fate is what is certain without a look at other nodes.
-	fate Cause
+	immovable Cause
 }
 
 // workload is what runs pods.
@@ -165,31 +165,31 @@ func (s *Snapshot) AddPod(p *corev1.Pod, owner fencing.Owner) {
 	if p.Spec.NodeName == "" || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded {
 		return
 	}
-	added := pod{name: p.Name, node: s.node(p.Spec.NodeName), of: s.template(p), fate: fateOf(p, owner)}
+	added := pod{name: p.Name, node: s.node(p.Spec.NodeName), template: s.template(p), immovable: immovableCause(p, owner)}
 	for i := range p.Spec.Volumes {
 		// An ephemeral volume goes with its pod, and the next one gets a new one.
 		if claim := p.Spec.Volumes[i].PersistentVolumeClaim; claim != nil {
 			added.claims = append(added.claims, p.Namespace+"/"+claim.ClaimName)
 		}
 	}
-	s.least = min(s.least, priority(added.of))
+	s.minPriority = min(s.minPriority, priority(added.template))
 	at := int32(len(s.pods))
-	if p.DeletionTimestamp == nil || !renamed(owner) {
+	if p.DeletionTimestamp == nil || !generatesPodNames(owner) {
 		if owner.Kind == "Node" { // a static pod: the others of its kind are named after their nodes
 			owner = fencing.Owner{Kind: "StaticPod", Name: p.Namespace + "/" + strings.TrimSuffix(p.Name, "-"+p.Spec.NodeName)}
 		}
-		added.by = s.workloads[owner]
-		if added.by == nil {
-			added.by = &workload{Owner: owner}
-			s.workloads[owner] = added.by
+		added.workload = s.workloads[owner]
+		if added.workload == nil {
+			added.workload = &workload{Owner: owner}
+			s.workloads[owner] = added.workload
 		}
-		added.by.pods = append(added.by.pods, at)
+		added.workload.pods = append(added.workload.pods, at)
 	}
-	added.of.pods = append(added.of.pods, at)
+	added.template.pods = append(added.template.pods, at)
 	s.pods = append(s.pods, added)
 	n := &s.nodes[added.node]
 	n.pods = append(n.pods, at)
-	n.ports = append(n.ports, added.of.ports...)
+	n.ports = append(n.ports, added.template.ports...)
 	// What a running pod was given may differ from what its successor asks for.
 	options := resource.PodResourcesOptions{UseStatusResources: true, InPlacePodLevelResourcesVerticalScalingEnabled: true}
 	for _, a := range s.amounts(resource.PodRequests(p, options)) {
@@ -209,7 +209,7 @@ func (n *node) use(a amount) {
 }
 
 // renamed tells whether the next pod has another name, and so does not wait until the last one is gone.
-func renamed(owner fencing.Owner) bool {
+func generatesPodNames(owner fencing.Owner) bool {
 	switch owner.Kind {
 	case "Deployment", "ReplicaSet", "ReplicationController", "Job":
 		return true
@@ -218,20 +218,20 @@ func renamed(owner fencing.Owner) bool {
 }
 
 // settle works out what follows from all objects together, once.
-func (s *Snapshot) settle() {
+func (s *Snapshot) buildIndexes() {
 	if s.present != nil {
 		return
 	}
-	s.present = s.among(&choice{meets: func(*node) bool { return true }})
+	s.present = s.matching(&nodeFilter{meets: func(*node) bool { return true }})
 	for i := range s.nodes {
 		n := &s.nodes[i]
 		n.free = make([]int64, len(s.columns))
-		for _, a := range n.has {
+		for _, a := range n.allocatable {
 			n.free[a.column] += a.n
 		}
 		for _, a := range n.used {
 			n.free[a.column] -= a.n
 		}
 	}
-	s.rules.index(s)
+	s.terms.build(s)
 }

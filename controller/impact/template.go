@@ -15,31 +15,31 @@ import (
 // demand is what a pod asks of its node. Most pods of a cluster share a few of them.
 type demand struct {
 	// spec has what a scheduler looks at, and nothing else.
-	spec  corev1.PodSpec
-	wants []amount
-	ports []hostPort
+	spec     corev1.PodSpec
+	requests []amount
+	ports    []hostPort
 	// selected are the nodes that its node selector and affinity allow, tolerated those whose taints it tolerates, and
 	// roomy those that have room for it while nothing is lost.
-	selected, tolerated, roomy *choice
+	selected, tolerated, fitting *nodeFilter
 }
 
 // choice are the nodes that meet a condition, found when they are first asked for. Pods with the same one share them.
-type choice struct {
+type nodeFilter struct {
 	meets func(*node) bool
-	nodes set
+	nodes nodeSet
 }
 
-func (s *Snapshot) choice(key string, meets func(*node) bool) *choice {
-	if s.choices[key] == nil {
-		s.choices[key] = &choice{meets: meets}
+func (s *Snapshot) filter(key string, meets func(*node) bool) *nodeFilter {
+	if s.filters[key] == nil {
+		s.filters[key] = &nodeFilter{meets: meets}
 	}
-	return s.choices[key]
+	return s.filters[key]
 }
 
 // among gives the nodes of a choice.
-func (s *Snapshot) among(c *choice) set {
+func (s *Snapshot) matching(c *nodeFilter) nodeSet {
 	if c.nodes == nil {
-		c.nodes = newSet(len(s.nodes))
+		c.nodes = newNodeSet(len(s.nodes))
 		for i := range s.nodes {
 			if s.nodes[i].object != nil && c.meets(&s.nodes[i]) {
 				c.nodes.add(int32(i))
@@ -61,17 +61,17 @@ type template struct {
 // template gives the one of a pod.
 func (s *Snapshot) template(p *corev1.Pod) *template {
 	spec := trimSpec(&p.Spec)
-	key := text(&spec)
+	key := fingerprint(&spec)
 	d := s.demands[key]
 	if d == nil {
 		d = &demand{spec: spec, ports: portsOf(&spec)}
-		d.wants = append(s.amounts(resource.PodRequests(&corev1.Pod{Spec: spec}, resource.PodResourcesOptions{})), amount{podCount, 1})
-		d.selected = s.choice("selected "+text(&corev1.PodSpec{NodeSelector: spec.NodeSelector, Affinity: nodeAffinityOf(&spec)}), selectedBy(&spec))
-		d.tolerated = s.choice("tolerated "+text(&corev1.PodSpec{Tolerations: spec.Tolerations}), toleratedBy(&spec))
-		d.roomy = s.choice(fmt.Sprint("roomy ", d.wants), func(n *node) bool { return fits(n.free, d.wants) })
+		d.requests = append(s.amounts(resource.PodRequests(&corev1.Pod{Spec: spec}, resource.PodResourcesOptions{})), amount{podCount, 1})
+		d.selected = s.filter("selected "+fingerprint(&corev1.PodSpec{NodeSelector: spec.NodeSelector, Affinity: nodeAffinityOf(&spec)}), selectedBy(&spec))
+		d.tolerated = s.filter("tolerated "+fingerprint(&corev1.PodSpec{Tolerations: spec.Tolerations}), toleratedBy(&spec))
+		d.fitting = s.filter(fmt.Sprint("roomy ", d.requests), func(n *node) bool { return fits(n.free, d.requests) })
 		s.demands[key] = d
 	}
-	key += text(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Labels: p.Labels}})
+	key += fingerprint(&corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: p.Namespace, Labels: p.Labels}})
 	t := s.templates[key]
 	if t == nil {
 		t = &template{demand: d, namespace: p.Namespace, labels: p.Labels}
@@ -81,7 +81,7 @@ func (s *Snapshot) template(p *corev1.Pod) *template {
 }
 
 // text is the same for objects that say the same.
-func text(o interface{ Marshal() ([]byte, error) }) string {
+func fingerprint(o interface{ Marshal() ([]byte, error) }) string {
 	b, err := o.Marshal()
 	if err != nil {
 		panic(err) // it writes into memory, and nothing of it can fail
@@ -173,13 +173,13 @@ func toleratedBy(p *corev1.PodSpec) func(*node) bool {
 		if n.object.Spec.Unschedulable && !corev1helpers.TolerationsTolerateTaint(klog.Background(), tolerations, &cordoned, false) {
 			return false
 		}
-		_, found := corev1helpers.FindMatchingUntoleratedTaint(klog.Background(), n.object.Spec.Taints, tolerations, keepsAway, false)
+		_, found := corev1helpers.FindMatchingUntoleratedTaint(klog.Background(), n.object.Spec.Taints, tolerations, blocksScheduling, false)
 		return !found
 	}
 }
 
 var cordoned = corev1.Taint{Key: corev1.TaintNodeUnschedulable, Effect: corev1.TaintEffectNoSchedule}
 
-func keepsAway(t *corev1.Taint) bool {
+func blocksScheduling(t *corev1.Taint) bool {
 	return t.Effect == corev1.TaintEffectNoSchedule || t.Effect == corev1.TaintEffectNoExecute
 }

@@ -13,13 +13,13 @@ import (
 // volume is a PersistentVolume that is bound to a claim.
 type volume struct {
 	name string
-	*site
+	*volumeTopology
 }
 
 // site is where volumes can be used: all that have the same are one.
-type site struct {
+type volumeTopology struct {
 	object *corev1.PersistentVolume // its affinity and the labels that name a zone or region
-	*choice
+	*nodeFilter
 }
 
 // zoneLabels on a volume say where it is, beside its affinity; several zones are parted by two underscores
@@ -43,15 +43,15 @@ func (s *Snapshot) AddVolume(v *corev1.PersistentVolume) {
 			slim.Labels[key] = value
 		}
 	}
-	key := text(slim)
-	if s.sites[key] == nil {
-		s.sites[key] = &site{slim, &choice{meets: reaches(slim)}}
+	key := fingerprint(slim)
+	if s.volumeTopologies[key] == nil {
+		s.volumeTopologies[key] = &volumeTopology{slim, &nodeFilter{meets: canAccess(slim)}}
 	}
-	s.volumes[v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name] = volume{v.Name, s.sites[key]}
+	s.volumes[v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name] = volume{v.Name, s.volumeTopologies[key]}
 }
 
 // reaches tells which nodes can use a volume.
-func reaches(v *corev1.PersistentVolume) func(*node) bool {
+func canAccess(v *corev1.PersistentVolume) func(*node) bool {
 	affine := func(*corev1.Node) bool { return true }
 	if a := v.Spec.NodeAffinity; a != nil && a.Required != nil {
 		selector := nodeaffinity.NewLazyErrorNodeSelector(a.Required)
@@ -88,12 +88,12 @@ func inZone(v *corev1.PersistentVolume, n *corev1.Node) bool {
 }
 
 // words name the zones or nodes that a site's volumes are bound to.
-func (at *site) words() string {
+func (vt *volumeTopology) describe() string {
 	values := sets.New[string]()
-	for _, value := range at.object.Labels {
+	for _, value := range vt.object.Labels {
 		values.Insert(strings.Split(value, "__")...)
 	}
-	if a := at.object.Spec.NodeAffinity; a != nil && a.Required != nil {
+	if a := vt.object.Spec.NodeAffinity; a != nil && a.Required != nil {
 		for _, term := range a.Required.NodeSelectorTerms {
 			for _, e := range term.MatchExpressions {
 				values.Insert(e.Values...)
@@ -105,16 +105,16 @@ func (at *site) words() string {
 
 // volumeReason says why a volume keeps its pod from all nodes that are left.
 func (s *Snapshot) volumeReason(v volume) *Reason {
-	if s.among(v.choice).size() <= 1 && !v.zonal() {
+	if s.matching(v.nodeFilter).size() <= 1 && !v.zonal() {
 		return &Reason{Cause: LocalDisk, detail: v.name}
 	}
-	return &Reason{Cause: VolumeZone, detail: v.name + " is in " + v.words()}
+	return &Reason{Cause: VolumeZone, detail: v.name + " is in " + v.describe()}
 }
 
 // zonal tells whether a site is a zone or region, and no node.
-func (at *site) zonal() bool {
-	a := at.object.Spec.NodeAffinity
-	return len(at.object.Labels) > 0 || a != nil && a.Required != nil && slices.ContainsFunc(a.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
+func (vt *volumeTopology) zonal() bool {
+	a := vt.object.Spec.NodeAffinity
+	return len(vt.object.Labels) > 0 || a != nil && a.Required != nil && slices.ContainsFunc(a.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {
 		return slices.ContainsFunc(term.MatchExpressions, func(e corev1.NodeSelectorRequirement) bool {
 			return strings.HasSuffix(e.Key, "/zone") || strings.HasSuffix(e.Key, "/region")
 		})

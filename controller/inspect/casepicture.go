@@ -16,36 +16,36 @@ import (
 
 // readEvery is about the longest time between two readings of a provider that answers. What it would have said between
 // two that lie further apart is not known.
-const readEvery = time.Minute
+const maxReadingGap = time.Minute
 
 // Picture draws a case as it was stored: its node, its machine as each provider saw it, what nodefence did, and the
 // workloads. It has nothing that was not written down. Now is the end of what goes on.
 func Picture(fc *v1alpha1.FencingCase, now time.Time) picture.Picture {
 	s := &fc.Status
 	p := picture.Picture{Title: "Timeline of " + fc.Spec.NodeName}
-	end := when(s.ClosedAt)
+	end := timeOf(s.ClosedAt)
 	if !closed(fc) {
 		end = now.UTC()
 		p.Now = end
 	}
-	if s.OpenedAt == nil || end.Before(when(s.OpenedAt)) {
+	if s.OpenedAt == nil || end.Before(timeOf(s.OpenedAt)) {
 		return picture.Picture{}
 	}
 	decisions, _ := journal.Read(s.ZippedJournal) // of one that cannot be read, what is readable
-	begin := beginOf(s)
+	begin := startTime(s)
 	decisions = slices.DeleteFunc(decisions, func(d journal.Decision) bool { return d.Observation.Now.Before(begin) })
 	p.Lanes = append(p.Lanes, nodeLane(fc, decisions, end))
 	p.Lanes = append(p.Lanes, machineLanes(s, decisions, end)...)
-	p.Lanes = append(p.Lanes, deedsLane(fc, decisions, end))
+	p.Lanes = append(p.Lanes, actionsLane(fc, decisions, end))
 	p.Lanes = append(p.Lanes, workloadLanes(OutagesOf(fc), end)...)
 	return p
 }
 
 // change is when a state began.
 type change struct {
-	at   time.Time
-	says string
-	tone picture.Tone
+	at    time.Time
+	label string
+	tone  picture.Tone
 }
 
 // spans makes states of changes, each until the next one. What comes after the end is left out.
@@ -58,23 +58,23 @@ func spans(changes []change, end time.Time) []picture.Span {
 			all = all[:last] // it did not last
 		}
 		if last := len(all) - 1; last >= 0 {
-			if all[last].Says == c.says {
+			if all[last].Says == c.label {
 				all[last].To = end
 				continue
 			}
 			all[last].To = c.at
 		}
-		all = append(all, picture.Span{From: c.at, To: end, Says: c.says, Tone: c.tone})
+		all = append(all, picture.Span{From: c.at, To: end, Says: c.label, Tone: c.tone})
 	}
 	return all
 }
 
 // beginOf is when the node was last heard of before its case was opened, as far as that is known.
-func beginOf(s *v1alpha1.FencingCaseStatus) time.Time {
+func startTime(s *v1alpha1.FencingCaseStatus) time.Time {
 	if s.LeaseRenewedAt != nil && s.LeaseRenewedAt.Before(s.OpenedAt) {
-		return when(s.LeaseRenewedAt)
+		return timeOf(s.LeaseRenewedAt)
 	}
-	return when(s.OpenedAt)
+	return timeOf(s.OpenedAt)
 }
 
 // nodeLane is what Kubernetes knew of the node.
@@ -83,13 +83,13 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 	lane := picture.Lane{Title: fc.Spec.NodeName}
 	var changes []change
 	if s.Early {
-		changes = append(changes, change{when(s.OpenedAt), "sending heartbeats", picture.Plain})
+		changes = append(changes, change{timeOf(s.OpenedAt), "sending heartbeats", picture.Plain})
 	} else {
-		changes = append(changes, change{beginOf(s), "unresponsive", picture.Lost})
+		changes = append(changes, change{startTime(s), "unresponsive", picture.Lost})
 	}
-	add := func(at time.Time, says string, tone picture.Tone) {
+	add := func(at time.Time, label string, tone picture.Tone) {
 		if !at.IsZero() {
-			changes = append(changes, change{at, says, tone})
+			changes = append(changes, change{at, label, tone})
 		}
 	}
 	for _, e := range s.Timeline {
@@ -102,13 +102,13 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 			lane.Marks = []picture.Mark{{At: e.At.UTC(), Says: "recovered", Tone: picture.Well}}
 		}
 	}
-	add(when(s.NotReadySince), "NotReady", picture.Lost)
-	add(when(s.ReadySince), "Ready", picture.Well)
+	add(timeOf(s.NotReadySince), "NotReady", picture.Lost)
+	add(timeOf(s.ReadySince), "Ready", picture.Well)
 	for i := range decisions {
 		add(decisions[i].Case.NotReadySince, "NotReady", picture.Lost)
 		add(decisions[i].Case.ReadySince, "Ready", picture.Well)
 	}
-	lane.Spans = spans(noticed(changes), end)
+	lane.Spans = spans(dropInitialReady(changes), end)
 	if last := len(lane.Spans) - 1; last >= 0 && lane.Spans[last].Tone == picture.Well {
 		lane.Marks = nil
 	}
@@ -116,11 +116,11 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 }
 
 // noticed leaves out that Kubernetes went on calling a silent node Ready until it had noticed.
-func noticed(changes []change) []change {
+func dropInitialReady(changes []change) []change {
 	slices.SortStableFunc(changes, func(a, b change) int { return a.at.Compare(b.at) })
 	lost := false
 	return slices.DeleteFunc(changes, func(c change) bool {
-		lost = lost || c.says == "NotReady"
+		lost = lost || c.label == "NotReady"
 		return c.tone == picture.Well && !lost
 	})
 }
@@ -140,17 +140,17 @@ func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, e
 			if at.After(end) {
 				continue
 			}
-			says, tone := said(&readings[k])
-			if says == saysOff && w.WrongSince != nil && !at.Before(w.WrongSince.UTC()) {
-				says = "Off (not trusted)"
+			label, tone := readingLabel(&readings[k])
+			if label == labelOff && w.WrongSince != nil && !at.Before(w.WrongSince.UTC()) {
+				label = "Off (not trusted)"
 				tone = picture.Unclear
 			}
 			last := len(lane.Spans) - 1
-			if last >= 0 && lane.Spans[last].Says == says && (at.Sub(lane.Spans[last].To) <= readEvery || unchanged(s, w, lane.Spans[last].To, at)) {
+			if last >= 0 && lane.Spans[last].Says == label && (at.Sub(lane.Spans[last].To) <= maxReadingGap || unchanged(s, w, lane.Spans[last].To, at)) {
 				lane.Spans[last].To = at
 				continue
 			}
-			lane.Spans = append(lane.Spans, picture.Span{From: at, To: at, Says: says, Tone: tone})
+			lane.Spans = append(lane.Spans, picture.Span{From: at, To: at, Says: label, Tone: tone})
 		}
 		lanes = append(lanes, lane)
 	}
@@ -182,13 +182,13 @@ func recorded(decisions []journal.Decision) map[string][]v1alpha1.Reading {
 }
 
 // saysOff is an Off that nothing speaks against.
-const saysOff = "Off"
+const labelOff = "Off"
 
 // said gives a reading in a word or two. It is Off only where nothing is in doubt.
-func said(r *v1alpha1.Reading) (string, picture.Tone) {
+func readingLabel(r *v1alpha1.Reading) (string, picture.Tone) {
 	switch {
 	case r.Failure != nil:
-		return unanswered(r.Failure.Kind), picture.Unclear
+		return failureLabel(r.Failure.Kind), picture.Unclear
 	case r.Identity == "Mismatch":
 		return "wrong machine", picture.Unclear
 	case r.Watchdog != nil && r.Watchdog.EndedBy != nil:
@@ -200,14 +200,14 @@ func said(r *v1alpha1.Reading) (string, picture.Tone) {
 	case r.Power == "Off" && r.Identity != "Proved":
 		return "Off, identity unproved", picture.Unclear
 	case r.Power == "Off":
-		return saysOff, picture.Off
+		return labelOff, picture.Off
 	case r.Power == "On":
 		return "On", picture.Plain
 	}
 	return cmp.Or(r.Said(), "Unknown"), picture.Unclear
 }
 
-func unanswered(kind string) string {
+func failureLabel(kind string) string {
 	switch kind {
 	case "Unreachable", "TimedOut":
 		return "no response"
@@ -245,12 +245,12 @@ func proofLabel(proof string) string {
 }
 
 // deedsLane is what nodefence did, and what kept it from going on.
-func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time) picture.Lane {
+func actionsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time) picture.Lane {
 	s := &fc.Status
 	lane := picture.Lane{Title: "nodefence", Spans: holds(s, decisions, end)}
-	add := func(at *metav1.MicroTime, says string, tone picture.Tone) {
+	add := func(at *metav1.MicroTime, label string, tone picture.Tone) {
 		if at != nil && !at.After(end) {
-			lane.Marks = append(lane.Marks, picture.Mark{At: at.UTC(), Says: says, Tone: tone})
+			lane.Marks = append(lane.Marks, picture.Mark{At: at.UTC(), Says: label, Tone: tone})
 		}
 	}
 	add(s.OpenedAt, "case opened", picture.Plain)
@@ -258,7 +258,7 @@ func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.
 		add(g.GrantedAt, g.RequestedBy+" requested "+g.Action, picture.Plain)
 	}
 	if p := s.PowerOff; p != nil {
-		add(p.EndedAt, commanded("off", p.Failure), picture.Plain)
+		add(p.EndedAt, powerLabel("off", p.Failure), picture.Plain)
 	}
 	if v := s.Verdict; v != nil && v.Reason == string(fencing.ReasonProvedOff) && (s.Taint == nil || s.Taint.IntendedAt == nil) {
 		add(v.Since, proofLabel(proofBy(s, v.Provider)), picture.Off)
@@ -273,14 +273,14 @@ func deedsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.
 		add(t.RemovedAt, "taint removed", picture.Well)
 	}
 	if p := s.PowerOn; p != nil {
-		add(p.EndedAt, commanded("on", p.Failure), picture.Plain)
+		add(p.EndedAt, powerLabel("on", p.Failure), picture.Plain)
 	}
 	add(s.ClosedAt, "case closed", picture.Plain)
 	slices.SortStableFunc(lane.Marks, func(a, b picture.Mark) int { return a.At.Compare(b.At) })
 	return lane
 }
 
-func commanded(what string, f *v1alpha1.Failure) string {
+func powerLabel(what string, f *v1alpha1.Failure) string {
 	if f != nil {
 		return "power-" + what + " failed: " + f.Kind
 	}
@@ -307,7 +307,7 @@ func holds(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, end time
 		}
 	}
 	if h := s.Hold; h != nil {
-		changes = append(changes, change{when(h.Since), "held: " + h.Why(), picture.Waits})
+		changes = append(changes, change{timeOf(h.Since), "held: " + h.Why(), picture.Waits})
 	}
 	return slices.DeleteFunc(spans(changes, end), func(s picture.Span) bool { return s.Says == goesOn })
 }

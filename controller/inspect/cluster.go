@@ -64,7 +64,7 @@ func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
 func (c Cluster) open() []*v1alpha1.FencingCase {
 	cases := slices.DeleteFunc(slices.Clone(c.Cases), closed)
 	slices.SortFunc(cases, func(a, b *v1alpha1.FencingCase) int {
-		return cmp.Or(-compareBool(a.Status.Hold != nil, b.Status.Hold != nil), when(a.Status.OpenedAt).Compare(when(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(-compareBool(a.Status.Hold != nil, b.Status.Hold != nil), timeOf(a.Status.OpenedAt).Compare(timeOf(b.Status.OpenedAt)), cmp.Compare(a.Name, b.Name))
 	})
 	return cases
 }
@@ -76,7 +76,7 @@ func (c Cluster) newest(node string) *v1alpha1.FencingCase {
 		if fc.Spec.NodeName != node {
 			continue
 		}
-		if newest == nil || !closed(fc) && closed(newest) || closed(fc) == closed(newest) && when(fc.Status.OpenedAt).After(when(newest.Status.OpenedAt)) {
+		if newest == nil || !closed(fc) && closed(newest) || closed(fc) == closed(newest) && timeOf(fc.Status.OpenedAt).After(timeOf(newest.Status.OpenedAt)) {
 			newest = fc
 		}
 	}
@@ -95,7 +95,7 @@ func compareBool(a, b bool) int {
 	return -1
 }
 
-func when(t *metav1.MicroTime) time.Time {
+func timeOf(t *metav1.MicroTime) time.Time {
 	if t == nil {
 		return time.Time{}
 	}

@@ -51,7 +51,7 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 		return e, fmt.Errorf("there is no node %q and no stored case for it; list the names with kubectl get nodes or nodefence history", name)
 	}
 	if fc != nil {
-		e.Case, e.Answer = fc.Name, answer(fc)
+		e.Case, e.Answer = fc.Name, summary(fc)
 		e.picture = Picture(fc, c.Now)
 		e.addRules(fc)
 	} else {
@@ -66,13 +66,13 @@ func (c Cluster) Explain(name string) (Explanation, error) {
 	return e, nil
 }
 
-func answer(fc *v1alpha1.FencingCase) []string {
+func summary(fc *v1alpha1.FencingCase) []string {
 	s := &fc.Status
 	fenced := s.Taint != nil && s.Taint.AppliedAt != nil && s.Taint.RemovedAt == nil
 	switch {
 	case closed(fc):
 		return []string{
-			fmt.Sprintf("The node's last case closed at %s UTC. Outcome: %s.", stamp(when(s.ClosedAt)), outcome(fc)),
+			fmt.Sprintf("The node's last case closed at %s UTC. Outcome: %s.", stamp(timeOf(s.ClosedAt)), outcome(fc)),
 			"For the full timeline, run: nodefence report " + fc.Name,
 		}
 	case fenced:
@@ -132,7 +132,7 @@ func (e *Explanation) addRules(fc *v1alpha1.FencingCase) {
 var beforeTaint = []fencing.CaseState{fencing.Suspected, fencing.PoweringOffMachine, fencing.Tainting}
 
 // does says what each mode has done when a node falls silent.
-var does = map[string][]string{
+var modeSteps = map[string][]string{
 	"Observe": {"nodefence would query the machine and notify you of the result. In Observe mode, it neither taints nor powers off."},
 	"Confirm": {"nodefence would query the machine, and taint the node once the machine is proved off.", "If the machine hung but stayed on, nodefence would only notify you, because Confirm mode never powers off by itself."},
 	"Fence":   {"nodefence would query the machine, and power it off if it hung.", "nodefence would taint the node once the machine is proved off."},
@@ -149,7 +149,7 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	case m.Status.Mode == "":
 		return []string{"Unknown, because nodefence has not checked the machine. To see whether a group selects the node, run nodefence check."}
 	}
-	steps := slices.Clone(does[m.Status.Mode])
+	steps := slices.Clone(modeSteps[m.Status.Mode])
 	if f.Status != metav1.ConditionTrue {
 		steps = append(steps, "The periodic check does not cover this machine, so it is unknown whether nodefence can query it.")
 	}

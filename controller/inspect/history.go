@@ -36,11 +36,11 @@ func (c Cluster) History(f Filter) []Past {
 	past := []Past{}
 	for _, fc := range c.Cases {
 		s := &fc.Status
-		if !closed(fc) || f.Node != "" && fc.Spec.NodeName != f.Node || f.Group != "" && s.Group != f.Group || when(s.ClosedAt).Before(f.Since) {
+		if !closed(fc) || f.Node != "" && fc.Spec.NodeName != f.Node || f.Group != "" && s.Group != f.Group || timeOf(s.ClosedAt).Before(f.Since) {
 			continue
 		}
 		past = append(past, Past{
-			Name: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, OpenedAt: when(s.OpenedAt), ClosedAt: when(s.ClosedAt),
+			Name: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, OpenedAt: timeOf(s.OpenedAt), ClosedAt: timeOf(s.ClosedAt),
 			Lasted: between(s.OpenedAt, s.ClosedAt), Fenced: s.Taint != nil && s.Taint.AppliedAt != nil, Outcome: outcome(fc),
 		})
 	}

@@ -12,7 +12,7 @@ import (
 )
 
 // fates are the titles of the outcomes, the worst first.
-var fates = []struct {
+var outcomeTitles = []struct {
 	impact.Outcome
 	title string
 }{
@@ -29,7 +29,7 @@ func ImpactPage(l impact.Loss) Page {
 	}
 	page := Page{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), counted(len(l.Workloads), "workload"), counted(l.Pods, "pod"))}}}
 	remedies := Part{Title: "Recommendations for workload owners"}
-	for _, f := range fates {
+	for _, f := range outcomeTitles {
 		p := Part{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
 		for i := range l.Workloads {
 			w := &l.Workloads[i]
@@ -41,7 +41,7 @@ func ImpactPage(l impact.Loss) Page {
 				row.Tone = Alarming
 			}
 			p.Rows = append(p.Rows, row)
-			remedies.remember(w.Reasons)
+			remedies.addRemedies(w.Reasons)
 		}
 		if len(p.Rows) > 0 {
 			page = append(page, p)
@@ -73,7 +73,7 @@ func reasons(w *impact.Workload) string {
 }
 
 // remember adds the remedies that are not there yet.
-func (p *Part) remember(reasons []impact.Reason) {
+func (p *Part) addRemedies(reasons []impact.Reason) {
 	for _, r := range reasons {
 		if !slices.ContainsFunc(p.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
 			p.Rows = append(p.Rows, Row{Cells: []string{string(r.Cause), r.Remedy}})
@@ -150,9 +150,9 @@ func EachPage(losses []impact.Loss) Page {
 
 // worst names the workloads that are hit hardest.
 func worst(l impact.Loss) string {
-	const most = 3
-	names := make([]string, 0, most)
-	for i := range l.Workloads[:min(most, len(l.Workloads))] {
+	const maxNames = 3
+	names := make([]string, 0, maxNames)
+	for i := range l.Workloads[:min(maxNames, len(l.Workloads))] {
 		if l.Workloads[i].Outcome != impact.Moves {
 			names = append(names, l.Workloads[i].String())
 		}
@@ -162,12 +162,12 @@ func worst(l impact.Loss) string {
 
 // ifLost begins the sentence about some nodes.
 func ifLost(names []string) string {
-	const most = 5
+	const maxNames = 5
 	switch n := len(names); {
 	case n == 1:
 		return "If " + names[0] + " lost power now"
-	case n > most:
-		return fmt.Sprintf("If %s and %d other nodes lost power now", strings.Join(names[:most], ", "), n-most)
+	case n > maxNames:
+		return fmt.Sprintf("If %s and %d other nodes lost power now", strings.Join(names[:maxNames], ", "), n-maxNames)
 	default:
 		return fmt.Sprintf("If %s and %s lost power now", strings.Join(names[:n-1], ", "), names[n-1])
 	}

@@ -74,9 +74,9 @@ func (o Outage) Lasted(now time.Time) string {
 func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 	s := &fc.Status
 	recorded := s.Workloads
-	earlier := len(recorded) == 0
-	if earlier {
-		recorded = earlierWorkloads(s)
+	legacy := len(recorded) == 0
+	if legacy {
+		recorded = legacyWorkloads(s)
 	}
 	all := make([]Outage, 0, len(recorded))
 	for i := range recorded {
@@ -84,14 +84,14 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 		since := cmp.Or(w.DownSince, s.OpenedAt)
 		o := Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Pods: append([]string{}, w.Pods.Names...), PodsTotal: int(w.Pods.Total), Node: fc.Spec.NodeName, Case: fc.Name,
-			Down: w.RunsSince == nil && !closed(fc) && !(earlier && w.ReleasedAt != nil), DownSince: when(since), Steps: steps(s, w, since),
+			Down: w.RunsSince == nil && !closed(fc) && !(legacy && w.ReleasedAt != nil), DownSince: timeOf(since), Steps: steps(s, w, since),
 		}
 		switch {
 		case w.RunsSince != nil:
-			at := when(w.RunsSince)
+			at := timeOf(w.RunsSince)
 			o.RunsSince = &at
-		case !earlier:
-			o.closedAt = when(s.ClosedAt)
+		case !legacy:
+			o.closedAt = timeOf(s.ClosedAt)
 		}
 		if s.Taint != nil {
 			o.Proof = proofBy(s, s.Taint.Provider)
@@ -109,7 +109,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 
 // earlierWorkloads makes the same of what the loss of the node was seen to hit. Once all had left it, an earlier version
 // looked no further.
-func earlierWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
+func legacyWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
 	if s.Disruption == nil {
 		return nil
 	}
@@ -128,12 +128,12 @@ func earlierWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
 // steps says where the time went until the workload ran again. What came later was not waited for.
 func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *metav1.MicroTime) []Step {
 	all := []Step{}
-	last := when(since)
+	last := timeOf(since)
 	add := func(what string, at *metav1.MicroTime) {
 		if at == nil || w.RunsSince != nil && at.After(w.RunsSince.Time) {
 			return
 		}
-		end := when(at)
+		end := timeOf(at)
 		if end.Before(last) {
 			end = last
 		}

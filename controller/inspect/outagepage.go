@@ -8,7 +8,7 @@ import (
 )
 
 // latest bounds the outages that are over and shown beside those that last.
-const latest = 5
+const maxRecent = 5
 
 // StatusPage says what is down now, and what was lately.
 func (o Outages) StatusPage() Page {
@@ -21,7 +21,7 @@ func (o Outages) StatusPage() Page {
 	}
 	page := Page{down}
 	if len(o.Over) > 0 {
-		page = append(page, o.list("Recent outages in "+o.Namespace, o.Over[:min(len(o.Over), latest)]))
+		page = append(page, o.list("Recent outages in "+o.Namespace, o.Over[:min(len(o.Over), maxRecent)]))
 	}
 	return o.withUnread(page)
 }
@@ -83,9 +83,9 @@ func (o Outage) part(in Outages) Part {
 	if o.Down {
 		p.Text = append(p.Text, fmt.Sprintf("It has been down for %s.", o.Lasted(in.AsOf)))
 	}
-	p.Rows = append(p.Rows, Row{Cells: []string{second(o.DownSince), "0s", o.Node + " became unresponsive"}})
+	p.Rows = append(p.Rows, Row{Cells: []string{timeOfDay(o.DownSince), "0s", o.Node + " became unresponsive"}})
 	for _, s := range o.Steps {
-		p.Rows = append(p.Rows, Row{Cells: []string{second(s.At), age(s.At, o.DownSince), o.Means(s)}})
+		p.Rows = append(p.Rows, Row{Cells: []string{timeOfDay(s.At), age(s.At, o.DownSince), o.Means(s)}})
 	}
 	return p
 }

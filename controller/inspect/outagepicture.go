@@ -10,7 +10,7 @@ import (
 )
 
 // mostDrawn bounds the workloads that have a lane of their own.
-const mostDrawn = 8
+const maxLanes = 8
 
 // Picture draws the outages. It is for the owners of the workloads: of the machines it has no more than the names of
 // their nodes.
@@ -22,7 +22,7 @@ func (o Outages) Picture() picture.Picture {
 	}
 	seen := map[string]bool{}
 	for _, w := range all {
-		if !seen[w.Node] && len(seen) < mostDrawn {
+		if !seen[w.Node] && len(seen) < maxLanes {
 			seen[w.Node] = true
 			p.Lanes = append(p.Lanes, lostNodeLane(w))
 		}
@@ -47,13 +47,13 @@ func workloadLanes(all []Outage, end time.Time) []picture.Lane {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Outage) int { return -compareBool(a.Down, b.Down) })
 	var lanes []picture.Lane
-	for _, o := range all[:min(len(all), mostDrawn)] {
+	for _, o := range all[:min(len(all), maxLanes)] {
 		lane := workloadLane(o, end)
 		if len(lane.Spans)+len(lane.Marks) > 0 { // else nobody has written down what became of it
 			lanes = append(lanes, lane)
 		}
 	}
-	if more := all[min(len(all), mostDrawn):]; len(more) > 0 {
+	if more := all[min(len(all), maxLanes):]; len(more) > 0 {
 		down := 0
 		for _, o := range more {
 			if o.Down {
@@ -70,11 +70,11 @@ func workloadLane(o Outage, end time.Time) picture.Lane {
 	until := end
 	if o.RunsSince != nil {
 		until = *o.RunsSince
-		says := "runs again"
+		label := "runs again"
 		if len(o.RunsOn) > 0 {
-			says = "runs on " + strings.Join(o.RunsOn, ", ")
+			label = "runs on " + strings.Join(o.RunsOn, ", ")
 		}
-		lane.Marks = []picture.Mark{{At: until, Says: says, Tone: picture.Well}}
+		lane.Marks = []picture.Mark{{At: until, Says: label, Tone: picture.Well}}
 	}
 	if (o.Down || o.RunsSince != nil) && o.DownSince.Before(until) {
 		lane.Spans = []picture.Span{{From: o.DownSince, To: until, Says: "down", Tone: picture.Lost}}

@@ -53,12 +53,12 @@ func (c Cluster) recovery(group string) impact.Recovery {
 		if s.Group != group {
 			continue
 		}
-		if newest == nil || when(s.OpenedAt).After(when(newest.Status.OpenedAt)) {
+		if newest == nil || timeOf(s.OpenedAt).After(timeOf(newest.Status.OpenedAt)) {
 			newest = fc
 		}
 		// A machine that had to be powered off had not lost its power.
 		if s.PowerOff == nil {
-			took = append(took, downIn(s)...)
+			took = append(took, downtime(s)...)
 		}
 	}
 	if len(took) > 0 {
@@ -66,15 +66,15 @@ func (c Cluster) recovery(group string) impact.Recovery {
 	}
 	if newest != nil {
 		if decisions, err := journal.Read(newest.Status.ZippedJournal); err == nil && len(decisions) > 0 {
-			return impact.Recovery{Seconds: int(expected(decisions[len(decisions)-1].Policy).Seconds()), Basis: impact.Policy}
+			return impact.Recovery{Seconds: int(expectedDowntime(decisions[len(decisions)-1].Policy).Seconds()), Basis: impact.Policy}
 		}
 	}
-	return impact.Recovery{Seconds: int(expected(fencing.DefaultPolicy()).Seconds()), Basis: impact.Documented}
+	return impact.Recovery{Seconds: int(expectedDowntime(fencing.DefaultPolicy()).Seconds()), Basis: impact.Documented}
 }
 
 // downIn is how long the workloads of a case were down, in one figure; nothing where that is not known. Older cases have no
 // more than when the workloads had left.
-func downIn(s *v1alpha1.FencingCaseStatus) []time.Duration {
+func downtime(s *v1alpha1.FencingCaseStatus) []time.Duration {
 	var took []time.Duration
 	for i := range s.Workloads {
 		if w := &s.Workloads[i]; w.DownSince != nil && w.RunsSince != nil {
@@ -98,7 +98,7 @@ func median(all []time.Duration) time.Duration {
 // expected is how long a policy takes to let workloads go.
 //
 //nolint:gocritic // by value, as Decide
-func expected(p fencing.Policy) time.Duration {
+func expectedDowntime(p fencing.Policy) time.Duration {
 	proved := max(lateAfter, p.SuspectAfter) + p.Hold
 	if p.Fast {
 		return proved + deletedAfter

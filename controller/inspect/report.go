@@ -67,11 +67,11 @@ type Deed struct {
 func ReportOf(fc *v1alpha1.FencingCase) Report {
 	s := &fc.Status
 	r := Report{
-		Case: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, State: s.State, Outcome: outcome(fc), OpenedAt: when(s.OpenedAt), Summary: s.SummarizedAt != nil,
-		Phases: phases(s), Timeline: append([]v1alpha1.TimelineEntry{}, s.Timeline...), Evidence: []v1alpha1.Reading{}, Policies: []PolicyInForce{}, Disruption: s.Disruption, Deeds: deeds(s),
+		Case: fc.Name, Node: fc.Spec.NodeName, Group: s.Group, State: s.State, Outcome: outcome(fc), OpenedAt: timeOf(s.OpenedAt), Summary: s.SummarizedAt != nil,
+		Phases: phases(s), Timeline: append([]v1alpha1.TimelineEntry{}, s.Timeline...), Evidence: []v1alpha1.Reading{}, Policies: []PolicyInForce{}, Disruption: s.Disruption, Deeds: actions(s),
 	}
 	if s.ClosedAt != nil {
-		at := when(s.ClosedAt)
+		at := timeOf(s.ClosedAt)
 		r.ClosedAt = &at
 	}
 	if len(s.Workloads) > 0 {
@@ -94,33 +94,33 @@ func phases(s *v1alpha1.FencingCaseStatus) []Phase {
 	all := []Phase{}
 	add := func(what string, at time.Time) {
 		if !at.IsZero() {
-			all = append(all, Phase{What: what, At: at, After: age(at, when(s.OpenedAt))})
+			all = append(all, Phase{What: what, At: at, After: age(at, timeOf(s.OpenedAt))})
 		}
 	}
-	add("the case was opened", when(s.OpenedAt))
+	add("the case was opened", timeOf(s.OpenedAt))
 	if p := s.PowerOff; p != nil {
 		what := "the machine was powered off"
 		if p.Failure != nil {
 			what = "the power-off failed"
 		}
-		add(what, when(p.EndedAt))
+		add(what, timeOf(p.EndedAt))
 	}
 	if t := s.Taint; t != nil {
-		add("the machine was "+proofLabel(proofBy(s, t.Provider)), when(t.IntendedAt))
-		add("the node was tainted", when(t.AppliedAt))
-		add("the node was evacuated", when(t.EvacuatedAt))
-		add("the taint was withdrawn before it appeared on the Node", when(t.WithdrawnAt))
-		add("the taint was removed", when(t.RemovedAt))
+		add("the machine was "+proofLabel(proofBy(s, t.Provider)), timeOf(t.IntendedAt))
+		add("the node was tainted", timeOf(t.AppliedAt))
+		add("the node was evacuated", timeOf(t.EvacuatedAt))
+		add("the taint was withdrawn before it appeared on the Node", timeOf(t.WithdrawnAt))
+		add("the taint was removed", timeOf(t.RemovedAt))
 	}
-	add("the case was closed", when(s.ClosedAt))
+	add("the case was closed", timeOf(s.ClosedAt))
 	slices.SortStableFunc(all, func(a, b Phase) int { return a.At.Compare(b.At) })
 	return all
 }
 
-func deeds(s *v1alpha1.FencingCaseStatus) []Deed {
+func actions(s *v1alpha1.FencingCaseStatus) []Deed {
 	all := []Deed{}
 	for _, g := range s.Requests {
-		all = append(all, Deed{At: when(g.GrantedAt), By: g.RequestedBy, What: "requested " + g.Action, Why: g.Reason})
+		all = append(all, Deed{At: timeOf(g.GrantedAt), By: g.RequestedBy, What: "requested " + g.Action, Why: g.Reason})
 	}
 	add := func(what string, at time.Time, why string) {
 		if !at.IsZero() {
@@ -128,14 +128,14 @@ func deeds(s *v1alpha1.FencingCaseStatus) []Deed {
 		}
 	}
 	if p := s.PowerOff; p != nil {
-		add(fmt.Sprintf("powered the machine off through %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
+		add(fmt.Sprintf("powered the machine off through %s (attempt %d)", p.Provider, p.Attempts), timeOf(p.IntendedAt), failure(p.Failure))
 	}
 	if p := s.PowerOn; p != nil {
-		add(fmt.Sprintf("powered the machine on through %s (attempt %d)", p.Provider, p.Attempts), when(p.IntendedAt), failure(p.Failure))
+		add(fmt.Sprintf("powered the machine on through %s (attempt %d)", p.Provider, p.Attempts), timeOf(p.IntendedAt), failure(p.Failure))
 	}
 	if t := s.Taint; t != nil {
-		add("tainted the node", when(t.IntendedAt), "proof by "+cmp.Or(t.Provider, "manual confirmation"))
-		add("removed the taint", when(t.UntaintIntendedAt), "")
+		add("tainted the node", timeOf(t.IntendedAt), "proof by "+cmp.Or(t.Provider, "manual confirmation"))
+		add("removed the taint", timeOf(t.UntaintIntendedAt), "")
 	}
 	slices.SortStableFunc(all, func(a, b Deed) int { return a.At.Compare(b.At) })
 	return all

@@ -20,7 +20,7 @@ func (r Report) Page() Page {
 		head.Text = append(head.Text, r.Problem)
 	}
 	page := Page{head, r.phasesPart(), r.timelinePart()}
-	for _, part := range []Part{r.workloadsPart(), r.evidencePart(), r.deedsPart(), disruptionPart(r.Disruption)} {
+	for _, part := range []Part{r.workloadsPart(), r.evidencePart(), r.actionsPart(), disruptionPart(r.Disruption)} {
 		if len(part.Rows)+len(part.Text) > 0 {
 			page = append(page, part)
 		}
@@ -31,7 +31,7 @@ func (r Report) Page() Page {
 func (r Report) phasesPart() Part {
 	p := Part{Title: "Milestones", Head: []string{"elapsed", "time", "event"}}
 	for _, h := range r.Phases {
-		p.Rows = append(p.Rows, Row{Cells: []string{h.After, second(h.At), h.What}})
+		p.Rows = append(p.Rows, Row{Cells: []string{h.After, timeOfDay(h.At), h.What}})
 	}
 	return p
 }
@@ -39,7 +39,7 @@ func (r Report) phasesPart() Part {
 func (r Report) timelinePart() Part {
 	p := Part{Title: "Timeline", Head: []string{"time", "reason", "message"}}
 	for _, e := range r.Timeline {
-		row := Row{Cells: []string{second(e.At.Time), e.Why(), e.Message}}
+		row := Row{Cells: []string{timeOfDay(e.At.Time), e.Why(), e.Message}}
 		if e.Severity != "Info" {
 			row.Tone = Alarming
 		}
@@ -51,10 +51,10 @@ func (r Report) timelinePart() Part {
 func (r Report) workloadsPart() Part {
 	p := Part{Title: "Workloads", Head: []string{"workload", "pods", "down at", "recovered at", "time per step"}}
 	for _, w := range r.Workloads {
-		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), second(w.DownSince), "-", w.Went()}}
+		row := Row{Cells: []string{w.Namespace + " " + w.Workload(), fmt.Sprint(w.PodsTotal), timeOfDay(w.DownSince), "-", w.Went()}}
 		switch {
 		case w.RunsSince != nil:
-			row.Cells[3] = second(*w.RunsSince)
+			row.Cells[3] = timeOfDay(*w.RunsSince)
 		case w.Down:
 			row.Tone = Alarming
 			row.Cells[3] = "waiting for " + w.WaitsFor
@@ -75,7 +75,7 @@ func (r Report) evidencePart() Part {
 			answer = e.Failure.Kind + ": " + e.Failure.Message
 		}
 		said := []string{e.Provider, e.Said(), e.Identity, answer}
-		at := second(e.AskedAt.Time)
+		at := timeOfDay(e.AskedAt.Time)
 		if last := len(p.Rows) - 1; last >= 0 && slices.Equal(p.Rows[last].Cells[3:], said) {
 			times++
 			p.Rows[last].Cells[1], p.Rows[last].Cells[2] = at, fmt.Sprint(times)
@@ -87,10 +87,10 @@ func (r Report) evidencePart() Part {
 	return p
 }
 
-func (r Report) deedsPart() Part {
+func (r Report) actionsPart() Part {
 	p := Part{Title: "Actions", Head: []string{"time", "actor", "action", "reason"}}
 	for _, d := range r.Deeds {
-		p.Rows = append(p.Rows, Row{Cells: []string{second(d.At), d.By, d.What, d.Why}})
+		p.Rows = append(p.Rows, Row{Cells: []string{timeOfDay(d.At), d.By, d.What, d.Why}})
 	}
 	return p
 }
@@ -123,7 +123,7 @@ func (r Report) policyParts() Page {
 	var page Page
 	before := map[string]string{}
 	for _, in := range r.Policies {
-		p := Part{Title: "Configuration in effect from " + second(in.From), Head: []string{"field", "value"}}
+		p := Part{Title: "Configuration in effect from " + timeOfDay(in.From), Head: []string{"field", "value"}}
 		names := slices.Sorted(maps.Keys(in.Policy))
 		for name := range before {
 			if _, still := in.Policy[name]; !still {
@@ -148,7 +148,7 @@ func total(n *v1alpha1.Names) int32 {
 	return n.Total
 }
 
-func second(t time.Time) string {
+func timeOfDay(t time.Time) string {
 	if t.IsZero() {
 		return "-"
 	}

@@ -125,7 +125,7 @@ func (g *Group) count(n Node, f metav1.Condition) {
 }
 
 func openCase(fc *v1alpha1.FencingCase) OpenCase {
-	o := OpenCase{Name: fc.Name, Node: fc.Spec.NodeName, Group: fc.Status.Group, State: fc.Status.State, Since: when(fc.Status.OpenedAt), Next: next(fc)}
+	o := OpenCase{Name: fc.Name, Node: fc.Spec.NodeName, Group: fc.Status.Group, State: fc.Status.State, Since: timeOf(fc.Status.OpenedAt), Next: next(fc)}
 	if v := fc.Status.Verdict; v != nil {
 		o.Verdict = v.Kind
 		o.Reason = v.Reason
@@ -137,7 +137,7 @@ func openCase(fc *v1alpha1.FencingCase) OpenCase {
 }
 
 // comes says what follows each state by itself.
-var comes = map[string]string{
+var nextSteps = map[string]string{
 	"Suspected": "nodefence is querying the machine", "PoweringOff": "nodefence is powering the machine off and will then prove that it is off",
 	"Tainting": "nodefence is applying the taint", "Recovering": "nodefence will remove the taint once the node is stable and its old pods and volumes are gone",
 	"Untainting": "nodefence is removing the taint",
@@ -159,7 +159,7 @@ func next(fc *v1alpha1.FencingCase) string {
 	case s.State == "Tainted":
 		return "Kubernetes is failing over the node's workloads"
 	}
-	return comes[s.State]
+	return nextSteps[s.State]
 }
 
 func firstSentence(s string) string {

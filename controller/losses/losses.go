@@ -30,9 +30,9 @@ const Annotation = "nodefence.io/fragile"
 
 const (
 	// lookEvery is how often it is seen whether it is time, or the configuration has changed.
-	lookEvery = time.Minute
+	pollEvery = time.Minute
 	// within bounds the reading of the largest clusters.
-	within = 5 * time.Minute
+	analysisTimeout = 5 * time.Minute
 )
 
 // Watch works it out while its controller leads.
@@ -51,7 +51,7 @@ type Watch struct {
 // Run does so until ctx ends.
 func (w Watch) Run(ctx context.Context) {
 	defer w.Metric.Reset()
-	tick := time.NewTicker(lookEvery)
+	tick := time.NewTicker(pollEvery)
 	defer tick.Stop()
 	next := time.Time{}
 	for {
@@ -59,20 +59,20 @@ func (w Watch) Run(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case now := <-tick.C:
-			next = w.turn(ctx, now, next)
+			next = w.runIfDue(ctx, now, next)
 		}
 	}
 }
 
 // turn works it out if it is time, and says when the next time is.
-func (w Watch) turn(ctx context.Context, now, next time.Time) time.Time {
+func (w Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 	every := w.Every()
 	if every == 0 {
 		w.Metric.Reset()
 		return time.Time{}
 	}
 	if next.IsZero() { // the last leader may have done it lately
-		last, err := w.last(ctx)
+		last, err := w.load(ctx)
 		if err != nil {
 			w.warn(err)
 			return next
@@ -84,19 +84,19 @@ func (w Watch) turn(ctx context.Context, now, next time.Time) time.Time {
 	if now.Before(next) {
 		return next
 	}
-	found, err := w.find(ctx, now)
+	found, err := w.analyze(ctx, now)
 	debug.FreeOSMemory() // it is not needed again for long
 	if err == nil {
 		w.Metric.WithLabelValues().Set(float64(found.Total))
-		err = w.keep(ctx, found)
+		err = w.store(ctx, found)
 	}
 	w.warn(err)
 	return now.Add(every)
 }
 
 // find asks for the loss of each node. It takes seconds in the largest clusters.
-func (w Watch) find(ctx context.Context, now time.Time) (impact.Fragile, error) {
-	ctx, cancel := context.WithTimeout(ctx, within)
+func (w Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
+	ctx, cancel := context.WithTimeout(ctx, analysisTimeout)
 	defer cancel()
 	s, err := w.Read(ctx)
 	if apierrors.IsForbidden(err) {
@@ -121,7 +121,7 @@ func (w Watch) warn(err error) {
 	}
 }
 
-func (w Watch) last(ctx context.Context) (impact.Fragile, error) {
+func (w Watch) load(ctx context.Context) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, kube.PatchDeadline)
 	defer cancel()
 	l, err := w.Leases.Get(ctx, kube.StormLease, metav1.GetOptions{})
@@ -143,7 +143,7 @@ func Noted(annotations map[string]string) (found impact.Fragile) {
 }
 
 // keep writes it down where the pages find it.
-func (w Watch) keep(ctx context.Context, found impact.Fragile) error {
+func (w Watch) store(ctx context.Context, found impact.Fragile) error {
 	text, err := json.Marshal(found)
 	if err != nil {
 		return err

@@ -82,16 +82,16 @@ type domainView struct {
 	Name  string
 	Nodes []nodeView
 	// Parts are how many nodes are in each condition, without those that nobody is in.
-	Parts []part
+	Parts []conditionCount
 }
 
-type part struct {
+type conditionCount struct {
 	Condition Condition
 	Count     int
 }
 
 // weakness is why some nodes are not fenceable.
-type weakness struct {
+type unfenceableGroup struct {
 	fencing.Text
 	Nodes []nodeView
 	// More is how many others there are.
@@ -99,13 +99,13 @@ type weakness struct {
 }
 
 // mostNamed bounds the nodes that are named for one weakness: the list of nodes has them all.
-const mostNamed = 20
+const maxNamed = 20
 
 // weaknesses groups the nodes that are not fenceable by why that is so, the most frequent first. What a reason means is
 // not said again where nodes need a person for it.
-func weaknesses(nodes []nodeView, needs []need) []weakness {
+func groupUnfenceable(nodes []nodeView, needs []attentionGroup) []unfenceableGroup {
 	index := map[string]int{}
-	var all []weakness
+	var all []unfenceableGroup
 	for _, n := range nodes {
 		if n.Condition != NotFenceable {
 			continue
@@ -117,25 +117,25 @@ func weaknesses(nodes []nodeView, needs []need) []weakness {
 			text, _ := fencing.Reason(n.Reason).Text()
 			text.Sentence = cmp.Or(text.Sentence, n.Reason)
 			text.Remedy = fencing.Reason(n.Reason).FirstStep("")
-			if slices.ContainsFunc(needs, func(above need) bool { return above.reason == n.Reason }) {
+			if slices.ContainsFunc(needs, func(above attentionGroup) bool { return above.reason == n.Reason }) {
 				text = fencing.Text{Sentence: n.Reason + " (explained above)"}
 			}
 			text.Remedy = strings.TrimSuffix(text.Remedy, ".") // the template adds the full stop
-			all = append(all, weakness{Text: text})
+			all = append(all, unfenceableGroup{Text: text})
 		}
-		if len(all[i].Nodes) == mostNamed {
+		if len(all[i].Nodes) == maxNamed {
 			all[i].More++
 			continue
 		}
 		n.Why = strings.TrimSpace(strings.TrimSuffix(n.Why, fencing.Reason(n.Reason).Mend(n.Name)))
 		all[i].Nodes = append(all[i].Nodes, n)
 	}
-	slices.SortStableFunc(all, func(a, b weakness) int { return len(b.Nodes) + b.More - len(a.Nodes) - a.More })
+	slices.SortStableFunc(all, func(a, b unfenceableGroup) int { return len(b.Nodes) + b.More - len(a.Nodes) - a.More })
 	return all
 }
 
 // join says of each node what matters most, in the order of their names.
-func join(nodes []Node, l *look) []nodeView {
+func join(nodes []Node, l *snapshot) []nodeView {
 	cases := map[string]string{}
 	for _, c := range l.cases {
 		if c.Open() {
@@ -178,7 +178,7 @@ func byDomain(nodes []nodeView) []domainView {
 		domains[i].Nodes = append(domains[i].Nodes, n)
 	}
 	for i := range domains {
-		domains[i].Parts = partsOf(domains[i].Nodes)
+		domains[i].Parts = countConditions(domains[i].Nodes)
 	}
 	slices.SortStableFunc(domains, func(a, b domainView) int {
 		return cmp.Or(b.count(InCase)-a.count(InCase), b.count(Silent)-a.count(Silent), b.count(NotFenceable)-a.count(NotFenceable), strings.Compare(a.Name, b.Name))
@@ -196,15 +196,15 @@ func (d *domainView) count(c Condition) int {
 }
 
 // partsOf counts the nodes in each condition.
-func partsOf(nodes []nodeView) []part {
+func countConditions(nodes []nodeView) []conditionCount {
 	counts := map[Condition]int{}
 	for _, n := range nodes {
 		counts[n.Condition]++
 	}
-	var parts []part
+	var parts []conditionCount
 	for _, c := range conditions {
 		if counts[c] > 0 {
-			parts = append(parts, part{c, counts[c]})
+			parts = append(parts, conditionCount{c, counts[c]})
 		}
 	}
 	return parts

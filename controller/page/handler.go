@@ -55,9 +55,9 @@ func New(o Options) (http.Handler, error) {
 	}
 	p := &pages{nodes: o.Nodes, source: s, log: o.Log}
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+Root, p.serve("fleet", p.seen(p.fleet)))
-	mux.HandleFunc("GET "+Root+"/nodes", p.serve("nodes", p.seen(p.list)))
-	mux.HandleFunc("GET "+Root+"/cases/{name}", p.serve("case", p.seen(p.fencingCase)))
+	mux.HandleFunc("GET "+Root, p.serve("fleet", p.withSnapshot(p.fleet)))
+	mux.HandleFunc("GET "+Root+"/nodes", p.serve("nodes", p.withSnapshot(p.list)))
+	mux.HandleFunc("GET "+Root+"/cases/{name}", p.serve("case", p.withSnapshot(p.fencingCase)))
 	mux.HandleFunc("GET "+Root+"/style.css", serveStyle)
 	mux.HandleFunc("GET "+Namespaces+"{name}", p.serve("namespace", p.namespace))
 	mux.HandleFunc("GET "+Namespaces+"{name}/outages", p.serveOutages)
@@ -102,9 +102,9 @@ func newFrame(r *http.Request) frame {
 var errNoPage = errors.New("page not found")
 
 // seen fills a page from a look at the whole fleet.
-func (p *pages) seen(fill func(*http.Request, *look) (title string, page any, err error)) func(*http.Request, *frame) error {
+func (p *pages) withSnapshot(fill func(*http.Request, *snapshot) (title string, page any, err error)) func(*http.Request, *frame) error {
 	return func(r *http.Request, f *frame) error {
-		l, err := p.source.see(r.Context())
+		l, err := p.source.snapshot(r.Context())
 		if err != nil {
 			return err
 		}
@@ -122,7 +122,7 @@ func (p *pages) serve(name string, fill func(*http.Request, *frame) error) http.
 		template := templates[name]
 		err := fill(r, &f)
 		if err != nil {
-			status = p.refuse(r.Context(), err)
+			status = p.errorStatus(r.Context(), err)
 			template = templates["problem"]
 			f.Title = "Page not available"
 			f.Live = status == http.StatusBadGateway && f.Live
@@ -147,7 +147,7 @@ func (p *pages) serve(name string, fill func(*http.Request, *frame) error) http.
 
 // refuse says in the log why there is no page, and gives the status. The reader learns no
 // more than that: what the API server answers may hold what is not for them.
-func (p *pages) refuse(ctx context.Context, err error) int {
+func (p *pages) errorStatus(ctx context.Context, err error) int {
 	if errors.Is(err, errNoPage) || apierrors.IsNotFound(err) {
 		return http.StatusNotFound
 	}
@@ -158,10 +158,10 @@ func (p *pages) refuse(ctx context.Context, err error) int {
 }
 
 // fleet is the first page.
-func (p *pages) fleet(_ *http.Request, l *look) (title string, page any, err error) {
+func (p *pages) fleet(_ *http.Request, l *snapshot) (title string, page any, err error) {
 	nodes := join(p.nodes(), l)
-	v := fleetPage{triage: sortOut(l), At: l.at, Nodes: len(nodes), Domains: byDomain(nodes), Outages: l.outages, Fragile: l.fragile, Past: past(l)}
-	v.Weak = weaknesses(nodes, v.Needs)
+	v := fleetPage{triage: newTriage(l), At: l.at, Nodes: len(nodes), Domains: byDomain(nodes), Outages: l.outages, Fragile: l.fragile, Past: past(l)}
+	v.Weak = groupUnfenceable(nodes, v.Needs)
 	for _, n := range nodes {
 		switch n.Condition {
 		case InCase:
@@ -176,7 +176,7 @@ func (p *pages) fleet(_ *http.Request, l *look) (title string, page any, err err
 		v.Storm = v.Storm || c.Open() && held == string(fencing.ReasonStorm)
 		switch {
 		case !c.Open() || l.full[c.Name] != nil:
-		case held != "" && !quiet(held):
+		case held != "" && !informational(held):
 			v.MoreNeeds.add(c.Name)
 		default:
 			v.MoreOpen.add(c.Name)
@@ -186,17 +186,17 @@ func (p *pages) fleet(_ *http.Request, l *look) (title string, page any, err err
 }
 
 // mostListed bounds the rows of a list.
-const mostListed = 500
+const maxListed = 500
 
 // cutTo keeps the first items and gives how many others there were.
-func cutTo[T any](all *[]T, most int) (more int) {
-	more = max(0, len(*all)-most)
+func cutTo[T any](all *[]T, limit int) (more int) {
+	more = max(0, len(*all)-limit)
 	*all = (*all)[:len(*all)-more]
 	return more
 }
 
 // list finds nodes by a part of their name or domain, and by condition.
-func (p *pages) list(r *http.Request, l *look) (title string, page any, err error) {
+func (p *pages) list(r *http.Request, l *snapshot) (title string, page any, err error) {
 	q := r.URL.Query()
 	v := nodesPage{Text: q.Get("text"), Condition: Condition(q.Get("condition")), Conditions: conditions}
 	text := strings.ToLower(strings.TrimSpace(v.Text))
@@ -207,12 +207,12 @@ func (p *pages) list(r *http.Request, l *look) (title string, page any, err erro
 		}
 	}
 	v.Total = len(v.Nodes)
-	v.More = cutTo(&v.Nodes, mostListed)
+	v.More = cutTo(&v.Nodes, maxListed)
 	return "Nodes", v, nil
 }
 
 // fencingCase is the page of one case, open or closed.
-func (p *pages) fencingCase(r *http.Request, l *look) (title string, page any, err error) {
+func (p *pages) fencingCase(r *http.Request, l *snapshot) (title string, page any, err error) {
 	name := r.PathValue("name")
 	fc := l.full[name]
 	if fc == nil {
@@ -223,7 +223,7 @@ func (p *pages) fencingCase(r *http.Request, l *look) (title string, page any, e
 		if !known {
 			return "", nil, errNoPage
 		}
-		ctx, cancel := context.WithTimeout(r.Context(), lookDeadline)
+		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)
 		defer cancel()
 		fc, err = p.source.Get(ctx, name)
 		if err != nil {

@@ -55,7 +55,7 @@ func (p *pages) serveOutages(w http.ResponseWriter, r *http.Request) {
 	}
 	o, err := p.source.namespace(r.Context(), name)
 	if err != nil {
-		http.Error(w, "cannot query the API server; see the nodefence log for the cause", p.refuse(r.Context(), err))
+		http.Error(w, "cannot query the API server; see the nodefence log for the cause", p.errorStatus(r.Context(), err))
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")

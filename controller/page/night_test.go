@@ -86,7 +86,7 @@ func TestFreed(t *testing.T) {
 			fc.Status.State = "Closed"
 			fc.Status.ClosedAt = left
 		}
-		l := &look{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.Coming{fc.Name: inspect.ComingOf(fc)}}
+		l := &snapshot{at: left.Add(tt.after), full: map[string]*v1alpha1.FencingCase{fc.Name: fc}, coming: map[string]inspect.Coming{fc.Name: inspect.ComingOf(fc)}}
 		l.cases = []cases.Row{{Name: fc.Name, Columns: map[string]string{"State": fc.Status.State}}}
 		p := pages{nodes: func() []Node { return nil }}
 		title, page, err := p.fleet(nil, l)
@@ -103,14 +103,14 @@ func TestFreed(t *testing.T) {
 
 // TestHeadline: the title, which a tab shows too, says the most important thing.
 func TestHeadline(t *testing.T) {
-	works := triage{Works: []trouble{{}, {}}}
+	works := triage{Works: []caseSummary{{}, {}}}
 	for want, f := range map[string]fleetPage{
-		"No action needed now":                  {triage: triage{Rests: []chore{{}}}},
+		"No action needed now":                  {triage: triage{Rests: []deferredGroup{{}}}},
 		"nodefence is handling 2 nodes":         {triage: works},
 		"Notifications are failing":             {triage: works, Outages: []message.Outage{{}}},
 		"1 node unresponsive with no open case": {Silent: 1},
 		"1 workload has not restarted":          {triage: triage{Works: works.Works, Stranded: []stranded{{}}}, Silent: 1},
-		"1 node needs attention":                {triage: triage{Needs: []need{{Nodes: []trouble{{}}}}, Stranded: []stranded{{}}}},
+		"1 node needs attention":                {triage: triage{Needs: []attentionGroup{{Nodes: []caseSummary{{}}}}, Stranded: []stranded{{}}}},
 		"Storm: many nodes are unresponsive":    {Storm: true, MoreNeeds: links{Names: []string{"a"}}},
 	} {
 		if got := f.headline(); got != want {

@@ -143,7 +143,7 @@ func TestManyCases(t *testing.T) {
 		}
 	}
 	// A list of machines, two of cases, and the cases that are shown in full, all of it once.
-	if asked := api.asked.Load(); asked > 3+openInFull+closedInFull {
+	if asked := api.asked.Load(); asked > 3+maxOpenInFull+maxClosedInFull {
 		t.Errorf("the API server was asked %d times", asked)
 	}
 	if status, body := s.get(t, "/fleet/cases/"+api.cases[650].Name); status != http.StatusOK || !strings.Contains(body, "node-650") {
@@ -163,7 +163,7 @@ func TestLargeOutage(t *testing.T) {
 	}
 	begin := time.Now()
 	status, body := newSite(t, api, nodes...).get(t, "/fleet")
-	if took := time.Since(begin); status != http.StatusOK || len(body) > 64<<10 || took > lookDeadline {
+	if took := time.Since(begin); status != http.StatusOK || len(body) > 64<<10 || took > readTimeout {
 		t.Errorf("status %d, %d bytes after %s", status, len(body), took)
 	}
 	contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
@@ -234,7 +234,7 @@ func TestBar(t *testing.T) {
 		}
 		d.Nodes = append(d.Nodes, n)
 	}
-	d.Parts = partsOf(d.Nodes)
+	d.Parts = countConditions(d.Nodes)
 	end := 0
 	for _, s := range d.Bar() {
 		if s.From != end || s.Width < 12 {

@@ -22,17 +22,17 @@ const (
 	// freshFor is how long one look at the cluster serves everybody who watches.
 	freshFor = 3 * time.Second
 	// lookDeadline bounds a look.
-	lookDeadline = 10 * time.Second
+	readTimeout = 10 * time.Second
 	// openInFull and closedInFull are how many cases are shown with their timelines.
-	openInFull, closedInFull = 20, 10
+	maxOpenInFull, maxClosedInFull = 20, 10
 	// callsPerSecond and callsAtOnce are enough for the first look at a fleet and at a namespace.
-	callsPerSecond, callsAtOnce = 20, 150
+	callsPerSecond, callBurst = 20, 150
 	// mostRead and readFor bound what is remembered of cases that were read for the pages of namespaces.
-	mostRead, readFor = 500, 10 * time.Minute
+	outageCacheSize, outageCacheTTL = 500, 10 * time.Minute
 )
 
 // look is what was seen of the cluster at one time.
-type look struct {
+type snapshot struct {
 	// at is when the cases were listed.
 	at       time.Time
 	cases    []cases.Row
@@ -56,12 +56,12 @@ type source struct {
 	fragile func(context.Context) (impact.Fragile, error)
 	now     func() time.Time
 
-	fleet shared[*look]
-	rows  shared[[]cases.Row]
+	fleet cached[*snapshot]
+	rows  cached[[]cases.Row]
 	// read has what a case was for workloads, by its name and version.
-	read *cache.LRUExpireCache
+	outageCache *cache.LRUExpireCache
 	// reading has a place for the one who reads: the others find it there.
-	reading place
+	outageLock lock
 }
 
 // newSource makes a source with a client and a limit of its own: who looks at pages uses up
@@ -69,40 +69,40 @@ type source struct {
 func newSource(o Options) (*source, error) {
 	cfg := rest.CopyConfig(o.Cluster)
 	cfg.QPS = callsPerSecond
-	cfg.Burst = callsAtOnce
+	cfg.Burst = callBurst
 	cfg.RateLimiter = nil
 	reader, err := cases.NewReader(cfg)
 	if err != nil {
 		return nil, err
 	}
 	return &source{
-		Reader: reader, outages: o.Outages, fragile: o.Fragile, now: time.Now, fleet: shared[*look]{place: newPlace()}, rows: shared[[]cases.Row]{place: newPlace()},
-		read: cache.NewLRUExpireCache(mostRead), reading: newPlace(),
+		Reader: reader, outages: o.Outages, fragile: o.Fragile, now: time.Now, fleet: cached[*snapshot]{lock: newLock()}, rows: cached[[]cases.Row]{lock: newLock()},
+		outageCache: cache.NewLRUExpireCache(outageCacheSize), outageLock: newLock(),
 	}, nil
 }
 
 // see gives a look at the cluster that is no older than freshFor.
-func (s *source) see(ctx context.Context) (*look, error) {
-	l, _, err := s.fleet.see(ctx, s.now, s.lookAnew)
+func (s *source) snapshot(ctx context.Context) (*snapshot, error) {
+	l, _, err := s.fleet.get(ctx, s.now, s.readSnapshot)
 	return l, err
 }
 
-func (s *source) lookAnew(ctx context.Context, last *look) (*look, error) {
-	l := &look{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.Coming{}}
+func (s *source) readSnapshot(ctx context.Context, last *snapshot) (*snapshot, error) {
+	l := &snapshot{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.Coming{}}
 	var g errgroup.Group // of a large cluster each half takes its time
-	g.Go(func() error { return s.lookAtFleet(ctx, l) })
+	g.Go(func() error { return s.readFleet(ctx, l) })
 	g.Go(func() (err error) {
-		l.cases, l.at, err = s.rows.see(ctx, s.now, s.listAnew)
+		l.cases, l.at, err = s.rows.get(ctx, s.now, s.listCases)
 		if err != nil {
 			return err
 		}
-		return s.fill(ctx, l, last)
+		return s.readFullCases(ctx, l, last)
 	})
 	return l, g.Wait()
 }
 
 // lookAtFleet adds all but the cases.
-func (s *source) lookAtFleet(ctx context.Context, l *look) error {
+func (s *source) readFleet(ctx context.Context, l *snapshot) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {
 		return err
@@ -122,24 +122,24 @@ func (s *source) lookAtFleet(ctx context.Context, l *look) error {
 	return err
 }
 
-func (s *source) listAnew(ctx context.Context, _ []cases.Row) ([]cases.Row, error) {
+func (s *source) listCases(ctx context.Context, _ []cases.Row) ([]cases.Row, error) {
 	return s.Rows(ctx)
 }
 
 // fill adds the cases that are shown with their timelines. What has not changed is not read again.
-func (s *source) fill(ctx context.Context, l, last *look) error {
+func (s *source) readFullCases(ctx context.Context, l, last *snapshot) error {
 	open := 0
 	closed := 0
 	var changed []cases.Row
 	for _, c := range heldFirst(l.cases) {
 		count := &open
-		most := openInFull
+		limit := maxOpenInFull
 		if !c.Open() {
 			count = &closed
-			most = closedInFull
+			limit = maxClosedInFull
 		}
 		*count++
-		if *count > most {
+		if *count > limit {
 			continue
 		}
 		if last != nil && last.full[c.Name] != nil && last.full[c.Name].ResourceVersion == c.Version {
@@ -163,7 +163,7 @@ func (s *source) fill(ctx context.Context, l, last *look) error {
 }
 
 // view gives the page of a case, which is made once for everybody.
-func (l *look) view(fc *v1alpha1.FencingCase) caseView {
+func (l *snapshot) view(fc *v1alpha1.FencingCase) caseView {
 	made, _ := l.views.LoadOrStore(fc.Name, sync.OnceValue(func() caseView { return newCaseView(fc, l.at) }))
 	return made.(func() caseView)() //nolint:forcetypeassert // nothing else is put there
 }
@@ -180,21 +180,21 @@ type version struct{ name, version string }
 
 // namespace gives what losses of nodes did to the workloads of a namespace.
 func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, error) {
-	rows, at, err := s.rows.see(ctx, s.now, s.listAnew)
+	rows, at, err := s.rows.get(ctx, s.now, s.listCases)
 	if err != nil {
 		return inspect.Outages{}, err
 	}
 	chosen, unread := cases.Hitting(rows, name)
-	release, err := s.reading.take(ctx)
+	release, err := s.outageLock.acquire(ctx)
 	if err != nil {
 		return inspect.Outages{}, err
 	}
 	defer release()
-	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	var all []inspect.Outage
 	changed := slices.DeleteFunc(chosen, func(r cases.Row) bool {
-		known, ok := s.read.Get(version{r.Name, r.Version})
+		known, ok := s.outageCache.Get(version{r.Name, r.Version})
 		if ok {
 			all = append(all, known.([]inspect.Outage)...) //nolint:forcetypeassert // nothing else is put there
 		}
@@ -209,7 +209,7 @@ func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, e
 		if fc != nil {
 			found = inspect.OutagesOf(fc)
 		}
-		s.read.Add(version{changed[i].Name, changed[i].Version}, found, readFor)
+		s.outageCache.Add(version{changed[i].Name, changed[i].Version}, found, outageCacheTTL)
 		all = append(all, found...)
 	}
 	in := inspect.OutagesIn(name, at, all)

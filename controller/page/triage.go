@@ -13,9 +13,9 @@ import (
 
 const (
 	// mostDown bounds the workloads that are named for one node.
-	mostDown = 12
+	maxDown = 12
 	// mostStranded bounds those that are named because they do not start elsewhere.
-	mostStranded = 50
+	maxStranded = 50
 	// startsWithin is how long workloads may take to start elsewhere until a person is asked to look.
 	startsWithin = 2 * time.Minute
 )
@@ -23,11 +23,11 @@ const (
 // triage is who has to do what about the open cases.
 type triage struct {
 	// Needs are those that a person has to do something about, by its cause: the worst first.
-	Needs []need
+	Needs []attentionGroup
 	// Works are those that nodefence goes on with by itself.
-	Works []trouble
+	Works []caseSummary
 	// Rests are those that harm nobody now, by what is left to do.
-	Rests []chore
+	Rests []deferredGroup
 	// Stranded are workloads that may run elsewhere, and do not.
 	Stranded []stranded
 	// MoreStranded is how many others there are.
@@ -38,26 +38,26 @@ type triage struct {
 }
 
 // need is a cause with the nodes that a person is needed for.
-type need struct {
+type attentionGroup struct {
 	fencing.Text
 	// Remedy is what all of them have in common. A command for one node stands beside that.
 	Remedy   remedy
-	Nodes    []trouble
+	Nodes    []caseSummary
 	severity fencing.Severity
 	reason   string
 }
 
 // Critical tells whether more is lost with every minute.
-func (n need) Critical() bool { return n.severity == fencing.Critical }
+func (n attentionGroup) Critical() bool { return n.severity == fencing.Critical }
 
 // chore is what can wait, with the nodes that it is so for.
-type chore struct {
+type deferredGroup struct {
 	What  string
-	Nodes []trouble
+	Nodes []caseSummary
 }
 
 // trouble is the case of one node.
-type trouble struct {
+type caseSummary struct {
 	Case, Node string
 	Since      time.Time
 	// Facts are what was found out about this node.
@@ -79,7 +79,7 @@ type stranded struct {
 }
 
 // sortOut says of each case that was read in full who is next.
-func sortOut(l *look) triage {
+func newTriage(l *snapshot) triage {
 	var t triage
 	for _, row := range l.cases {
 		fc := l.full[row.Name]
@@ -88,12 +88,12 @@ func sortOut(l *look) triage {
 		}
 		down := inspect.DownOf(fc, l.at)
 		t.count(down)
-		free := !row.Open() || letGo(&fc.Status)
+		free := !row.Open() || evacuated(&fc.Status)
 		if free {
-			down = t.strand(down, l.at)
+			down = t.takeStranded(down, l.at)
 		}
-		tr := trouble{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(fc.Status.OpenedAt), Next: l.coming[fc.Name], At: l.at}
-		tr.MoreDown = max(0, len(down)-mostDown)
+		tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(fc.Status.OpenedAt), Next: l.coming[fc.Name], At: l.at}
+		tr.MoreDown = max(0, len(down)-maxDown)
 		tr.Down = down[:len(down)-tr.MoreDown]
 		h := fc.Status.Hold
 		switch {
@@ -102,28 +102,28 @@ func sortOut(l *look) triage {
 			t.Works = append(t.Works, tr)
 		case !row.Open():
 		case free:
-			t.rest(tr.Next.What, tr)
+			t.addDeferred(tr.Next.What, tr)
 		case fc.Status.State == fencing.Distrusted.String():
-			t.need(fc, string(fencing.ReasonContradiction), tr)
-		case h != nil && quiet(h.Why()) && len(down) == 0:
-			t.rest(sentenceOf(h), tr)
-		case h != nil && quiet(h.Why()):
+			t.addAttention(fc, string(fencing.ReasonContradiction), tr)
+		case h != nil && informational(h.Why()) && len(down) == 0:
+			t.addDeferred(sentenceOf(h), tr)
+		case h != nil && informational(h.Why()):
 			tr.Next = inspect.Coming{What: sentenceOf(h)}
 			t.Works = append(t.Works, tr)
 		case h != nil:
-			t.need(fc, h.Why(), tr)
+			t.addAttention(fc, h.Why(), tr)
 		default:
 			t.Works = append(t.Works, tr)
 		}
 	}
-	slices.SortStableFunc(t.Needs, func(a, b need) int {
+	slices.SortStableFunc(t.Needs, func(a, b attentionGroup) int {
 		return cmp.Or(cmp.Compare(b.severity, a.severity), len(b.Nodes)-len(a.Nodes), cmp.Compare(a.reason, b.reason))
 	})
 	return t
 }
 
 // letGo tells whether nothing of a case is in the way of the workloads any more.
-func letGo(s *v1alpha1.FencingCaseStatus) bool {
+func evacuated(s *v1alpha1.FencingCaseStatus) bool {
 	return s.Hold == nil && s.State == fencing.Tainted.String() && s.Taint != nil && s.Taint.EvacuatedAt != nil
 }
 
@@ -137,7 +137,7 @@ func (t *triage) count(down []inspect.Outage) {
 }
 
 // need adds a node to its cause.
-func (t *triage) need(fc *v1alpha1.FencingCase, why string, tr trouble) {
+func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSummary) {
 	if h := fc.Status.Hold; h != nil {
 		tr.Facts = h.Message
 	} else if v := fc.Status.Verdict; v != nil {
@@ -148,7 +148,7 @@ func (t *triage) need(fc *v1alpha1.FencingCase, why string, tr trouble) {
 		tr.Command = r.Command
 		r.Command = ""
 	}
-	i := slices.IndexFunc(t.Needs, func(n need) bool { return n.reason == why && n.Remedy.Before == r.Before })
+	i := slices.IndexFunc(t.Needs, func(n attentionGroup) bool { return n.reason == why && n.Remedy.Before == r.Before })
 	if i < 0 {
 		text, _ := fencing.Reason(why).Text()
 		text.Sentence = cmp.Or(text.Sentence, why)
@@ -157,24 +157,24 @@ func (t *triage) need(fc *v1alpha1.FencingCase, why string, tr trouble) {
 			severity = fencing.Warning // told once for all, which makes it no less
 		}
 		i = len(t.Needs)
-		t.Needs = append(t.Needs, need{Text: text, Remedy: r, severity: severity, reason: why})
+		t.Needs = append(t.Needs, attentionGroup{Text: text, Remedy: r, severity: severity, reason: why})
 	}
 	t.Needs[i].Nodes = append(t.Needs[i].Nodes, tr)
 }
 
 // rest adds a node to what is left to do.
-func (t *triage) rest(what string, tr trouble) {
-	i := slices.IndexFunc(t.Rests, func(c chore) bool { return c.What == what })
+func (t *triage) addDeferred(what string, tr caseSummary) {
+	i := slices.IndexFunc(t.Rests, func(c deferredGroup) bool { return c.What == what })
 	if i < 0 {
 		i = len(t.Rests)
-		t.Rests = append(t.Rests, chore{What: what})
+		t.Rests = append(t.Rests, deferredGroup{What: what})
 	}
 	t.Rests[i].Nodes = append(t.Rests[i].Nodes, tr)
 }
 
 // strand takes out the workloads that could run elsewhere for a while and do not: they wait for something that is not
 // nodefence's.
-func (t *triage) strand(down []inspect.Outage, now time.Time) (others []inspect.Outage) {
+func (t *triage) takeStranded(down []inspect.Outage, now time.Time) (others []inspect.Outage) {
 	for _, o := range down {
 		free := o.DownSince
 		if n := len(o.Steps); n > 0 {
@@ -184,7 +184,7 @@ func (t *triage) strand(down []inspect.Outage, now time.Time) (others []inspect.
 			others = append(others, o)
 			continue
 		}
-		if len(t.Stranded) == mostStranded {
+		if len(t.Stranded) == maxStranded {
 			t.MoreStranded++
 			continue
 		}
@@ -198,7 +198,7 @@ func (t *triage) strand(down []inspect.Outage, now time.Time) (others []inspect.
 }
 
 // quiet tells whether a hold for that reason harms nobody.
-func quiet(held string) bool {
+func informational(held string) bool {
 	why := fencing.Reason(held)
 	return why != fencing.ReasonObserveOnly && fencing.Hold{Reason: why}.Alert(time.Time{}).Severity == fencing.Info && why != fencing.ReasonStorm
 }

@@ -36,7 +36,7 @@ type fleetPage struct {
 	// MoreNeeds and MoreOpen are cases that were not read in full: those that need a person, and the others.
 	MoreNeeds, MoreOpen links
 	// Weak are the nodes that could not be fenced if they failed now.
-	Weak []weakness
+	Weak []unfenceableGroup
 	// Past are the newest closed cases.
 	Past []inspect.Past
 }
@@ -49,10 +49,10 @@ type links struct {
 }
 
 // mostLinks bounds them.
-const mostLinks = 100
+const maxLinks = 100
 
 func (l *links) add(name string) {
-	if len(l.Names) == mostLinks {
+	if len(l.Names) == maxLinks {
 		l.Unnamed++
 		return
 	}
@@ -90,7 +90,7 @@ func (f *fleetPage) headline() string {
 
 // Well says in a sentence how the nodes are that report.
 func (f *fleetPage) Well() string {
-	parts := partsOf(f.Heard)
+	parts := countConditions(f.Heard)
 	if len(f.Heard) == f.Nodes && len(parts) == 1 && parts[0].Condition == Fenceable {
 		return fmt.Sprintf("All nodes (%d) are healthy and could be fenced if they failed.", f.Nodes)
 	}
@@ -102,7 +102,7 @@ func (f *fleetPage) Well() string {
 }
 
 // past gives the closed cases that were read in full, each in a line.
-func past(l *look) []inspect.Past {
+func past(l *snapshot) []inspect.Past {
 	var c inspect.Cluster
 	for _, fc := range l.full {
 		c.Cases = append(c.Cases, fc)
@@ -122,21 +122,21 @@ type nodesPage struct {
 }
 
 // decision is an entry of a case's timeline.
-type decision struct {
+type timelineEntry struct {
 	At                        time.Time
 	Severity, Sentence, Words string
 }
 
 // conclusion is how the timeline tells of a new verdict: its kind, its reason, and what was found out.
-var conclusion = regexp.MustCompile(`^\w+ \((\w+)\): (.*)$`)
+var verdictMessage = regexp.MustCompile(`^\w+ \((\w+)\): (.*)$`)
 
 // timeline gives a case's entries, the newest first.
-func timeline(fc *v1alpha1.FencingCase) []decision {
-	entries := make([]decision, 0, len(fc.Status.Timeline))
+func timeline(fc *v1alpha1.FencingCase) []timelineEntry {
+	entries := make([]timelineEntry, 0, len(fc.Status.Timeline))
 	for _, e := range slices.Backward(fc.Status.Timeline) {
 		why := fencing.Reason(e.Why())
 		words := strings.TrimPrefix(e.Message, fencing.HeldPrefix)
-		if found := conclusion.FindStringSubmatch(e.Message); why == fencing.ReasonVerdict && found != nil {
+		if found := verdictMessage.FindStringSubmatch(e.Message); why == fencing.ReasonVerdict && found != nil {
 			why = fencing.Reason(found[1])
 			words = found[2]
 		}
@@ -144,7 +144,7 @@ func timeline(fc *v1alpha1.FencingCase) []decision {
 		if strings.EqualFold(strings.TrimSuffix(text.Sentence, "."), words) {
 			words = "" // it says the same
 		}
-		d := decision{At: e.At.Time, Severity: e.Severity, Sentence: cmp.Or(text.Sentence, string(why)), Words: words}
+		d := timelineEntry{At: e.At.Time, Severity: e.Severity, Sentence: cmp.Or(text.Sentence, string(why)), Words: words}
 		if last := len(entries) - 1; last < 0 || entries[last] != d { // a verdict and its hold may say the same
 			entries = append(entries, d)
 		}
@@ -155,7 +155,7 @@ func timeline(fc *v1alpha1.FencingCase) []decision {
 // caseView is a case with the words of its reasons.
 type caseView struct {
 	*v1alpha1.FencingCase
-	Timeline []decision
+	Timeline []timelineEntry
 	// Verdict and Hold are what the reasons of both say to people.
 	Verdict, Hold fencing.Text
 	// Remedy is what a person can do about the hold.
@@ -199,7 +199,7 @@ func (c caseView) Doubt() string {
 }
 
 // said is a reading, with how often the provider said the same one after the other.
-type said struct {
+type readingRun struct {
 	v1alpha1.Reading
 	// First is when it was asked the first time, and Times how often.
 	First time.Time
@@ -207,20 +207,20 @@ type said struct {
 }
 
 // readings gives a provider's, the newest first.
-func readings(w v1alpha1.Witness) []said {
-	var all []said
+func readings(w v1alpha1.Witness) []readingRun {
+	var all []readingRun
 	for _, r := range slices.Backward(w.Readings) {
-		if last := len(all) - 1; last >= 0 && sameAnswer(&all[last].Reading, &r) {
+		if last := len(all) - 1; last >= 0 && sameResult(&all[last].Reading, &r) {
 			all[last].First = r.AskedAt.Time
 			all[last].Times++
 			continue
 		}
-		all = append(all, said{Reading: r, First: r.AskedAt.Time, Times: 1})
+		all = append(all, readingRun{Reading: r, First: r.AskedAt.Time, Times: 1})
 	}
 	return all
 }
 
-func sameAnswer(a, b *v1alpha1.Reading) bool {
+func sameResult(a, b *v1alpha1.Reading) bool {
 	if (a.Failure == nil) != (b.Failure == nil) || a.Failure != nil && (a.Failure.Kind != b.Failure.Kind || a.Failure.Message != b.Failure.Message) {
 		return false
 	}

@@ -7,24 +7,24 @@ import (
 
 const (
 	// longer is how many times longer than all that is shorter a time is in which nothing happens, until it is cut.
-	longer = 3
+	cutFactor = 3
 	// coarse is what is never cut for the sake of something finer.
-	coarse = 30 * time.Second
+	minCutScale = 30 * time.Second
 )
 
 // axis leads from times to places between 0 and 1. Where nothing happens for long it is cut: what matters of an outage of
 // a night are its first minute and its last.
 type axis struct {
-	parts []part
-	whole time.Duration
+	segments []segment
+	length   time.Duration
 }
 
 // part is the time between two moments, one after the other.
-type part struct {
+type segment struct {
 	from, to time.Time
 	// at is how far from the beginning it is drawn, and long is how long. Both are as long as it lasted, unless it is cut.
-	at, long time.Duration
-	cut      bool
+	at, length time.Duration
+	cut        bool
 }
 
 // moments are all times at which something begins, ends or happens.
@@ -46,34 +46,34 @@ func (p Picture) moments() []time.Time {
 }
 
 func newAxis(moments []time.Time) axis {
-	a := axis{parts: make([]part, 0, len(moments))}
+	a := axis{segments: make([]segment, 0, len(moments))}
 	for i := 1; i < len(moments); i++ {
-		a.parts = append(a.parts, part{from: moments[i-1], to: moments[i], long: moments[i].Sub(moments[i-1])})
+		a.segments = append(a.segments, segment{from: moments[i-1], to: moments[i], length: moments[i].Sub(moments[i-1])})
 	}
-	byLength := make([]*part, 0, len(a.parts))
-	for i := range a.parts {
-		byLength = append(byLength, &a.parts[i])
+	byLength := make([]*segment, 0, len(a.segments))
+	for i := range a.segments {
+		byLength = append(byLength, &a.segments[i])
 	}
-	slices.SortFunc(byLength, func(a, b *part) int { return int(min(max(a.long-b.long, -1), 1)) })
+	slices.SortFunc(byLength, func(a, b *segment) int { return int(min(max(a.length-b.length, -1), 1)) })
 	for i, p := range byLength {
-		if shorter := max(a.whole, coarse); i > 0 && p.long/longer > shorter {
-			p.long = shorter / 2
+		if shorter := max(a.length, minCutScale); i > 0 && p.length/cutFactor > shorter {
+			p.length = shorter / 2
 			p.cut = true
 		}
-		a.whole += p.long
+		a.length += p.length
 	}
-	for i := 1; i < len(a.parts); i++ {
-		a.parts[i].at = a.parts[i-1].at + a.parts[i-1].long
+	for i := 1; i < len(a.segments); i++ {
+		a.segments[i].at = a.segments[i-1].at + a.segments[i-1].length
 	}
 	return a
 }
 
 // place gives where a time is drawn. One before the beginning or after the end is drawn there.
 func (a axis) place(t time.Time) float64 {
-	for _, p := range a.parts {
+	for _, p := range a.segments {
 		if t.Before(p.to) {
 			within := max(0, float64(t.Sub(p.from))/float64(p.to.Sub(p.from)))
-			return (float64(p.at) + within*float64(p.long)) / float64(a.whole)
+			return (float64(p.at) + within*float64(p.length)) / float64(a.length)
 		}
 	}
 	return 1
@@ -87,17 +87,17 @@ var steps = []time.Duration{
 }
 
 // round gives the times that people count in, at most so many of them in the whole, where the axis is not cut.
-func (a axis) round(most int) []time.Time {
+func (a axis) roundTicks(maxTicks int) []time.Time {
 	step := 24 * time.Hour
 	for _, s := range steps {
-		if a.whole/s < time.Duration(most) {
+		if a.length/s < time.Duration(maxTicks) {
 			step = s
 			break
 		}
 	}
 	var all []time.Time
-	for _, p := range a.parts {
-		for t := p.from.Truncate(step).Add(step); !p.cut && t.Before(p.to) && len(all) < most; t = t.Add(step) {
+	for _, p := range a.segments {
+		for t := p.from.Truncate(step).Add(step); !p.cut && t.Before(p.to) && len(all) < maxTicks; t = t.Add(step) {
 			all = append(all, t)
 		}
 	}

@@ -13,7 +13,7 @@ type canvas struct {
 	width float64
 	// text gives how wide words are. sign is the width of what stands at a mark before its words, and gap what is left
 	// free between two.
-	text      func(string) float64
+	textWidth func(string) float64
 	sign, gap float64
 	// edge is what a span needs beside its words.
 	edge float64
@@ -24,7 +24,7 @@ type bar struct {
 	from, to float64
 	tone     Tone
 	// says is what stands in it; empty where there is no room.
-	says, whole string
+	label, fullLabel string
 }
 
 // flag is a mark with its place, or the words of a bar that is too short for them.
@@ -33,9 +33,9 @@ type flag struct {
 	// row counts from that of the bars on.
 	row int
 	// left is set when the words stand on the left of the place.
-	left bool
-	says string
-	tone Tone
+	left  bool
+	label string
+	tone  Tone
 	// ofBar is set for the words of a bar.
 	ofBar bool
 }
@@ -52,7 +52,7 @@ type row struct {
 // tick is a time on the axis, with its words from `from` on.
 type tick struct {
 	at, from float64
-	says     string
+	label    string
 }
 
 // cut is where the axis leaves something out.
@@ -69,9 +69,9 @@ func (p Picture) layOut(c canvas) drawing {
 	moments := p.moments()
 	a := newAxis(moments)
 	d := drawing{ticks: c.ticks(a, moments, p.Now)}
-	for _, part := range a.parts {
+	for _, part := range a.segments {
 		if part.cut {
-			d.cuts = append(d.cuts, cut{at: c.width * (float64(part.at) + float64(part.long)/2) / float64(a.whole)})
+			d.cuts = append(d.cuts, cut{at: c.width * (float64(part.at) + float64(part.length)/2) / float64(a.length)})
 		}
 	}
 	for _, l := range p.Lanes {
@@ -83,20 +83,20 @@ func (p Picture) layOut(c canvas) drawing {
 func (c canvas) row(a axis, l Lane) row {
 	r := row{title: OneLine(l.Title), lines: 1}
 	for _, s := range l.Spans {
-		b := bar{from: c.width * a.place(s.From), to: c.width * a.place(s.To), tone: s.Tone, whole: OneLine(s.Says)}
-		if c.text(b.whole)+c.edge <= b.to-b.from {
-			b.says = b.whole
+		b := bar{from: c.width * a.place(s.From), to: c.width * a.place(s.To), tone: s.Tone, fullLabel: OneLine(s.Says)}
+		if c.textWidth(b.fullLabel)+c.edge <= b.to-b.from {
+			b.label = b.fullLabel
 		} else {
-			r.flags = append(r.flags, flag{at: b.from, says: b.whole, tone: s.Tone, ofBar: true})
+			r.flags = append(r.flags, flag{at: b.from, label: b.fullLabel, tone: s.Tone, ofBar: true})
 		}
 		r.bars = append(r.bars, b)
 	}
 	for _, m := range l.Marks {
-		f := flag{at: c.width * a.place(m.At), says: OneLine(m.Says), tone: m.Tone}
+		f := flag{at: c.width * a.place(m.At), label: OneLine(m.Says), tone: m.Tone}
 		if i := len(r.flags) - 1; i >= 0 && !r.flags[i].ofBar && f.at-r.flags[i].at < c.sign {
-			both := r.flags[i].says + ", " + f.says
-			if c.sign+c.text(both) <= max(f.at, c.width-f.at) {
-				r.flags[i].says = both
+			both := r.flags[i].label + ", " + f.label
+			if c.sign+c.textWidth(both) <= max(f.at, c.width-f.at) {
+				r.flags[i].label = both
 				r.flags[i].tone = f.tone
 				continue
 			}
@@ -108,30 +108,30 @@ func (c canvas) row(a axis, l Lane) row {
 }
 
 // taken is a part of a line that has words.
-type taken struct{ from, to float64 }
+type interval struct{ from, to float64 }
 
 // place finds a line for each flag: the first in which nothing is in its way.
 func (c canvas) place(r *row) {
-	lines := [][]taken{{}}
+	lines := [][]interval{{}}
 	for _, b := range r.bars {
-		lines[0] = append(lines[0], taken{b.from, b.to - c.gap}) // what happened at its end stands behind it
+		lines[0] = append(lines[0], interval{b.from, b.to - c.gap}) // what happened at its end stands behind it
 	}
 	for i := range r.flags {
 		f := &r.flags[i]
-		f.left = f.at > c.width/2 && f.at+c.sign+c.text(f.says) > c.width
+		f.left = f.at > c.width/2 && f.at+c.sign+c.textWidth(f.label) > c.width
 		room := c.width - f.at
 		if f.left {
 			room = f.at
 		}
-		f.says = c.shorten(f.says, room-c.sign)
-		t := taken{f.at, f.at + c.sign + c.text(f.says)}
+		f.label = c.shorten(f.label, room-c.sign)
+		t := interval{f.at, f.at + c.sign + c.textWidth(f.label)}
 		if f.left {
-			t = taken{f.at - c.sign - c.text(f.says), f.at}
+			t = interval{f.at - c.sign - c.textWidth(f.label), f.at}
 		}
 		if f.ofBar {
 			f.row = 1 // below it
 		}
-		for f.row < len(lines) && slices.ContainsFunc(lines[f.row], func(o taken) bool { return t.from < o.to+c.gap && o.from < t.to+c.gap }) {
+		for f.row < len(lines) && slices.ContainsFunc(lines[f.row], func(o interval) bool { return t.from < o.to+c.gap && o.from < t.to+c.gap }) {
 			f.row++
 		}
 		for f.row >= len(lines) {
@@ -144,11 +144,11 @@ func (c canvas) place(r *row) {
 
 // shorten keeps the beginning of what has no room, and shows that there was more.
 func (c canvas) shorten(s string, room float64) string {
-	if c.text(s) <= room {
+	if c.textWidth(s) <= room {
 		return s
 	}
 	letters := []rune(s)
-	for len(letters) > 0 && c.text(string(letters)+"…") > room {
+	for len(letters) > 0 && c.textWidth(string(letters)+"…") > room {
 		letters = letters[:len(letters)-1]
 	}
 	return string(letters) + "…"
@@ -162,22 +162,22 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	first := moments[0]
 	last := moments[len(moments)-1]
 	wanted := []time.Time{first, last}
-	for _, p := range a.parts {
+	for _, p := range a.segments {
 		if p.cut {
 			wanted = append(wanted, p.to, p.from)
 		}
 	}
-	wanted = append(wanted, a.round(int(c.width/(c.text("00:00:00")+c.gap)))...)
+	wanted = append(wanted, a.roundTicks(int(c.width/(c.textWidth("00:00:00")+c.gap)))...)
 	var all []tick
 	for _, t := range wanted {
-		says := clock(t, first)
+		label := clock(t, first)
 		if t.Equal(now) {
-			says = "now, " + says
+			label = "now, " + label
 		}
-		k := tick{at: c.width * a.place(t), says: says}
-		k.from = min(k.at, c.width-c.text(says))
+		k := tick{at: c.width * a.place(t), label: label}
+		k.from = min(k.at, c.width-c.textWidth(label))
 		if !slices.ContainsFunc(all, func(o tick) bool {
-			return k.from < o.from+c.text(o.says)+2*c.gap && o.from < k.from+c.text(says)+2*c.gap
+			return k.from < o.from+c.textWidth(o.label)+2*c.gap && o.from < k.from+c.textWidth(label)+2*c.gap
 		}) {
 			all = append(all, k)
 		}
@@ -189,9 +189,9 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 // clock gives a time as short as it is understood, with the day where that is another one.
 func clock(t, first time.Time) string {
 	t = t.UTC()
-	says := strings.TrimSuffix(t.Format("15:04:05"), ":00")
+	label := strings.TrimSuffix(t.Format("15:04:05"), ":00")
 	if t.Format(time.DateOnly) != first.UTC().Format(time.DateOnly) {
-		return t.Format("2 Jan ") + says
+		return t.Format("2 Jan ") + label
 	}
-	return says
+	return label
 }

@@ -8,13 +8,13 @@ import (
 
 const (
 	// widestTitle is the most columns that the names of the lanes get.
-	widestTitle = 32
+	maxTitleWidth = 32
 	// narrowestAxis is the least that the axis gets, in columns.
-	narrowestAxis = 30
+	minAxisWidth = 30
 )
 
 // lines are what the states are drawn with. They differ where there is no colour, too.
-var lines = map[Tone]rune{Plain: '─', Well: '─', Lost: '━', Off: '═', Unclear: '╌', Waits: '┅'}
+var lineRunes = map[Tone]rune{Plain: '─', Well: '─', Lost: '━', Off: '═', Unclear: '╌', Waits: '┅'}
 
 // colours are for those that want to be seen.
 var colours = map[Tone]text.Color{Well: text.FgGreen, Lost: text.FgRed, Off: text.FgCyan, Unclear: text.FgYellow, Waits: text.FgYellow}
@@ -33,8 +33,8 @@ func newLine(width int) *line {
 	return l
 }
 
-func (l *line) write(at int, words string, t Tone) {
-	for _, r := range words {
+func (l *line) write(at int, label string, t Tone) {
+	for _, r := range label {
 		if at >= 0 && at < len(l.letters) {
 			l.letters[at] = r
 			l.tones[at] = t
@@ -57,11 +57,11 @@ func (l *line) render(colour bool) string {
 		for to < end && l.tones[to] == l.tones[from] {
 			to++
 		}
-		words := string(l.letters[from:to])
+		label := string(l.letters[from:to])
 		if c, ok := colours[l.tones[from]]; ok {
-			words = c.EscapeSeq() + words + text.Reset.EscapeSeq()
+			label = c.EscapeSeq() + label + text.Reset.EscapeSeq()
 		}
-		b.WriteString(words)
+		b.WriteString(label)
 		from = to
 	}
 	return b.String()
@@ -74,18 +74,18 @@ func (p Picture) Letters(width int, colour bool) []string {
 	}
 	titles := length(p.clock())
 	for _, l := range p.Lanes {
-		titles = min(max(titles, length(OneLine(l.Title))), widestTitle)
+		titles = min(max(titles, length(OneLine(l.Title))), maxTitleWidth)
 	}
-	titles = max(min(titles, width-narrowestAxis-2), 0) + 2
+	titles = max(min(titles, width-minAxisWidth-2), 0) + 2
 	axis := width - titles
-	c := canvas{width: float64(axis - 1), text: func(s string) float64 { return float64(length(s)) }, sign: 2, gap: 1, edge: 3}
+	c := canvas{width: float64(axis - 1), textWidth: func(s string) float64 { return float64(length(s)) }, sign: 2, gap: 1, edge: 3}
 	d := p.layOut(c)
 	head := newLine(width)
 	scale := newLine(width)
 	head.write(0, p.clock(), Plain)
 	scale.write(titles, strings.Repeat("─", axis), Plain)
 	for _, t := range d.ticks {
-		head.write(titles+int(t.from), t.says, Plain)
+		head.write(titles+int(t.from), t.label, Plain)
 		scale.write(titles+int(t.at), "┬", Plain)
 	}
 	for _, cut := range d.cuts {
@@ -112,15 +112,15 @@ func (r row) letters(titles, width int, cuts []cut) []*line {
 	for _, b := range r.bars {
 		from := titles + int(b.from)
 		to := max(titles+int(b.to), from+1)
-		all[0].write(from, strings.Repeat(string(lines[b.tone]), to-from), b.tone)
+		all[0].write(from, strings.Repeat(string(lineRunes[b.tone]), to-from), b.tone)
 		for _, c := range cuts {
 			if at := titles + int(c.at); at > from && at+2 < to {
 				all[0].write(at, "//", b.tone)
 			}
 		}
 		all[0].write(from, "├", b.tone)
-		if b.says != "" {
-			all[0].write(from+1, " "+b.says+" ", b.tone)
+		if b.label != "" {
+			all[0].write(from+1, " "+b.label+" ", b.tone)
 		}
 	}
 	for _, f := range r.flags {
@@ -133,10 +133,10 @@ func (r row) letters(titles, width int, cuts []cut) []*line {
 			if f.ofBar {
 				sign = "┘"
 			}
-			all[f.row].write(at-length(f.says)-1, f.says+" "+sign, f.tone)
+			all[f.row].write(at-length(f.label)-1, f.label+" "+sign, f.tone)
 			continue
 		}
-		all[f.row].write(at, sign+" "+f.says, f.tone)
+		all[f.row].write(at, sign+" "+f.label, f.tone)
 	}
 	return all
 }

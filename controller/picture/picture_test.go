@@ -70,10 +70,10 @@ func TestEmpty(t *testing.T) {
 // TestAnything: whatever is drawn stays within its width, no words cover others, and what others wrote is text.
 func TestAnything(t *testing.T) {
 	const trap = "</text><script>\x1b[2J\u202e&\n\xff"
-	words := []string{"silent", "", "a name that is so long that it has no room beside anything else, wherever it stands, and goes on", trap, "…", "é漢"}
+	label := []string{"silent", "", "a name that is so long that it has no room beside anything else, wherever it stands, and goes on", trap, "…", "é漢"}
 	for seed := range uint64(400) {
 		r := rand.New(rand.NewPCG(seed, 0))
-		word := func() string { return words[r.IntN(len(words))] }
+		word := func() string { return label[r.IntN(len(label))] }
 		moment := func() time.Time { // from a hundredth of a second to centuries
 			return noon.Add(time.Duration(r.Float64() * float64(uint64(1)<<(20+r.IntN(43)))))
 		}
@@ -107,7 +107,7 @@ func TestAnything(t *testing.T) {
 				t.Fatalf("seed %d: %v\n%s", seed, err, svg)
 			}
 		}
-		c := canvas{width: 300, text: wide, sign: 14, gap: 8, edge: 14}
+		c := canvas{width: 300, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
 		for _, row := range p.layOut(c).rows {
 			if err := apart(c, row); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
@@ -136,15 +136,15 @@ func wellFormed(svg string) error {
 
 // apart finds words that cover others or leave the drawing.
 func apart(c canvas, r row) error {
-	type words struct {
+	type label struct {
 		from, to float64
-		says     string
+		label    string
 	}
-	lines := map[int][]words{}
+	lines := map[int][]label{}
 	for _, f := range r.flags {
-		w := words{f.at, f.at + c.sign + c.text(f.says), f.says}
+		w := label{f.at, f.at + c.sign + c.textWidth(f.label), f.label}
 		if f.left {
-			w = words{f.at - c.sign - c.text(f.says), f.at, f.says}
+			w = label{f.at - c.sign - c.textWidth(f.label), f.at, f.label}
 		}
 		if w.from < -0.01 || w.to > c.width+0.01 {
 			return fmt.Errorf("%+v is outside", w)

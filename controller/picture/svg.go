@@ -26,13 +26,13 @@ const (
 	// margin is left free on both sides of the axis for the signs there.
 	margin = 7
 	// narrowestBar is how wide a moment is.
-	narrowestBar = 5
+	minBarWidth = 5
 	// narrow is the width below which the names of the lanes stand above them.
-	narrow = 600
+	narrowLayoutBelow = 600
 )
 
 // wide is how wide words are at most, in pixels: fonts differ.
-func wide(s string) float64 {
+func textWidth(s string) float64 {
 	sum := 0.0
 	for _, r := range s {
 		switch {
@@ -62,33 +62,33 @@ func (p Picture) svg(width, around int) string {
 	}
 	left := 0.0
 	lead := 22.0
-	if width >= narrow {
+	if width >= narrowLayoutBelow {
 		lead = 0
 		for _, l := range p.Lanes {
-			left = min(max(left, 1.1*wide(OneLine(l.Title))), float64(width)/4)
+			left = min(max(left, 1.1*textWidth(OneLine(l.Title))), float64(width)/4)
 		}
 		left += laneGap
 	}
-	c := canvas{width: float64(width) - left - 2*margin, text: wide, sign: 14, gap: 8, edge: 14}
+	c := canvas{width: float64(width) - left - 2*margin, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
 	d := p.layOut(c)
 	room := left - laneGap
 	if lead > 0 {
 		room = float64(width)
 	}
-	s := sheet{left: left + margin}
+	s := layers{left: left + margin}
 	y := float64(headHeight)
 	for _, r := range d.rows {
-		write(&s.words, `<text class="title" x="0" y="%s">%s</text>`, px(y+baseline), escape(c.shorten(r.title, room/1.1)))
+		write(&s.labels, `<text class="title" x="0" y="%s">%s</text>`, px(y+baseline), escape(c.shorten(r.title, room/1.1)))
 		s.draw(r, y+lead, d.cuts)
 		y += lead + float64(r.lines*lineHeight) + laneGap
 	}
 	for _, t := range d.ticks {
-		write(&s.below, `<path class="grid" d="M%s 20V%s"/><text class="soft" x="%s" y="14">%s</text>`, px(s.left+t.at), px(y), px(s.left+t.from), escape(t.says))
+		write(&s.below, `<path class="grid" d="M%s 20V%s"/><text class="soft" x="%s" y="14">%s</text>`, px(s.left+t.at), px(y), px(s.left+t.from), escape(t.label))
 	}
 	if lead == 0 {
 		write(&s.below, `<text class="soft" x="0" y="14">%s</text>`, escape(p.clock()))
 	}
-	return head(p, width, int(y), around) + s.below.String() + s.bars.String() + s.words.String() + "</svg>"
+	return head(p, width, int(y), around) + s.below.String() + s.bars.String() + s.labels.String() + "</svg>"
 }
 
 // head begins a drawing. One with something around it is a file, and has its colours in it.
@@ -103,28 +103,28 @@ func head(p Picture, width, height, around int) string {
 }
 
 // sheet has what is drawn in three layers, so that nothing crosses words.
-type sheet struct {
+type layers struct {
 	// left is where the axis begins.
-	left               float64
-	below, bars, words strings.Builder
+	left                float64
+	below, bars, labels strings.Builder
 }
 
 func write(b *strings.Builder, format string, args ...any) { fmt.Fprintf(b, format, args...) }
 
 // draw adds a lane at a height.
-func (s *sheet) draw(r row, y float64, cuts []cut) {
+func (s *layers) draw(r row, y float64, cuts []cut) {
 	for _, b := range r.bars {
 		at := s.left + b.from
 		write(&s.bars, `<g class="%s"><title>%s</title><rect x="%s" y="%s" width="%s" height="%d" rx="3"/></g>`,
-			tones[b.tone], escape(b.whole), px(at), px(y), px(math.Max(narrowestBar, b.to-b.from-1)), barHeight)
+			tones[b.tone], escape(b.fullLabel), px(at), px(y), px(math.Max(minBarWidth, b.to-b.from-1)), barHeight)
 		for _, c := range cuts {
 			if b.from < c.at-10 && c.at+10 < b.to {
 				x := s.left + c.at
 				write(&s.bars, `<path class="cut" d="M%s %sl6 -%dM%s %sl6 -%d"/>`, px(x-5), px(y+barHeight), barHeight, px(x), px(y+barHeight), barHeight)
 			}
 		}
-		if b.says != "" {
-			write(&s.words, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.says))
+		if b.label != "" {
+			write(&s.labels, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.label))
 		}
 	}
 	for _, f := range r.flags {
@@ -141,7 +141,7 @@ func (s *sheet) draw(r row, y float64, cuts []cut) {
 		} else {
 			write(&s.bars, `<g class="%s"><circle cx="%s" cy="%s" r="5"/></g>`, tones[f.tone], px(at), px(top+middle))
 		}
-		write(&s.words, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.says))
+		write(&s.labels, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.label))
 	}
 }
 

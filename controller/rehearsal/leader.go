@@ -18,18 +18,18 @@ import (
 const restartedAfter = 5*time.Minute + 30*time.Second
 
 // readLeader finds out whether the nodefence that leads runs on the node, and would be lost with it.
-func (l *look) readLeader(ctx context.Context, node string) error {
+func (col *collector) readLeader(ctx context.Context, node string) error {
 	settings := election.DefaultSettings()
-	lease, err := l.Client.CoordinationV1().Leases(l.Namespace).Get(ctx, settings.Name, metav1.GetOptions{})
+	lease, err := col.Client.CoordinationV1().Leases(col.Namespace).Get(ctx, settings.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
 		return nil // nobody leads, or it is not to be known
 	}
 	if err != nil {
 		return fmt.Errorf("read the leader election Lease: %w", err)
 	}
-	pods, err := l.Client.CoreV1().Pods(l.Namespace).List(ctx, metav1.ListOptions{})
+	pods, err := col.Client.CoreV1().Pods(col.Namespace).List(ctx, metav1.ListOptions{})
 	if err != nil {
-		return fmt.Errorf("list the pods in the namespace %s: %w", l.Namespace, err)
+		return fmt.Errorf("list the pods in the namespace %s: %w", col.Namespace, err)
 	}
 	holder := ptr.Deref(lease.Spec.HolderIdentity, "")
 	for i := range pods.Items {
@@ -37,8 +37,8 @@ func (l *look) readLeader(ctx context.Context, node string) error {
 		if leader.Spec.NodeName != node || !isProcessOf(holder, leader.Name) {
 			continue
 		}
-		l.seen.LeaderLost = time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second + settings.RetryPeriod
-		l.seen.LeaderAlone = !hasSibling(pods.Items, leader)
+		col.seen.LeaderLost = time.Duration(ptr.Deref(lease.Spec.LeaseDurationSeconds, 0))*time.Second + settings.RetryPeriod
+		col.seen.LeaderAlone = !hasSibling(pods.Items, leader)
 	}
 	return nil
 }
@@ -61,7 +61,7 @@ func hasSibling(pods []corev1.Pod, leader *corev1.Pod) bool {
 }
 
 // leaderBack is how long nobody leads after the failure; zero where the leader runs elsewhere.
-func (s *Seen) leaderBack() time.Duration {
+func (s *Seen) leaderlessFor() time.Duration {
 	if s.LeaderAlone {
 		return s.GracePeriod + restartedAfter
 	}

@@ -15,63 +15,63 @@ import (
 )
 
 // observe puts together what a decision would be made from.
-func (l *look) observe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
-	o := fencing.Observation{Now: l.clock.Now(), Node: kube.NodeFacts(n), Lease: l.memory.Renewals.Get(n.Name), Sources: a.Sources(), Cluster: l.memory.Nodes.Cluster(n.Name)}
-	l.countInAction(&o.Cluster)
-	pauses, err := requests.Pauses(ctx, l.Dynamic)
+func (col *collector) observe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
+	o := fencing.Observation{Now: col.clock.Now(), Node: kube.NodeFacts(n), Lease: col.memory.Renewals.Get(n.Name), Sources: a.Sources(), Cluster: col.memory.Nodes.Cluster(n.Name)}
+	col.countInAction(&o.Cluster)
+	pauses, err := requests.Pauses(ctx, col.Dynamic)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("read the pause requests: %w", err)
 	}
 	o.Node.Paused = requests.PausedBy(n, pauses, a.Policy.Group, o.Now)
-	claims, err := l.kube.LiveClaims(ctx, n.Name)
+	claims, err := col.kube.LiveClaims(ctx, n.Name)
 	if err != nil {
 		return err
 	}
 	o.Node.Claims = append(o.Node.Claims, claims...)
-	o.Workloads = l.kube.Workloads(ctx, n.Name, fencing.NoExecute)
+	o.Workloads = col.kube.Workloads(ctx, n.Name, fencing.NoExecute)
 	if !o.Workloads.Known {
 		return fmt.Errorf("cannot list the workloads on node %s", n.Name)
 	}
-	if err := l.addVolumes(ctx, &o); err != nil {
+	if err := col.addVolumes(ctx, &o); err != nil {
 		return err
 	}
-	l.addControlPlane(&o)
-	l.asker.Neighbours.Show(&o)
+	col.addControlPlane(&o)
+	col.prober.Neighbours.Show(&o)
 	for i := range o.Sources {
-		o.Sources[i].Earlier, o.Sources[i].Reading = split(l.seen.Ways[i].Readings)
-		l.seen.Ways[i].Source = o.Sources[i]
+		o.Sources[i].Earlier, o.Sources[i].Reading = split(col.seen.Ways[i].Readings)
+		col.seen.Ways[i].Source = o.Sources[i]
 	}
-	l.seen.Observation = o
-	l.seen.GracePeriod, l.seen.GraceKnown = l.GracePeriod, true
-	if l.GracePeriod == 0 {
-		l.seen.GracePeriod, l.seen.GraceKnown = l.kube.GracePeriod(ctx, l.Server)
+	col.seen.Observation = o
+	col.seen.GracePeriod, col.seen.GraceKnown = col.GracePeriod, true
+	if col.GracePeriod == 0 {
+		col.seen.GracePeriod, col.seen.GraceKnown = col.kube.GracePeriod(ctx, col.Server)
 	}
 	return nil
 }
 
 // countInAction counts the other nodes whose machines are being powered off.
-func (l *look) countInAction(c *fencing.ClusterFacts) {
-	for other, kase := range l.open {
+func (col *collector) countInAction(c *fencing.ClusterFacts) {
+	for other, kase := range col.open {
 		if !kase.InAction() {
 			continue
 		}
 		c.InAction++
-		if c.Domain.Name != "" && l.memory.Nodes.Domain(other) == c.Domain.Name {
+		if c.Domain.Name != "" && col.memory.Nodes.Domain(other) == c.Domain.Name {
 			c.Domain.InAction++
 		}
 	}
 }
 
 // addControlPlane adds how the rest of the control plane is, for a node that is part of it.
-func (l *look) addControlPlane(o *fencing.Observation) {
-	plane := l.kube.ControlPlane()
+func (col *collector) addControlPlane(o *fencing.Observation) {
+	plane := col.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || plane.Nodes[o.Node.Name]
 	if !o.Node.ControlPlane {
 		return
 	}
 	o.Quorum = plane.Quorum(o.Node.Name, func(other string) bool {
-		n, there := l.kube.Node(other)
-		return there && kube.IsReady(n) && !kube.NodeFacts(n).Taint.Present && !l.memory.Renewals.Late(other, l.clock.Now())
+		n, there := col.kube.Node(other)
+		return there && kube.IsReady(n) && !kube.NodeFacts(n).Taint.Present && !col.memory.Renewals.Late(other, col.clock.Now())
 	})
 }
 
@@ -86,13 +86,13 @@ func split(readings []fencing.Reading) (earlier []*fencing.Reading, newest *fenc
 }
 
 // addVolumes adds what is attached to the node, and who needs it there.
-func (l *look) addVolumes(ctx context.Context, o *fencing.Observation) error {
+func (col *collector) addVolumes(ctx context.Context, o *fencing.Observation) error {
 	node := o.Node.Name
-	pods, err := l.kube.PodsOn(node)
+	pods, err := col.kube.PodsOn(node)
 	if err != nil {
 		return err
 	}
-	attachments, err := l.kube.AttachmentsOn(node)
+	attachments, err := col.kube.AttachmentsOn(node)
 	if err != nil {
 		return err
 	}
@@ -101,7 +101,7 @@ func (l *look) addVolumes(ctx context.Context, o *fencing.Observation) error {
 	for _, va := range attachments {
 		name := kube.VolumeName(va)
 		names = append(names, name)
-		bound[name], err = l.kube.ClaimOf(ctx, name)
+		bound[name], err = col.kube.ClaimOf(ctx, name)
 		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsForbidden(err) {
 			return err
 		}

@@ -21,20 +21,20 @@ func (r *Rehearsal) Page() inspect.Page {
 	if len(warnings.Rows) > 0 {
 		page = append(page, warnings)
 	}
-	if doubts := r.doubts(); len(doubts.Rows) > 0 {
-		page = append(page, doubts)
+	if problems := r.problemsPart(); len(problems.Rows) > 0 {
+		page = append(page, problems)
 	}
-	said := map[fencing.Reason]bool{}
+	reported := map[fencing.Reason]bool{}
 	for i := range r.Machine {
-		said[r.Machine[i].Reason] = true
+		reported[r.Machine[i].Reason] = true
 	}
 	for i := range r.Stories {
-		page = append(page, r.Stories[i].part(said))
+		page = append(page, r.Stories[i].part(reported))
 	}
 	if r.Loss != nil {
 		page = append(page, inspect.ImpactPage(*r.Loss)...)
 	}
-	page = append(page, r.real())
+	page = append(page, r.observedPart())
 	assumed := inspect.Part{Title: "Assumptions"}
 	for _, a := range r.Assumed {
 		assumed.Rows = append(assumed.Rows, inspect.Row{Cells: []string{"-", a}})
@@ -70,7 +70,7 @@ func (r *Rehearsal) summary() []string {
 }
 
 // doubts are what is to be mended before the node fails.
-func (r *Rehearsal) doubts() inspect.Part {
+func (r *Rehearsal) problemsPart() inspect.Part {
 	p := inspect.Part{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
 		if m := &r.Machine[i]; m.Reason != "" {
@@ -85,7 +85,7 @@ func lower(sentence string) string {
 }
 
 // part is what happens, and what holds it with the remedy, unless that was said before.
-func (s *Story) part(said map[fencing.Reason]bool) inspect.Part {
+func (s *Story) part(reported map[fencing.Reason]bool) inspect.Part {
 	p := inspect.Part{Title: titles[s.Failure], Picture: s.picture}
 	add := func(tone inspect.Tone, cells ...string) {
 		p.Rows = append(p.Rows, inspect.Row{Cells: cells, Tone: tone})
@@ -94,10 +94,10 @@ func (s *Story) part(said map[fencing.Reason]bool) inspect.Part {
 	for _, m := range s.Moments {
 		add(tones[m.Event], stamp(m.After), m.What)
 	}
-	if s.Held == nil || said[s.Held.Reason] {
+	if s.Held == nil || reported[s.Held.Reason] {
 		return p
 	}
-	said[s.Held.Reason] = true
+	reported[s.Held.Reason] = true
 	add(inspect.Plain, "cause", s.Held.Message)
 	add(inspect.Plain, "to do", s.Held.Remedy)
 	if s.Held.Detach != "" {
@@ -107,7 +107,7 @@ func (s *Story) part(said map[fencing.Reason]bool) inspect.Part {
 }
 
 // real is what was really seen.
-func (r *Rehearsal) real() inspect.Part {
+func (r *Rehearsal) observedPart() inspect.Part {
 	o := &r.seen.Observation
 	p := inspect.Part{Title: "Observed in the cluster"}
 	add := func(what, format string, args ...any) {
@@ -115,7 +115,7 @@ func (r *Rehearsal) real() inspect.Part {
 	}
 	add("Lease", "renewed every %d s", r.LeaseRenewedEvery)
 	for i := range r.Machine {
-		add(r.Machine[i].Provider, "%s", r.Machine[i].said())
+		add(r.Machine[i].Provider, "%s", r.Machine[i].summary())
 	}
 	add("workloads", "%s and %s would have to leave the node", counted(len(o.Workloads.Leaving), "pod"), counted(len(o.Workloads.Attachments), "volume"))
 	if r.seen.GraceKnown {
@@ -131,7 +131,7 @@ func (r *Rehearsal) real() inspect.Part {
 }
 
 // said is one provider's answer in words.
-func (m *Machine) said() string {
+func (m *Machine) summary() string {
 	if m.Readings == 0 {
 		return "not queried"
 	}

@@ -61,7 +61,7 @@ func Of(seen Seen) (*Rehearsal, error) {
 		LeaseRenewedEvery: int(seen.RenewedEvery.Round(time.Second).Seconds()), Assumed: seen.assumed(), seen: &seen,
 	}
 	for _, f := range []Failure{PowerLoss, Hang} {
-		s, err := seen.play(f)
+		s, err := seen.simulate(f)
 		if err != nil {
 			return nil, err
 		}
@@ -95,22 +95,22 @@ func (w *Way) machine(p fencing.Policy) Machine {
 	if !w.Access.TrustedUntil.IsZero() {
 		m.TrustedUntil = &w.Access.TrustedUntil
 	}
-	told := fencing.Reading{}
+	shown := fencing.Reading{}
 	for _, r := range w.Readings {
 		m.Driver, m.Address = r.Driver, r.Address
 		m.Milliseconds = max(m.Milliseconds, r.AnsweredAt.Sub(r.AskedAt).Milliseconds(), 1)
 		if r.Failed() {
 			m.Failed++
 		}
-		if !told.Failed() { // the first failure is what people should know of
-			told = r
+		if !shown.Failed() { // the first failure is what people should know of
+			shown = r
 		}
 	}
-	match, _ := w.Expected.Match(told.Identity)
+	match, _ := w.Expected.Match(shown.Identity)
 	if len(w.Readings) > m.Failed {
-		m.Power, m.Identity = told.Said(), match.String()
+		m.Power, m.Identity = shown.Said(), match.String()
 	}
-	judged := fencing.JudgeReadiness(p, w.Source, told, w.Access)
+	judged := fencing.JudgeReadiness(p, w.Source, shown, w.Access)
 	m.Reason, m.Message = judged.Reason, judged.Message
 	return m
 }

@@ -24,8 +24,8 @@ func (t Trial) cluster() *kube.Cluster {
 
 // harmless refuses a reset that the control plane or a volume would suffer from. Where a drain is to come, the pods that it
 // moves do not count.
-func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.Node, error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+func (t Trial) checkSafeToReset(ctx context.Context, boot string, drains bool) (*corev1.Node, error) {
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	k := t.cluster()
 	if err := k.Glance(ctx, t.Node); err != nil {
@@ -36,7 +36,7 @@ func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.
 		return nil, fmt.Errorf("%w: the node is not Ready, or no agent has run since its machine booted", ErrRefused)
 	}
 	if plane := k.ControlPlane(); plane.Nodes[t.Node] {
-		why := plane.Quorum(t.Node, func(other string) bool { return t.well(ctx, k, other) }).Forbids()
+		why := plane.Quorum(t.Node, func(other string) bool { return t.healthy(ctx, k, other) }).Forbids()
 		if why != "" {
 			return nil, fmt.Errorf("%w: %s (S7)", ErrRefused, why)
 		}
@@ -45,7 +45,7 @@ func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.
 	if err != nil {
 		return nil, fmt.Errorf("list the node's pods: %w", err)
 	}
-	writers := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !writes(&p) || drains && moves(&p) })
+	writers := slices.DeleteFunc(pods.Items, func(p corev1.Pod) bool { return !usesStorage(&p) || drains && reschedulable(&p) })
 	if len(writers) > 0 {
 		return nil, fmt.Errorf("%w: pods with volumes are running on the node: %s; use --drain to evict those that can run elsewhere", ErrRefused, names(writers))
 	}
@@ -53,7 +53,7 @@ func (t Trial) harmless(ctx context.Context, boot string, drains bool) (*corev1.
 }
 
 // well tells whether another node of the control plane can be counted on. One that is cordoned may be tested just now.
-func (t Trial) well(ctx context.Context, k *kube.Cluster, name string) bool {
+func (t Trial) healthy(ctx context.Context, k *kube.Cluster, name string) bool {
 	n, there := k.Node(name)
 	if !there || !kube.IsReady(n) || n.Spec.Unschedulable || kube.NodeFacts(n).Taint.Present {
 		return false
@@ -63,7 +63,7 @@ func (t Trial) well(ctx context.Context, k *kube.Cluster, name string) bool {
 }
 
 // writes tells whether a pod runs and has a volume that is neither the host's nor made by the kubelet.
-func writes(p *corev1.Pod) bool {
+func usesStorage(p *corev1.Pod) bool {
 	runs := p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 	return runs && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
 		return v.HostPath == nil && v.EmptyDir == nil && v.ConfigMap == nil && v.Secret == nil && v.Projected == nil && v.DownwardAPI == nil && v.Image == nil
@@ -71,7 +71,7 @@ func writes(p *corev1.Pod) bool {
 }
 
 // moves tells whether somebody makes a pod anew elsewhere.
-func moves(p *corev1.Pod) bool {
+func reschedulable(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
 	return owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Node"
 }
@@ -90,7 +90,7 @@ func (t Trial) cordon(ctx context.Context, n *corev1.Node) (undo func() error, _
 		if n.Spec.Unschedulable {
 			return nil
 		}
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callWithin)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), callTimeout)
 		defer cancel()
 		patch := fmt.Appendf(nil, `{"spec":{"unschedulable":%t}}`, on)
 		if _, err := t.Client.CoreV1().Nodes().Patch(ctx, t.Node, types.MergePatchType, patch, metav1.PatchOptions{}); err != nil {
@@ -107,7 +107,7 @@ func (t Trial) drain(ctx context.Context) error {
 	left := ""
 	err := wait.PollUntilContextCancel(ctx, 2*time.Second, true, func(ctx context.Context) (bool, error) {
 		pods, err := k.Residents(ctx, t.Node)
-		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !moves(&p) })
+		pods = slices.DeleteFunc(pods, func(p corev1.Pod) bool { return !reschedulable(&p) })
 		if len(pods) > 0 && names(pods) != left {
 			left = names(pods)
 			fmt.Fprintln(t.Progress, "Evicting", left, "...")

@@ -38,10 +38,10 @@ var (
 
 const (
 	// orderLasts is above two renewals of the slowest agent. Later, what was looked at may be so no more.
-	orderLasts = 90 * time.Second
+	orderTTL = 90 * time.Second
 	// armsWithin is above what an agent needs to find its peers.
-	armsWithin = 90 * time.Second
-	callWithin = 30 * time.Second
+	armsWithin  = 90 * time.Second
+	callTimeout = 30 * time.Second
 )
 
 // Run resets the machine, and gives the bound with which it is covered from then on. The node is cordoned meanwhile, and
@@ -54,7 +54,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	if before.Unsuited {
 		return 0, fmt.Errorf("%w: %s", ErrRefused, providers.CleanRaw(before.Why))
 	}
-	n, err := t.harmless(ctx, before.BootID, t.Drain)
+	n, err := t.checkSafeToReset(ctx, before.BootID, t.Drain)
 	if err != nil {
 		return 0, err
 	}
@@ -66,7 +66,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 		err = t.drain(ctx)
 	}
 	if err == nil {
-		_, err = t.harmless(ctx, before.BootID, false) // a pod may have come before the cordon, and a drain takes its time
+		_, err = t.checkSafeToReset(ctx, before.BootID, false) // a pod may have come before the cordon, and a drain takes its time
 	}
 	if err != nil {
 		return 0, errors.Join(err, uncordon())
@@ -96,7 +96,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 
 // fire gives the order, and waits for the agent's word on it.
 func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
-	order := protocol.Order{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderLasts)}
+	order := protocol.Order{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderTTL)}
 	text, err := json.Marshal(order)
 	if err != nil {
 		return protocol.Test{}, err
@@ -132,7 +132,7 @@ func (t Trial) await(ctx context.Context, done func(*protocol.Statement) bool) (
 }
 
 func (t Trial) statement(ctx context.Context) (protocol.Statement, error) {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
 	l, err := t.Client.CoordinationV1().Leases(protocol.Namespace).Get(ctx, t.Node, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {

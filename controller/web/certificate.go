@@ -34,7 +34,7 @@ func SelfSigned(host string) (GetCertificate, error) {
 const rereadEvery = 10 * time.Second
 
 // files are a certificate and its key on disk, which somebody else renews.
-type files struct {
+type keyPairFiles struct {
 	certificate, key string
 	log              *zap.Logger
 
@@ -42,13 +42,13 @@ type files struct {
 	read  time.Time
 	inUse *tls.Certificate
 	// refused is what the log last said of the files; empty while they are good.
-	refused string
+	lastError string
 }
 
 // FromFiles reads a certificate and its key, and reads them again from time to time. What
 // cannot be used then is refused, and the old pair stays in use.
 func FromFiles(certificate, key string, log *zap.Logger) (GetCertificate, error) {
-	f := &files{certificate: certificate, key: key, log: log}
+	f := &keyPairFiles{certificate: certificate, key: key, log: log}
 	if err := f.load(time.Now()); err != nil {
 		return nil, err
 	}
@@ -56,27 +56,27 @@ func FromFiles(certificate, key string, log *zap.Logger) (GetCertificate, error)
 }
 
 // current looks at the files when a connection is made, and not for each of them.
-func (f *files) current(now time.Time) *tls.Certificate {
+func (f *keyPairFiles) current(now time.Time) *tls.Certificate {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if now.Sub(f.read) < rereadEvery {
 		return f.inUse
 	}
 	err := f.load(now)
-	if err != nil && err.Error() != f.refused {
-		f.refused = err.Error()
+	if err != nil && err.Error() != f.lastError {
+		f.lastError = err.Error()
 		f.log.Error("cannot load the changed certificate; still using the previous one", zap.Error(err))
 	}
 	return f.inUse
 }
 
-func (f *files) load(now time.Time) error {
+func (f *keyPairFiles) load(now time.Time) error {
 	f.read = now
 	pair, err := textfile.KeyPair(f.certificate, f.key)
 	if err != nil {
 		return fmt.Errorf("load the certificate %s with the key %s: %w", f.certificate, f.key, err)
 	}
 	f.inUse = &pair
-	f.refused = ""
+	f.lastError = ""
 	return nil
 }

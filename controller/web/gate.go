@@ -32,13 +32,13 @@ type Gate struct {
 
 	mu sync.Mutex
 	// complained is when the log last said what prevents a review.
-	complained time.Time
+	loggedAt time.Time
 }
 
 // ServeHTTP answers, or says why not.
 func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	open := within(r.URL.Path, g.Open) || within(r.URL.Path, g.Local) && toLoopback(r.Host)
-	status, why := g.judge(r, open)
+	open := matchesPath(r.URL.Path, g.Open) || matchesPath(r.URL.Path, g.Local) && toLoopback(r.Host)
+	status, why := g.authorize(r, open)
 	if open || status != http.StatusOK {
 		// Only who was let in may keep one of the few connections.
 		w.Header().Set("Connection", "close")
@@ -54,7 +54,7 @@ func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	g.Pages.ServeHTTP(w, r)
 }
 
-func within(path string, all []string) bool {
+func matchesPath(path string, all []string) bool {
 	return slices.ContainsFunc(all, func(p string) bool {
 		return path == p || strings.HasSuffix(p, "/") && strings.HasPrefix(path, p)
 	})
@@ -69,7 +69,7 @@ func toLoopback(host string) bool {
 }
 
 // judge says whether a request goes on to the pages, and if not, why.
-func (g *Gate) judge(r *http.Request, open bool) (status int, why string) {
+func (g *Gate) authorize(r *http.Request, open bool) (status int, why string) {
 	if r.ContentLength != 0 {
 		return http.StatusRequestEntityTooLarge, "requests must not have a body"
 	}
@@ -93,7 +93,7 @@ func (g *Gate) judge(r *http.Request, open bool) (status int, why string) {
 		return http.StatusUnauthorized, "the API server rejected the token; it may be invalid or expired"
 	}
 	if r.Context().Err() == nil { // nobody hung up
-		g.complain(err)
+		g.logReviewError(err)
 	}
 	return http.StatusServiceUnavailable, "cannot verify your access with the API server; try again, or check the nodefence log"
 }
@@ -109,11 +109,11 @@ func (g *Gate) review(r *http.Request, token string) (Answer, error) {
 
 // complain says in the log what prevents a review, once a minute at most: strangers can
 // ask as often as they like.
-func (g *Gate) complain(err error) {
+func (g *Gate) logReviewError(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	if time.Since(g.complained) > time.Minute {
-		g.complained = time.Now()
+	if time.Since(g.loggedAt) > time.Minute {
+		g.loggedAt = time.Now()
 		g.Log.Warn("refused a request because its access could not be verified", zap.Error(err))
 	}
 }

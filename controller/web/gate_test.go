@@ -185,7 +185,7 @@ func TestNoAPIServer(t *testing.T) {
 func TestPermitLasts(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	clock := clocktesting.NewFakeClock(time.Now())
-	reviewer(t, s).permits = cache.NewLRUExpireCacheWithClock(mostPermits, clock)
+	reviewer(t, s).permits = cache.NewLRUExpireCacheWithClock(maxPermits, clock)
 	expect := func(what string, status int, questions int32) {
 		t.Helper()
 		before := s.api.asked.Load()
@@ -205,7 +205,7 @@ func TestPermitLasts(t *testing.T) {
 	s.api.misbehave = nil
 	expect("known now", 200, 2)
 	s.api.misbehave = no
-	clock.Step(permitLasts - time.Second)
+	clock.Step(permitTTL - time.Second)
 	expect("withdrawn lately", 200, 0)
 	clock.Step(2 * time.Second)
 	expect("withdrawn", 401, 1)
@@ -220,7 +220,7 @@ func TestStormOfStrangers(t *testing.T) {
 		status, _ := s.ask(t, http.MethodGet, "/metrics", fmt.Sprint(strange, i), nil)
 		statuses[status]++
 	}
-	most := reviewsAtOnce + int(time.Since(begin).Seconds()*reviewsPerSecond) + 1
+	most := reviewBurst + int(time.Since(begin).Seconds()*reviewsPerSecond) + 1
 	if asked := int(s.api.asked.Load()); asked > most || statuses[401] != asked || statuses[503] != 100-asked {
 		t.Errorf("%d questions, at most %d are right; %v", asked, most, statuses)
 	}

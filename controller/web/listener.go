@@ -9,28 +9,28 @@ import (
 // sharedListener bounds how many connections are open at once, and never keeps a new one waiting: the client
 // that has the most loses its oldest. So nobody who holds many keeps out the kubelet, which ends a controller
 // whose probe is not answered.
-type sharedListener struct {
+type fairListener struct {
 	net.Listener
-	most int
-	mu   sync.Mutex
+	limit int
+	mu    sync.Mutex
 	// open are the connections in the order in which they came.
-	open []*sharedConn
+	open []*fairConn
 }
 
-type sharedConn struct {
+type fairConn struct {
 	net.Conn
 	client string
-	from   *sharedListener
+	from   *fairListener
 }
 
 // Accept waits for the next connection.
-func (l *sharedListener) Accept() (net.Conn, error) {
+func (l *fairListener) Accept() (net.Conn, error) {
 	c, err := l.Listener.Accept()
 	if err != nil {
 		return nil, err
 	}
 	client, _, _ := net.SplitHostPort(c.RemoteAddr().String())
-	next := &sharedConn{Conn: c, client: client, from: l}
+	next := &fairConn{Conn: c, client: client, from: l}
 	if oldest := l.add(next); oldest != nil {
 		_ = oldest.Close()
 	}
@@ -38,11 +38,11 @@ func (l *sharedListener) Accept() (net.Conn, error) {
 }
 
 // add takes a connection in, and gives the one that has to make room for it.
-func (l *sharedListener) add(next *sharedConn) *sharedConn {
+func (l *fairListener) add(next *fairConn) *fairConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.open = append(l.open, next)
-	if len(l.open) <= l.most {
+	if len(l.open) <= l.limit {
 		return nil
 	}
 	count := map[string]int{}
@@ -53,13 +53,13 @@ func (l *sharedListener) add(next *sharedConn) *sharedConn {
 			busiest = c.client
 		}
 	}
-	return l.open[slices.IndexFunc(l.open, func(c *sharedConn) bool { return c.client == busiest })]
+	return l.open[slices.IndexFunc(l.open, func(c *fairConn) bool { return c.client == busiest })]
 }
 
 // Close ends the connection and gives its place back.
-func (c *sharedConn) Close() error {
+func (c *fairConn) Close() error {
 	c.from.mu.Lock()
-	c.from.open = slices.DeleteFunc(c.from.open, func(o *sharedConn) bool { return o == c })
+	c.from.open = slices.DeleteFunc(c.from.open, func(o *fairConn) bool { return o == c })
 	c.from.mu.Unlock()
 	return c.Conn.Close()
 }

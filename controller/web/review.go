@@ -27,26 +27,26 @@ const (
 	// whole scrape.
 	reviewDeadline = 5 * time.Second
 	// permitLasts is how long a withdrawn right may still be used.
-	permitLasts = time.Minute
+	permitTTL = time.Minute
 	// mostPermits bounds the memory; there are a few scrapers.
-	mostPermits = 256
+	maxPermits = 256
 	// reviewsPerSecond and reviewsAtOnce bound what strangers can make us ask.
-	reviewsPerSecond, reviewsAtOnce = 5, 10
+	reviewsPerSecond, reviewBurst = 5, 10
 )
 
 // question is what the API server is asked about the owner of a token: may they see a page, or list the pods of a
 // namespace? It is one of the two.
-type question struct{ verb, path, namespace string }
+type access struct{ verb, path, namespace string }
 
 // String names what is asked for.
-func (q question) String() string {
+func (q access) String() string {
 	if q.namespace != "" {
 		return "list pods in namespace " + q.namespace
 	}
 	return q.verb + " " + q.path
 }
 
-func (q question) about(user *authenticationv1.UserInfo) authorizationv1.SubjectAccessReviewSpec {
+func (q access) spec(user *authenticationv1.UserInfo) authorizationv1.SubjectAccessReviewSpec {
 	spec := authorizationv1.SubjectAccessReviewSpec{User: user.Username, UID: user.UID, Groups: user.Groups, Extra: make(map[string]authorizationv1.ExtraValue, len(user.Extra))}
 	for k, v := range user.Extra {
 		spec.Extra[k] = authorizationv1.ExtraValue(v)
@@ -89,7 +89,7 @@ type Reviewer struct {
 // permit is what the owner of a token may do, with the token's digest: the memory holds no token.
 type permit struct {
 	token [sha256.Size]byte
-	question
+	access
 }
 
 // NewReviewer makes a reviewer with clients and a limit of its own, so that no storm of
@@ -113,7 +113,7 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	}
 	return &Reviewer{
 		tokens: authentication.TokenReviews(), access: authorization.SubjectAccessReviews(),
-		permits: cache.NewLRUExpireCache(mostPermits), limit: flowcontrol.NewTokenBucketRateLimiter(reviewsPerSecond, reviewsAtOnce),
+		permits: cache.NewLRUExpireCache(maxPermits), limit: flowcontrol.NewTokenBucketRateLimiter(reviewsPerSecond, reviewBurst),
 		deadline: reviewDeadline,
 	}, nil
 }
@@ -121,16 +121,16 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 // Review tells whether whoever has the token may see a page. An error comes with the
 // answer NotAsked, and never holds the token.
 func (r *Reviewer) Review(ctx context.Context, token, verb, path string) (Answer, error) {
-	return r.review(ctx, token, question{verb: verb, path: path})
+	return r.review(ctx, token, access{verb: verb, path: path})
 }
 
 // ReviewPods tells in the same way whether they may list the pods of a namespace.
 func (r *Reviewer) ReviewPods(ctx context.Context, token, namespace string) (Answer, error) {
-	return r.review(ctx, token, question{namespace: namespace})
+	return r.review(ctx, token, access{namespace: namespace})
 }
 
-func (r *Reviewer) review(ctx context.Context, token string, q question) (Answer, error) {
-	key := permit{token: sha256.Sum256([]byte(token)), question: q}
+func (r *Reviewer) review(ctx context.Context, token string, q access) (Answer, error) {
+	key := permit{token: sha256.Sum256([]byte(token)), access: q}
 	if _, ok := r.permits.Get(key); ok {
 		return Permitted, nil
 	}
@@ -139,15 +139,15 @@ func (r *Reviewer) review(ctx context.Context, token string, q question) (Answer
 	}
 	ctx, cancel := context.WithTimeout(ctx, r.deadline)
 	defer cancel()
-	user, err := r.whose(ctx, token)
+	user, err := r.authenticate(ctx, token)
 	if err != nil || user == nil {
 		return Unknown.unless(err), err
 	}
-	allowed, err := r.may(ctx, user, q)
+	allowed, err := r.authorize(ctx, user, q)
 	if err != nil || !allowed {
 		return Forbidden.unless(err), err
 	}
-	r.permits.Add(key, true, permitLasts)
+	r.permits.Add(key, true, permitTTL)
 	return Permitted, nil
 }
 
@@ -159,11 +159,11 @@ func (a Answer) unless(err error) Answer {
 }
 
 // whose gives the token's user; nil when it belongs to nobody.
-func (r *Reviewer) whose(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
+func (r *Reviewer) authenticate(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
 	review, err := r.tokens.Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("review the token: %w", inOurWords(ctx, err))
+		return nil, fmt.Errorf("review the token: %w", sanitize(ctx, err))
 	case !review.Status.Authenticated:
 		return nil, nil
 	case review.Status.User.Username == "":
@@ -173,15 +173,15 @@ func (r *Reviewer) whose(ctx context.Context, token string) (*authenticationv1.U
 }
 
 // may tells whether the user may do what is asked.
-func (r *Reviewer) may(ctx context.Context, user *authenticationv1.UserInfo, q question) (bool, error) {
-	asked := q.about(user)
-	review, err := r.access.Create(ctx, &authorizationv1.SubjectAccessReview{Spec: asked}, metav1.CreateOptions{})
+func (r *Reviewer) authorize(ctx context.Context, user *authenticationv1.UserInfo, q access) (bool, error) {
+	sent := q.spec(user)
+	review, err := r.access.Create(ctx, &authorizationv1.SubjectAccessReview{Spec: sent}, metav1.CreateOptions{})
 	if err != nil {
-		return false, fmt.Errorf("review the permission to %s: %w", q, inOurWords(ctx, err))
+		return false, fmt.Errorf("review the permission to %s: %w", q, sanitize(ctx, err))
 	}
 	// The API server repeats the question. An answer to another one is none.
-	about := review.Spec
-	if about.User != asked.User || !reflect.DeepEqual(about.NonResourceAttributes, asked.NonResourceAttributes) || !reflect.DeepEqual(about.ResourceAttributes, asked.ResourceAttributes) {
+	echoed := review.Spec
+	if echoed.User != sent.User || !reflect.DeepEqual(echoed.NonResourceAttributes, sent.NonResourceAttributes) || !reflect.DeepEqual(echoed.ResourceAttributes, sent.ResourceAttributes) {
 		return false, fmt.Errorf("review the permission to %s: the API server's response is for a different request", q)
 	}
 	return review.Status.Allowed && !review.Status.Denied, nil
@@ -189,7 +189,7 @@ func (r *Reviewer) may(ctx context.Context, user *authenticationv1.UserInfo, q q
 
 // inOurWords says what went wrong in our own words: what a server, or something in
 // its place, answers may repeat the token that it was sent.
-func inOurWords(ctx context.Context, err error) error {
+func sanitize(ctx context.Context, err error) error {
 	var (
 		status apierrors.APIStatus
 		dial   *net.OpError

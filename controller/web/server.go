@@ -14,7 +14,7 @@ import (
 
 const (
 	// mostConnections is for a few scrapers and kubelets.
-	mostConnections = 64
+	maxConnections = 64
 	// shutdownGrace is what those who are being answered have left when we end.
 	shutdownGrace = 2 * time.Second
 )
@@ -22,12 +22,12 @@ const (
 // Serve answers until ctx ends.
 func (s *Site) Serve(ctx context.Context) error {
 	// Strangers can cause most of what the server complains about.
-	complaints, err := zap.NewStdLogAt(s.log, zap.DebugLevel)
+	errorLog, err := zap.NewStdLogAt(s.log, zap.DebugLevel)
 	if err != nil {
 		return err
 	}
 	server := &http.Server{
-		Handler: s.handler, ErrorLog: complaints, MaxHeaderBytes: 16 << 10,
+		Handler: s.handler, ErrorLog: errorLog, MaxHeaderBytes: 16 << 10,
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute,
 		BaseContext: func(net.Listener) context.Context { return ctx }, // who waits for a review need not any more
 		Protocols:   &http.Protocols{},
@@ -45,7 +45,7 @@ func (s *Site) Serve(ctx context.Context) error {
 			_ = server.Close() // what is still open has had its time
 		}
 	}()
-	l := &sharedListener{Listener: s.listener, most: mostConnections}
+	l := &fairListener{Listener: s.listener, limit: maxConnections}
 	if s.certificate == nil {
 		err = server.Serve(l)
 	} else {

@@ -53,7 +53,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	}
 	pair(t, crt, key, "first")
 	now := time.Now()
-	f := &files{certificate: crt, key: key, log: zap.New(core)}
+	f := &keyPairFiles{certificate: crt, key: key, log: zap.New(core)}
 	if err := f.load(now); err != nil {
 		t.Fatal(err)
 	}
@@ -160,7 +160,7 @@ func TestNobodyTakesAllConnections(t *testing.T) {
 		}
 	}
 	probe()
-	held := make([]net.Conn, 4*mostConnections)
+	held := make([]net.Conn, 4*maxConnections)
 	for i := range held {
 		c, err := from("127.0.0.3").DialContext(t.Context(), "tcp", s.at())
 		if err != nil {

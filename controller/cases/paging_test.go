@@ -26,13 +26,13 @@ func TestNextPartIsAskedForMeanwhile(t *testing.T) {
 		}
 	})
 	var all []int
-	err := r.eachPart(t.Context(), listing{resource: "fencingcases", accept: "application/json"}, func(body []byte) (string, error) {
+	err := r.eachPage(t.Context(), listRequest{resource: "fencingcases", accept: "application/json"}, func(body []byte) (string, error) {
 		select {
 		case <-second:
 		case <-time.After(20 * time.Second):
 			t.Error("the second part is not asked for while the first is taken in")
 		}
-		var p part[int]
+		var p listPage[int]
 		err := json.Unmarshal(body, &p)
 		all = append(all, p.Items...)
 		return p.Metadata.Continue, err

@@ -63,12 +63,12 @@ type Way struct {
 }
 
 // look is one look in the making.
-type look struct {
+type collector struct {
 	Stage
 	clock  clock.Clock
 	kube   *kube.Cluster
 	memory *memory.Memory
-	asker  *machines.Asker
+	prober *machines.Prober
 	// open are the open cases by their nodes.
 	open map[string]fencing.Case
 	seen Seen
@@ -79,53 +79,53 @@ type look struct {
 func (s Stage) Look(ctx context.Context, node string) (Seen, error) {
 	now := clock.New(time.Now)
 	quiet := zap.NewNop()
-	l := &look{Stage: s, clock: now, kube: kube.NewCluster(s.Client, s.Dynamic, now, quiet, quiet)}
-	l.memory = memory.New(l.kube.UID)
-	l.asker = machines.New(machines.Asker{
-		Clock: now, Kube: l.kube, Fleet: s.Fleet, Memory: l.memory, Log: quiet, Again: quiet,
+	col := &collector{Stage: s, clock: now, kube: kube.NewCluster(s.Client, s.Dynamic, now, quiet, quiet)}
+	col.memory = memory.New(col.kube.UID)
+	col.prober = machines.New(machines.Prober{
+		Clock: now, Kube: col.kube, Fleet: s.Fleet, Memory: col.memory, Log: quiet, Again: quiet,
 		Wake: func(string) {}, Sooner: func(string, time.Duration) {},
 	}, 1, 1)
-	if err := bounded(ctx, func(ctx context.Context) error { return l.kube.Glance(ctx, node) }); err != nil {
-		return l.seen, err
+	if err := bounded(ctx, func(ctx context.Context) error { return col.kube.Glance(ctx, node) }); err != nil {
+		return col.seen, err
 	}
-	n, there := l.kube.Node(node)
+	n, there := col.kube.Node(node)
 	if !there {
-		return l.seen, l.noSuchNode(node)
+		return col.seen, col.noSuchNode(node)
 	}
-	if err := bounded(ctx, l.readCluster); err != nil {
-		return l.seen, err
+	if err := bounded(ctx, col.readCluster); err != nil {
+		return col.seen, err
 	}
-	if err := l.speaks(n); err != nil {
-		return l.seen, err
+	if err := col.checkHealthy(n); err != nil {
+		return col.seen, err
 	}
-	if err := bounded(ctx, func(ctx context.Context) error { return l.readLeader(ctx, node) }); err != nil {
-		return l.seen, err
+	if err := bounded(ctx, func(ctx context.Context) error { return col.readLeader(ctx, node) }); err != nil {
+		return col.seen, err
 	}
-	a := l.asker.Assign(n, fencing.Case{})
+	a := col.prober.Assign(n, fencing.Case{})
 	switch {
 	case !a.Managed:
-		return l.seen, fmt.Errorf("no group of the configuration selects node %s, so nodefence would ignore it; add a group, or change a group's selector to match the node's labels", node)
+		return col.seen, fmt.Errorf("no group of the configuration selects node %s, so nodefence would ignore it; add a group, or change a group's selector to match the node's labels", node)
 	case a.Problem != "":
-		return l.seen, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
+		return col.seen, fmt.Errorf("nodefence could not fence node %s: %s", node, a.Problem)
 	}
-	if err := l.ask(ctx, n, a); err != nil {
-		return l.seen, err
+	if err := col.probe(ctx, n, a); err != nil {
+		return col.seen, err
 	}
-	err := bounded(ctx, func(ctx context.Context) error { return l.observe(ctx, n, a) })
-	return l.seen, err
+	err := bounded(ctx, func(ctx context.Context) error { return col.observe(ctx, n, a) })
+	return col.seen, err
 }
 
 // within bounds what is waited for from the API server at a time.
-const within = time.Minute
+const apiTimeout = time.Minute
 
-func bounded(ctx context.Context, ask func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, within)
+func bounded(ctx context.Context, call func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, apiTimeout)
 	defer cancel()
-	return ask(ctx)
+	return call(ctx)
 }
 
-func (l *look) noSuchNode(name string) error {
-	for _, other := range l.kube.Nodes.GetStore().ListKeys() {
+func (col *collector) noSuchNode(name string) error {
+	for _, other := range col.kube.Nodes.GetStore().ListKeys() {
 		if strings.EqualFold(other, name) {
 			return fmt.Errorf("there is no node %q; did you mean %q?", name, other)
 		}
@@ -134,8 +134,8 @@ func (l *look) noSuchNode(name string) error {
 }
 
 // readCluster takes in what the controller would know of all nodes.
-func (l *look) readCluster(ctx context.Context) error {
-	leases, err := l.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
+func (col *collector) readCluster(ctx context.Context) error {
+	leases, err := col.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("list the nodes' Leases: %w", err)
 	}
@@ -146,56 +146,56 @@ func (l *look) readCluster(ctx context.Context) error {
 			newest = at
 		}
 	}
-	now := l.clock.Now()
+	now := col.clock.Now()
 	for i := range leases.Items {
 		if f := kube.LeaseFacts(&leases.Items[i]); f.Exists {
-			l.memory.Renewals.Observe(leases.Items[i].Name, f, now.Add(f.RenewedAt.Sub(newest)))
+			col.memory.Renewals.Observe(leases.Items[i].Name, f, now.Add(f.RenewedAt.Sub(newest)))
 		}
 	}
-	known, err := kube.NewMachineClient(l.Dynamic).List(ctx)
+	known, err := kube.NewMachineClient(col.Dynamic).List(ctx)
 	if _, err = kube.Tolerate(err); err != nil {
-		l.seen.Unlearned = err.Error()
+		col.seen.Unlearned = err.Error()
 	}
 	for _, fm := range known {
-		l.memory.Machines.Add(fm)
+		col.memory.Machines.Add(fm)
 	}
-	if err := l.readCases(ctx); err != nil {
+	if err := col.readCases(ctx); err != nil {
 		return err
 	}
-	for _, o := range l.kube.Nodes.GetStore().List() {
+	for _, o := range col.kube.Nodes.GetStore().List() {
 		if n, ok := o.(*corev1.Node); ok {
 			facts := kube.NodeFacts(n)
-			l.memory.Nodes.Set(facts, n.Labels[l.Fleet.Budget().PerDomain.Label], n.Spec.ProviderID, now)
-			l.memory.Nodes.Judge(&fencing.Observation{Node: facts}, l.open[n.Name])
-			l.asker.Neighbours.Set(n.Name, l.Fleet.Assign(n))
+			col.memory.Nodes.Set(facts, n.Labels[col.Fleet.Budget().PerDomain.Label], n.Spec.ProviderID, now)
+			col.memory.Nodes.Judge(&fencing.Observation{Node: facts}, col.open[n.Name])
+			col.prober.Neighbours.Set(n.Name, col.Fleet.Assign(n))
 		}
 	}
-	l.memory.Nodes.Listen(now, l.memory.Renewals)
-	l.asker.Neighbours.Count(l.memory.Nodes.Standings())
+	col.memory.Nodes.Listen(now, col.memory.Renewals)
+	col.prober.Neighbours.Count(col.memory.Nodes.Standings())
 	return nil
 }
 
 // readCases finds the nodes that have an open case. Where nodefence is not installed there is none.
-func (l *look) readCases(ctx context.Context) error {
-	all, err := kube.NewCaseClient(l.Dynamic).List(ctx)
+func (col *collector) readCases(ctx context.Context) error {
+	all, err := kube.NewCaseClient(col.Dynamic).List(ctx)
 	if _, err = kube.Tolerate(err); err != nil && !apierrors.IsNotFound(err) {
 		return fmt.Errorf("read the open cases: %w", err)
 	}
-	l.open = map[string]fencing.Case{}
+	col.open = map[string]fencing.Case{}
 	for _, fc := range all {
 		if kase, err := fc.ToCase(); err == nil && kase.Open() {
-			l.open[kase.Node] = kase
+			col.open[kase.Node] = kase
 		}
 	}
 	return nil
 }
 
 // speaks makes sure that the node is well: what has failed cannot fail.
-func (l *look) speaks(n *corev1.Node) error {
+func (col *collector) checkHealthy(n *corev1.Node) error {
 	facts := kube.NodeFacts(n)
-	lease := l.memory.Renewals.Get(n.Name)
+	lease := col.memory.Renewals.Get(n.Name)
 	const instead = "; only a healthy node can be rehearsed, so run nodefence explain %s to see its current state"
-	kase, busy := l.open[n.Name]
+	kase, busy := col.open[n.Name]
 	switch {
 	case facts.Ready != fencing.ReadyTrue:
 		return fmt.Errorf("node %s has already failed: its Ready condition is %s"+instead, n.Name, facts.Ready, n.Name)
@@ -205,37 +205,37 @@ func (l *look) speaks(n *corev1.Node) error {
 		return fmt.Errorf("node %s has recovered, but its last case is still open (%s, %s)"+instead, n.Name, kase.Name, kase.State, n.Name)
 	case !lease.Exists:
 		return fmt.Errorf("node %s has no Lease in the namespace %s, so nodefence cannot see its kubelet's heartbeats and would not fence it", n.Name, corev1.NamespaceNodeLease)
-	case lease.Late(l.clock.Now(), fencing.LateAfter):
+	case lease.Late(col.clock.Now(), fencing.LateAfter):
 		return fmt.Errorf("node %s is already unresponsive: its Lease was last renewed at %s"+instead, n.Name, lease.RenewedAt.Format(time.RFC3339), n.Name)
 	}
 	return nil
 }
 
 // ask reads the machine by every way at once, and meanwhile sees how often the Lease is renewed.
-func (l *look) ask(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
-	l.seen.Policy = a.Policy
-	l.seen.Ways = make([]Way, len(a.Ways))
-	var asking sync.WaitGroup
+func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
+	col.seen.Policy = a.Policy
+	col.seen.Ways = make([]Way, len(a.Ways))
+	var probes sync.WaitGroup
 	for i, w := range a.Ways {
-		l.seen.Ways[i].Source = w.Source
+		col.seen.Ways[i].Source = w.Source
 		if w.Usable() {
-			asking.Go(func() { l.askOften(ctx, n, a.Policy, w, &l.seen.Ways[i]) })
+			probes.Go(func() { col.readRepeatedly(ctx, n, a.Policy, w, &col.seen.Ways[i]) })
 		}
 	}
-	err := l.awaitRenewal(ctx, n.Name)
-	asking.Wait()
-	for err == nil && l.doubtful(n) {
-		err = l.awaitRenewal(ctx, n.Name)
+	err := col.awaitRenewal(ctx, n.Name)
+	probes.Wait()
+	for err == nil && col.offUnrefuted(n) {
+		err = col.awaitRenewal(ctx, n.Name)
 	}
 	return errors.Join(err, ctx.Err())
 }
 
 // doubtful tells whether a provider has called the machine off, and it is not known yet that it was wrong: that takes a sign
 // of life that is certainly younger.
-func (l *look) doubtful(n *corev1.Node) bool {
-	for _, w := range l.seen.Ways {
-		heard := l.memory.Statements.Of(n.Name, w.Source)
-		if !heard.OffSince.IsZero() && heard.WrongSince(kube.NodeFacts(n), l.memory.Renewals.Get(n.Name)).IsZero() {
+func (col *collector) offUnrefuted(n *corev1.Node) bool {
+	for _, w := range col.seen.Ways {
+		heard := col.memory.Statements.Of(n.Name, w.Source)
+		if !heard.OffSince.IsZero() && heard.WrongSince(kube.NodeFacts(n), col.memory.Renewals.Get(n.Name)).IsZero() {
 			return true
 		}
 	}
@@ -243,20 +243,20 @@ func (l *look) doubtful(n *corev1.Node) bool {
 }
 
 // askOften reads the machine by one way at the policy's interval: the first time with all that a survey finds out.
-func (l *look) askOften(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, into *Way) {
+func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, into *Way) {
 	read := func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, into.Access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
 		return r
 	}
 	next := time.NewTicker(p.ReadInterval)
 	defer next.Stop()
-	readings := min(p.Readings, mostReadings)
+	readings := min(p.Readings, maxReadings)
 	for range readings {
 		reading, cancel := context.WithTimeout(ctx, p.ReadTimeout)
-		r := l.asker.Ask(reading, w, read)
+		r := col.prober.Ask(reading, w, read)
 		cancel()
 		into.Readings = append(into.Readings, r)
-		l.asker.Hear(n, p, w.Source, r)
+		col.prober.Hear(n, p, w.Source, r)
 		read = w.Driver.Read
 		if len(into.Readings) == readings || r.Failure.Kind == fencing.Unauthorized {
 			return // many BMCs lock an account after a few bad log-ins
@@ -270,15 +270,15 @@ func (l *look) askOften(ctx context.Context, n *corev1.Node, p fencing.Policy, w
 }
 
 // mostReadings is how often a machine is asked at most, though a proof may take more: nobody waits for a quarter of an hour.
-const mostReadings = 5
+const maxReadings = 5
 
 // lookAgain is how often it is looked whether the Lease was renewed.
-const lookAgain = time.Second
+const leasePollInterval = time.Second
 
 // awaitRenewal waits for the next renewal of the Lease, and keeps how long after the last one it came.
-func (l *look) awaitRenewal(ctx context.Context, node string) error {
-	before := l.memory.Renewals.Get(node)
-	next := time.NewTicker(lookAgain)
+func (col *collector) awaitRenewal(ctx context.Context, node string) error {
+	before := col.memory.Renewals.Get(node)
+	next := time.NewTicker(leasePollInterval)
 	defer next.Stop()
 	for {
 		select {
@@ -288,20 +288,20 @@ func (l *look) awaitRenewal(ctx context.Context, node string) error {
 		}
 		var lease *coordinationv1.Lease
 		err := bounded(ctx, func(ctx context.Context) (err error) {
-			lease, err = l.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
+			lease, err = col.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, node, metav1.GetOptions{})
 			return err
 		})
 		if err != nil {
 			return fmt.Errorf("read the Lease of node %s: %w", node, err)
 		}
 		f := kube.LeaseFacts(lease)
-		now := l.clock.Now()
-		l.memory.Renewals.Observe(node, f, now)
+		now := col.clock.Now()
+		col.memory.Renewals.Observe(node, f, now)
 		if f.RenewedAt.After(before.RenewedAt) {
-			l.seen.RenewedEvery = f.RenewedAt.Sub(before.RenewedAt)
+			col.seen.RenewedEvery = f.RenewedAt.Sub(before.RenewedAt)
 			return nil
 		}
-		if before.Late(now, max(fencing.LateAfter, l.seen.Policy.SuspectAfter)) {
+		if before.Late(now, max(fencing.LateAfter, col.seen.Policy.SuspectAfter)) {
 			return fmt.Errorf("node %s has just become unresponsive: its Lease was not renewed within %s", node, now.Sub(before.SeenAt).Round(time.Second))
 		}
 	}

@@ -3,28 +3,28 @@ package impact
 import "math/bits"
 
 // set holds nodes by their index.
-type set []uint64
+type nodeSet []uint64
 
-func newSet(size int) set { return make(set, (size+63)/64) }
+func newNodeSet(size int) nodeSet { return make(nodeSet, (size+63)/64) }
 
-func (s set) add(i int32)      { s[i/64] |= 1 << (i % 64) }
-func (s set) has(i int32) bool { return s[i/64]&(1<<(i%64)) != 0 }
+func (s nodeSet) add(i int32)      { s[i/64] |= 1 << (i % 64) }
+func (s nodeSet) has(i int32) bool { return s[i/64]&(1<<(i%64)) != 0 }
 
 // and keeps what is in both.
-func (s set) and(o set) {
+func (s nodeSet) and(o nodeSet) {
 	for i := range s {
 		s[i] &= o[i]
 	}
 }
 
 // without drops what is in the other.
-func (s set) without(o set) {
+func (s nodeSet) without(o nodeSet) {
 	for i := range s {
 		s[i] &^= o[i]
 	}
 }
 
-func (s set) empty() bool {
+func (s nodeSet) empty() bool {
 	for _, word := range s {
 		if word != 0 {
 			return false
@@ -33,7 +33,7 @@ func (s set) empty() bool {
 	return true
 }
 
-func (s set) size() (n int) {
+func (s nodeSet) size() (n int) {
 	for _, word := range s {
 		n += bits.OnesCount64(word)
 	}
@@ -41,7 +41,7 @@ func (s set) size() (n int) {
 }
 
 // each calls visit with each member until that says no, beginning at a word and going round.
-func (s set) each(from int, visit func(int32) bool) {
+func (s nodeSet) each(from int, visit func(int32) bool) {
 	for k := range s {
 		at := (from + k) % len(s)
 		for word := s[at]; word != 0; word &= word - 1 {
@@ -52,4 +52,4 @@ func (s set) each(from int, visit func(int32) bool) {
 	}
 }
 
-func (s set) drop(i int32) { s[i/64] &^= 1 << (i % 64) }
+func (s nodeSet) drop(i int32) { s[i/64] &^= 1 << (i % 64) }

@@ -55,10 +55,10 @@ type Style struct {
 }
 
 // lettersInMarkdown is how many columns a picture has in a document.
-const lettersInMarkdown = 100
+const markdownWidth = 100
 
 // narrowest is the least width that a column is cut to.
-const narrowest = 12
+const minColumnWidth = 12
 
 // Illustrated gives the page with a picture in its first part.
 func (p Page) Illustrated(by picture.Picture) Page {
@@ -115,7 +115,7 @@ func (p Page) Markdown() string {
 		if part.Title != "" {
 			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(part.Title))
 		}
-		if drawn := part.Picture.Letters(lettersInMarkdown, false); len(drawn) > 0 {
+		if drawn := part.Picture.Letters(markdownWidth, false); len(drawn) > 0 {
 			// Letters are shown wherever Markdown is. Nothing in them can end the block.
 			fmt.Fprintf(&b, "```text\n%s\n```\n\n", strings.ReplaceAll(strings.Join(drawn, "\n"), "`", "'"))
 		}
@@ -173,7 +173,7 @@ func (p Part) table(s Style) table.Writer {
 }
 
 // widths gives each column what it needs, and takes from the widest what is too much.
-func (p Part) widths(most int) []int {
+func (p Part) widths(maxWidth int) []int {
 	var widths []int
 	for _, cells := range append([]Row{{Cells: p.Head}}, p.Rows...) {
 		for i, c := range cells.Cells {
@@ -192,10 +192,10 @@ func (p Part) widths(most int) []int {
 				widest = i
 			}
 		}
-		if sum-2 <= most || widths[widest] <= narrowest {
+		if sum-2 <= maxWidth || widths[widest] <= minColumnWidth {
 			return widths
 		}
-		widths[widest] = max(narrowest, widths[widest]-(sum-2-most))
+		widths[widest] = max(minColumnWidth, widths[widest]-(sum-2-maxWidth))
 	}
 }
 

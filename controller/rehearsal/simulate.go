@@ -25,8 +25,8 @@ const (
 )
 
 var (
-	commands = map[Failure]string{PowerLoss: "machine loses-power", Hang: "kubelet stops"}
-	begins   = map[Failure]string{PowerLoss: "the machine loses power", Hang: "the machine hangs: it stays on, but its kubelet stops sending heartbeats"}
+	commands     = map[Failure]string{PowerLoss: "machine loses-power", Hang: "kubelet stops"}
+	descriptions = map[Failure]string{PowerLoss: "the machine loses power", Hang: "the machine hangs: it stays on, but its kubelet stops sending heartbeats"}
 )
 
 // What Kubernetes does with its default settings (docs/performance.md): its pod garbage collector runs every 20 s. In the fast
@@ -80,12 +80,12 @@ func (s *Seen) policy() fencing.Policy {
 }
 
 // given is what stories begin with, as a scenario has it.
-func (s *Seen) given() (string, error) {
+func (s *Seen) initialState() (string, error) {
 	o := s.Observation
 	o.Sources = slices.Clone(o.Sources)
 	for i := range o.Sources {
 		src := &o.Sources[i]
-		src.Earlier, src.Reading = split(short(s.Ways[i].Readings))
+		src.Earlier, src.Reading = split(withoutRawOn(s.Ways[i].Readings))
 	}
 	if o.Workloads.NothingToMove() {
 		o.Workloads.Leaving = append(o.Workloads.Leaving, assumedPod)
@@ -96,7 +96,7 @@ func (s *Seen) given() (string, error) {
 }
 
 // short leaves out the raw answers of machines that are on: in a story they are off.
-func short(readings []fencing.Reading) []fencing.Reading {
+func withoutRawOn(readings []fencing.Reading) []fencing.Reading {
 	all := slices.Clone(readings)
 	for i := range all {
 		if all[i].Power == fencing.On {
@@ -113,7 +113,7 @@ const (
 )
 
 // begin gives the commands that begin a story.
-func (s *Seen) begin(f Failure) string {
+func (s *Seen) failureCommands(f Failure) string {
 	pods := s.podsLeave()
 	var b strings.Builder
 	fmt.Fprintf(&b, "live-on grace=%s renewed-every=%s pods-leave=%s volumes-leave=%s\n", s.GracePeriod, max(s.RenewedEvery.Round(time.Second), time.Second), pods, pods+detachedAfter)
@@ -126,44 +126,44 @@ func (s *Seen) begin(f Failure) string {
 		}
 	}
 	fmt.Fprintln(&b, commands[f])
-	if back := s.leaderBack(); back > 0 {
+	if back := s.leaderlessFor(); back > 0 {
 		fmt.Fprintf(&b, "crash back=%s standby=%t\n", back, !s.LeaderAlone)
 	}
 	return b.String()
 }
 
 // longest is how long a story goes on in which nothing is released: by then all that the policy has is over.
-func (s *Seen) longest() time.Duration {
+func (s *Seen) maxDuration() time.Duration {
 	p := &s.Policy
-	return 10*time.Minute + s.leaderBack() + s.GracePeriod + p.Hold + p.HoldDomain + p.PowerOffAfter + 2*p.StartWithin + time.Duration(p.PowerOffAttempts)*p.PowerOffRetry
+	return 10*time.Minute + s.leaderlessFor() + s.GracePeriod + p.Hold + p.HoldDomain + p.PowerOffAfter + 2*p.StartWithin + time.Duration(p.PowerOffAttempts)*p.PowerOffRetry
 }
 
 // play has the failure happen, and what follows.
-func (s *Seen) play(f Failure) (Story, error) {
-	given, err := s.given()
+func (s *Seen) simulate(f Failure) (Story, error) {
+	given, err := s.initialState()
 	if err != nil {
 		return Story{}, err
 	}
 	w := scenario.New()
-	if _, err := w.Exec(given + s.begin(f)); err != nil {
+	if _, err := w.Exec(given + s.failureCommands(f)); err != nil {
 		return Story{}, fmt.Errorf("run the scenario: %w", err)
 	}
-	t := &teller{seen: s, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
-	t.add("Failure", "%s", begins[f])
-	w.Watch(t.record)
-	w.Pass(s.longest(), t.see)
-	t.end()
-	t.story.picture = inspect.Picture(&t.kase, t.before.Now)
-	t.story.picture.Now, t.story.picture.Clock = time.Time{}, "elapsed"
-	return t.story, nil
+	rec := &recorder{seen: s, story: Story{Failure: f}, began: w.Facts().Now, before: w.Facts()}
+	rec.add("Failure", "%s", descriptions[f])
+	w.Watch(rec.record)
+	w.Pass(s.maxDuration(), rec.observe)
+	rec.end()
+	rec.story.picture = inspect.Picture(&rec.kase, rec.before.Now)
+	rec.story.picture.Now, rec.story.picture.Clock = time.Time{}, "elapsed"
+	return rec.story, nil
 }
 
 // longer is how much longer a scenario goes on than its story, so that another setting shows what it does.
-const longer = 6 * time.Minute
+const scenarioMargin = 6 * time.Minute
 
 // Scenario gives both stories as a file that nodefence simulate plays to the same end.
 func (r *Rehearsal) Scenario() (string, error) {
-	given, err := r.seen.given()
+	given, err := r.seen.initialState()
 	if err != nil {
 		return "", err
 	}
@@ -172,7 +172,7 @@ func (r *Rehearsal) Scenario() (string, error) {
 	for i := range r.Stories {
 		s := &r.Stories[i]
 		last := time.Duration(s.Moments[len(s.Moments)-1].After) * time.Second
-		fmt.Fprintf(&commands, "%srun %s\nshow\n----\n\n", r.seen.begin(s.Failure), (last + longer).Truncate(time.Minute))
+		fmt.Fprintf(&commands, "%srun %s\nshow\n----\n\n", r.seen.failureCommands(s.Failure), (last + scenarioMargin).Truncate(time.Minute))
 	}
 	var played strings.Builder
 	_, err = scenario.Run(strings.NewReader(commands.String()), &played)

@@ -2,32 +2,32 @@ package cases
 
 // How many cases are read whole for the owners of one namespace: those that last, those that are over, and those whose
 // columns do not say whom they hit, because an earlier version has written them or they hit nobody.
-const mostOpen, mostClosed, mostSilent = 40, 40, 20
+const maxOpen, maxClosed, maxUnlabelled = 40, 40, 20
 
 // Hitting chooses the cases that the owners of a namespace's workloads want to see, of rows as Rows gives them. More is
 // how many others hit it.
 func Hitting(rows []Row, namespace string) (chosen []Row, more int) {
 	open := 0
 	closed := 0
-	silent := 0
+	unlabelled := 0
 	for _, r := range rows {
 		count := &closed
-		most := mostClosed
+		limit := maxClosed
 		switch {
 		case r.Columns["Namespaces"] == "":
-			count = &silent
-			most = mostSilent
+			count = &unlabelled
+			limit = maxUnlabelled
 		case !r.Hits(namespace):
 			continue
 		case r.Open():
 			count = &open
-			most = mostOpen
+			limit = maxOpen
 		}
 		switch {
-		case *count < most:
+		case *count < limit:
 			*count++
 			chosen = append(chosen, r)
-		case count != &silent:
+		case count != &unlabelled:
 			more++
 		}
 	}

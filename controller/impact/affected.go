@@ -42,118 +42,118 @@ const (
 )
 
 // hit is a workload that loses pods.
-type hit struct {
+type affected struct {
 	*workload
 	// lost are those that it loses, and there those of them on the lost nodes.
-	lost, there, stuck int
-	down               *Recovery
-	reasons            []Reason
+	lost, onLostNodes, stuck int
+	down                     *Recovery
+	reasons                  []Reason
 }
 
 // hits are all of them.
-type hits map[*workload]*hit
+type affectedSet map[*workload]*affected
 
-func (all hits) of(p *pod) *hit {
-	if all[p.by] == nil {
-		all[p.by] = &hit{workload: p.by}
+func (all affectedSet) of(p *pod) *affected {
+	if all[p.workload] == nil {
+		all[p.workload] = &affected{workload: p.workload}
 	}
-	return all[p.by]
+	return all[p.workload]
 }
 
 // lose counts a pod on a lost node.
-func (h *hit) lose(s *Snapshot, p *pod) {
-	h.lost++
-	h.there++
-	if p.fate != "" {
-		h.stick(&Reason{Cause: p.fate})
+func (a *affected) addLost(s *Snapshot, p *pod) {
+	a.lost++
+	a.onLostNodes++
+	if p.immovable != "" {
+		a.addStuck(&Reason{Cause: p.immovable})
 		return
 	}
 	down, released := s.released[s.nodes[p.node].object.Name]
 	switch {
 	case released:
-	case !renamed(h.Owner):
+	case !generatesPodNames(a.Owner):
 		down = Recovery{Basis: Person}
 	case len(p.claims) > 0:
 		down = Recovery{Seconds: int(detachedAfter.Seconds()), Basis: Kubernetes}
 	default:
 		down = Recovery{Seconds: int(evictedAfter.Seconds()), Basis: Kubernetes}
 	}
-	if h.down == nil || down.Basis == Person || h.down.Basis != Person && down.Seconds > h.down.Seconds {
-		h.down = &down
+	if a.down == nil || down.Basis == Person || a.down.Basis != Person && down.Seconds > a.down.Seconds {
+		a.down = &down
 	}
 }
 
 // displace counts a pod on another node that has to make room.
-func (h *hit) displace(p *pod) {
-	h.lost++
-	h.note(&Reason{Cause: Displaced, Estimated: true})
-	if p.fate != "" {
-		h.stick(&Reason{Cause: p.fate})
+func (a *affected) addDisplaced(p *pod) {
+	a.lost++
+	a.addReason(&Reason{Cause: Displaced, Estimated: true})
+	if p.immovable != "" {
+		a.addStuck(&Reason{Cause: p.immovable})
 	}
 }
 
 // stick counts one that runs nowhere else.
-func (h *hit) stick(why *Reason) {
-	h.stuck++
-	h.note(why)
+func (a *affected) addStuck(why *Reason) {
+	a.stuck++
+	a.addReason(why)
 }
 
-func (h *hit) note(why *Reason) {
-	i := slices.IndexFunc(h.reasons, func(r Reason) bool { return r.Cause == why.Cause })
+func (a *affected) addReason(why *Reason) {
+	i := slices.IndexFunc(a.reasons, func(r Reason) bool { return r.Cause == why.Cause })
 	if i < 0 {
-		i = len(h.reasons)
-		h.reasons = append(h.reasons, *why)
+		i = len(a.reasons)
+		a.reasons = append(a.reasons, *why)
 	}
-	h.reasons[i].Pods++
+	a.reasons[i].Pods++
 }
 
 // result says what becomes of the workload, and whether that is worth a word: a static pod beside others is none.
-func (h *hit) result() (Workload, bool) {
-	namespace, name, _ := strings.Cut(h.Name, "/")
-	pods := len(h.pods)
-	w := Workload{Kind: h.Kind, Namespace: namespace, Name: name, Pods: pods, Lost: h.lost, Stuck: h.stuck}
+func (a *affected) result() (Workload, bool) {
+	namespace, name, _ := strings.Cut(a.Name, "/")
+	pods := len(a.pods)
+	w := Workload{Kind: a.Kind, Namespace: namespace, Name: name, Pods: pods, Lost: a.lost, Stuck: a.stuck}
 	switch {
-	case h.stuck == pods:
+	case a.stuck == pods:
 		w.Outcome = Gone
-	case h.lost == pods:
+	case a.lost == pods:
 		w.Outcome = Interrupted
-	case h.stuck > 0:
+	case a.stuck > 0:
 		w.Outcome = Fewer
 	default:
 		w.Outcome = Moves
 	}
-	if h.stuck < h.lost {
-		w.Down = h.down
+	if a.stuck < a.lost {
+		w.Down = a.down
 	}
-	few := pods >= 3 && h.lost < pods && 2*(pods-h.lost) <= pods && !renamed(h.Owner)
+	few := pods >= 3 && a.lost < pods && 2*(pods-a.lost) <= pods && !generatesPodNames(a.Owner)
 	if few {
-		h.reasons = append(h.reasons, Reason{Cause: Majority, Pods: h.lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-h.lost, pods)})
+		a.reasons = append(a.reasons, Reason{Cause: Majority, Pods: a.lost, Estimated: true, detail: fmt.Sprintf("%d of %d", pods-a.lost, pods)})
 	}
-	if h.there == pods && w.Outcome == Interrupted {
-		h.reasons = append(h.reasons, Reason{Cause: AllTogether, Pods: h.lost})
+	if a.onLostNodes == pods && w.Outcome == Interrupted {
+		a.reasons = append(a.reasons, Reason{Cause: AllTogether, Pods: a.lost})
 	}
-	for i := range h.reasons {
-		h.reasons[i].speak()
+	for i := range a.reasons {
+		a.reasons[i].fillText()
 	}
-	w.Reasons = h.reasons
-	return w, h.Kind != "StaticPod" || few || h.lost == pods
+	w.Reasons = a.reasons
+	return w, a.Kind != "StaticPod" || few || a.lost == pods
 }
 
 // breakBudgets notes the PodDisruptionBudgets that the loss breaks.
-func (s *Snapshot) breakBudgets(hits hits) {
+func (s *Snapshot) addBrokenBudgets(all affectedSet) {
 	lost := map[*budget]int{}
-	covers := func(h *hit, then func(*budget)) {
-		of := s.pods[h.pods[0]].of
+	covers := func(h *affected, then func(*budget)) {
+		of := s.pods[h.pods[0]].template
 		for _, b := range s.budgets[of.namespace] {
 			if b.selector.Matches(of.labels) {
 				then(b)
 			}
 		}
 	}
-	for _, h := range hits {
+	for _, h := range all {
 		covers(h, func(b *budget) { lost[b] += h.lost })
 	}
-	for _, h := range hits {
+	for _, h := range all {
 		covers(h, func(b *budget) {
 			if left := max(0, b.healthy-lost[b]); left < b.desired {
 				h.reasons = append(h.reasons, Reason{Cause: Budget, Pods: lost[b], detail: fmt.Sprintf("%s requires %d healthy pods but would have %d", b.name, b.desired, left)})

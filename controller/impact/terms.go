@@ -12,27 +12,27 @@ import (
 // topology is how the values of a label part the nodes.
 type topology struct {
 	// part is that of each node; -1 where it lacks the label.
-	part []int32
+	domain []int32
 }
 
 func (s *Snapshot) topology(key string) *topology {
 	if t := s.topologies[key]; t != nil {
 		return t
 	}
-	t := &topology{part: make([]int32, len(s.nodes))}
-	parts := map[string]int32{}
+	t := &topology{domain: make([]int32, len(s.nodes))}
+	domains := map[string]int32{}
 	for i := range s.nodes {
-		t.part[i] = -1
+		t.domain[i] = -1
 		if s.nodes[i].object == nil {
 			continue
 		}
 		if value, ok := s.nodes[i].object.Labels[key]; ok {
-			part, known := parts[value]
+			domain, known := domains[value]
 			if !known {
-				part = int32(len(parts))
-				parts[value] = part
+				domain = int32(len(domains))
+				domains[value] = domain
 			}
-			t.part[i] = part
+			t.domain[i] = domain
 		}
 	}
 	s.topologies[key] = t
@@ -44,17 +44,17 @@ type term struct {
 	*topology
 	selector labels.Selector
 	// namespaces are those of the pods; nil with every, or where the selector of namespaces decides.
-	namespaces []string
-	among      labels.Selector
+	namespaces        []string
+	namespaceSelector labels.Selector
 	// about are the templates whose pods are meant, and bearers those whose pods keep apart from them.
-	about, bearers []*template
-	found          bool
+	matched, owners []*template
+	resolved        bool
 }
 
 func (s *Snapshot) newTerm(namespace string, t *corev1.PodAffinityTerm) *term {
 	made := &term{topology: s.topology(t.TopologyKey), namespaces: t.Namespaces, selector: selectorOf(t.LabelSelector)}
 	if t.NamespaceSelector != nil {
-		made.among = selectorOf(t.NamespaceSelector)
+		made.namespaceSelector = selectorOf(t.NamespaceSelector)
 	} else if len(t.Namespaces) == 0 {
 		made.namespaces = []string{namespace}
 	}
@@ -70,73 +70,73 @@ func selectorOf(l *metav1.LabelSelector) labels.Selector {
 	return selector
 }
 
-func (s *Snapshot) meant(t *term, of *template) bool {
-	inside := slices.Contains(t.namespaces, of.namespace) || t.among != nil && t.among.Matches(s.namespaces[of.namespace])
+func (s *Snapshot) matches(t *term, of *template) bool {
+	inside := slices.Contains(t.namespaces, of.namespace) || t.namespaceSelector != nil && t.namespaceSelector.Matches(s.namespaces[of.namespace])
 	return inside && t.selector.Matches(of.labels)
 }
 
 // spread is a bound on how unevenly pods may be spread.
 type spread struct {
 	*term
-	maxSkew, minParts            int
-	self, byAffinity, pastTaints bool
+	maxSkew, minDomains               int
+	self, honorAffinity, ignoreTaints bool
 }
 
 // podRules are a template's rules about other pods, and those of others about it.
 type podRules struct {
-	near, apart, against []*term
-	spread               []spread
+	affinity, antiAffinity, repelling []*term
+	spread                            []spread
 }
 
 // rules finds templates by their labels, and the terms that may be about a template.
-type rules struct {
-	terms     map[string]*term
-	templates map[label][]*template
-	all       []*template
-	keepers   map[label][]*term // terms of pods that keep apart from others
-	general   []*term
+type termIndex struct {
+	terms        map[string]*term
+	templates    map[label][]*template
+	all          []*template
+	antiAffinity map[label][]*term // terms of pods that keep apart from others
+	unindexed    []*term
 }
 
 type label struct{ key, value string }
 
 // index reads the rules of all templates.
-func (r *rules) index(s *Snapshot) {
-	*r = rules{terms: map[string]*term{}, templates: map[label][]*template{}, keepers: map[label][]*term{}}
-	asked := map[string]bool{}
+func (r *termIndex) build(s *Snapshot) {
+	*r = termIndex{terms: map[string]*term{}, templates: map[label][]*template{}, antiAffinity: map[label][]*term{}}
+	keys := map[string]bool{}
 	for _, t := range s.templates {
 		r.all = append(r.all, t)
 		t.rules = r.read(s, t)
-		for _, terms := range [][]*term{t.rules.near, t.rules.apart} {
+		for _, terms := range [][]*term{t.rules.affinity, t.rules.antiAffinity} {
 			for _, one := range terms {
-				r.note(one, asked)
+				r.markKey(one, keys)
 			}
 		}
 		for _, one := range t.rules.spread {
-			r.note(one.term, asked)
+			r.markKey(one.term, keys)
 		}
-		for _, one := range t.rules.apart {
-			if len(one.bearers) == 0 {
-				r.keep(one)
+		for _, one := range t.rules.antiAffinity {
+			if len(one.owners) == 0 {
+				r.addAntiAffinity(one)
 			}
-			one.bearers = append(one.bearers, t)
+			one.owners = append(one.owners, t)
 		}
 	}
 	for _, t := range r.all {
 		for key, value := range t.labels {
-			if asked[key] {
+			if keys[key] {
 				r.templates[label{key, value}] = append(r.templates[label{key, value}], t)
 			}
 		}
 	}
 }
 
-func (r *rules) read(s *Snapshot, t *template) *podRules {
+func (r *termIndex) read(s *Snapshot, t *template) *podRules {
 	found := &podRules{}
 	if a := t.spec.Affinity; a != nil && a.PodAffinity != nil {
-		found.near = r.termsOf(s, t, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+		found.affinity = r.termsOf(s, t, a.PodAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 	}
 	if a := t.spec.Affinity; a != nil && a.PodAntiAffinity != nil {
-		found.apart = r.termsOf(s, t, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+		found.antiAffinity = r.termsOf(s, t, a.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 	}
 	for i := range t.spec.TopologySpreadConstraints {
 		if c := &t.spec.TopologySpreadConstraints[i]; c.WhenUnsatisfiable == corev1.DoNotSchedule {
@@ -146,7 +146,7 @@ func (r *rules) read(s *Snapshot, t *template) *podRules {
 	return found
 }
 
-func (r *rules) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTerm) []*term {
+func (r *termIndex) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTerm) []*term {
 	terms := make([]*term, 0, len(all))
 	for i := range all {
 		terms = append(terms, r.term(s, t, &all[i]))
@@ -155,15 +155,15 @@ func (r *rules) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTerm) 
 }
 
 // term gives the same one for the same rule.
-func (r *rules) term(s *Snapshot, t *template, of *corev1.PodAffinityTerm) *term {
-	key := t.namespace + "\x00" + text(of)
+func (r *termIndex) term(s *Snapshot, t *template, of *corev1.PodAffinityTerm) *term {
+	key := t.namespace + "\x00" + fingerprint(of)
 	if r.terms[key] == nil {
 		r.terms[key] = s.newTerm(t.namespace, of)
 	}
 	return r.terms[key]
 }
 
-func (r *rules) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadConstraint) spread {
+func (r *termIndex) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadConstraint) spread {
 	about := c.LabelSelector.DeepCopy()
 	for _, key := range c.MatchLabelKeys {
 		if value, ok := t.labels[key]; ok && about != nil {
@@ -172,19 +172,19 @@ func (r *rules) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadConst
 	}
 	one := spread{
 		term:    r.term(s, t, &corev1.PodAffinityTerm{LabelSelector: about, TopologyKey: c.TopologyKey}),
-		maxSkew: int(c.MaxSkew), minParts: 1,
-		byAffinity: c.NodeAffinityPolicy == nil || *c.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor,
-		pastTaints: c.NodeTaintsPolicy == nil || *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyIgnore,
+		maxSkew: int(c.MaxSkew), minDomains: 1,
+		honorAffinity: c.NodeAffinityPolicy == nil || *c.NodeAffinityPolicy == corev1.NodeInclusionPolicyHonor,
+		ignoreTaints:  c.NodeTaintsPolicy == nil || *c.NodeTaintsPolicy == corev1.NodeInclusionPolicyIgnore,
 	}
 	if c.MinDomains != nil {
-		one.minParts = int(*c.MinDomains)
+		one.minDomains = int(*c.MinDomains)
 	}
 	one.self = one.selector.Matches(t.labels)
 	return one
 }
 
 // pivot is a requirement of a selector that names the values of a label: what has none of them is not selected.
-func pivot(s labels.Selector) (key string, values []string) {
+func indexKey(s labels.Selector) (key string, values []string) {
 	requirements, _ := s.Requirements()
 	for _, r := range requirements {
 		switch r.Operator() {
@@ -195,59 +195,59 @@ func pivot(s labels.Selector) (key string, values []string) {
 	return "", nil
 }
 
-func (*rules) note(t *term, asked map[string]bool) {
-	if key, _ := pivot(t.selector); key != "" {
-		asked[key] = true
+func (*termIndex) markKey(t *term, keys map[string]bool) {
+	if key, _ := indexKey(t.selector); key != "" {
+		keys[key] = true
 	}
 }
 
 // keep indexes the term of pods that keep apart from others by whom it is about.
-func (r *rules) keep(t *term) {
-	key, values := pivot(t.selector)
+func (r *termIndex) addAntiAffinity(t *term) {
+	key, values := indexKey(t.selector)
 	if key == "" {
-		r.general = append(r.general, t)
+		r.unindexed = append(r.unindexed, t)
 	}
 	for _, value := range values {
-		r.keepers[label{key, value}] = append(r.keepers[label{key, value}], t)
+		r.antiAffinity[label{key, value}] = append(r.antiAffinity[label{key, value}], t)
 	}
 }
 
 // aboutWhom gives the templates that a term means.
-func (s *Snapshot) aboutWhom(t *term) []*template {
-	if t.found {
-		return t.about
+func (s *Snapshot) matchedTemplates(t *term) []*template {
+	if t.resolved {
+		return t.matched
 	}
-	t.found = true
-	candidates := s.rules.all
-	if key, values := pivot(t.selector); key != "" {
+	t.resolved = true
+	candidates := s.terms.all
+	if key, values := indexKey(t.selector); key != "" {
 		candidates = nil
 		for _, value := range values {
-			candidates = append(candidates, s.rules.templates[label{key, value}]...)
+			candidates = append(candidates, s.terms.templates[label{key, value}]...)
 		}
 	}
 	for _, of := range candidates {
-		if s.meant(t, of) {
-			t.about = append(t.about, of)
+		if s.matches(t, of) {
+			t.matched = append(t.matched, of)
 		}
 	}
-	return t.about
+	return t.matched
 }
 
 // keepApart gives the terms by which others keep apart from a template's pods.
-func (s *Snapshot) keepApart(of *template) []*term {
-	if of.rules.against != nil {
-		return of.rules.against
+func (s *Snapshot) repellingTerms(of *template) []*term {
+	if of.rules.repelling != nil {
+		return of.rules.repelling
 	}
 	found := []*term{}
-	candidates := slices.Clone(s.rules.general)
+	candidates := slices.Clone(s.terms.unindexed)
 	for key, value := range of.labels {
-		candidates = append(candidates, s.rules.keepers[label{key, value}]...)
+		candidates = append(candidates, s.terms.antiAffinity[label{key, value}]...)
 	}
 	for _, t := range candidates {
-		if s.meant(t, of) {
+		if s.matches(t, of) {
 			found = append(found, t)
 		}
 	}
-	of.rules.against = found
+	of.rules.repelling = found
 	return found
 }

@@ -6,11 +6,11 @@ import (
 )
 
 // place is for one at a time; the others wait as long as they like.
-type place chan struct{}
+type lock chan struct{}
 
-func newPlace() place { return make(place, 1) }
+func newLock() lock { return make(lock, 1) }
 
-func (p place) take(ctx context.Context) (release func(), err error) {
+func (p lock) acquire(ctx context.Context) (release func(), err error) {
 	select {
 	case p <- struct{}{}:
 		return func() { <-p }, nil
@@ -20,16 +20,16 @@ func (p place) take(ctx context.Context) (release func(), err error) {
 }
 
 // shared is what was seen last. One looks, and the others wait for what they see.
-type shared[T any] struct {
-	place
+type cached[T any] struct {
+	lock
 	at   time.Time
 	last T
 }
 
 // see gives what is no older than freshFor, and when it was seen.
-func (s *shared[T]) see(ctx context.Context, now func() time.Time, look func(context.Context, T) (T, error)) (T, time.Time, error) {
+func (s *cached[T]) get(ctx context.Context, now func() time.Time, load func(context.Context, T) (T, error)) (T, time.Time, error) {
 	var none T
-	release, err := s.take(ctx)
+	release, err := s.acquire(ctx)
 	if err != nil {
 		return none, time.Time{}, err
 	}
@@ -37,10 +37,10 @@ func (s *shared[T]) see(ctx context.Context, now func() time.Time, look func(con
 	if !s.at.IsZero() && now().Sub(s.at) < freshFor {
 		return s.last, s.at, nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookDeadline)
+	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	at := now()
-	next, err := look(ctx, s.last)
+	next, err := load(ctx, s.last)
 	if err != nil {
 		return none, time.Time{}, err
 	}

@@ -54,7 +54,7 @@ func due(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
 		if proved.IsZero() || p.Fast {
 			return proved
 		}
-		notReady := when(s.NotReadySince)
+		notReady := timeOf(s.NotReadySince)
 		if notReady.IsZero() && s.LeaseRenewedAt != nil {
 			notReady = s.LeaseRenewedAt.UTC().Add(notReadyAfter)
 		}

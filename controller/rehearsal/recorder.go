@@ -13,7 +13,7 @@ import (
 )
 
 // teller writes down what changes in a story.
-type teller struct {
+type recorder struct {
 	seen   *Seen
 	story  Story
 	began  time.Time
@@ -23,100 +23,102 @@ type teller struct {
 }
 
 // record keeps a decision as the controller does.
-func (t *teller) record(in journal.Input, d fencing.Decision) {
-	written := t.kase.Status.ZippedJournal
-	t.kase.Name = d.Case.Name
-	t.kase.Spec, t.kase.Status = v1alpha1.FromCase(d.Case)
+func (rec *recorder) record(in journal.Input, d fencing.Decision) {
+	written := rec.kase.Status.ZippedJournal
+	rec.kase.Name = d.Case.Name
+	rec.kase.Spec, rec.kase.Status = v1alpha1.FromCase(d.Case)
 	if more, err := journal.Append(written, journal.Decision{Input: in, Outcome: journal.OutcomeOf(d)}); err == nil {
 		written = more // without it the picture has less to show
 	}
-	t.kase.Status.ZippedJournal = written
+	rec.kase.Status.ZippedJournal = written
 }
 
-func (t *teller) add(event, format string, args ...any) {
-	t.story.Moments = append(t.story.Moments, Moment{After: t.after(), Event: event, What: fmt.Sprintf(format, args...)})
+func (rec *recorder) add(event, format string, args ...any) {
+	rec.story.Moments = append(rec.story.Moments, Moment{After: rec.after(), Event: event, What: fmt.Sprintf(format, args...)})
 }
 
-func (t *teller) after() int { return int(t.before.Now.Sub(t.began).Round(time.Second).Seconds()) }
+func (rec *recorder) after() int {
+	return int(rec.before.Now.Sub(rec.began).Round(time.Second).Seconds())
+}
 
 // see takes in how all is now, and tells whether the story is over.
-func (t *teller) see(f scenario.Facts) (over bool) {
-	old := t.before
-	t.before = f
+func (rec *recorder) observe(f scenario.Facts) (over bool) {
+	old := rec.before
+	rec.before = f
 	c := &f.Case
 	if old.Down && !f.Down {
-		t.add("Leads", "another nodefence replica becomes the leader, because the previous leader ran on this node")
+		rec.add("Leads", "another nodefence replica becomes the leader, because the previous leader ran on this node")
 	}
 	if old.Case.State == fencing.NoCase && c.Open() {
-		t.add("Suspected", "the node's Lease is overdue, so nodefence starts querying the machine")
+		rec.add("Suspected", "the node's Lease is overdue, so nodefence starts querying the machine")
 	}
 	if old.Power == fencing.On && f.Power == fencing.Off {
-		t.add("Off", "the machine is off")
+		rec.add("Off", "the machine is off")
 	}
 	if old.Node.Ready != f.Node.Ready {
-		t.add("NotReady", "the node is marked NotReady")
+		rec.add("NotReady", "the node is marked NotReady")
 	}
 	if off := fencing.VerdictOff; old.Case.Verdict.Kind != off && c.Verdict.Kind == off {
 		proved := "the machine is proved off"
 		if c.Verdict.Reason == fencing.ReasonEnded {
 			proved = "the watchdog is proved to have stopped everything on the machine"
 		}
-		t.add("Proved", "%s", proved)
+		rec.add("Proved", "%s", proved)
 	}
 	if po := c.PowerOff; po.Attempts > 0 && !po.IntendedAt.Equal(old.Case.PowerOff.IntendedAt) {
-		t.add("PowerOff", "nodefence powers the machine off through %s", po.Provider)
+		rec.add("PowerOff", "nodefence powers the machine off through %s", po.Provider)
 	}
 	if !old.Node.Taint.Present && f.Node.Taint.Present {
-		t.add("Tainted", "nodefence taints the node, and Kubernetes starts to fail over its workloads")
+		rec.add("Tainted", "nodefence taints the node, and Kubernetes starts to fail over its workloads")
 	}
 	if old.Case.Hold.Reason != c.Hold.Reason && c.Held() {
-		t.add("Held", "the case is held (blocked), and nodefence notifies you: %s", sentence(c.Hold.Reason))
+		rec.add("Held", "the case is held (blocked), and nodefence notifies you: %s", sentence(c.Hold.Reason))
 	}
 	if old.Case.Taint.EvacuatedAt.IsZero() && !c.Taint.EvacuatedAt.IsZero() {
-		t.add("Released", "%s", t.left())
+		rec.add("Released", "%s", rec.evacuationMessage())
 		return true
 	}
-	return t.final()
+	return rec.final()
 }
 
 // final tells whether nothing more can come: a machine that is on stays so where nodefence may not power it off.
-func (t *teller) final() bool {
-	c := &t.before.Case
-	known := !c.NotReadySince.IsZero() && t.before.Now.Sub(c.NotReadySince) > fencing.AskVolumesAfter
-	return c.Held() && c.Hold.Reason != fencing.ReasonNothingLeaving && known && t.story.Failure == Hang && t.seen.policy().Mode != fencing.Fence
+func (rec *recorder) final() bool {
+	c := &rec.before.Case
+	known := !c.NotReadySince.IsZero() && rec.before.Now.Sub(c.NotReadySince) > fencing.AskVolumesAfter
+	return c.Held() && c.Hold.Reason != fencing.ReasonNothingLeaving && known && rec.story.Failure == Hang && rec.seen.policy().Mode != fencing.Fence
 }
 
 // end says how the story ends.
-func (t *teller) end() {
-	c := &t.before.Case
-	last := t.story.Moments[len(t.story.Moments)-1]
+func (rec *recorder) end() {
+	c := &rec.before.Case
+	last := rec.story.Moments[len(rec.story.Moments)-1]
 	if last.Event == "Released" {
-		t.story.Released = true
-		t.story.ReleasedAfter = last.After
+		rec.story.Released = true
+		rec.story.ReleasedAfter = last.After
 		return
 	}
 	h := c.Hold
 	if !c.Held() {
 		h.Reason, h.Message = c.Verdict.Reason, c.Verdict.Message
 	}
-	t.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: h.Reason.Remedy(t.before.Node.Name), Detach: t.detach()}
+	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: h.Reason.Remedy(rec.before.Node.Name), Detach: rec.detach()}
 }
 
 // detach is what Kubernetes does with the volumes of a node about which nothing is done.
-func (t *teller) detach() string {
-	d := t.before.Case.Detach
+func (rec *recorder) detach() string {
+	d := rec.before.Case.Detach
 	if d.At.IsZero() {
 		return d.Message
 	}
-	return fmt.Sprintf("Kubernetes force-detaches volume %s after %s, even if the machine is still running", d.Volume, stamp(int(d.At.Sub(t.began).Seconds())))
+	return fmt.Sprintf("Kubernetes force-detaches volume %s after %s, even if the machine is still running", d.Volume, stamp(int(d.At.Sub(rec.began).Seconds())))
 }
 
 // most is how many pods are named.
-const most = 3
+const maxNamedPods = 3
 
 // left says what has gone from the node: first the pods whose volumes others wait for.
-func (t *teller) left() string {
-	w := &t.seen.Observation.Workloads
+func (rec *recorder) evacuationMessage() string {
+	w := &rec.seen.Observation.Workloads
 	if w.NothingToMove() {
 		return "the node is evacuated, and its workloads can start elsewhere"
 	}
@@ -128,7 +130,7 @@ func (t *teller) left() string {
 			}
 		}
 	}
-	named := users[:min(most, len(users))]
+	named := users[:min(maxNamedPods, len(users))]
 	rest := len(w.Leaving) - len(named)
 	switch {
 	case len(named) == 0:

@@ -10,7 +10,7 @@ import (
 )
 
 // listing is what is asked for: the objects of a resource that a field selector chooses, in a form.
-type listing struct {
+type listRequest struct {
 	resource, fields, accept string
 	// bare has a table come without the metadata of its objects.
 	bare bool
@@ -18,46 +18,46 @@ type listing struct {
 
 // eachPart has the parts of a list taken in, until take names no next one. To decode a part takes as long as the API
 // server takes to make one, so the next is asked for meanwhile.
-func (r *Reader) eachPart(ctx context.Context, l listing, take func(body []byte) (next string, err error)) error {
-	var asking sync.WaitGroup
-	defer asking.Wait()
+func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body []byte) (next string, err error)) error {
+	var requests sync.WaitGroup
+	defer requests.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	ask := func(next string) func() ([]byte, error) {
-		answer := sync.OnceValues(func() ([]byte, error) { return r.part(ctx, l, next) })
-		asking.Go(func() { _, _ = answer() }) // it is kept for who needs it
-		return answer
+	prefetch := func(next string) func() ([]byte, error) {
+		response := sync.OnceValues(func() ([]byte, error) { return r.getPage(ctx, l, next) })
+		requests.Go(func() { _, _ = response() }) // it is kept for who needs it
+		return response
 	}
-	answer := ask("")
+	response := prefetch("")
 	for {
-		body, err := answer()
+		body, err := response()
 		if err != nil {
 			return err
 		}
-		likely := likelyNext(body)
+		likely := guessContinueToken(body)
 		if likely != "" {
-			answer = ask(likely)
+			response = prefetch(likely)
 		}
-		next, err := take(body)
+		next, err := decode(body)
 		if err != nil || next == "" {
 			return err
 		}
 		if next != likely {
-			answer = ask(next)
+			response = prefetch(next)
 		}
 	}
 }
 
 // likelyNext finds what names the next part without decoding this one. A label may look the same.
-func likelyNext(body []byte) string {
+func guessContinueToken(body []byte) string {
 	_, rest, _ := bytes.Cut(body, []byte(`"continue":"`))
 	next, _, _ := bytes.Cut(rest, []byte(`"`))
 	return string(next)
 }
 
 // part reads the next objects of a list.
-func (r *Reader) part(ctx context.Context, l listing, next string) ([]byte, error) {
-	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(rowsAtOnce))
+func (r *Reader) getPage(ctx context.Context, l listRequest, next string) ([]byte, error) {
+	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(pageSize))
 	if l.fields != "" {
 		request = request.Param("fieldSelector", l.fields)
 	}

@@ -1,0 +1,213 @@
+package impact
+
+import "slices"
+
+// trial is the loss of some nodes, and where their pods would run then.
+type simulation struct {
+	s *Snapshot
+	// lost are the nodes without power, and alive the others.
+	lost, alive nodeSet
+	// free is what is left of the nodes that took pods in, and ports what these use there.
+	free  map[int32][]int64
+	ports map[int32][]hostPort
+	// moved are the nodes that took in pods of a template.
+	moved map[*template][]int32
+	// displaced are the pods of other nodes that had to make room.
+	displaced map[int32]bool
+	evicted   []*pod // those that have not looked for another node yet
+	startWord int
+}
+
+func (s *Snapshot) newSimulation(lost nodeSet) *simulation {
+	t := &simulation{s: s, lost: lost, free: map[int32][]int64{}, ports: map[int32][]hostPort{}, moved: map[*template][]int32{}, displaced: map[int32]bool{}}
+	t.alive = slices.Clone(s.present)
+	t.alive.without(lost)
+	return t
+}
+
+// enough is how many nodes that would do are compared: as many as Kubernetes' scheduler compares at least
+// (k8s.io/kubernetes v1.37.2, pkg/scheduler, minFeasibleNodesToFind).
+const maxCandidates = 100
+
+// place runs a pod's successor on another node, or says why there is none.
+func (sim *simulation) place(p *pod) *Reason {
+	open, why := sim.eligible(p)
+	if why != nil {
+		return why
+	}
+	search := open
+	if len(sim.displaced) == 0 { // else there may be room where there was none
+		search = slices.Clone(open)
+		search.and(sim.s.matching(p.template.fitting))
+		if search.empty() && priority(p.template) <= sim.s.minPriority {
+			return &Reason{Cause: Room, detail: sim.s.describe(p.template.requests)}
+		}
+	}
+	checks := sim.checks(p)
+	best := int32(-1)
+	bestShare := 0.0
+	seen := 0
+	search.each(sim.startWord, func(n int32) bool {
+		for i := range checks {
+			if !checks[i].fits(n) {
+				return true
+			}
+		}
+		if left := sim.freeShare(n, p.template); best < 0 || left > bestShare {
+			best = n
+			bestShare = left
+		}
+		seen++
+		return seen < maxCandidates
+	})
+	if best < 0 {
+		why, left := sim.explain(p, open, checks)
+		if why.Cause == Room && sim.preempt(p, left) {
+			return nil
+		}
+		return why
+	}
+	sim.startWord = int(best) / 64
+	sim.assign(p.template, best)
+	return nil
+}
+
+// open gives the nodes that a pod may use at all: where its volumes are, which it selects, and whose taints it tolerates.
+func (sim *simulation) eligible(p *pod) (nodeSet, *Reason) {
+	open := slices.Clone(sim.alive)
+	for _, claim := range p.claims {
+		v, bound := sim.s.volumes[claim]
+		if !bound {
+			continue // it has none yet, and may get it anywhere
+		}
+		open.and(sim.s.matching(v.nodeFilter))
+		if open.empty() {
+			return nil, sim.s.volumeReason(v)
+		}
+	}
+	open.and(sim.s.matching(p.template.selected))
+	if open.empty() {
+		return nil, &Reason{Cause: NodeAffinity}
+	}
+	open.and(sim.s.matching(p.template.tolerated))
+	if open.empty() {
+		return nil, &Reason{Cause: Taints}
+	}
+	return open, nil
+}
+
+// check is one more condition for a node, and what it means when no node is left that meets it.
+type check struct {
+	cause Cause
+	fits  func(int32) bool
+}
+
+// checks are the conditions that depend on the pods that are there, in the order in which they are named to people.
+func (sim *simulation) checks(p *pod) []check {
+	var checks []check
+	if len(p.template.ports) > 0 {
+		checks = append(checks, check{HostPort, func(n int32) bool { return sim.portsFree(n, p.template.ports) }})
+	}
+	rules := p.template.rules
+	if len(rules.affinity) > 0 {
+		checks = append(checks, check{PodAffinity, sim.affinityCheck(p.template)})
+	}
+	for _, one := range rules.antiAffinity {
+		checks = append(checks, sim.antiAffinityCheck(one, sim.s.matchedTemplates(one)))
+	}
+	for _, one := range sim.s.repellingTerms(p.template) {
+		checks = append(checks, sim.antiAffinityCheck(one, one.owners))
+	}
+	if len(rules.spread) > 0 {
+		checks = append(checks, check{TopologySpread, sim.spreadCheck(p.template)})
+	}
+	return append(checks, check{Room, func(n int32) bool { return fits(sim.freeOn(n), p.template.requests) }})
+}
+
+// explain finds the condition at which no node is left, and the nodes that met all before it.
+func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, nodeSet) {
+	left := slices.Clone(open)
+	for _, c := range checks {
+		next := newNodeSet(len(sim.s.nodes))
+		left.each(0, func(n int32) bool {
+			if c.fits(n) {
+				next.add(n)
+			}
+			return true
+		})
+		if !next.empty() {
+			left = next
+			continue
+		}
+		why := &Reason{Cause: c.cause}
+		if c.cause == Room {
+			why.detail = sim.s.describe(p.template.requests)
+			why.Estimated = !sim.lost.has(p.node) // it had to make room
+			left.each(0, func(n int32) bool {
+				why.Estimated = why.Estimated || fits(sim.s.nodes[n].free, p.template.requests) // somebody else was first
+				return !why.Estimated
+			})
+		}
+		return why, left
+	}
+	return &Reason{Cause: Room}, left // not reached: one of the checks has failed for each node
+}
+
+func fits(free []int64, requests []amount) bool {
+	for _, a := range requests {
+		if a.n > free[a.column] {
+			return false
+		}
+	}
+	return true
+}
+
+func (sim *simulation) freeOn(n int32) []int64 {
+	if changed := sim.free[n]; changed != nil {
+		return changed
+	}
+	return sim.s.nodes[n].free
+}
+
+// leftOver is what a node would have left of processors and memory, as a share of what it has: the emptiest is taken.
+func (sim *simulation) freeShare(n int32, of *template) (share float64) {
+	free := sim.freeOn(n)
+	for _, a := range sim.s.nodes[n].allocatable {
+		if a.column == cpu || a.column == memory {
+			share += float64(free[a.column]) / float64(a.n)
+		}
+	}
+	for _, a := range of.requests {
+		if a.column == cpu || a.column == memory {
+			share -= float64(a.n) / float64(max(1, sim.s.nodes[n].capacity(a.column)))
+		}
+	}
+	return share
+}
+
+func (n *node) capacity(column int) int64 {
+	for _, a := range n.allocatable {
+		if a.column == column {
+			return a.n
+		}
+	}
+	return 0
+}
+
+func (sim *simulation) portsFree(n int32, wanted []hostPort) bool {
+	for _, w := range wanted {
+		if slices.ContainsFunc(sim.s.nodes[n].ports, w.conflicts) || slices.ContainsFunc(sim.ports[n], w.conflicts) {
+			return false
+		}
+	}
+	return true
+}
+
+// put takes the room on a node.
+func (sim *simulation) assign(of *template, n int32) {
+	sim.adjustFree(n, of.requests, -1)
+	if len(of.ports) > 0 {
+		sim.ports[n] = append(sim.ports[n], of.ports...)
+	}
+	sim.moved[of] = append(sim.moved[of], n)
+}
