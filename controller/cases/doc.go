@@ -1,5 +1,3 @@
-// Package cases reads what is stored of cases as cheaply as the API server gives it: the columns of a list for all of
-// them, and whole objects only for those that somebody looks at.
-//
-// What lives here: the reading. What must not: what people see of it (packages inspect and page), and any change.
+// Package cases reads stored cases cheaply: table columns for all of them, and full objects only on
+// demand. It changes nothing. Packages inspect and page present the results.
 package cases

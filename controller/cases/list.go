@@ -9,13 +9,14 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// List reads all objects of a resource whole. It decodes them at once into their type, which takes a fifth of the time that
-// a dynamic client takes. With the objects come the errors of those that cannot be read: they hide no other.
+// List reads all objects of a resource. It decodes directly into T, which takes a fifth of a
+// dynamic client's time. An undecodable object is reported in unreadable and does not fail the
+// list.
 func List[T any](ctx context.Context, r *Reader, resource string) (all []*T, unreadable []error, err error) {
 	return Select[T](ctx, r, resource, "")
 }
 
-// Select does the same for those that a field selector chooses.
+// Select is like List, with a field selector.
 func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all []*T, unreadable []error, err error) {
 	err = r.eachPage(ctx, listRequest{resource: resource, fields: fields, accept: runtime.ContentTypeJSON}, func(body []byte) (next string, err error) {
 		var p listPage[T]
@@ -38,13 +39,13 @@ func Select[T any](ctx context.Context, r *Reader, resource, fields string) (all
 	return all, unreadable, nil
 }
 
-// part is an answer with some objects of a list.
+// listPage is one page of a list response.
 type listPage[T any] struct {
 	Metadata metav1.ListMeta `json:"metadata"`
 	Items    []T             `json:"items"`
 }
 
-// readEach reads a part in which something cannot be read.
+// decodeItems decodes a page item by item, to isolate the undecodable ones.
 func decodeItems[T any](body []byte) (readable listPage[T], unreadable []error, err error) {
 	var p listPage[json.RawMessage]
 	err = json.Unmarshal(body, &p)
@@ -56,7 +57,7 @@ func decodeItems[T any](body []byte) (readable listPage[T], unreadable []error, 
 		var o T
 		if err := json.Unmarshal(item, &o); err != nil {
 			var object metav1.PartialObjectMetadata
-			_ = json.Unmarshal(item, &object) // without a name it is told all the same
+			_ = json.Unmarshal(item, &object) // the error is reported even without a name
 			unreadable = append(unreadable, fmt.Errorf("decode %s %s: %w", object.Kind, object.Name, err))
 			continue
 		}

@@ -1,11 +1,11 @@
 package cases
 
-// How many cases are read whole for the owners of one namespace: those that last, those that are over, and those whose
-// columns do not say whom they hit, because an earlier version has written them or they hit nobody.
+// These limit the cases that are read in full for one namespace. An unlabelled case has an empty
+// Namespaces column, because it affected no workload or an earlier version wrote it.
 const maxOpen, maxClosed, maxUnlabelled = 40, 40, 20
 
-// Hitting chooses the cases that the owners of a namespace's workloads want to see, of rows as Rows gives them. More is
-// how many others hit it.
+// Hitting selects the cases that may affect a namespace, from rows in the order of Rows. more
+// counts those that affect it but exceed the limits.
 func Hitting(rows []Row, namespace string) (chosen []Row, more int) {
 	open := 0
 	closed := 0

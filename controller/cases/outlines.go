@@ -11,8 +11,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Outlines gives all cases with at least what a history has: node, group, state, the times, and how each ended. They are
-// made of the columns, a twentieth of what whole cases are. Where those cannot be had, or do not tell it all, it is List.
+// Outlines returns all cases with at least the fields that a history needs. It builds them from
+// table columns, a twentieth of the full size, and falls back to List if those are unavailable or
+// insufficient.
 func (r *Reader) Outlines(ctx context.Context) (all []*v1alpha1.FencingCase, unreadable []error, err error) {
 	rows, err := r.table(ctx, bareCases)
 	enough := err == nil && len(rows) < maxRows && !lackColumns(rows)
@@ -27,8 +28,8 @@ func (r *Reader) Outlines(ctx context.Context) (all []*v1alpha1.FencingCase, unr
 	return all, nil, nil
 }
 
-// outline is not ok where a column cannot be read, or the case ends with a reason of a later version, for which only its
-// message has words.
+// outline builds a case from a row. It fails if a column is invalid, or if the last reason is
+// unknown to this version, which then needs the stored message.
 func (r Row) outline() (fc *v1alpha1.FencingCase, ok bool) {
 	ok = true
 	at := func(column string) *metav1.MicroTime {

@@ -9,15 +9,15 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// listing is what is asked for: the objects of a resource that a field selector chooses, in a form.
+// listRequest describes a list call.
 type listRequest struct {
 	resource, fields, accept string
-	// bare has a table come without the metadata of its objects.
+	// bare omits object metadata from a table.
 	bare bool
 }
 
-// eachPart has the parts of a list taken in, until take names no next one. To decode a part takes as long as the API
-// server takes to make one, so the next is asked for meanwhile.
+// eachPage passes each page to decode until it returns no continue token. Decoding a page takes as
+// long as serving one, so the next page is prefetched.
 func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body []byte) (next string, err error)) error {
 	var requests sync.WaitGroup
 	defer requests.Wait()
@@ -25,7 +25,7 @@ func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body [
 	defer cancel()
 	prefetch := func(next string) func() ([]byte, error) {
 		response := sync.OnceValues(func() ([]byte, error) { return r.getPage(ctx, l, next) })
-		requests.Go(func() { _, _ = response() }) // it is kept for who needs it
+		requests.Go(func() { _, _ = response() }) // response caches the result
 		return response
 	}
 	response := prefetch("")
@@ -48,14 +48,14 @@ func (r *Reader) eachPage(ctx context.Context, l listRequest, decode func(body [
 	}
 }
 
-// likelyNext finds what names the next part without decoding this one. A label may look the same.
+// guessContinueToken finds the continue token without decoding the page. A label can mislead it.
 func guessContinueToken(body []byte) string {
 	_, rest, _ := bytes.Cut(body, []byte(`"continue":"`))
 	next, _, _ := bytes.Cut(rest, []byte(`"`))
 	return string(next)
 }
 
-// part reads the next objects of a list.
+// getPage requests one page.
 func (r *Reader) getPage(ctx context.Context, l listRequest, next string) ([]byte, error) {
 	request := r.api.Get().Resource(l.resource).SetHeader("Accept", l.accept).Param("limit", fmt.Sprint(pageSize))
 	if l.fields != "" {

@@ -15,13 +15,12 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// atOnce is how many cases are asked for at a time.
 const maxConcurrentGets = 16
 
-// Reader asks the API server.
+// Reader reads cases and machines from the API server.
 type Reader struct{ api rest.Interface }
 
-// NewReader makes a reader that keeps to the configuration's limits of calls.
+// NewReader returns a Reader that uses the rate limits of cluster.
 func NewReader(cluster *rest.Config) (*Reader, error) {
 	cfg := rest.CopyConfig(cluster)
 	cfg.APIPath = "/apis"
@@ -35,10 +34,10 @@ func NewReader(cluster *rest.Config) (*Reader, error) {
 	return &Reader{api}, nil
 }
 
-// errUnreadable is the cause when a case is there, and a later version has written it, or somebody has broken it.
+// errUnreadable marks a case that exists but is damaged or from a later version.
 var errUnreadable = errors.New("the object cannot be decoded")
 
-// Get reads one case whole.
+// Get reads one case in full.
 func (r *Reader) Get(ctx context.Context, name string) (*v1alpha1.FencingCase, error) {
 	body, err := bodyOf(r.api.Get().Resource(v1alpha1.FencingCases.Resource).Name(name).Do(ctx))
 	if err != nil {
@@ -51,7 +50,7 @@ func (r *Reader) Get(ctx context.Context, name string) (*v1alpha1.FencingCase, e
 	return fc, nil
 }
 
-// bodyOf gives an answer, or the error as the API server words it, which Raw alone leaves out.
+// bodyOf returns the response body, or the API server's error message, which Raw omits.
 func bodyOf(result rest.Result) ([]byte, error) {
 	err := result.Error()
 	if err != nil {
@@ -60,8 +59,8 @@ func bodyOf(result rest.Result) ([]byte, error) {
 	return result.Raw()
 }
 
-// Each reads the cases of some rows whole, and gives them in the same order. One that was deleted meanwhile, or that
-// cannot be read, is nil: it hides no other.
+// Each reads the rows' cases in full, in order. A deleted or undecodable case is nil and does not
+// fail the others.
 func (r *Reader) Each(ctx context.Context, rows []Row) ([]*v1alpha1.FencingCase, error) {
 	read := make([]*v1alpha1.FencingCase, len(rows))
 	g, ctx := errgroup.WithContext(ctx)

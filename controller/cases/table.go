@@ -16,40 +16,39 @@ import (
 )
 
 const (
-	// AsTable asks the API server for the columns that kubectl shows: some hundred bytes of an
-	// object in place of all its readings
+	// AsTable is the Accept header that requests kubectl's columns, a few hundred bytes per object
 	// (https://kubernetes.io/docs/reference/using-api/api-concepts/#receiving-resources-as-tables).
 	AsTable = "application/json;as=Table;v=v1;g=meta.k8s.io"
-	// rowsAtOnce and mostRows bound an answer and a whole list. The configuration keeps 20,000 closed cases at most, and
-	// no open one may be lost behind them.
+	// maxRows exceeds the 20,000 closed cases that can be retained, so that no open case is cut
+	// off.
 	pageSize, maxRows = 500, 30_000
 )
 
-// Row is an object as a table has it.
+// Row is an object's row in a table.
 type Row struct {
 	Name, Version string
-	// Created is when a case was opened, or else stored.
+	// Created is when the case opened, or else when the object was created.
 	Created time.Time
 	Columns map[string]string
 }
 
-// Open tells whether a row of the cases is about one that has not come to its end.
+// Open reports whether the row's case is not closed.
 func (r Row) Open() bool { return r.Columns["State"] != fencing.Closed.String() }
 
-// Hits tells whether workloads of a namespace ran on the case's node, as far as the columns have it.
+// Hits reports whether the row lists a namespace as affected.
 func (r Row) Hits(namespace string) bool {
 	return slices.Contains(strings.Split(r.Columns["Namespaces"], ","), namespace)
 }
 
-// bareCases are the columns alone. With the metadata of each case the API server takes four times as long.
+// bareCases requests only the columns. With metadata, the API server takes four times as long.
 var bareCases = listRequest{resource: v1alpha1.FencingCases.Resource, accept: AsTable, bare: true}
 
-// lackColumns tells whether the resource's definition is that of an earlier version, with too few columns for bareCases.
+// lackColumns reports whether the CRD is too old to have the columns that bareCases needs.
 func lackColumns(rows []Row) bool {
 	return slices.ContainsFunc(rows, func(r Row) bool { return r.Version == "" })
 }
 
-// Rows lists the cases: the open ones first, and then the newest.
+// Rows lists the cases, open ones first, then the newest first.
 func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
 	all, err := r.table(ctx, bareCases)
 	if err == nil && lackColumns(all) {
@@ -61,7 +60,7 @@ func (r *Reader) Rows(ctx context.Context) ([]Row, error) {
 	return all, err
 }
 
-// compareTrue puts what is true first.
+// compareTrue orders true first.
 func compareTrue(a, b bool) int {
 	switch {
 	case a == b:
@@ -72,7 +71,7 @@ func compareTrue(a, b bool) int {
 	return 1
 }
 
-// Machines lists the FencingMachines, with names and columns alone.
+// Machines lists the names and columns of the FencingMachines.
 func (r *Reader) Machines(ctx context.Context) ([]Row, error) {
 	return r.table(ctx, listRequest{resource: v1alpha1.FencingMachines.Resource, accept: AsTable, bare: true})
 }
@@ -96,7 +95,7 @@ func (r *Reader) table(ctx context.Context, l listRequest) ([]Row, error) {
 	return all, nil
 }
 
-// table is what is needed of a metav1.Table. Most of one is the managed fields of its objects.
+// table is a metav1.Table without the managed fields, which are most of its size.
 type table struct {
 	metav1.TypeMeta
 	Metadata          metav1.ListMeta
@@ -124,7 +123,7 @@ func readTable(t *table) []Row {
 		object := from.Object.Metadata
 		r.Name = cmp.Or(object.Name, r.Columns["Name"])
 		if r.Name == "" {
-			continue // no object has no name
+			continue // every real object has a name
 		}
 		r.Version = cmp.Or(object.ResourceVersion, r.Columns["Version"])
 		r.Created = object.CreationTimestamp

@@ -7,50 +7,52 @@ import (
 	"time"
 )
 
-// Recovery is how long a workload is down that runs elsewhere after its node has lost its power.
+// Recovery is the downtime of a workload that can run elsewhere after its node loses power.
 type Recovery struct {
-	// Seconds since the machine lost its power; absent when nobody knows: somebody has to say that the machine is off.
+	// Seconds counts from the power loss. It is absent if an operator must confirm that the machine
+	// is off.
 	Seconds int `json:"seconds,omitempty"`
-	// Basis is what that rests on.
+	// Basis is the source of the estimate.
 	Basis Basis `json:"basis"`
-	// Cases is how many were measured.
+	// Cases is the number of cases measured.
 	Cases int `json:"cases,omitempty"`
 }
 
-// Basis is what a time rests on. Its values are stable.
+// Basis is the source of a downtime estimate. Its values are stable.
 type Basis string
 
-// What times rest on.
+// The sources of an estimate.
 const (
-	// Measured: earlier cases of this cluster, from the node's last sign of life until its workloads ran elsewhere.
+	// Measured uses earlier cases, from the node's last heartbeat until its workloads ran
+	// elsewhere.
 	Measured Basis = "Measured"
-	// Policy: the times of the group's policy.
+	// Policy uses the durations of the group's policy.
 	Policy Basis = "Policy"
-	// Documented: what docs/performance.md has for the default settings.
+	// Documented uses the figure in docs/performance.md for the default settings.
 	Documented Basis = "Documented"
-	// Kubernetes: nodefence does not let the node's workloads go, and Kubernetes' own deadlines count.
+	// Kubernetes means that nodefence would not taint the node, so Kubernetes' timeouts apply.
 	Kubernetes Basis = "Kubernetes"
-	// Person: nodefence does not, and Kubernetes waits until a person says that the machine is off.
+	// Person means that nodefence would not taint the node, and Kubernetes waits for an operator.
 	Person Basis = "Person"
 )
 
-// What Kubernetes does by itself (docs/safety.md, S16): after 50 s a silent node is not Ready, 300 s later its pods are
-// deleted, and 360 s after that their volumes are detached.
+// Kubernetes' own timeouts (docs/safety.md, S16): a node is NotReady after 50 s, its pods are
+// deleted 300 s later, and their volumes are detached after another 360 s.
 const (
 	evictedAfter  = 350 * time.Second
 	detachedAfter = evictedAfter + 360*time.Second
 )
 
-// hit is a workload that loses pods.
+// affected is a workload that loses pods.
 type affected struct {
 	*workload
-	// lost are those that it loses, and there those of them on the lost nodes.
+	// lost includes preempted pods, onLostNodes does not, and stuck counts those that find no other
+	// node.
 	lost, onLostNodes, stuck int
 	down                     *Recovery
 	reasons                  []Reason
 }
 
-// hits are all of them.
 type affectedSet map[*workload]*affected
 
 func (all affectedSet) of(p *pod) *affected {
@@ -60,7 +62,7 @@ func (all affectedSet) of(p *pod) *affected {
 	return all[p.workload]
 }
 
-// lose counts a pod on a lost node.
+// addLost counts a pod on a lost node.
 func (a *affected) addLost(s *Snapshot, p *pod) {
 	a.lost++
 	a.onLostNodes++
@@ -83,7 +85,7 @@ func (a *affected) addLost(s *Snapshot, p *pod) {
 	}
 }
 
-// displace counts a pod on another node that has to make room.
+// addDisplaced counts a pod that is preempted on a surviving node.
 func (a *affected) addDisplaced(p *pod) {
 	a.lost++
 	a.addReason(&Reason{Cause: Displaced, Estimated: true})
@@ -92,7 +94,7 @@ func (a *affected) addDisplaced(p *pod) {
 	}
 }
 
-// stick counts one that runs nowhere else.
+// addStuck counts a pod that cannot run elsewhere.
 func (a *affected) addStuck(why *Reason) {
 	a.stuck++
 	a.addReason(why)
@@ -107,7 +109,8 @@ func (a *affected) addReason(why *Reason) {
 	a.reasons[i].Pods++
 }
 
-// result says what becomes of the workload, and whether that is worth a word: a static pod beside others is none.
+// result returns the workload's outcome and whether to report it. A static pod is not reported
+// while most of its peers survive.
 func (a *affected) result() (Workload, bool) {
 	namespace, name, _ := strings.Cut(a.Name, "/")
 	pods := len(a.pods)
@@ -139,7 +142,7 @@ func (a *affected) result() (Workload, bool) {
 	return w, a.Kind != "StaticPod" || few || a.lost == pods
 }
 
-// breakBudgets notes the PodDisruptionBudgets that the loss breaks.
+// addBrokenBudgets adds a reason for each PodDisruptionBudget that the loss violates.
 func (s *Snapshot) addBrokenBudgets(all affectedSet) {
 	lost := map[*budget]int{}
 	covers := func(h *affected, then func(*budget)) {

@@ -12,10 +12,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Cause is why a workload is hit harder than by pods that run elsewhere after a while. Its values are stable.
+// Cause identifies why a workload suffers more than a rescheduling. Its values are stable.
 type Cause string
 
-// The causes why a pod runs nowhere else until its node is back.
+// Causes that keep a pod down until its node returns.
 const (
 	LocalDisk       Cause = "LocalDisk"
 	VolumeZone      Cause = "VolumeZone"
@@ -31,7 +31,7 @@ const (
 	StaysOnNode     Cause = "StaysOnNode"
 )
 
-// The other causes why a workload is hit, wherever its pods run later.
+// Causes that apply even if the pods are rescheduled.
 const (
 	AllTogether Cause = "AllTogether"
 	Majority    Cause = "Majority"
@@ -39,13 +39,14 @@ const (
 	Displaced   Cause = "Displaced"
 )
 
-// daemon is the fate of a DaemonSet's pod: it serves its node, and is no loss.
+// daemon marks a DaemonSet pod, which serves only its node and is not reported.
 const daemon Cause = "DaemonSet"
 
-// leaves tells whether a pod of this fate is gone from its node's object, so that others do not see it there.
+// evictable reports whether the pod is deleted from a lost node, so that it no longer counts for
+// affinity and spread.
 func (c Cause) evictable() bool { return c != StaticPod && c != StaysOnNode }
 
-// texts say what each cause means, with its detail, and what an owner can change.
+// texts has each cause's message, a format for Reason.detail, and its remedy.
 var texts = map[Cause]struct{ means, remedy string }{
 	LocalDisk:       {"its volume %s is a local disk of the failed node", "Run more replicas to keep copies on other nodes, or use storage that another node can attach."},
 	VolumeZone:      {"its volume %s, where no other node remains", "Run replicas in other zones, or use storage that is replicated across zones."},
@@ -65,15 +66,15 @@ var texts = map[Cause]struct{ means, remedy string }{
 	Budget:          {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A PodDisruptionBudget cannot prevent a power loss."},
 }
 
-// Reason is a cause with its words.
+// Reason is a Cause with its explanation.
 type Reason struct {
 	Cause Cause `json:"cause"`
-	// Pods is how many it is about.
+	// Pods is the number of pods affected.
 	Pods int `json:"pods"`
-	// Message says it in plain words, and Remedy what the workload's owner can change.
+	// Message explains the cause, and Remedy what the workload's owner can change.
 	Message string `json:"message"`
 	Remedy  string `json:"remedy"`
-	// Estimated is set where that is not certain: it hangs on who is first, or on what the workload is.
+	// Estimated is set if the result is uncertain, such as when it depends on the scheduling order.
 	Estimated bool `json:"estimated,omitempty"`
 
 	detail string
@@ -84,10 +85,9 @@ func (r *Reason) fillText() {
 	r.Remedy = texts[r.Cause].remedy
 }
 
-// outOfService is what lets the pods of a lost node go.
 var outOfService = corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}
 
-// fateOf says what is certain of a pod without a look at other nodes; nothing for one that another node may run.
+// immovableCause returns why a pod cannot move regardless of other nodes, or "" if it can.
 func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	switch owner.Kind {
 	case "DaemonSet":
@@ -105,7 +105,7 @@ func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	return ""
 }
 
-// describe names what a pod asks for, as its owner has written it.
+// describe formats requests as they appear in a manifest.
 func (s *Snapshot) describe(requests []amount) string {
 	var words []string
 	for _, a := range requests {

@@ -1,9 +1,10 @@
-// Package impact says what it costs when nodes lose their power: which workloads are down, which of them run nowhere
-// else until the nodes are back, and why.
+// Package impact estimates what a power loss of some nodes would disrupt: which workloads go down,
+// which of them cannot run elsewhere until the nodes return, and why.
 //
-// A Snapshot takes the cluster's objects in, and Lose gives what the loss of some nodes hits. Between the two stands a
-// small scheduler: it places the pods that have to move one after the other, by the rules of Kubernetes' own
-// (k8s.io/kubernetes v1.37.2, pkg/scheduler/framework/plugins). What k8s.io/component-helpers can judge, it judges.
+// A Snapshot collects the cluster's objects, and Lose reschedules the pods of the lost nodes one at
+// a time. It follows the filters of the Kubernetes scheduler (k8s.io/kubernetes v1.37.2,
+// pkg/scheduler/framework/plugins), and uses k8s.io/component-helpers where that implements a
+// filter. Decision 27 explains why it does not use the scheduler itself.
 //
-// What lives here: the judgement and its words. What must not: I/O, clocks, and anything that changes a cluster.
+// The package does no I/O and reads no clock.
 package impact

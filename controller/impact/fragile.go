@@ -2,30 +2,30 @@ package impact
 
 import "time"
 
-// Fragile are the workloads that do not survive the loss of one node: none of their pods would run until it is back. Its
+// Fragile lists the workloads that would have no running pod after the loss of a single node. Its
 // JSON form is stored.
 type Fragile struct {
-	// At is when that was so.
+	// At is the time of the analysis.
 	At    time.Time `json:"at"`
 	Total int       `json:"total"`
-	// First are some of them.
+	// First holds the first of the Total workloads.
 	First []FragileWorkload `json:"first,omitempty"`
 }
 
-// FragileWorkload is one of them.
+// FragileWorkload is an entry of Fragile.
 type FragileWorkload struct {
-	// Name is its kind, namespace and name, and Node the one that must not be lost.
+	// Name has the kind, namespace and name. Node is the node that it depends on.
 	Name string `json:"name"`
 	Node string `json:"node"`
-	// Why its pods run nowhere else, and what its owner can change.
+	// Why explains why it cannot move, and Remedy what its owner can change.
 	Why    string `json:"why"`
 	Remedy string `json:"remedy"`
 }
 
-// mostFragile bounds those that are named: some 10 KiB.
+// maxFragile limits First to about 10 KiB.
 const maxFragile = 25
 
-// Add takes in what the loss of one node costs.
+// Add records the workloads that the loss of one node stops.
 func (f *Fragile) Add(l Loss) {
 	for i := range l.Workloads {
 		w := &l.Workloads[i]

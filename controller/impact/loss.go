@@ -8,54 +8,55 @@ import (
 	"strings"
 )
 
-// Outcome is what becomes of a workload that loses pods. Its values are stable.
+// Outcome is what happens to a workload that loses pods. Its values are stable.
 type Outcome string
 
-// The outcomes, the worst first.
+// The outcomes, worst first.
 const (
-	// Gone: none of its pods runs until the nodes are back.
+	// Gone means that no pod runs until the nodes return.
 	Gone Outcome = "Gone"
-	// Interrupted: none runs until they run elsewhere.
+	// Interrupted means that no pod runs until rescheduled.
 	Interrupted Outcome = "Interrupted"
-	// Fewer: some of its pods do not run until the nodes are back.
+	// Fewer means that some pods do not run until the nodes return.
 	Fewer Outcome = "Fewer"
-	// Moves: some of its pods do not run until they run elsewhere.
+	// Moves means that some pods do not run until rescheduled.
 	Moves Outcome = "Moves"
 )
 
 var outcomes = []Outcome{Gone, Interrupted, Fewer, Moves}
 
-// Loss is what it costs when some nodes lose their power. Its JSON form is stable: fields are added, never renamed.
+// Loss is the impact of a power loss of some nodes. Its JSON form is stable: fields are added,
+// never renamed.
 type Loss struct {
 	Nodes []string `json:"nodes"`
-	// Workloads are those that lose pods, the worst hit first.
+	// Workloads lists the workloads that lose pods, worst first.
 	Workloads []Workload `json:"workloads"`
-	// Pods is how many pods they lose. Those of DaemonSets serve their node, and are no loss.
+	// Pods is the number of pods lost. DaemonSet pods serve only their node and do not count.
 	Pods int `json:"pods"`
 }
 
-// Workload is what runs pods of the lost nodes.
+// Workload is the impact on one controller's pods.
 type Workload struct {
-	// Kind is StatefulSet, Deployment, Job, …; Pod for one that nothing runs anew, and StaticPod for those of kubelets.
+	// Kind is the controller's kind, Pod for an unmanaged pod, or StaticPod.
 	Kind      string  `json:"kind"`
 	Namespace string  `json:"namespace"`
 	Name      string  `json:"name"`
 	Outcome   Outcome `json:"outcome"`
-	// Pods is how many it has, Lost how many of them it loses, and Stuck how many of these run nowhere else until the
-	// nodes are back.
+	// Pods is the total, Lost the number lost, and Stuck the number of those that cannot run
+	// elsewhere.
 	Pods  int `json:"pods"`
 	Lost  int `json:"lost"`
 	Stuck int `json:"stuck"`
-	// Down is how long it is until the others run elsewhere; absent when all are stuck.
+	// Down is the time until the lost pods run elsewhere. It is absent if all are stuck.
 	Down *Recovery `json:"down,omitempty"`
-	// Reasons are why it is hit harder than by pods that move.
+	// Reasons explains any impact beyond rescheduling.
 	Reasons []Reason `json:"reasons,omitempty"`
 }
 
-// String is how people call it.
+// String returns "KIND NAMESPACE/NAME".
 func (w Workload) String() string { return w.Kind + " " + w.Namespace + "/" + w.Name }
 
-// Count tells how many workloads have an outcome.
+// Count returns the number of workloads with an outcome.
 func (l Loss) Count(o Outcome) (n int) {
 	for i := range l.Workloads {
 		if l.Workloads[i].Outcome == o {
@@ -65,7 +66,7 @@ func (l Loss) Count(o Outcome) (n int) {
 	return n
 }
 
-// Compare puts the worse loss first.
+// Compare orders the worse loss first.
 func (l Loss) Compare(o Loss) int {
 	for _, of := range outcomes {
 		if c := cmp.Compare(o.Count(of), l.Count(of)); c != 0 {
@@ -75,7 +76,7 @@ func (l Loss) Compare(o Loss) int {
 	return cmp.Or(cmp.Compare(o.Pods, l.Pods), slices.Compare(l.Nodes, o.Nodes))
 }
 
-// In gives what the loss costs one namespace.
+// In returns the part of the loss that affects one namespace.
 func (l Loss) In(namespace string) Loss {
 	there := Loss{Nodes: l.Nodes, Workloads: []Workload{}}
 	for _, w := range l.Workloads {
@@ -87,7 +88,7 @@ func (l Loss) In(namespace string) Loss {
 	return there
 }
 
-// Nodes gives the names of those that a selector of labels means.
+// Nodes returns the sorted names of the nodes whose labels match.
 func (s *Snapshot) Nodes(meant func(labels map[string]string) bool) (names []string) {
 	for i := range s.nodes {
 		if o := s.nodes[i].object; o != nil && meant(o.Labels) {
@@ -98,7 +99,7 @@ func (s *Snapshot) Nodes(meant func(labels map[string]string) bool) (names []str
 	return names
 }
 
-// Each gives the loss of each node by itself.
+// Each yields the loss of each node on its own.
 func (s *Snapshot) Each() iter.Seq[Loss] {
 	return func(yield func(Loss) bool) {
 		for _, name := range s.Nodes(func(map[string]string) bool { return true }) {
@@ -109,7 +110,7 @@ func (s *Snapshot) Each() iter.Seq[Loss] {
 	}
 }
 
-// Lose gives what it costs when these nodes lose their power together.
+// Lose returns the impact of the named nodes losing power together.
 func (s *Snapshot) Lose(names ...string) (Loss, error) {
 	for _, name := range names {
 		if at, known := s.byName[name]; !known || s.nodes[at].object == nil {
@@ -164,8 +165,8 @@ func (s *Snapshot) lose(names ...string) Loss {
 	return loss
 }
 
-// placeAll gives the pods that find no other node. Whoever has found none is asked again while others find one: it may
-// have to run beside them.
+// placeAll schedules the pods and returns those that find no node. It retries pods that failed on
+// affinity or spread while others make progress, because a later placement may satisfy them.
 func (sim *simulation) placeAll(waiting []*pod) map[*pod]*Reason {
 	slices.SortStableFunc(waiting, func(a, b *pod) int {
 		return cmp.Or(cmp.Compare(priority(b.template), priority(a.template)), strings.Compare(a.template.namespace, b.template.namespace), strings.Compare(a.name, b.name))

@@ -2,7 +2,7 @@ package impact
 
 import "math/bits"
 
-// set holds nodes by their index.
+// nodeSet is a bit set of node indexes.
 type nodeSet []uint64
 
 func newNodeSet(size int) nodeSet { return make(nodeSet, (size+63)/64) }
@@ -10,14 +10,14 @@ func newNodeSet(size int) nodeSet { return make(nodeSet, (size+63)/64) }
 func (s nodeSet) add(i int32)      { s[i/64] |= 1 << (i % 64) }
 func (s nodeSet) has(i int32) bool { return s[i/64]&(1<<(i%64)) != 0 }
 
-// and keeps what is in both.
+// and removes the nodes that are not in o.
 func (s nodeSet) and(o nodeSet) {
 	for i := range s {
 		s[i] &= o[i]
 	}
 }
 
-// without drops what is in the other.
+// without removes the nodes that are in o.
 func (s nodeSet) without(o nodeSet) {
 	for i := range s {
 		s[i] &^= o[i]
@@ -40,7 +40,7 @@ func (s nodeSet) size() (n int) {
 	return n
 }
 
-// each calls visit with each member until that says no, beginning at a word and going round.
+// each calls visit for each node until it returns false. It starts at word from and wraps around.
 func (s nodeSet) each(from int, visit func(int32) bool) {
 	for k := range s {
 		at := (from + k) % len(s)

@@ -7,14 +7,14 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// victims are the pods of a node that have to go for one with a higher priority.
+// victims are the pods to preempt on one node.
 type victims struct {
 	node int32
-	pods []int32 // the most important first
+	pods []int32 // highest priority first
 }
 
-// preempt makes room for a pod where others have a lower priority, as Kubernetes' scheduler does, and tells whether it could.
-// Where several nodes would do, it takes the one whose victims matter least.
+// preempt evicts lower-priority pods to make room, as the scheduler does, and reports whether it
+// succeeded. It picks the node with the least important victims.
 func (sim *simulation) preempt(p *pod, roomless nodeSet) bool {
 	if policy := p.template.spec.PreemptionPolicy; policy != nil && *policy == corev1.PreemptNever {
 		return false
@@ -47,7 +47,7 @@ func (sim *simulation) preempt(p *pod, roomless nodeSet) bool {
 	return true
 }
 
-// victimsOn gives the fewest pods whose room is enough; nil when even all are not.
+// victimsOn returns a minimal set of pods that frees enough capacity, or nil if there is none.
 func (sim *simulation) victimsOn(n int32, of *template) *victims {
 	var lower []int32
 	for _, at := range sim.s.nodes[n].pods {
@@ -84,14 +84,14 @@ func (sim *simulation) cheaper(a, b *victims) bool {
 	return cmp.Or(cmp.Compare(first(a), first(b)), cmp.Compare(len(a.pods), len(b.pods))) < 0
 }
 
-// add changes what is free by what pods want, one way or the other.
+// add adds requests to free, or subtracts them if sign is -1.
 func add(free []int64, requests []amount, sign int64) {
 	for _, a := range requests {
 		free[a.column] += sign * a.n
 	}
 }
 
-// change does so on a node.
+// adjustFree applies add to this simulation's copy of a node's free capacity.
 func (sim *simulation) adjustFree(n int32, requests []amount, sign int64) {
 	if sim.free[n] == nil {
 		sim.free[n] = slices.Clone(sim.s.nodes[n].free)

@@ -2,19 +2,18 @@ package impact
 
 import "slices"
 
-// trial is the loss of some nodes, and where their pods would run then.
+// simulation reschedules the pods of the lost nodes without changing the Snapshot.
 type simulation struct {
-	s *Snapshot
-	// lost are the nodes without power, and alive the others.
+	s           *Snapshot
 	lost, alive nodeSet
-	// free is what is left of the nodes that took pods in, and ports what these use there.
+	// free and ports hold the changes to nodes that received pods.
 	free  map[int32][]int64
 	ports map[int32][]hostPort
-	// moved are the nodes that took in pods of a template.
+	// moved lists the nodes that received pods of each template.
 	moved map[*template][]int32
-	// displaced are the pods of other nodes that had to make room.
+	// displaced holds the preempted pods.
 	displaced map[int32]bool
-	evicted   []*pod // those that have not looked for another node yet
+	evicted   []*pod // preempted and not yet rescheduled
 	startWord int
 }
 
@@ -25,18 +24,18 @@ func (s *Snapshot) newSimulation(lost nodeSet) *simulation {
 	return t
 }
 
-// enough is how many nodes that would do are compared: as many as Kubernetes' scheduler compares at least
+// maxCandidates is how many feasible nodes are compared. It is the scheduler's minimum
 // (k8s.io/kubernetes v1.37.2, pkg/scheduler, minFeasibleNodesToFind).
 const maxCandidates = 100
 
-// place runs a pod's successor on another node, or says why there is none.
+// place schedules a pod's replacement, or returns why no node fits.
 func (sim *simulation) place(p *pod) *Reason {
 	open, why := sim.eligible(p)
 	if why != nil {
 		return why
 	}
 	search := open
-	if len(sim.displaced) == 0 { // else there may be room where there was none
+	if len(sim.displaced) == 0 { // preemption may have freed capacity on other nodes
 		search = slices.Clone(open)
 		search.and(sim.s.matching(p.template.fitting))
 		if search.empty() && priority(p.template) <= sim.s.minPriority {
@@ -72,13 +71,14 @@ func (sim *simulation) place(p *pod) *Reason {
 	return nil
 }
 
-// open gives the nodes that a pod may use at all: where its volumes are, which it selects, and whose taints it tolerates.
+// eligible returns the surviving nodes that satisfy the pod's volumes, node affinity and
+// tolerations.
 func (sim *simulation) eligible(p *pod) (nodeSet, *Reason) {
 	open := slices.Clone(sim.alive)
 	for _, claim := range p.claims {
 		v, bound := sim.s.volumes[claim]
 		if !bound {
-			continue // it has none yet, and may get it anywhere
+			continue // an unbound claim restricts nothing
 		}
 		open.and(sim.s.matching(v.nodeFilter))
 		if open.empty() {
@@ -96,13 +96,13 @@ func (sim *simulation) eligible(p *pod) (nodeSet, *Reason) {
 	return open, nil
 }
 
-// check is one more condition for a node, and what it means when no node is left that meets it.
+// check is a node predicate and the cause to report if it excludes the last node.
 type check struct {
 	cause Cause
 	fits  func(int32) bool
 }
 
-// checks are the conditions that depend on the pods that are there, in the order in which they are named to people.
+// checks returns the predicates that depend on other pods, in the order in which they are reported.
 func (sim *simulation) checks(p *pod) []check {
 	var checks []check
 	if len(p.template.ports) > 0 {
@@ -124,7 +124,8 @@ func (sim *simulation) checks(p *pod) []check {
 	return append(checks, check{Room, func(n int32) bool { return fits(sim.freeOn(n), p.template.requests) }})
 }
 
-// explain finds the condition at which no node is left, and the nodes that met all before it.
+// explain returns the first check that leaves no node, and the nodes that passed the earlier
+// checks.
 func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, nodeSet) {
 	left := slices.Clone(open)
 	for _, c := range checks {
@@ -142,15 +143,15 @@ func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, n
 		why := &Reason{Cause: c.cause}
 		if c.cause == Room {
 			why.detail = sim.s.describe(p.template.requests)
-			why.Estimated = !sim.lost.has(p.node) // it had to make room
+			why.Estimated = !sim.lost.has(p.node) // the pod was preempted
 			left.each(0, func(n int32) bool {
-				why.Estimated = why.Estimated || fits(sim.s.nodes[n].free, p.template.requests) // somebody else was first
+				why.Estimated = why.Estimated || fits(sim.s.nodes[n].free, p.template.requests) // another pod took the capacity first
 				return !why.Estimated
 			})
 		}
 		return why, left
 	}
-	return &Reason{Cause: Room}, left // not reached: one of the checks has failed for each node
+	return &Reason{Cause: Room}, left // not reached, because every node failed some check
 }
 
 func fits(free []int64, requests []amount) bool {
@@ -169,7 +170,8 @@ func (sim *simulation) freeOn(n int32) []int64 {
 	return sim.s.nodes[n].free
 }
 
-// leftOver is what a node would have left of processors and memory, as a share of what it has: the emptiest is taken.
+// freeShare scores a node by the fractions of CPU and memory that would remain free. The highest
+// score wins.
 func (sim *simulation) freeShare(n int32, of *template) (share float64) {
 	free := sim.freeOn(n)
 	for _, a := range sim.s.nodes[n].allocatable {
@@ -203,7 +205,7 @@ func (sim *simulation) portsFree(n int32, wanted []hostPort) bool {
 	return true
 }
 
-// put takes the room on a node.
+// assign reserves a pod's resources and ports on a node.
 func (sim *simulation) assign(of *template, n int32) {
 	sim.adjustFree(n, of.requests, -1)
 	if len(of.ports) > 0 {

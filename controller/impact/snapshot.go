@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Snapshot is a cluster as the judgement needs it. It keeps a few hundred bytes of each pod and nothing of the objects
-// themselves. Objects are added in any order; after the first question none may be.
+// Snapshot is a compact model of a cluster. It keeps a few hundred bytes per pod and none of the
+// original objects. Add objects in any order, but not after the first call of Lose or Each.
 type Snapshot struct {
 	nodes            []node
 	byName           map[string]int32
@@ -22,10 +22,10 @@ type Snapshot struct {
 	demands          map[string]*demand
 	templates        map[string]*template
 	workloads        map[fencing.Owner]*workload
-	volumes          map[string]volume // by the claim that each is bound to, as NAMESPACE/NAME
+	volumes          map[string]volume // by the bound claim, as NAMESPACE/NAME
 	volumeTopologies map[string]*volumeTopology
 	budgets          map[string][]*budget // by namespace
-	// namespaces are their labels, which rules about pods may ask for.
+	// namespaces holds the labels that namespace selectors match.
 	namespaces map[string]labels.Set
 	columns    map[corev1.ResourceName]int
 	resources  []corev1.ResourceName
@@ -34,13 +34,13 @@ type Snapshot struct {
 	topologies map[string]*topology
 	filters    map[string]*nodeFilter
 	scopes     map[scopeKey]*scope
-	// least is the lowest priority of all pods.
+	// minPriority is the lowest priority of any pod.
 	minPriority int32
-	// present are the nodes that have a Node object; nil until all is known.
+	// present holds the nodes that have a Node object. It is nil until buildIndexes runs.
 	present nodeSet
 }
 
-// NewSnapshot gives one of an empty cluster.
+// NewSnapshot returns an empty Snapshot.
 func NewSnapshot() *Snapshot {
 	s := &Snapshot{
 		byName: map[string]int32{}, demands: map[string]*demand{}, templates: map[string]*template{}, workloads: map[fencing.Owner]*workload{},
@@ -53,14 +53,14 @@ func NewSnapshot() *Snapshot {
 	return s
 }
 
-// The columns that each node has.
+// The resource columns that every node has.
 const (
 	cpu = iota
 	memory
 	podCount
 )
 
-// column gives the place of a resource in a node's amounts.
+// column returns the index of a resource in node.free, allocating one if needed.
 func (s *Snapshot) column(name corev1.ResourceName) int {
 	at, known := s.columns[name]
 	if !known {
@@ -71,7 +71,7 @@ func (s *Snapshot) column(name corev1.ResourceName) int {
 	return at
 }
 
-// amount is how much of a resource is asked for: thousandths of a core, bytes, or a number.
+// amount is a quantity of one resource, in millicores, bytes or units.
 type amount struct {
 	column int
 	n      int64
@@ -91,25 +91,25 @@ func (s *Snapshot) amounts(list corev1.ResourceList) []amount {
 	return all
 }
 
-// node is a Node with what is on it.
+// node is a Node and the pods on it.
 type node struct {
-	// object has the name, the labels and the taints.
+	// object has only the name, labels, taints and cordon. It is nil if only pods name the node.
 	object *corev1.Node
-	// has and used are what it can give and what its pods ask for; free is set when all is known.
+	// used is the sum of the pods' requests. buildIndexes computes free.
 	allocatable, used []amount
 	free              []int64
 	ports             []hostPort
 	pods              []int32
 }
 
-// AddNode takes a Node in.
+// AddNode adds a Node.
 func (s *Snapshot) AddNode(n *corev1.Node) {
 	at := s.node(n.Name)
 	s.nodes[at].object = &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.Name, Labels: n.Labels}, Spec: corev1.NodeSpec{Taints: n.Spec.Taints, Unschedulable: n.Spec.Unschedulable}}
 	s.nodes[at].allocatable = s.amounts(n.Status.Allocatable)
 }
 
-// node gives the index of a node, which may be known by its pods alone.
+// node returns the index of a node, allocating one if needed.
 func (s *Snapshot) node(name string) int32 {
 	at, known := s.byName[name]
 	if !known {
@@ -120,10 +120,11 @@ func (s *Snapshot) node(name string) int32 {
 	return at
 }
 
-// AddNamespace takes a namespace's labels in.
+// AddNamespace adds a namespace's labels.
 func (s *Snapshot) AddNamespace(n *corev1.Namespace) { s.namespaces[n.Name] = n.Labels }
 
-// Release says that nodefence lets a node's workloads go when its machine has lost its power, and how long that takes.
+// Release records that nodefence would taint the node after a power loss, and how long failover
+// takes.
 func (s *Snapshot) Release(node string, r Recovery) { s.released[node] = r }
 
 // budget is a PodDisruptionBudget.
@@ -133,41 +134,41 @@ type budget struct {
 	healthy, desired int
 }
 
-// AddBudget takes a PodDisruptionBudget in.
+// AddBudget adds a PodDisruptionBudget.
 func (s *Snapshot) AddBudget(b *policyv1.PodDisruptionBudget) {
 	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
 	if err != nil {
-		return // it covers nothing: Kubernetes cannot read it either
+		return // Kubernetes cannot parse it either, so it covers nothing
 	}
 	s.budgets[b.Namespace] = append(s.budgets[b.Namespace], &budget{b.Name, selector, int(b.Status.CurrentHealthy), int(b.Status.DesiredHealthy)})
 }
 
-// pod is one that runs on a node, or is about to.
+// pod is a pod that is bound to a node and has not finished.
 type pod struct {
 	name     string
 	node     int32
 	template *template
-	workload *workload // nil for one whose successor runs already
-	// claims are those of its volumes, as NAMESPACE/NAME.
+	workload *workload // nil if the pod is terminating and already replaced
+	// claims lists its PersistentVolumeClaims as NAMESPACE/NAME.
 	claims []string
-	// fate is what is certain without a look at other nodes.
+	// immovable is why the pod cannot move, regardless of other nodes. It is empty if the pod can.
 	immovable Cause
 }
 
-// workload is what runs pods.
+// workload is the controller of some pods.
 type workload struct {
 	fencing.Owner
 	pods []int32
 }
 
-// AddPod takes a pod in, and what runs it. One that has ended, or is on no node, takes no room.
+// AddPod adds a pod and its controller. It ignores finished and unscheduled pods.
 func (s *Snapshot) AddPod(p *corev1.Pod, owner fencing.Owner) {
 	if p.Spec.NodeName == "" || p.Status.Phase == corev1.PodFailed || p.Status.Phase == corev1.PodSucceeded {
 		return
 	}
 	added := pod{name: p.Name, node: s.node(p.Spec.NodeName), template: s.template(p), immovable: immovableCause(p, owner)}
 	for i := range p.Spec.Volumes {
-		// An ephemeral volume goes with its pod, and the next one gets a new one.
+		// Ephemeral volumes are skipped because the replacement gets new ones.
 		if claim := p.Spec.Volumes[i].PersistentVolumeClaim; claim != nil {
 			added.claims = append(added.claims, p.Namespace+"/"+claim.ClaimName)
 		}
@@ -175,7 +176,7 @@ func (s *Snapshot) AddPod(p *corev1.Pod, owner fencing.Owner) {
 	s.minPriority = min(s.minPriority, priority(added.template))
 	at := int32(len(s.pods))
 	if p.DeletionTimestamp == nil || !generatesPodNames(owner) {
-		if owner.Kind == "Node" { // a static pod: the others of its kind are named after their nodes
+		if owner.Kind == "Node" { // a static pod, whose name ends with that of its node
 			owner = fencing.Owner{Kind: "StaticPod", Name: p.Namespace + "/" + strings.TrimSuffix(p.Name, "-"+p.Spec.NodeName)}
 		}
 		added.workload = s.workloads[owner]
@@ -190,7 +191,7 @@ func (s *Snapshot) AddPod(p *corev1.Pod, owner fencing.Owner) {
 	n := &s.nodes[added.node]
 	n.pods = append(n.pods, at)
 	n.ports = append(n.ports, added.template.ports...)
-	// What a running pod was given may differ from what its successor asks for.
+	// After a resize, a running pod's resources may differ from its replacement's requests.
 	options := resource.PodResourcesOptions{UseStatusResources: true, InPlacePodLevelResourcesVerticalScalingEnabled: true}
 	for _, a := range s.amounts(resource.PodRequests(p, options)) {
 		n.use(a)
@@ -208,7 +209,8 @@ func (n *node) use(a amount) {
 	n.used = append(n.used, a)
 }
 
-// renamed tells whether the next pod has another name, and so does not wait until the last one is gone.
+// generatesPodNames reports whether a replacement gets a new name, so that it need not wait until
+// the old pod is gone.
 func generatesPodNames(owner fencing.Owner) bool {
 	switch owner.Kind {
 	case "Deployment", "ReplicaSet", "ReplicationController", "Job":
@@ -217,7 +219,7 @@ func generatesPodNames(owner fencing.Owner) bool {
 	return false
 }
 
-// settle works out what follows from all objects together, once.
+// buildIndexes computes, once, the state that depends on all objects.
 func (s *Snapshot) buildIndexes() {
 	if s.present != nil {
 		return

@@ -12,18 +12,19 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// demand is what a pod asks of its node. Most pods of a cluster share a few of them.
+// demand is what a pod requires of its node. Most pods of a cluster share a few demands.
 type demand struct {
-	// spec has what a scheduler looks at, and nothing else.
+	// spec has only the fields that affect scheduling.
 	spec     corev1.PodSpec
 	requests []amount
 	ports    []hostPort
-	// selected are the nodes that its node selector and affinity allow, tolerated those whose taints it tolerates, and
-	// roomy those that have room for it while nothing is lost.
+	// selected matches the nodes that its selector and affinity allow, tolerated those whose taints
+	// it tolerates, and fitting those with capacity for it before any loss.
 	selected, tolerated, fitting *nodeFilter
 }
 
-// choice are the nodes that meet a condition, found when they are first asked for. Pods with the same one share them.
+// nodeFilter is a node predicate with a lazily cached result. Equal predicates share one
+// nodeFilter.
 type nodeFilter struct {
 	meets func(*node) bool
 	nodes nodeSet
@@ -36,7 +37,7 @@ func (s *Snapshot) filter(key string, meets func(*node) bool) *nodeFilter {
 	return s.filters[key]
 }
 
-// among gives the nodes of a choice.
+// matching returns the nodes that pass a filter.
 func (s *Snapshot) matching(c *nodeFilter) nodeSet {
 	if c.nodes == nil {
 		c.nodes = newNodeSet(len(s.nodes))
@@ -49,7 +50,7 @@ func (s *Snapshot) matching(c *nodeFilter) nodeSet {
 	return c.nodes
 }
 
-// template is what pods have in common whom no rule can tell apart.
+// template groups the pods that no scheduling rule can distinguish.
 type template struct {
 	*demand
 	namespace string
@@ -58,7 +59,7 @@ type template struct {
 	rules     *podRules
 }
 
-// template gives the one of a pod.
+// template returns the shared template of a pod.
 func (s *Snapshot) template(p *corev1.Pod) *template {
 	spec := trimSpec(&p.Spec)
 	key := fingerprint(&spec)
@@ -80,11 +81,11 @@ func (s *Snapshot) template(p *corev1.Pod) *template {
 	return t
 }
 
-// text is the same for objects that say the same.
+// fingerprint returns a map key that is equal for equal objects.
 func fingerprint(o interface{ Marshal() ([]byte, error) }) string {
 	b, err := o.Marshal()
 	if err != nil {
-		panic(err) // it writes into memory, and nothing of it can fail
+		panic(err) // marshalling into memory cannot fail
 	}
 	return string(b)
 }
@@ -110,7 +111,7 @@ func trimSpec(p *corev1.PodSpec) corev1.PodSpec {
 	return slim
 }
 
-// trimContainers keeps what is asked for: requests, ports of the node, and which containers run beside each other.
+// trimContainers keeps only requests, host ports and the restart policy that marks a sidecar.
 func trimContainers(all []corev1.Container) []corev1.Container {
 	slim := make([]corev1.Container, 0, len(all))
 	for i := range all {
@@ -125,7 +126,7 @@ func trimContainers(all []corev1.Container) []corev1.Container {
 	return slim
 }
 
-// hostPort is a port of the node itself, which one pod can have.
+// hostPort is a node port that only one pod can bind.
 type hostPort struct {
 	ip       string
 	protocol corev1.Protocol
@@ -157,7 +158,7 @@ func nodeAffinityOf(p *corev1.PodSpec) *corev1.Affinity {
 	return &corev1.Affinity{NodeAffinity: p.Affinity.NodeAffinity}
 }
 
-// selectedBy tells which nodes a pod's own selector and affinity allow.
+// selectedBy returns a predicate for the pod's node selector and required node affinity.
 func selectedBy(p *corev1.PodSpec) func(*node) bool {
 	required := nodeaffinity.GetRequiredNodeAffinity(&corev1.Pod{Spec: *p})
 	return func(n *node) bool {
@@ -166,7 +167,7 @@ func selectedBy(p *corev1.PodSpec) func(*node) bool {
 	}
 }
 
-// toleratedBy tells which nodes have only taints that a pod tolerates, and are not cordoned for it.
+// toleratedBy returns a predicate for the nodes whose taints and cordon the pod tolerates.
 func toleratedBy(p *corev1.PodSpec) func(*node) bool {
 	tolerations := p.Tolerations
 	return func(n *node) bool {

@@ -9,9 +9,9 @@ import (
 	"k8s.io/apimachinery/pkg/selection"
 )
 
-// topology is how the values of a label part the nodes.
+// topology partitions the nodes by the value of a label.
 type topology struct {
-	// part is that of each node; -1 where it lacks the label.
+	// domain has each node's domain, or -1 if the node lacks the label.
 	domain []int32
 }
 
@@ -39,14 +39,15 @@ func (s *Snapshot) topology(key string) *topology {
 	return t
 }
 
-// term is a rule about the pods in one part of a topology.
+// term selects the pods in a topology domain, for an affinity or a spread constraint.
 type term struct {
 	*topology
 	selector labels.Selector
-	// namespaces are those of the pods; nil with every, or where the selector of namespaces decides.
+	// A pod's namespace must be in namespaces or match namespaceSelector.
 	namespaces        []string
 	namespaceSelector labels.Selector
-	// about are the templates whose pods are meant, and bearers those whose pods keep apart from them.
+	// matched caches the templates that the term selects. owners are the templates that have it as
+	// anti-affinity.
 	matched, owners []*template
 	resolved        bool
 }
@@ -61,7 +62,7 @@ func (s *Snapshot) newTerm(namespace string, t *corev1.PodAffinityTerm) *term {
 	return made
 }
 
-// selectorOf gives a selector; one that cannot be read selects nothing, as none does.
+// selectorOf converts a label selector. A nil or invalid selector matches nothing.
 func selectorOf(l *metav1.LabelSelector) labels.Selector {
 	selector, err := metav1.LabelSelectorAsSelector(l)
 	if err != nil {
@@ -75,31 +76,31 @@ func (s *Snapshot) matches(t *term, of *template) bool {
 	return inside && t.selector.Matches(of.labels)
 }
 
-// spread is a bound on how unevenly pods may be spread.
+// spread is a required topology spread constraint.
 type spread struct {
 	*term
 	maxSkew, minDomains               int
 	self, honorAffinity, ignoreTaints bool
 }
 
-// podRules are a template's rules about other pods, and those of others about it.
+// podRules holds a template's own terms and, in repelling, the anti-affinity terms that select it.
 type podRules struct {
 	affinity, antiAffinity, repelling []*term
 	spread                            []spread
 }
 
-// rules finds templates by their labels, and the terms that may be about a template.
+// termIndex indexes templates and anti-affinity terms by label.
 type termIndex struct {
 	terms        map[string]*term
 	templates    map[label][]*template
 	all          []*template
-	antiAffinity map[label][]*term // terms of pods that keep apart from others
+	antiAffinity map[label][]*term // by a label that the term requires
 	unindexed    []*term
 }
 
 type label struct{ key, value string }
 
-// index reads the rules of all templates.
+// build indexes the terms of all templates.
 func (r *termIndex) build(s *Snapshot) {
 	*r = termIndex{terms: map[string]*term{}, templates: map[label][]*template{}, antiAffinity: map[label][]*term{}}
 	keys := map[string]bool{}
@@ -154,7 +155,7 @@ func (r *termIndex) termsOf(s *Snapshot, t *template, all []corev1.PodAffinityTe
 	return terms
 }
 
-// term gives the same one for the same rule.
+// term returns the shared term for a rule.
 func (r *termIndex) term(s *Snapshot, t *template, of *corev1.PodAffinityTerm) *term {
 	key := t.namespace + "\x00" + fingerprint(of)
 	if r.terms[key] == nil {
@@ -183,7 +184,7 @@ func (r *termIndex) spreadOf(s *Snapshot, t *template, c *corev1.TopologySpreadC
 	return one
 }
 
-// pivot is a requirement of a selector that names the values of a label: what has none of them is not selected.
+// indexKey returns a label of which the selector requires one of values, or "" if there is none.
 func indexKey(s labels.Selector) (key string, values []string) {
 	requirements, _ := s.Requirements()
 	for _, r := range requirements {
@@ -201,7 +202,7 @@ func (*termIndex) markKey(t *term, keys map[string]bool) {
 	}
 }
 
-// keep indexes the term of pods that keep apart from others by whom it is about.
+// addAntiAffinity indexes an anti-affinity term by the labels that it selects.
 func (r *termIndex) addAntiAffinity(t *term) {
 	key, values := indexKey(t.selector)
 	if key == "" {
@@ -212,7 +213,7 @@ func (r *termIndex) addAntiAffinity(t *term) {
 	}
 }
 
-// aboutWhom gives the templates that a term means.
+// matchedTemplates returns the templates that a term selects.
 func (s *Snapshot) matchedTemplates(t *term) []*template {
 	if t.resolved {
 		return t.matched
@@ -233,7 +234,7 @@ func (s *Snapshot) matchedTemplates(t *term) []*template {
 	return t.matched
 }
 
-// keepApart gives the terms by which others keep apart from a template's pods.
+// repellingTerms returns the anti-affinity terms that select a template.
 func (s *Snapshot) repellingTerms(of *template) []*term {
 	if of.rules.repelling != nil {
 		return of.rules.repelling

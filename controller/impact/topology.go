@@ -7,7 +7,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// count gives how many pods of some templates are in each part of a topology, on the nodes that count.
+// count returns the number of the templates' pods in each domain, considering only the nodes in
+// counts.
 func (sim *simulation) count(by *topology, templates []*template, counts nodeSet) map[int32]int {
 	domains := map[int32]int{}
 	add := func(n int32) {
@@ -29,14 +30,14 @@ func (sim *simulation) count(by *topology, templates []*template, counts nodeSet
 	return domains
 }
 
-// apart keeps a pod from where pods of some templates are.
+// antiAffinityCheck excludes the domains that hold a pod of the given templates.
 func (sim *simulation) antiAffinityCheck(one *term, from []*template) check {
 	taken := sim.count(one.topology, from, sim.s.present)
 	return check{PodAntiAffinity, func(n int32) bool { return taken[one.domain[n]] == 0 }}
 }
 
-// near keeps a pod where pods are that all its rules of affinity mean. The first of such pods may run anywhere, if they
-// mean itself.
+// affinityCheck requires a domain with a pod that matches all affinity terms. If no such pod
+// exists, a pod that matches its own terms may run anywhere.
 func (sim *simulation) affinityCheck(of *template) func(int32) bool {
 	terms := of.rules.affinity
 	var all []*template
@@ -65,8 +66,8 @@ func (sim *simulation) matchesAll(terms []*term, of *template) bool {
 	return !slices.ContainsFunc(terms, func(one *term) bool { return !sim.s.matches(one, of) })
 }
 
-// evenly keeps a pod from where there would be too many beside the emptiest part. A lost node goes on to count as one,
-// unless the rule looks at taints.
+// spreadCheck enforces maxSkew. A lost node still counts as an empty domain unless the constraint
+// honours taints.
 func (sim *simulation) spreadCheck(of *template) func(int32) bool {
 	rules := of.rules.spread
 	counts := make([]map[int32]int, len(rules))
@@ -77,11 +78,11 @@ func (sim *simulation) spreadCheck(of *template) func(int32) bool {
 		if !rule.ignoreTaints {
 			domains -= sim.emptiedDomains(counted, rule.topology)
 		}
-		if !rule.selector.Empty() { // such a one counts nothing
+		if !rule.selector.Empty() { // an empty selector counts no pods
 			counts[i] = sim.count(rule.topology, sim.s.matchedTemplates(rule.term), counted.nodes)
 		}
 		if len(counts[i]) < domains || domains < rule.minDomains {
-			continue // one has none
+			continue // some domain is empty, so the minimum is 0
 		}
 		fewest[i] = math.MaxInt
 		for _, pods := range counts[i] {
@@ -102,16 +103,16 @@ func (sim *simulation) spreadCheck(of *template) func(int32) bool {
 	}
 }
 
-// scope are the nodes that count for a spread constraint.
+// scope holds the nodes that count for a spread constraint.
 type scope struct {
 	nodes nodeSet
-	// sizes is how many of them are in each part, and parts how many parts have any.
+	// sizes counts those nodes by domain, and domains is the number of domains.
 	sizes   map[int32]int
 	domains int
 }
 
-// scopeKey is what a scope follows from. The keys are those of all constraints of the pod: a node without one of them does
-// not count.
+// scopeKey identifies a scope. keys lists the topology keys of all the pod's constraints, because a
+// node that lacks any of them does not count.
 type scopeKey struct {
 	by                  *topology
 	selected, tolerated *nodeFilter
@@ -156,7 +157,7 @@ func (s *Snapshot) scope(of *template, rule spread) *scope {
 	return found
 }
 
-// emptied is how many parts of a scope have no node left that counts.
+// emptiedDomains returns how many of a scope's domains lose all their nodes.
 func (sim *simulation) emptiedDomains(of *scope, by *topology) (domains int) {
 	lost := map[int32]int{}
 	sim.lost.each(0, func(n int32) bool {

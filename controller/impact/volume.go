@@ -16,20 +16,20 @@ type volume struct {
 	*volumeTopology
 }
 
-// site is where volumes can be used: all that have the same are one.
+// volumeTopology describes where a volume is accessible. Volumes with equal constraints share one.
 type volumeTopology struct {
-	object *corev1.PersistentVolume // its affinity and the labels that name a zone or region
+	object *corev1.PersistentVolume // only the node affinity and the zone and region labels
 	*nodeFilter
 }
 
-// zoneLabels on a volume say where it is, beside its affinity; several zones are parted by two underscores
-// (k8s.io/kubernetes v1.37.2, pkg/scheduler/framework/plugins/volumezone).
+// zoneLabels maps each label that restricts a volume to its current name. A value may list zones
+// separated by "__" (k8s.io/kubernetes v1.37.2, pkg/scheduler/framework/plugins/volumezone).
 var zoneLabels = map[string]string{
 	corev1.LabelTopologyZone: corev1.LabelTopologyZone, corev1.LabelTopologyRegion: corev1.LabelTopologyRegion,
 	corev1.LabelFailureDomainBetaZone: corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaRegion: corev1.LabelTopologyRegion,
 }
 
-// AddVolume takes a PersistentVolume in. One that no claim has concerns no pod.
+// AddVolume adds a PersistentVolume. It ignores volumes without a claim.
 func (s *Snapshot) AddVolume(v *corev1.PersistentVolume) {
 	if v.Spec.ClaimRef == nil {
 		return
@@ -50,7 +50,7 @@ func (s *Snapshot) AddVolume(v *corev1.PersistentVolume) {
 	s.volumes[v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name] = volume{v.Name, s.volumeTopologies[key]}
 }
 
-// reaches tells which nodes can use a volume.
+// canAccess returns a predicate for the nodes that can use a volume.
 func canAccess(v *corev1.PersistentVolume) func(*node) bool {
 	affine := func(*corev1.Node) bool { return true }
 	if a := v.Spec.NodeAffinity; a != nil && a.Required != nil {
@@ -87,7 +87,7 @@ func inZone(v *corev1.PersistentVolume, n *corev1.Node) bool {
 	return true
 }
 
-// words name the zones or nodes that a site's volumes are bound to.
+// describe lists the zones or nodes to which the volumes are restricted.
 func (vt *volumeTopology) describe() string {
 	values := sets.New[string]()
 	for _, value := range vt.object.Labels {
@@ -103,7 +103,7 @@ func (vt *volumeTopology) describe() string {
 	return cmp.Or(strings.Join(sets.List(values), ", "), "certain nodes")
 }
 
-// volumeReason says why a volume keeps its pod from all nodes that are left.
+// volumeReason explains why a volume excludes every remaining node.
 func (s *Snapshot) volumeReason(v volume) *Reason {
 	if s.matching(v.nodeFilter).size() <= 1 && !v.zonal() {
 		return &Reason{Cause: LocalDisk, detail: v.name}
@@ -111,7 +111,7 @@ func (s *Snapshot) volumeReason(v volume) *Reason {
 	return &Reason{Cause: VolumeZone, detail: v.name + " is in " + v.describe()}
 }
 
-// zonal tells whether a site is a zone or region, and no node.
+// zonal reports whether the restriction is to a zone or region instead of a node.
 func (vt *volumeTopology) zonal() bool {
 	a := vt.object.Spec.NodeAffinity
 	return len(vt.object.Labels) > 0 || a != nil && a.Required != nil && slices.ContainsFunc(a.Required.NodeSelectorTerms, func(term corev1.NodeSelectorTerm) bool {

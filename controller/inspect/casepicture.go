@@ -14,12 +14,12 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// readEvery is about the longest time between two readings of a provider that answers. What it would have said between
-// two that lie further apart is not known.
+// maxReadingGap is about the longest interval between readings of a responsive provider. Across a
+// longer gap, the machine's state is unknown.
 const maxReadingGap = time.Minute
 
-// Picture draws a case as it was stored: its node, its machine as each provider saw it, what nodefence did, and the
-// workloads. It has nothing that was not written down. Now is the end of what goes on.
+// Picture draws a case with lanes for the node, each provider, nodefence's actions and the
+// workloads. It shows only what was stored. An open case extends to now.
 func Picture(fc *v1alpha1.FencingCase, now time.Time) picture.Picture {
 	s := &fc.Status
 	p := picture.Picture{Title: "Timeline of " + fc.Spec.NodeName}
@@ -31,7 +31,7 @@ func Picture(fc *v1alpha1.FencingCase, now time.Time) picture.Picture {
 	if s.OpenedAt == nil || end.Before(timeOf(s.OpenedAt)) {
 		return picture.Picture{}
 	}
-	decisions, _ := journal.Read(s.ZippedJournal) // of one that cannot be read, what is readable
+	decisions, _ := journal.Read(s.ZippedJournal) // a damaged journal yields its readable part
 	begin := startTime(s)
 	decisions = slices.DeleteFunc(decisions, func(d journal.Decision) bool { return d.Observation.Now.Before(begin) })
 	p.Lanes = append(p.Lanes, nodeLane(fc, decisions, end))
@@ -41,21 +41,21 @@ func Picture(fc *v1alpha1.FencingCase, now time.Time) picture.Picture {
 	return p
 }
 
-// change is when a state began.
+// change is the start of a state.
 type change struct {
 	at    time.Time
 	label string
 	tone  picture.Tone
 }
 
-// spans makes states of changes, each until the next one. What comes after the end is left out.
+// spans converts changes to consecutive spans, dropping changes after end.
 func spans(changes []change, end time.Time) []picture.Span {
 	changes = slices.DeleteFunc(changes, func(c change) bool { return c.at.IsZero() || !c.at.Before(end) })
 	slices.SortStableFunc(changes, func(a, b change) int { return a.at.Compare(b.at) })
 	var all []picture.Span
 	for _, c := range changes {
 		if last := len(all) - 1; last >= 0 && all[last].From.Equal(c.at) {
-			all = all[:last] // it did not last
+			all = all[:last] // the span has zero length
 		}
 		if last := len(all) - 1; last >= 0 {
 			if all[last].Says == c.label {
@@ -69,7 +69,7 @@ func spans(changes []change, end time.Time) []picture.Span {
 	return all
 }
 
-// beginOf is when the node was last heard of before its case was opened, as far as that is known.
+// startTime returns the node's last heartbeat before the case opened, or else the opening time.
 func startTime(s *v1alpha1.FencingCaseStatus) time.Time {
 	if s.LeaseRenewedAt != nil && s.LeaseRenewedAt.Before(s.OpenedAt) {
 		return timeOf(s.LeaseRenewedAt)
@@ -77,7 +77,7 @@ func startTime(s *v1alpha1.FencingCaseStatus) time.Time {
 	return timeOf(s.OpenedAt)
 }
 
-// nodeLane is what Kubernetes knew of the node.
+// nodeLane shows the node's state in Kubernetes.
 func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time) picture.Lane {
 	s := &fc.Status
 	lane := picture.Lane{Title: fc.Spec.NodeName}
@@ -115,7 +115,8 @@ func nodeLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.T
 	return lane
 }
 
-// noticed leaves out that Kubernetes went on calling a silent node Ready until it had noticed.
+// dropInitialReady removes Ready changes before the first NotReady, because they only show that
+// Kubernetes had not noticed yet.
 func dropInitialReady(changes []change) []change {
 	slices.SortStableFunc(changes, func(a, b change) int { return a.at.Compare(b.at) })
 	lost := false
@@ -125,8 +126,8 @@ func dropInitialReady(changes []change) []change {
 	})
 }
 
-// machineLanes are what each provider has said, as far as its readings are kept: from the first that says so to the last.
-// Between two that differ nobody knows.
+// machineLanes shows each provider's stored readings. A span runs from the first to the last equal
+// reading, and the time between differing readings stays blank.
 func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, end time.Time) []picture.Lane {
 	earlier := recorded(decisions)
 	lanes := make([]picture.Lane, 0, len(s.Witnesses))
@@ -157,8 +158,8 @@ func machineLanes(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, e
 	return lanes
 }
 
-// unchanged tells whether a provider has certainly said the same in all readings between two that are kept: they belong to
-// one run of Off, or its word alone is the verdict, and that has not changed.
+// unchanged reports whether the readings between two stored ones were certainly equal. That is so
+// within an Off streak, or if a sole provider's verdict did not change.
 func unchanged(s *v1alpha1.FencingCaseStatus, w *v1alpha1.Witness, from, to time.Time) bool {
 	if w.Streak != nil && !from.Before(w.Streak.First.UTC()) {
 		return true
@@ -169,7 +170,7 @@ func unchanged(s *v1alpha1.FencingCaseStatus, w *v1alpha1.Witness, from, to time
 	return len(s.Witnesses) == 1 && len(s.Timeline) < fencing.MaxTimeline && !slices.ContainsFunc(s.Timeline, changed)
 }
 
-// recorded gives the readings that the case's decisions rested on: a case itself keeps the newest alone.
+// recorded returns the readings in the journal, because the case itself keeps only the latest.
 func recorded(decisions []journal.Decision) map[string][]v1alpha1.Reading {
 	readings := map[string][]v1alpha1.Reading{}
 	for i := range decisions {
@@ -181,10 +182,10 @@ func recorded(decisions []journal.Decision) map[string][]v1alpha1.Reading {
 	return readings
 }
 
-// saysOff is an Off that nothing speaks against.
+// labelOff labels an Off reading without conflicting evidence.
 const labelOff = "Off"
 
-// said gives a reading in a word or two. It is Off only where nothing is in doubt.
+// readingLabel summarises a reading. It returns labelOff only if the reading is conclusive.
 func readingLabel(r *v1alpha1.Reading) (string, picture.Tone) {
 	switch {
 	case r.Failure != nil:
@@ -215,7 +216,8 @@ func failureLabel(kind string) string {
 	return "failed: " + kind
 }
 
-// proofBy says what a provider's proof is of. Without a provider it is a person's word.
+// proofBy returns the kind of proof that a provider supplies. An empty provider means a manual
+// confirmation.
 func proofBy(s *v1alpha1.FencingCaseStatus, provider string) string {
 	if provider == "" {
 		return confirmedOff
@@ -244,7 +246,7 @@ func proofLabel(proof string) string {
 	return proof
 }
 
-// deedsLane is what nodefence did, and what kept it from going on.
+// actionsLane shows nodefence's actions and holds.
 func actionsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end time.Time) picture.Lane {
 	s := &fc.Status
 	lane := picture.Lane{Title: "nodefence", Spans: holds(s, decisions, end)}
@@ -264,7 +266,7 @@ func actionsLane(fc *v1alpha1.FencingCase, decisions []journal.Decision, end tim
 		add(v.Since, proofLabel(proofBy(s, v.Provider)), picture.Off)
 	}
 	if t := s.Taint; t != nil {
-		if t.Provider != "" { // else a person has said so
+		if t.Provider != "" { // a manual confirmation already appears as a request
 			add(t.IntendedAt, proofLabel(proofBy(s, t.Provider)), picture.Off)
 		}
 		add(t.AppliedAt, "tainted", picture.Off)
@@ -287,11 +289,11 @@ func powerLabel(what string, f *v1alpha1.Failure) string {
 	return "powered " + what
 }
 
-// holds are the times in which the case could not go on, each with its reason.
+// holds returns a span for each hold, labelled with its reason.
 func holds(s *v1alpha1.FencingCaseStatus, decisions []journal.Decision, end time.Time) []picture.Span {
 	const goesOn = ""
 	var changes []change
-	for i := range decisions { // a hold that comes again soon is in no timeline
+	for i := range decisions { // the timeline omits a hold that soon recurs
 		c := change{decisions[i].Observation.Now, goesOn, picture.Plain}
 		if held := decisions[i].Outcome.Held; held != "" {
 			c = change{c.at, "held: " + string(held), picture.Waits}

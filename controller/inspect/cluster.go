@@ -13,23 +13,24 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Cluster is what was read from the API server.
+// Cluster holds the objects from which views are built.
 type Cluster struct {
 	Now      time.Time
 	Nodes    []Node
 	Cases    []*v1alpha1.FencingCase
 	Machines []*v1alpha1.FencingMachine
-	// Outages are the channels that do not reach people, and NoOutages says why they are not known, if so.
+	// Outages lists the failing notification channels. NoOutages is why they could not be read, if
+	// so.
 	Outages   []message.Outage
 	NoOutages string
 }
 
-// Node is what matters here of a Node object.
+// Node is the part of a Node object that the views use.
 type Node struct {
 	Name string
 	// Ready is the status of its Ready condition, or empty.
 	Ready string
-	// Paused says who has asked to leave it alone; empty when nobody has.
+	// Paused describes the node's pause, or is empty.
 	Paused string
 }
 
@@ -41,7 +42,7 @@ func (c Cluster) node(name string) (Node, bool) {
 	return c.Nodes[i], true
 }
 
-// machine gives what is known of a node's machine, or nothing.
+// machine returns a node's FencingMachine, or an empty one.
 func (c Cluster) machine(node string) *v1alpha1.FencingMachine {
 	i := slices.IndexFunc(c.Machines, func(m *v1alpha1.FencingMachine) bool { return m.Name == node })
 	if i < 0 {
@@ -50,7 +51,7 @@ func (c Cluster) machine(node string) *v1alpha1.FencingMachine {
 	return c.Machines[i]
 }
 
-// fenceable is the condition that tells whether a machine could be fenced.
+// fenceable returns a machine's Fenceable condition.
 func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
 	for _, c := range m.Status.Conditions {
 		if c.Type == "Fenceable" {
@@ -60,7 +61,7 @@ func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
 	return metav1.Condition{Status: metav1.ConditionUnknown}
 }
 
-// open gives the cases that are not closed, those that are held first, and then the oldest.
+// open returns the open cases, held ones first, then the oldest first.
 func (c Cluster) open() []*v1alpha1.FencingCase {
 	cases := slices.DeleteFunc(slices.Clone(c.Cases), closed)
 	slices.SortFunc(cases, func(a, b *v1alpha1.FencingCase) int {
@@ -69,7 +70,7 @@ func (c Cluster) open() []*v1alpha1.FencingCase {
 	return cases
 }
 
-// newest gives the open case of a node, or else the one that was closed last, or nil.
+// newest returns a node's open case, or else its latest closed case, or nil.
 func (c Cluster) newest(node string) *v1alpha1.FencingCase {
 	var newest *v1alpha1.FencingCase
 	for _, fc := range c.Cases {
@@ -102,7 +103,7 @@ func timeOf(t *metav1.MicroTime) time.Time {
 	return t.UTC()
 }
 
-// age is how long ago something was, as kubectl writes it.
+// age formats the time since then as kubectl does.
 func age(now, then time.Time) string {
 	if then.IsZero() {
 		return ""
@@ -110,7 +111,7 @@ func age(now, then time.Time) string {
 	return duration.HumanDuration(max(0, now.Sub(then)))
 }
 
-// between is how long it was from one moment to another; empty where one is not known.
+// between formats the time between two moments, or returns "" if either is unknown.
 func between(from, to *metav1.MicroTime) string {
 	if from == nil || to == nil {
 		return ""

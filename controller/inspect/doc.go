@@ -1,7 +1,7 @@
-// Package inspect makes what people read of what the API server has: the state of the
-// fleet, why a node was fenced or not, past cases, the report of one.
+// Package inspect builds the views of stored objects: the status of the cluster, why a node was or
+// was not fenced, the history, and the report of a case. Each view has a stable JSON form and a
+// Page.
 //
-// What lives here: the views, with their stable JSON form, and their tables. What must not:
-// I/O and clients. Objects may have been written by another version or by hand: whatever is
-// missing or unknown is shown as it is.
+// The package does no I/O. Objects may come from another version or have been edited, so views
+// tolerate missing fields and show unknown values unchanged.
 package inspect

@@ -14,35 +14,35 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Explanation says why a node was fenced or not. Its JSON form is stable.
+// Explanation describes why a node was or was not fenced. Its JSON form is stable.
 type Explanation struct {
 	Node string `json:"node"`
-	// Answer is the explanation in a few sentences.
+	// Answer is a summary of a few sentences.
 	Answer []string `json:"answer"`
-	// Case is the node's open case, or the one that was closed last.
+	// Case names the node's open case, or else its latest closed case.
 	Case string `json:"case,omitempty"`
-	// At is when the decision was made that the rules are shown for.
+	// At is the time of the decision to which Rules refers.
 	At *time.Time `json:"at,omitempty"`
-	// Rules are what each rule of safety said then.
+	// Rules has the result of each safety rule.
 	Rules []Rule `json:"rules"`
-	// IfItFailed says what would happen if the node failed now.
+	// IfItFailed describes what would happen if the node failed now.
 	IfItFailed []string `json:"ifItFailed"`
 	picture    picture.Picture
 	// obsolete is true if the case closed without a taint. The page then shows the outcome instead of the last verdict's rules.
 	obsolete bool
 }
 
-// Rule is what a rule of safety said.
+// Rule is the result of one safety rule.
 type Rule struct {
 	Rule string `json:"rule"`
 	Name string `json:"name"`
-	// Holds is false where it stands in the way of the taint.
+	// Holds is false if the rule blocks the taint.
 	Holds    bool   `json:"holds"`
 	Evidence string `json:"evidence"`
 }
 
-// Explain says why a node was fenced or not, and what would happen if it failed now. It fails
-// for a name that nothing is known of: nobody is to take a slip of the pen for good news.
+// Explain returns the explanation for a node. An unknown name is an error, so that a typo is not
+// mistaken for good news.
 func (c Cluster) Explain(name string) (Explanation, error) {
 	e := Explanation{Node: name, Rules: []Rule{}, IfItFailed: []string{}}
 	node, exists := c.node(name)
@@ -131,14 +131,14 @@ func (e *Explanation) addRules(fc *v1alpha1.FencingCase) {
 // beforeTaint lists the states in which a case can still lead to a taint.
 var beforeTaint = []fencing.CaseState{fencing.Suspected, fencing.PoweringOffMachine, fencing.Tainting}
 
-// does says what each mode has done when a node falls silent.
+// modeSteps describes what nodefence does with an unresponsive node in each mode.
 var modeSteps = map[string][]string{
 	"Observe": {"nodefence would query the machine and notify you of the result. In Observe mode, it neither taints nor powers off."},
 	"Confirm": {"nodefence would query the machine, and taint the node once the machine is proved off.", "If the machine hung but stayed on, nodefence would only notify you, because Confirm mode never powers off by itself."},
 	"Fence":   {"nodefence would query the machine, and power it off if it hung.", "nodefence would taint the node once the machine is proved off."},
 }
 
-// ifItFailed says what would happen if a node failed now that is well.
+// ifItFailed describes what would happen if a healthy node failed now.
 func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	f := fenceable(m)
 	switch {
@@ -156,7 +156,7 @@ func ifItFailed(n Node, m *v1alpha1.FencingMachine) []string {
 	return steps
 }
 
-// Page gives the explanation for people.
+// Page formats the explanation.
 func (e Explanation) Page() Page {
 	page := Page{{Title: "Node " + e.Node, Picture: e.picture, Text: e.Answer}}
 	if len(e.Rules) > 0 && !e.obsolete {

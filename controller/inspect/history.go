@@ -9,29 +9,29 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Past is a closed case in one line. Its JSON form is stable.
+// Past summarises a closed case. Its JSON form is stable.
 type Past struct {
 	Name     string    `json:"name"`
 	Node     string    `json:"node"`
 	Group    string    `json:"group"`
 	OpenedAt time.Time `json:"openedAt"`
 	ClosedAt time.Time `json:"closedAt"`
-	// Lasted is how long it was open, in words.
+	// Lasted is the formatted duration of the case.
 	Lasted string `json:"lasted"`
-	// Fenced is set when the node was tainted.
+	// Fenced is set if the node was tainted.
 	Fenced bool `json:"fenced"`
-	// Outcome says what was done.
+	// Outcome describes what nodefence did.
 	Outcome string `json:"outcome"`
 }
 
-// Filter says which closed cases are wanted; what is empty is not asked for.
+// Filter selects closed cases. Empty fields match everything.
 type Filter struct {
 	Node, Group string
-	// Since leaves out what was closed before.
+	// Since excludes cases that closed earlier.
 	Since time.Time
 }
 
-// History gives the closed cases, the newest first.
+// History returns the matching closed cases, newest first.
 func (c Cluster) History(f Filter) []Past {
 	past := []Past{}
 	for _, fc := range c.Cases {
@@ -48,7 +48,7 @@ func (c Cluster) History(f Filter) []Past {
 	return past
 }
 
-// outcome says in a line what was done about a node.
+// outcome summarises a case's result in one line.
 func outcome(fc *v1alpha1.FencingCase) string {
 	s := &fc.Status
 	text := ""
@@ -85,7 +85,7 @@ func lastEvent(s *v1alpha1.FencingCaseStatus) string {
 	return clause
 }
 
-// HistoryPage gives closed cases for people.
+// HistoryPage formats closed cases.
 func HistoryPage(past []Past) Page {
 	p := Part{Head: []string{"node", "opened (UTC)", "duration", "outcome", "case"}}
 	for _, h := range past {

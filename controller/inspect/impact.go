@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 )
 
-// fates are the titles of the outcomes, the worst first.
+// outcomeTitles lists the section of each outcome, worst first.
 var outcomeTitles = []struct {
 	impact.Outcome
 	title string
@@ -22,7 +22,7 @@ var outcomeTitles = []struct {
 	{impact.Moves, "Fewer pods until rescheduled"},
 }
 
-// ImpactPage gives a loss for people.
+// ImpactPage formats a loss.
 func ImpactPage(l impact.Loss) Page {
 	if len(l.Workloads) == 0 {
 		return Page{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
@@ -56,7 +56,7 @@ func ImpactPage(l impact.Loss) Page {
 	return page
 }
 
-// reasons are why a workload is hit hard, each with the name under which its remedy stands.
+// reasons formats a workload's reasons, each with the cause under which its remedy is listed.
 func reasons(w *impact.Workload) string {
 	why := make([]string, 0, len(w.Reasons))
 	for _, r := range w.Reasons {
@@ -72,7 +72,7 @@ func reasons(w *impact.Workload) string {
 	return dash(strings.Join(why, "; "))
 }
 
-// remember adds the remedies that are not there yet.
+// addRemedies adds the remedies that are not listed yet.
 func (p *Part) addRemedies(reasons []impact.Reason) {
 	for _, r := range reasons {
 		if !slices.ContainsFunc(p.Rows, func(row Row) bool { return row.Cells[0] == string(r.Cause) }) {
@@ -91,7 +91,7 @@ func downFor(w *impact.Workload) string {
 	return "about " + duration.HumanDuration(time.Duration(w.Down.Seconds)*time.Second)
 }
 
-// bases say what the times rest on.
+// bases returns a sentence on the source of each downtime estimate.
 func bases(l impact.Loss) (text []string) {
 	seen := map[impact.Recovery]bool{}
 	for i := range l.Workloads {
@@ -120,7 +120,8 @@ func basis(r impact.Recovery) string {
 	return took + " is the expected time with the default settings (see docs/performance.md)."
 }
 
-// EachPage gives the losses of many nodes for people, those of which something is down.
+// EachPage formats the losses of single nodes. It only counts those whose pods all move without an
+// outage.
 func EachPage(losses []impact.Loss) Page {
 	p := Part{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
@@ -148,7 +149,7 @@ func EachPage(losses []impact.Loss) Page {
 	return page
 }
 
-// worst names the workloads that are hit hardest.
+// worst names the most affected workloads.
 func worst(l impact.Loss) string {
 	const maxNames = 3
 	names := make([]string, 0, maxNames)
@@ -160,7 +161,7 @@ func worst(l impact.Loss) string {
 	return strings.Join(names, ", ")
 }
 
-// ifLost begins the sentence about some nodes.
+// ifLost returns the clause "If NODES lost power now".
 func ifLost(names []string) string {
 	const maxNames = 5
 	switch n := len(names); {

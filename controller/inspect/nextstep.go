@@ -8,15 +8,15 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Coming is what nodefence does next about a case that nothing holds up.
+// Coming is the next step of a case.
 type Coming struct {
-	// What is a part of a sentence.
+	// What describes the step as a clause.
 	What string
-	// By is about when it will be done, as far as that is known; else zero.
+	// By estimates when the step will be done. It is zero if unknown.
 	By time.Time
 }
 
-// ComingOf says what comes next, by the policy that the case was last decided by.
+// ComingOf returns a case's next step under the policy of its last decision.
 func ComingOf(fc *v1alpha1.FencingCase) Coming {
 	c := Coming{What: next(fc)}
 	if fc.Status.Hold != nil {
@@ -40,7 +40,7 @@ func ComingOf(fc *v1alpha1.FencingCase) Coming {
 	return c
 }
 
-// due is about when the next step of a case that goes on will be done.
+// due estimates when the next step of an unblocked case will be done.
 //
 //nolint:gocritic // by value, as Decide
 func due(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
@@ -75,7 +75,7 @@ func due(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
 	return time.Time{}
 }
 
-// provedBy is when the machine will have read Off for long enough, or have been silent for long enough to be powered off.
+// provedBy returns when the proof window ends, or else when the power-off is due.
 //
 //nolint:gocritic // by value, as Decide
 func provedBy(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {

@@ -12,53 +12,54 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Outage is what the loss of a node did to one workload, for those who own it: of the machine it has no more than the
-// node's name. Its JSON form is stable.
+// Outage is the effect of a node failure on one workload. It is for the workload's owners, so it
+// reveals nothing about the machine except the node's name. Its JSON form is stable.
 type Outage struct {
-	// Kind is StatefulSet, Deployment, Job, …; Pod for one that nothing runs anew.
+	// Kind is the controller's kind, or Pod for an unmanaged pod.
 	Kind      string `json:"kind"`
 	Namespace string `json:"namespace"`
 	Name      string `json:"name"`
-	// Pods are the first of those that ran on the node, and PodsTotal is how many there were.
+	// Pods names the first of the PodsTotal pods that ran on the node.
 	Pods      []string `json:"pods"`
 	PodsTotal int      `json:"podsTotal"`
 	Node      string   `json:"node"`
 	Case      string   `json:"case"`
-	// Down is set while they do not run again.
+	// Down is set until the pods run again.
 	Down      bool      `json:"down"`
 	DownSince time.Time `json:"downSince"`
-	// RunsSince is when as many ran again, and RunsOn where; absent while they are down, and where nobody wrote it down.
+	// RunsSince and RunsOn are when and where the pods ran again, if that was recorded.
 	RunsSince *time.Time `json:"runsSince,omitempty"`
 	RunsOn    []string   `json:"runsOn,omitempty"`
-	// WaitsFor is what those wait for that are down.
+	// WaitsFor is what a workload that is down is waiting for.
 	WaitsFor string `json:"waitsFor,omitempty"`
-	// Steps are where the time went, in their order.
+	// Steps divides the downtime, in order.
 	Steps []Step `json:"steps"`
-	// Proof is what the taint rests on: "proved off", "proved ended" by a watchdog, or "confirmed off" by a person.
+	// Proof is the basis of the taint: "proved off", "proved ended" (watchdog) or "confirmed off"
+	// (manual).
 	Proof string `json:"proof,omitempty"`
-	// closedAt is set where the case was closed before the workload was seen to run again.
+	// closedAt is set if the case closed before the workload ran again.
 	closedAt time.Time
 }
 
-// followedFor is how long the controller looks after workloads whose case is closed.
+// followedFor is how long the controller tracks workloads after their case closes.
 const followedFor = 10 * time.Minute
 
-// Step is a part of the time that a workload was down.
+// Step is a part of a workload's downtime.
 type Step struct {
-	// What is noticed, proved, released, detached or started: what had been done at its end.
+	// What is the event that ends the step: noticed, proved, released, detached or started.
 	What string    `json:"what"`
 	At   time.Time `json:"at"`
-	// Took is how long it took, in words.
+	// Took is the formatted duration.
 	Took string `json:"took"`
 }
 
-// Workload names what was down, as kubectl does.
+// Workload returns "kind/name", as kubectl does.
 func (o Outage) Workload() string { return strings.ToLower(o.Kind) + "/" + o.Name }
 
-// proof allows for the page of an earlier version, which does not tell.
+// proof returns the label of the proof. Servers of earlier versions omit Proof.
 func (o Outage) proof() string { return proofLabel(cmp.Or(o.Proof, provedOff)) }
 
-// Lasted is how long it was down; empty where that is not known.
+// Lasted returns the formatted downtime, or "" if it is unknown.
 func (o Outage) Lasted(now time.Time) string {
 	switch {
 	case o.RunsSince != nil:
@@ -69,8 +70,8 @@ func (o Outage) Lasted(now time.Time) string {
 	return ""
 }
 
-// OutagesOf gives what a case was for each workload. A case of an earlier version has the first ones, and not what became
-// of them.
+// OutagesOf returns the outage of each workload in a case. Cases from earlier versions list only
+// the first workloads, without their recovery.
 func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 	s := &fc.Status
 	recorded := s.Workloads
@@ -107,8 +108,8 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 	return all
 }
 
-// earlierWorkloads makes the same of what the loss of the node was seen to hit. Once all had left it, an earlier version
-// looked no further.
+// legacyWorkloads derives the workloads from Disruption. Earlier versions stopped tracking them at
+// the evacuation.
 func legacyWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
 	if s.Disruption == nil {
 		return nil
@@ -125,7 +126,7 @@ func legacyWorkloads(s *v1alpha1.FencingCaseStatus) []v1alpha1.WorkloadOutage {
 	return found
 }
 
-// steps says where the time went until the workload ran again. What came later was not waited for.
+// steps divides the downtime. It omits events after the workload recovered.
 func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *metav1.MicroTime) []Step {
 	all := []Step{}
 	last := timeOf(since)
@@ -146,7 +147,7 @@ func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *met
 	}
 	released := w.ReleasedAt
 	if s.Taint != nil && s.Taint.EvacuatedAt.Before(released) {
-		released = s.Taint.EvacuatedAt // all had left the node by then; workloads are looked at less often
+		released = s.Taint.EvacuatedAt // workloads are polled less often, so the evacuation is more exact
 	}
 	add("released", released)
 	if s.Taint != nil {
@@ -156,7 +157,7 @@ func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *met
 	return all
 }
 
-// waitsFor says what comes next for a workload where nobody has written it down.
+// waitsFor infers what a workload is waiting for if the case does not record it.
 func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 	s := &fc.Status
 	switch {
@@ -174,19 +175,19 @@ func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 	return "proof that " + fc.Spec.NodeName + " is off"
 }
 
-// Outages are what losses of nodes did to the workloads of one namespace. The JSON form is stable.
+// Outages lists the outages in one namespace. Its JSON form is stable.
 type Outages struct {
 	Namespace string    `json:"namespace"`
 	AsOf      time.Time `json:"asOf"`
-	// Down are those that do not run again, the longest first.
+	// Down lists the current outages, longest first.
 	Down []Outage `json:"down"`
-	// Over are the others, the newest first.
+	// Over lists the finished outages, newest first.
 	Over []Outage `json:"over"`
-	// Unread is how many more nodes were lost with pods of the namespace: many at once, or long ago.
+	// Unread counts further cases that affect the namespace but exceeded the read limit.
 	Unread int `json:"unread,omitempty"`
 }
 
-// OutagesIn gives what is about one namespace, and about nothing else.
+// OutagesIn returns the outages of one namespace and no other.
 func OutagesIn(namespace string, now time.Time, all []Outage) Outages {
 	in := Outages{Namespace: namespace, AsOf: now.UTC(), Down: []Outage{}, Over: []Outage{}}
 	for _, o := range all {
@@ -208,7 +209,7 @@ func OutagesIn(namespace string, now time.Time, all []Outage) Outages {
 	return in
 }
 
-// downAt tells whether a workload is down: a while after its case was closed it is still looked after.
+// downAt reports whether the workload is down. It may be for followedFor after its case closes.
 func (o Outage) downAt(now time.Time) bool {
 	return o.Down || !o.closedAt.IsZero() && now.Sub(o.closedAt) < followedFor
 }
@@ -219,23 +220,23 @@ func longestFirst(all []Outage) {
 	})
 }
 
-// DownOf gives the workloads that are down because of a case, the longest first.
+// DownOf returns a case's workloads that are down, longest first.
 func DownOf(fc *v1alpha1.FencingCase, now time.Time) []Outage {
 	down := slices.DeleteFunc(OutagesOf(fc), func(o Outage) bool { return !o.downAt(now) })
 	longestFirst(down)
 	return down
 }
 
-// OutageFilter says which outages are wanted; what is empty is not asked for.
+// OutageFilter selects outages. Empty fields match everything.
 type OutageFilter struct {
-	// Workload is a name, or a kind and a name as in statefulset/db.
+	// Workload is NAME or KIND/NAME, such as statefulset/db.
 	Workload   string
 	Node, Case string
-	// Since leaves out what was over before.
+	// Since excludes outages that ended earlier.
 	Since time.Time
 }
 
-// Only gives those that are wanted.
+// Only returns the outages that match f.
 func (o Outages) Only(f OutageFilter) Outages {
 	kind, name, both := strings.Cut(f.Workload, "/")
 	if !both {
@@ -251,10 +252,10 @@ func (o Outages) Only(f OutageFilter) Outages {
 	return o
 }
 
-// shortNames are kubectl's for what runs pods.
+// shortNames has kubectl's abbreviations of workload kinds.
 var shortNames = map[string]string{"sts": "statefulset", "deploy": "deployment", "ds": "daemonset", "rs": "replicaset", "rc": "replicationcontroller", "cj": "cronjob", "po": "pod"}
 
-// isKind tells whether a kind is meant by a word, as kubectl takes it.
+// isKind reports whether kubectl accepts word for kind.
 func isKind(kind, word string) bool {
 	word = strings.ToLower(word)
 	kind = strings.ToLower(kind)

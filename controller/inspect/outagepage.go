@@ -7,10 +7,10 @@ import (
 	"strings"
 )
 
-// latest bounds the outages that are over and shown beside those that last.
+// maxRecent limits the finished outages on the status page.
 const maxRecent = 5
 
-// StatusPage says what is down now, and what was lately.
+// StatusPage formats the current and recent outages.
 func (o Outages) StatusPage() Page {
 	down := Part{Title: "Workloads in " + o.Namespace + " that are down after a node failure", Head: []string{"workload", "pods", "downtime", "node", "waiting for"}}
 	for _, w := range o.Down {
@@ -26,7 +26,7 @@ func (o Outages) StatusPage() Page {
 	return o.withUnread(page)
 }
 
-// HistoryPage lists the outages with where the time went: those that last, and then the newest.
+// HistoryPage formats all outages with the time per step, current ones first.
 func (o Outages) HistoryPage() Page {
 	p := o.list("Outages in "+o.Namespace+" caused by node failures", slices.Concat(o.Down, o.Over))
 	if len(p.Rows) == 0 {
@@ -58,7 +58,7 @@ func (o Outages) withUnread(p Page) Page {
 // stepLabels has the displayed names of the steps whose stable JSON names would mislead a reader.
 var stepLabels = map[string]string{"noticed": "detected", "released": "pods deleted"}
 
-// Went says where the time went in a line.
+// Went returns the time per step as one line.
 func (o Outage) Went() string {
 	words := make([]string, 0, len(o.Steps))
 	for _, s := range o.Steps {
@@ -67,7 +67,7 @@ func (o Outage) Went() string {
 	return dash(strings.Join(words, ", "))
 }
 
-// ReportPage tells of each outage from its beginning.
+// ReportPage formats the timeline of each outage.
 func (o Outages) ReportPage() Page {
 	page := Page{{Title: "Outages in " + o.Namespace, Picture: o.Picture(), Text: []string{"All times are UTC."}}}
 	for _, all := range [][]Outage{o.Down, o.Over} {
@@ -90,7 +90,7 @@ func (o Outage) part(in Outages) Part {
 	return p
 }
 
-// Means says in a sentence what had been done at the end of a step.
+// Means describes the event that ends a step.
 func (o Outage) Means(s Step) string {
 	switch s.What {
 	case "noticed":
@@ -107,7 +107,7 @@ func (o Outage) Means(s Step) string {
 	return s.What
 }
 
-// Says tells the whole in a sentence or two.
+// Says summarises the outage.
 func (o Outage) Says() string {
 	pods := fmt.Sprintf("%d of its pods", o.PodsTotal)
 	if o.Kind == "Pod" {

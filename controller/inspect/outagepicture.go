@@ -9,11 +9,10 @@ import (
 	"github.com/nodefence/nodefence/controller/picture"
 )
 
-// mostDrawn bounds the workloads that have a lane of their own.
+// maxLanes limits the node lanes and the workload lanes.
 const maxLanes = 8
 
-// Picture draws the outages. It is for the owners of the workloads: of the machines it has no more than the names of
-// their nodes.
+// Picture draws the outages. Like Outage, it reveals only the names of the nodes.
 func (o Outages) Picture() picture.Picture {
 	all := slices.Concat(o.Down, o.Over)
 	p := picture.Picture{Title: "Outages in " + o.Namespace}
@@ -31,7 +30,7 @@ func (o Outages) Picture() picture.Picture {
 	return p
 }
 
-// lostNodeLane is what owners are told of a node.
+// lostNodeLane shows when a node failed and when it was proved off.
 func lostNodeLane(w Outage) picture.Lane {
 	lane := picture.Lane{Title: w.Node, Marks: []picture.Mark{{At: w.DownSince, Says: "unresponsive", Tone: picture.Lost}}}
 	for _, s := range w.Steps {
@@ -42,14 +41,15 @@ func lostNodeLane(w Outage) picture.Lane {
 	return lane
 }
 
-// workloadLanes are the first workloads, those that are down before the others, and how many more there are.
+// workloadLanes returns lanes for the first workloads, those that are down first, and a count of
+// the rest.
 func workloadLanes(all []Outage, end time.Time) []picture.Lane {
 	all = slices.Clone(all)
 	slices.SortStableFunc(all, func(a, b Outage) int { return -compareBool(a.Down, b.Down) })
 	var lanes []picture.Lane
 	for _, o := range all[:min(len(all), maxLanes)] {
 		lane := workloadLane(o, end)
-		if len(lane.Spans)+len(lane.Marks) > 0 { // else nobody has written down what became of it
+		if len(lane.Spans)+len(lane.Marks) > 0 { // an empty lane means that no outcome was recorded
 			lanes = append(lanes, lane)
 		}
 	}

@@ -12,9 +12,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// What Kubernetes adds with its default settings (docs/performance.md): it calls a silent node not Ready after 50 s,
-// a Lease is late after 15 s, and its pod garbage collector runs every 20 s. nodefence does that one's work itself in the
-// fast lane, and looks after its pods every few seconds.
+// Default timings (docs/performance.md). Kubernetes marks a node NotReady after 50 s, a Lease is
+// late after 15 s, and the pod garbage collector runs every 20 s. With fast failover, nodefence
+// deletes the pods itself within seconds.
 const (
 	notReadyAfter  = 50 * time.Second
 	lateAfter      = 15 * time.Second
@@ -22,8 +22,8 @@ const (
 	deletedAfter   = 5 * time.Second
 )
 
-// Recoveries says how long workloads are down whose node loses its power, for each node whose workloads nodefence lets
-// go then.
+// Recoveries returns the expected downtime for each node that nodefence would taint after a power
+// loss.
 func (c Cluster) Recoveries() map[string]impact.Recovery {
 	paused := map[string]bool{}
 	for _, n := range c.Nodes {
@@ -44,7 +44,7 @@ func (c Cluster) Recoveries() map[string]impact.Recovery {
 	return nodes
 }
 
-// recovery says what is known of a group's nodes.
+// recovery estimates a group's downtime from its cases, or else its policy, or else the defaults.
 func (c Cluster) recovery(group string) impact.Recovery {
 	var took []time.Duration
 	var newest *v1alpha1.FencingCase
@@ -56,7 +56,7 @@ func (c Cluster) recovery(group string) impact.Recovery {
 		if newest == nil || timeOf(s.OpenedAt).After(timeOf(newest.Status.OpenedAt)) {
 			newest = fc
 		}
-		// A machine that had to be powered off had not lost its power.
+		// A case with a power-off was a hang, not a power loss.
 		if s.PowerOff == nil {
 			took = append(took, downtime(s)...)
 		}
@@ -72,8 +72,8 @@ func (c Cluster) recovery(group string) impact.Recovery {
 	return impact.Recovery{Seconds: int(expectedDowntime(fencing.DefaultPolicy()).Seconds()), Basis: impact.Documented}
 }
 
-// downIn is how long the workloads of a case were down, in one figure; nothing where that is not known. Older cases have no
-// more than when the workloads had left.
+// downtime returns a case's median workload downtime, or nil if it is unknown. Older cases record
+// only the evacuation.
 func downtime(s *v1alpha1.FencingCaseStatus) []time.Duration {
 	var took []time.Duration
 	for i := range s.Workloads {
@@ -95,7 +95,7 @@ func median(all []time.Duration) time.Duration {
 	return all[len(all)/2]
 }
 
-// expected is how long a policy takes to let workloads go.
+// expectedDowntime returns how long failover takes under a policy.
 //
 //nolint:gocritic // by value, as Decide
 func expectedDowntime(p fencing.Policy) time.Duration {

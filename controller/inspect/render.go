@@ -11,56 +11,55 @@ import (
 	"github.com/nodefence/nodefence/controller/picture"
 )
 
-// Page is what people read: parts with a title, text and a table.
+// Page is a view that can be rendered as text or Markdown.
 type Page []Part
 
-// Part is one of them. What is empty is left out.
+// Part is a section of a Page. Empty fields are omitted.
 type Part struct {
 	Title string
-	// Picture stands above the words.
+	// Picture appears above the text.
 	Picture picture.Picture
 	Text    []string
 	Head    []string
 	Rows    []Row
 }
 
-// Row is a line of a table.
+// Row is a table row.
 type Row struct {
 	Cells []string
-	// Tone is how it looks where there are colours.
+	// Tone selects the colour.
 	Tone Tone
 }
 
-// Tone is how much a line wants to be seen.
+// Tone is the emphasis of a row.
 type Tone uint8
 
 // The tones.
 const (
-	// Plain needs nobody.
+	// Plain is neutral.
 	Plain Tone = iota
-	// Good: all is well.
+	// Good marks a healthy result.
 	Good
-	// Alarming: somebody should look.
+	// Alarming marks something that needs attention.
 	Alarming
 )
 
 var colours = map[Tone]text.Colors{Good: {text.FgGreen}, Alarming: {text.FgRed}}
 
-// Style is what the place can show that the page is written to.
+// Style describes the terminal.
 type Style struct {
-	// Width is how many columns there are.
+	// Width is the number of columns.
 	Width int
-	// Colour is set where colours are wanted.
+	// Colour enables colours.
 	Colour bool
 }
 
-// lettersInMarkdown is how many columns a picture has in a document.
+// markdownWidth is the width of a picture in Markdown, in columns.
 const markdownWidth = 100
 
-// narrowest is the least width that a column is cut to.
 const minColumnWidth = 12
 
-// Illustrated gives the page with a picture in its first part.
+// Illustrated returns a copy of the page with a picture in its first part.
 func (p Page) Illustrated(by picture.Picture) Page {
 	if len(p) == 0 {
 		return Page{{Picture: by}}
@@ -70,7 +69,7 @@ func (p Page) Illustrated(by picture.Picture) Page {
 	return p
 }
 
-// SVG gives the page's first picture as a file; empty where there is none.
+// SVG returns the page's first picture as an SVG file, or "" if it has none.
 func (p Page) SVG() string {
 	for _, part := range p {
 		if !part.Picture.Empty() {
@@ -80,10 +79,10 @@ func (p Page) SVG() string {
 	return ""
 }
 
-// svgWidth is that of a picture as a file, in pixels.
+// svgWidth is in pixels.
 const svgWidth = 1000
 
-// Text gives the page for a terminal.
+// Text renders the page for a terminal.
 func (p Page) Text(s Style) string {
 	if s.Colour {
 		text.EnableColors()
@@ -108,7 +107,7 @@ func (p Page) Text(s Style) string {
 	return strings.Join(parts, "\n")
 }
 
-// Markdown gives the page as a document.
+// Markdown renders the page as Markdown.
 func (p Page) Markdown() string {
 	var b strings.Builder
 	for i, part := range p {
@@ -116,7 +115,8 @@ func (p Page) Markdown() string {
 			fmt.Fprintf(&b, "%s %s\n\n", strings.Repeat("#", min(i+1, 2)), markdown.Replace(part.Title))
 		}
 		if drawn := part.Picture.Letters(markdownWidth, false); len(drawn) > 0 {
-			// Letters are shown wherever Markdown is. Nothing in them can end the block.
+			// A text block renders everywhere. Backticks are replaced so that no label can close
+			// it.
 			fmt.Fprintf(&b, "```text\n%s\n```\n\n", strings.ReplaceAll(strings.Join(drawn, "\n"), "`", "'"))
 		}
 		for _, t := range part.Text {
@@ -130,10 +130,10 @@ func (p Page) Markdown() string {
 	return strings.TrimSuffix(b.String(), "\n")
 }
 
-// markdown keeps what a device or a person wrote from becoming markup.
+// markdown escapes text from devices and users.
 var markdown = strings.NewReplacer(`\`, `\\`, "<", "&lt;", "[", `\[`, "*", `\*`, "`", "\\`", "_", `\_`)
 
-// table lays the rows out; without a width for Markdown.
+// table lays out the rows. A zero width selects Markdown.
 func (p Part) table(s Style) table.Writer {
 	t := table.NewWriter()
 	style := table.StyleDefault
@@ -172,7 +172,7 @@ func (p Part) table(s Style) table.Writer {
 	return t
 }
 
-// widths gives each column what it needs, and takes from the widest what is too much.
+// widths returns the column widths, narrowing the widest columns until the table fits.
 func (p Part) widths(maxWidth int) []int {
 	var widths []int
 	for _, cells := range append([]Row{{Cells: p.Head}}, p.Rows...) {
@@ -199,7 +199,7 @@ func (p Part) widths(maxWidth int) []int {
 	}
 }
 
-// trimLines drops the blanks at the end of each line, also where a colour ends after them.
+// trimLines removes trailing spaces, including those before a colour reset.
 func trimLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i, line := range lines {

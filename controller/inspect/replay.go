@@ -7,25 +7,25 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Replayed is a recorded decision that was made again. Its JSON form is stable.
+// Replayed is the result of replaying a recorded decision. Its JSON form is stable.
 type Replayed struct {
-	// Case is the name of the case.
+	// Case is the case's name.
 	Case string `json:"case"`
-	// Number counts the decisions of the case from 1.
+	// Number is the decision's position in the case, from 1.
 	Number int       `json:"number"`
 	At     time.Time `json:"at"`
-	// Was is what came of it then, Is what comes of it now.
+	// Was is the recorded outcome, and Is the replayed one.
 	Was  string `json:"was"`
 	Is   string `json:"is"`
 	Same bool   `json:"same"`
-	// Rule is the rule of safety at which they part, such as S1; empty where they are the same.
+	// Rule is the safety rule at which the outcomes diverge, such as S1.
 	Rule string `json:"rule,omitempty"`
 }
 
-// now says by which rule a decision is another one, and what comes of it.
+// now formats the diverging rule and the new outcome.
 func (r Replayed) now() string { return r.Rule + ": " + r.Is }
 
-// Replay makes recorded decisions again, each from the case as it was then.
+// Replay repeats each decision from its recorded input.
 func Replay(name string, decisions []journal.Decision) []Replayed {
 	all := make([]Replayed, 0, len(decisions))
 	for i, d := range decisions {
@@ -38,7 +38,7 @@ func Replay(name string, decisions []journal.Decision) []Replayed {
 	return all
 }
 
-// ReplayPage gives them for people: what is now as it was has its outcome once.
+// ReplayPage formats the replayed decisions of one case.
 func ReplayPage(all []Replayed) Page {
 	p := Part{Head: []string{"#", "time", "recorded", "replayed"}}
 	differ := 0
@@ -58,8 +58,8 @@ func ReplayPage(all []Replayed) Page {
 	return Page{p, {Text: []string{summary}}}
 }
 
-// ReplayAllPage gives the decisions of many cases for people: of each case the first one that
-// is another now, because what followed would have followed from it. Some cases were left out.
+// ReplayAllPage formats the first changed decision of each case, because the later ones depend on
+// it. leftOut is the number of skipped cases.
 func ReplayAllPage(all []Replayed, leftOut int) Page {
 	p := Part{Head: []string{"case", "time", "recorded", "replayed"}}
 	cases := map[string]bool{}

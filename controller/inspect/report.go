@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Report is everything about one case, for a post-mortem. Its JSON form is stable.
+// Report is the full record of a case, for a post-mortem. Its JSON form is stable.
 type Report struct {
 	Case     string    `json:"case"`
 	Node     string    `json:"node"`
@@ -22,48 +22,48 @@ type Report struct {
 	OpenedAt time.Time `json:"openedAt"`
 	// ClosedAt is absent while the case is open.
 	ClosedAt *time.Time `json:"closedAt,omitempty"`
-	// Summary is set for an old case of which only a summary is kept.
+	// Summary is set if the case is old and only its summary is stored.
 	Summary bool `json:"summary,omitempty"`
-	// Phases are how long each part took, from the first doubt.
+	// Phases lists the milestones.
 	Phases   []Phase                  `json:"phases"`
 	Timeline []v1alpha1.TimelineEntry `json:"timeline"`
-	// Evidence are the newest readings by each provider.
+	// Evidence has each provider's latest readings.
 	Evidence []v1alpha1.Reading `json:"evidence"`
-	// Policies are what was in force, and from when on.
+	// Policies lists the policies that applied, in order.
 	Policies   []PolicyInForce      `json:"policies"`
 	Disruption *v1alpha1.Disruption `json:"disruption,omitempty"`
-	// Workloads are what became of those that ran on the node; absent in a case of an earlier version.
+	// Workloads lists the affected workloads. Cases from earlier versions have none.
 	Workloads []Outage `json:"workloads,omitempty"`
-	// Deeds are what persons and nodefence have done.
+	// Deeds lists the actions of users and nodefence.
 	Deeds []Deed `json:"deeds"`
-	// Problem says what could not be read of the case.
+	// Problem describes any part of the case that is unreadable.
 	Problem string `json:"problem,omitempty"`
 }
 
-// Phase is a moment of a case.
+// Phase is a milestone of a case.
 type Phase struct {
 	What string    `json:"what"`
 	At   time.Time `json:"at"`
-	// After is how long that was after the first doubt.
+	// After is the time since the case opened.
 	After string `json:"after"`
 }
 
-// PolicyInForce is a group's policy by the names of the decision core.
+// PolicyInForce is a policy, keyed by the field names of fencing.Policy.
 type PolicyInForce struct {
 	From   time.Time         `json:"from"`
 	Policy map[string]string `json:"policy"`
 }
 
-// Deed is something that was done to the node or its machine.
+// Deed is an action on the node or its machine.
 type Deed struct {
 	At time.Time `json:"at"`
-	// By is a person's name, or nodefence.
+	// By is a user name, or "nodefence".
 	By   string `json:"by"`
 	What string `json:"what"`
 	Why  string `json:"why,omitempty"`
 }
 
-// ReportOf gives everything about a case.
+// ReportOf returns the report of a case.
 func ReportOf(fc *v1alpha1.FencingCase) Report {
 	s := &fc.Status
 	r := Report{
@@ -148,7 +148,7 @@ func failure(f *v1alpha1.Failure) string {
 	return "failed: " + f.Kind + ": " + f.Message
 }
 
-// addPolicies adds each policy that was in force, once.
+// addPolicies adds the first policy in the journal and each change.
 func (r *Report) addPolicies(stored []byte) {
 	decisions, err := journal.Read(stored)
 	if err != nil {
@@ -163,7 +163,7 @@ func (r *Report) addPolicies(stored []byte) {
 	}
 }
 
-// fields gives what is set in a policy by the names of its fields.
+// fields adds the non-zero fields of a struct to into, keyed by dotted path.
 func fields(v reflect.Value, path string, into map[string]string) {
 	for i := range v.NumField() {
 		name := path + v.Type().Field(i).Name

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// Page gives the report for people.
+// Page formats the report.
 func (r Report) Page() Page {
 	head := Part{Title: fmt.Sprintf("Node %s, %s", r.Node, stamp(r.OpenedAt)), Text: []string{
 		fmt.Sprintf("Case %s is in state %s. Outcome: %s.", r.Case, r.State, r.Outcome), "All times are UTC."}}
@@ -64,7 +64,7 @@ func (r Report) workloadsPart() Part {
 	return p
 }
 
-// evidencePart has one line for readings that say the same one after the other.
+// evidencePart merges consecutive equal readings into one row.
 func (r Report) evidencePart() Part {
 	p := Part{Title: "Readings", Head: []string{"from", "to", "count", "provider", "power", "identity", "response"}}
 	times := 0
@@ -118,7 +118,7 @@ func disruptionPart(d *v1alpha1.Disruption) Part {
 	return p
 }
 
-// policyParts give the first policy in full, and of the later ones what had changed.
+// policyParts shows the first policy in full, then only the changes.
 func (r Report) policyParts() Page {
 	var page Page
 	before := map[string]string{}

@@ -14,23 +14,22 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Status is how the fleet stands. Its JSON form is stable: fields are added, never renamed.
+// Status summarises the cluster. Its JSON form is stable: fields are added, never renamed.
 type Status struct {
 	Groups []Group `json:"groups"`
-	// OpenCases are those that are held first, and then the oldest.
+	// OpenCases lists held cases first, then the oldest first.
 	OpenCases []OpenCase `json:"openCases"`
-	// NotFenceable are the nodes whose machines could not be fenced if they failed now.
+	// NotFenceable lists the nodes that could not be fenced if they failed now.
 	NotFenceable []NotFenceable `json:"notFenceable"`
-	// Paused are the nodes that somebody has asked to leave alone.
+	// Paused lists the paused nodes.
 	Paused []PausedNode `json:"paused"`
-	// Channels are those of the notifications that do not reach people; absent where they are not known.
+	// Channels lists the failing notification channels.
 	Channels []message.Outage `json:"channels,omitempty"`
-	// ChannelsUnknown says why they are not known.
+	// ChannelsUnknown is why Channels could not be read, if so.
 	ChannelsUnknown string `json:"channelsUnknown,omitempty"`
 }
 
-// Group counts the nodes of a group of the configuration; its name is empty for the nodes
-// of which nodefence knows none.
+// Group counts the nodes of a configured group. Name is empty for nodes without a known group.
 type Group struct {
 	Name         string `json:"name"`
 	Mode         string `json:"mode"`
@@ -51,11 +50,11 @@ type OpenCase struct {
 	Reason  string    `json:"reason"`
 	Held    string    `json:"held,omitempty"`
 	Since   time.Time `json:"since"`
-	// Next is what comes next, or what a person can do.
+	// Next is nodefence's next step or the operator's.
 	Next string `json:"next"`
 }
 
-// NotFenceable is a node whose machine could not be fenced.
+// NotFenceable is a node that could not be fenced.
 type NotFenceable struct {
 	Node    string    `json:"node"`
 	Reason  string    `json:"reason"`
@@ -63,13 +62,13 @@ type NotFenceable struct {
 	Since   time.Time `json:"since"`
 }
 
-// PausedNode is a node that is left alone.
+// PausedNode is a paused node.
 type PausedNode struct {
 	Node string `json:"node"`
 	Why  string `json:"why"`
 }
 
-// Status gives how the fleet stands.
+// Status returns the summary of the cluster.
 func (c Cluster) Status() Status {
 	s := Status{Groups: []Group{}, OpenCases: []OpenCase{}, NotFenceable: []NotFenceable{}, Paused: []PausedNode{}, Channels: c.Outages, ChannelsUnknown: c.NoOutages}
 	groups := map[string]*Group{}
@@ -84,7 +83,7 @@ func (c Cluster) Status() Status {
 	}
 	for _, n := range c.Nodes {
 		m := cmp.Or(machines[n.Name], &v1alpha1.FencingMachine{})
-		group := cmp.Or(m.Status.Group, groupOfCase[n.Name]) // it may have fallen silent before its machine was surveyed
+		group := cmp.Or(m.Status.Group, groupOfCase[n.Name]) // the node may have failed before its first periodic check
 		g := groups[group]
 		if g == nil {
 			g = &Group{Name: group}
@@ -136,14 +135,14 @@ func openCase(fc *v1alpha1.FencingCase) OpenCase {
 	return o
 }
 
-// comes says what follows each state by itself.
+// nextSteps describes what nodefence does in each state.
 var nextSteps = map[string]string{
 	"Suspected": "nodefence is querying the machine", "PoweringOff": "nodefence is powering the machine off and will then prove that it is off",
 	"Tainting": "nodefence is applying the taint", "Recovering": "nodefence will remove the taint once the node is stable and its old pods and volumes are gone",
 	"Untainting": "nodefence is removing the taint",
 }
 
-// next says what a person can do about a case, or what comes next.
+// next returns the remedy of a blocked case, or else its next step.
 func next(fc *v1alpha1.FencingCase) string {
 	s := &fc.Status
 	switch {
@@ -167,7 +166,7 @@ func firstSentence(s string) string {
 	return strings.TrimSuffix(first, ".")
 }
 
-// Page gives the status for people.
+// Page formats the status.
 func (s Status) Page(now time.Time) Page {
 	groups := Part{Title: "Nodes", Head: []string{"group", "mode", "nodes", "ready", "fenceable", "not fenceable", "unknown"}}
 	for _, g := range s.Groups {
@@ -210,7 +209,7 @@ func (s Status) Page(now time.Time) Page {
 	return append(page, s.channels(now)...)
 }
 
-// channels says which notifications do not arrive, if any.
+// channels returns the section on failing notification channels, if any.
 func (s Status) channels(now time.Time) Page {
 	if s.ChannelsUnknown != "" {
 		return Page{{Title: "Notifications", Text: []string{"Delivery status is unknown: " + s.ChannelsUnknown}}}
@@ -225,7 +224,7 @@ func (s Status) channels(now time.Time) Page {
 	return Page{p}
 }
 
-// noCase says what it means that no case is open.
+// noCase explains why no case is open.
 func (s Status) noCase() string {
 	lost := 0
 	for _, g := range s.Groups {

@@ -1,7 +1,6 @@
-// Package losses keeps in view which workloads would not survive the loss of one node. The leader works it out now and then,
-// from lists that it drops again, and writes it down for the pages of all replicas.
-//
-// What lives here: when that is done, and where it is kept. What must not: the judgement (package impact).
+// Package losses periodically finds the workloads that would not survive the loss of one node. The
+// leader runs the analysis of package impact on temporary lists, and stores the result for the web
+// pages of all replicas.
 package losses
 
 import (
@@ -25,30 +24,30 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// Annotation has what was found, on kube.StormLease: the leader may write that.
+// Annotation holds the result. It is on kube.StormLease, which the leader may write.
 const Annotation = "nodefence.io/fragile"
 
 const (
-	// lookEvery is how often it is seen whether it is time, or the configuration has changed.
+	// pollEvery is how often to check whether an analysis is due or the configuration has changed.
 	pollEvery = time.Minute
-	// within bounds the reading of the largest clusters.
+	// analysisTimeout allows for the largest clusters.
 	analysisTimeout = 5 * time.Minute
 )
 
-// Watch works it out while its controller leads.
+// Watch runs the analysis on the leader.
 type Watch struct {
-	// Every is how often, as the configuration in force has it; zero for never.
+	// Every returns the configured interval. Zero disables the analysis.
 	Every func() time.Duration
-	// Read reads the cluster.
+	// Read takes a snapshot of the cluster.
 	Read func(context.Context) (*impact.Snapshot, error)
-	// Leases are those of our own namespace.
+	// Leases is the client for nodefence's namespace.
 	Leases typedcoordinationv1.LeaseInterface
-	// Metric has the number, and nothing while it is not known.
+	// Metric counts the workloads. It has no value while the count is unknown.
 	Metric *prometheus.GaugeVec
 	Log    *zap.Logger
 }
 
-// Run does so until ctx ends.
+// Run repeats the analysis until ctx ends.
 func (w Watch) Run(ctx context.Context) {
 	defer w.Metric.Reset()
 	tick := time.NewTicker(pollEvery)
@@ -64,14 +63,14 @@ func (w Watch) Run(ctx context.Context) {
 	}
 }
 
-// turn works it out if it is time, and says when the next time is.
+// runIfDue runs the analysis if next has passed, and returns when it is next due.
 func (w Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 	every := w.Every()
 	if every == 0 {
 		w.Metric.Reset()
 		return time.Time{}
 	}
-	if next.IsZero() { // the last leader may have done it lately
+	if next.IsZero() { // the previous leader may have run it recently
 		last, err := w.load(ctx)
 		if err != nil {
 			w.warn(err)
@@ -85,7 +84,7 @@ func (w Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 		return next
 	}
 	found, err := w.analyze(ctx, now)
-	debug.FreeOSMemory() // it is not needed again for long
+	debug.FreeOSMemory() // the snapshot is large, and the next one is far off
 	if err == nil {
 		w.Metric.WithLabelValues().Set(float64(found.Total))
 		err = w.store(ctx, found)
@@ -94,7 +93,7 @@ func (w Watch) runIfDue(ctx context.Context, now, next time.Time) time.Time {
 	return now.Add(every)
 }
 
-// find asks for the loss of each node. It takes seconds in the largest clusters.
+// analyze simulates the loss of each node, which takes seconds in the largest clusters.
 func (w Watch) analyze(ctx context.Context, now time.Time) (impact.Fragile, error) {
 	ctx, cancel := context.WithTimeout(ctx, analysisTimeout)
 	defer cancel()
@@ -134,7 +133,8 @@ func (w Watch) load(ctx context.Context) (impact.Fragile, error) {
 	return Noted(l.Annotations), nil
 }
 
-// Noted reads what was found. What cannot be read is nothing: it is found anew.
+// Noted returns the stored result. If that is unreadable, it returns the zero value, so the
+// analysis runs again.
 func Noted(annotations map[string]string) (found impact.Fragile) {
 	if json.Unmarshal([]byte(annotations[Annotation]), &found) != nil {
 		return impact.Fragile{}
@@ -142,7 +142,7 @@ func Noted(annotations map[string]string) (found impact.Fragile) {
 	return found
 }
 
-// keep writes it down where the pages find it.
+// store writes the result to Annotation.
 func (w Watch) store(ctx context.Context, found impact.Fragile) error {
 	text, err := json.Marshal(found)
 	if err != nil {

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// place is for one at a time; the others wait as long as they like.
+// lock is a mutex whose wait can be cancelled.
 type lock chan struct{}
 
 func newLock() lock { return make(lock, 1) }
@@ -19,14 +19,14 @@ func (p lock) acquire(ctx context.Context) (release func(), err error) {
 	}
 }
 
-// shared is what was seen last. One looks, and the others wait for what they see.
+// cached holds a value that one caller loads while the others wait.
 type cached[T any] struct {
 	lock
 	at   time.Time
 	last T
 }
 
-// see gives what is no older than freshFor, and when it was seen.
+// get returns a value no older than freshFor, and the time at which it was loaded.
 func (s *cached[T]) get(ctx context.Context, now func() time.Time, load func(context.Context, T) (T, error)) (T, time.Time, error) {
 	var none T
 	release, err := s.acquire(ctx)

@@ -1,11 +1,7 @@
-// Package page is what people see of nodefence in a browser: the fleet by failure domain,
-// the open cases with their evidence, the latest decisions, and for the owners of workloads
-// what happened in their namespace.
+// Package page renders nodefence's read-only web pages: the nodes by failure domain, the cases with
+// their evidence, and the outages in each namespace. Package web controls access to them.
 //
-// Each page is whole when it leaves the server: it needs no script, nothing from elsewhere
-// and no mouse. What it shows is read from the API server (source.go), so that
-// every replica shows the same, and joined with the Nodes that the replica knows (fleet.go).
-//
-// What lives here: what the pages say and how they look. What must not: who may see them
-// (package web), and any way to change something.
+// A page needs no script, external resource or mouse. Its data comes from the API server
+// (source.go), so that all replicas agree, and is joined with the replica's cached Nodes
+// (fleet.go).
 package page

@@ -8,37 +8,36 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Node is a Node as the controller's cache has it.
+// Node is a Node from the controller's cache.
 type Node struct {
 	Name string
-	// Domain is the node's failure domain; empty when it is in none.
+	// Domain is the node's failure domain, or empty.
 	Domain string
-	// Ready is its Ready condition, and Late is set when its Lease is overdue all the same.
+	// Ready is the Ready condition. Late is set if the Lease is overdue.
 	Ready fencing.ReadyStatus
 	Late  bool
 }
 
-// Condition is what matters most of a node, for people: the first that is so.
+// Condition classifies a node by the worst state that applies.
 type Condition string
 
-// The conditions, the worst first.
+// The conditions, worst first.
 const (
-	// InCase: the node has an open case.
+	// InCase means that the node has an open case.
 	InCase Condition = "in a case"
-	// Silent: it is not Ready, or its Lease is late, and it has no case.
+	// Silent means that the node is unresponsive and has no case.
 	Silent Condition = "silent"
-	// NotFenceable: it is well, but its machine could not be fenced if it failed now.
+	// NotFenceable means that the node is healthy but could not be fenced.
 	NotFenceable Condition = "not fenceable"
-	// NotSurveyed: it is well, and nothing is known of its machine.
+	// NotSurveyed means that the node is healthy and its machine has not been checked.
 	NotSurveyed Condition = "not surveyed"
-	// Fenceable: it is well, and its machine could be fenced.
+	// Fenceable means that the node is healthy and could be fenced.
 	Fenceable Condition = "fenceable"
 )
 
-// conditions are all of them in their order.
 var conditions = []Condition{InCase, Silent, NotFenceable, NotSurveyed, Fenceable}
 
-// Class is the condition's name in the style sheet.
+// Class returns the condition's CSS class.
 func (c Condition) Class() string { return strings.ReplaceAll(string(c), " ", "-") }
 
 // label returns the condition as the pages display it. The value itself is part of URLs and does not change.
@@ -55,17 +54,17 @@ func (c Condition) label() string {
 	}
 }
 
-// nodeView is a node with what is known of its machine and its case.
+// nodeView joins a node with its machine and case.
 type nodeView struct {
 	Node
 	Condition Condition
-	// Case is the name of its open case.
+	// Case names the open case.
 	Case string
-	// Group, Mode, Reason, Why, Since and Watchdog are what its FencingMachine says.
+	// These fields are columns of the FencingMachine.
 	Group, Mode, Reason, Why, Since, Watchdog string
 }
 
-// Remarks say what is wrong with the machine, and what its watchdog is good for unless that is the same.
+// Remarks describes the machine's problem and, unless that repeats it, its watchdog coverage.
 func (n nodeView) Remarks() string {
 	why := n.Why
 	if n.Condition == Fenceable {
@@ -81,7 +80,7 @@ func (n nodeView) Remarks() string {
 type domainView struct {
 	Name  string
 	Nodes []nodeView
-	// Parts are how many nodes are in each condition, without those that nobody is in.
+	// Parts counts the nodes in each condition that occurs.
 	Parts []conditionCount
 }
 
@@ -90,19 +89,19 @@ type conditionCount struct {
 	Count     int
 }
 
-// weakness is why some nodes are not fenceable.
+// unfenceableGroup lists the nodes that are not fenceable for one reason.
 type unfenceableGroup struct {
 	fencing.Text
 	Nodes []nodeView
-	// More is how many others there are.
+	// More counts the unlisted nodes.
 	More int
 }
 
-// mostNamed bounds the nodes that are named for one weakness: the list of nodes has them all.
+// maxNamed limits the nodes listed per reason. The node list shows all of them.
 const maxNamed = 20
 
-// weaknesses groups the nodes that are not fenceable by why that is so, the most frequent first. What a reason means is
-// not said again where nodes need a person for it.
+// groupUnfenceable groups the nodes that are not fenceable by reason, most frequent first. It does
+// not repeat an explanation that appears in needs.
 func groupUnfenceable(nodes []nodeView, needs []attentionGroup) []unfenceableGroup {
 	index := map[string]int{}
 	var all []unfenceableGroup
@@ -134,7 +133,7 @@ func groupUnfenceable(nodes []nodeView, needs []attentionGroup) []unfenceableGro
 	return all
 }
 
-// join says of each node what matters most, in the order of their names.
+// join classifies the nodes and sorts them by name.
 func join(nodes []Node, l *snapshot) []nodeView {
 	cases := map[string]string{}
 	for _, c := range l.cases {
@@ -164,7 +163,7 @@ func join(nodes []Node, l *snapshot) []nodeView {
 	return views
 }
 
-// byDomain groups the nodes, the domain with the most trouble first.
+// byDomain groups the nodes by failure domain, worst first.
 func byDomain(nodes []nodeView) []domainView {
 	index := map[string]int{}
 	var domains []domainView
@@ -195,7 +194,6 @@ func (d *domainView) count(c Condition) int {
 	return 0
 }
 
-// partsOf counts the nodes in each condition.
 func countConditions(nodes []nodeView) []conditionCount {
 	counts := map[Condition]int{}
 	for _, n := range nodes {
@@ -210,13 +208,13 @@ func countConditions(nodes []nodeView) []conditionCount {
 	return parts
 }
 
-// stripe is a part of a domain's bar, in thousandths of its length.
+// stripe is a segment of a domain's bar, in thousandths of its length.
 type stripe struct {
 	Class       string
 	From, Width int
 }
 
-// Bar draws the parts as long as they are large, but none so short that it is not seen.
+// Bar returns proportional stripes, each wide enough to be visible.
 func (d domainView) Bar() []stripe {
 	const whole, least = 1000, 12
 	var stripes []stripe
@@ -229,7 +227,7 @@ func (d domainView) Bar() []stripe {
 	from := 0
 	for i := range stripes {
 		if stripes[i].Width == slices.MaxFunc(stripes, func(a, b stripe) int { return a.Width - b.Width }).Width {
-			stripes[i].Width += free // what rounding left, or took
+			stripes[i].Width += free // the widest stripe absorbs rounding errors
 			free = 0
 		}
 		stripes[i].From = from

@@ -21,23 +21,22 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// Root is where the pages of the fleet are, and below it.
+// Root is the path of the overview, and the prefix of the other cluster-wide pages.
 const Root = "/fleet"
 
-// Options are what the pages are made from.
+// Options supplies the pages' data.
 type Options struct {
-	// Nodes gives what is known of the Nodes now.
+	// Nodes returns the cached Nodes.
 	Nodes func() []Node
-	// Outages gives the channels that do not reach people; nil for none.
+	// Outages, if set, returns the failing notification channels.
 	Outages func(context.Context) ([]message.Outage, error)
-	// Fragile gives the workloads that would not survive the loss of one node, as last found; nil for none.
+	// Fragile, if set, returns the result of the last impact analysis.
 	Fragile func(context.Context) (impact.Fragile, error)
-	// Cluster is asked for the cases and machines.
+	// Cluster is the API server that stores the cases and machines.
 	Cluster *rest.Config
 	Log     *zap.Logger
 }
 
-// pages answers for all pages.
 type pages struct {
 	nodes  func() []Node
 	source *source
@@ -47,7 +46,7 @@ type pages struct {
 //go:embed style.css
 var style string
 
-// New makes the handler of everything below Root and Namespaces. It can only be read.
+// New returns the read-only handler for Root and Namespaces.
 func New(o Options) (http.Handler, error) {
 	s, err := newSource(o)
 	if err != nil {
@@ -68,21 +67,21 @@ func New(o Options) (http.Handler, error) {
 func serveStyle(w http.ResponseWriter, _ *http.Request) {
 	w.Header().Set("Content-Type", "text/css; charset=utf-8")
 	w.Header().Set("Cache-Control", "max-age=300")
-	_, _ = io.WriteString(w, style+picture.Style) // who has hung up needs none
+	_, _ = io.WriteString(w, style+picture.Style) // a failed write means that the client left
 }
 
-// frame is what every page has around its own part.
+// frame is the data of frame.html, which surrounds every page.
 type frame struct {
 	Title string
-	// Path is the page's own, and Other its address with the updates stopped, or going on.
+	// Other is the URL that toggles automatic refresh.
 	Path, Other string
-	// Namespace is set on a page for the owners of its workloads, who may see no other.
+	// Namespace is set on a page for workload owners, who may lack access to the other pages.
 	Namespace string
-	// At is when the cluster was looked at.
+	// At is when the data was read.
 	At time.Time
-	// Live is set while the page renews itself; nobody is forced to read a page that moves.
+	// Live is set if the page refreshes itself. The reader can turn that off.
 	Live bool
-	// Page is the page's own part.
+	// Page is the data of the page's own template.
 	Page any
 }
 
@@ -98,10 +97,9 @@ func newFrame(r *http.Request) frame {
 	return f
 }
 
-// errNoPage is the cause when there is nothing to show.
 var errNoPage = errors.New("page not found")
 
-// seen fills a page from a look at the whole fleet.
+// withSnapshot adapts a function that builds a page from a snapshot.
 func (p *pages) withSnapshot(fill func(*http.Request, *snapshot) (title string, page any, err error)) func(*http.Request, *frame) error {
 	return func(r *http.Request, f *frame) error {
 		l, err := p.source.snapshot(r.Context())
@@ -114,7 +112,7 @@ func (p *pages) withSnapshot(fill func(*http.Request, *snapshot) (title string, 
 	}
 }
 
-// serve makes a page whole before anything of it is sent.
+// serve returns a handler that renders the whole page before it sends anything.
 func (p *pages) serve(name string, fill func(*http.Request, *frame) error) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		f := newFrame(r)
@@ -141,12 +139,12 @@ func (p *pages) serve(name string, fill func(*http.Request, *frame) error) http.
 		h.Set("Referrer-Policy", "no-referrer")
 		h.Set("Cache-Control", "no-store")
 		w.WriteHeader(status)
-		_, _ = w.Write(whole.Bytes()) // who has hung up needs no page
+		_, _ = w.Write(whole.Bytes()) // a failed write means that the client left
 	}
 }
 
-// refuse says in the log why there is no page, and gives the status. The reader learns no
-// more than that: what the API server answers may hold what is not for them.
+// errorStatus logs err and returns its HTTP status. The client gets no details, because the API
+// server's message may be confidential.
 func (p *pages) errorStatus(ctx context.Context, err error) int {
 	if errors.Is(err, errNoPage) || apierrors.IsNotFound(err) {
 		return http.StatusNotFound
@@ -157,7 +155,7 @@ func (p *pages) errorStatus(ctx context.Context, err error) int {
 	return http.StatusBadGateway
 }
 
-// fleet is the first page.
+// fleet builds the overview.
 func (p *pages) fleet(_ *http.Request, l *snapshot) (title string, page any, err error) {
 	nodes := join(p.nodes(), l)
 	v := fleetPage{triage: newTriage(l), At: l.at, Nodes: len(nodes), Domains: byDomain(nodes), Outages: l.outages, Fragile: l.fragile, Past: past(l)}
@@ -185,17 +183,17 @@ func (p *pages) fleet(_ *http.Request, l *snapshot) (title string, page any, err
 	return v.headline(), &v, nil
 }
 
-// mostListed bounds the rows of a list.
+// maxListed limits the rows of the node list.
 const maxListed = 500
 
-// cutTo keeps the first items and gives how many others there were.
+// cutTo truncates a slice to limit and returns the number of items removed.
 func cutTo[T any](all *[]T, limit int) (more int) {
 	more = max(0, len(*all)-limit)
 	*all = (*all)[:len(*all)-more]
 	return more
 }
 
-// list finds nodes by a part of their name or domain, and by condition.
+// list builds the node list, filtered by condition and by part of a name, domain or group.
 func (p *pages) list(r *http.Request, l *snapshot) (title string, page any, err error) {
 	q := r.URL.Query()
 	v := nodesPage{Text: q.Get("text"), Condition: Condition(q.Get("condition")), Conditions: conditions}
@@ -211,7 +209,7 @@ func (p *pages) list(r *http.Request, l *snapshot) (title string, page any, err 
 	return "Nodes", v, nil
 }
 
-// fencingCase is the page of one case, open or closed.
+// fencingCase builds the page of one case.
 func (p *pages) fencingCase(r *http.Request, l *snapshot) (title string, page any, err error) {
 	name := r.PathValue("name")
 	fc := l.full[name]

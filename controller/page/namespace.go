@@ -11,11 +11,11 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// Namespaces has a page below it for each namespace, for those who own the workloads there.
+// Namespaces is the path prefix of the pages for workload owners.
 const Namespaces = "/namespaces/"
 
-// NamespaceOf gives the namespace that a path is about, and nothing for any other path. Who may see the path is decided
-// by this, and so is what it shows.
+// NamespaceOf returns the namespace in a path, or "". It determines both who may see the page and
+// what the page shows.
 func NamespaceOf(path string) string {
 	below, ok := strings.CutPrefix(path, Namespaces)
 	name, _, _ := strings.Cut(below, "/")
@@ -25,13 +25,13 @@ func NamespaceOf(path string) string {
 	return name
 }
 
-// namespacePage is the part of the page of one namespace.
+// namespacePage is the data of namespace.html.
 type namespacePage struct {
 	inspect.Outages
 	pictures
 }
 
-// namespace is the page of one namespace.
+// namespace fills in the page of one namespace.
 func (p *pages) namespace(r *http.Request, f *frame) error {
 	if f.Namespace == "" {
 		return errNoPage
@@ -46,7 +46,7 @@ func (p *pages) namespace(r *http.Request, f *frame) error {
 	return err
 }
 
-// serveOutages gives the same to programs.
+// serveOutages serves a namespace's outages as JSON.
 func (p *pages) serveOutages(w http.ResponseWriter, r *http.Request) {
 	name := NamespaceOf(r.URL.Path)
 	if name == "" {

@@ -6,10 +6,10 @@ import (
 	"github.com/nodefence/nodefence/controller/picture"
 )
 
-// widths are those of a picture, in pixels. The style sheet shows the one that fits the screen.
+// widths lists the picture widths in pixels. The style sheet shows the one that fits the screen.
 var widths = []int{1080, 700, 340}
 
-// pictures are the same one for each width; none where there is nothing to draw.
+// pictures holds one rendering per width, or none for an empty picture.
 type pictures struct{ Pictures []template.HTML }
 
 func draw(p picture.Picture) pictures {

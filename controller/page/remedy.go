@@ -9,29 +9,29 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// remedy is what a person can do, with the one command apart, so that it can be copied.
+// remedy is a reason's remedy, with its command separated for copying.
 type remedy struct {
-	// Before leads to the command, or is all there is. After is what follows it.
+	// Before and After surround the command. Without a command, Before is the whole text.
 	Before, Command, After string
 }
 
-// command is the last one that a remedy names: what comes before it are ways that spare one this.
+// command matches a remedy's last command. The text before it offers alternatives.
 var command = regexp.MustCompile(`^(.*): ((?:nodefence|kubectl) .+?)(?:([;,.] .*)|\.)?$`)
 
-// remedyOf gives that of a reason. A reason that this version does not know has the words that were stored.
+// remedyOf returns a reason's remedy, or the stored text if this version does not know the reason.
 func remedyOf(why, node, stored string) remedy {
 	words := fencing.Reason(why).Remedy(node)
 	if words == "" {
 		return remedy{Before: stored}
 	}
 	found := command.FindStringSubmatch(words)
-	if found == nil || strings.HasPrefix(found[3], ", kubectl ") { // several are no one command
+	if found == nil || strings.HasPrefix(found[3], ", kubectl ") { // a list of commands cannot be copied as one
 		return remedy{Before: words}
 	}
 	return remedy{Before: found[1] + ":", Command: found[2], After: sentence(strings.TrimLeft(found[3], ";,. "))}
 }
 
-// sentence begins with a capital.
+// sentence capitalises s.
 func sentence(s string) string {
 	if s == "" {
 		return ""
@@ -39,7 +39,7 @@ func sentence(s string) string {
 	return strings.ToUpper(s[:1]) + s[1:]
 }
 
-// remedyFor is what a person can do about a case for that reason, with the names that its command needs.
+// remedyFor returns a reason's remedy with the case's node and provider filled in.
 func remedyFor(fc *v1alpha1.FencingCase, why string) remedy {
 	s := &fc.Status
 	stored := ""

@@ -19,37 +19,34 @@ import (
 )
 
 const (
-	// freshFor is how long one look at the cluster serves everybody who watches.
-	freshFor = 3 * time.Second
-	// lookDeadline bounds a look.
+	// freshFor is how long all viewers share one snapshot.
+	freshFor    = 3 * time.Second
 	readTimeout = 10 * time.Second
-	// openInFull and closedInFull are how many cases are shown with their timelines.
+	// These limit the cases that are read with their timelines.
 	maxOpenInFull, maxClosedInFull = 20, 10
-	// callsPerSecond and callsAtOnce are enough for the first look at a fleet and at a namespace.
-	callsPerSecond, callBurst = 20, 150
-	// mostRead and readFor bound what is remembered of cases that were read for the pages of namespaces.
+	// The rate limit allows for a first load of both the overview and a namespace page.
+	callsPerSecond, callBurst       = 20, 150
 	outageCacheSize, outageCacheTTL = 500, 10 * time.Minute
 )
 
-// look is what was seen of the cluster at one time.
+// snapshot is the data that the pages show at one time.
 type snapshot struct {
 	// at is when the cases were listed.
 	at       time.Time
 	cases    []cases.Row
 	machines map[string]cases.Row
-	// full holds the cases that are shown with their timelines, by name.
+	// full holds the cases that were read with their timelines, by name.
 	full map[string]*v1alpha1.FencingCase
-	// coming is what nodefence does next about those that are open.
+	// coming has the next step of each open case in full.
 	coming map[string]inspect.Coming
-	// views are the pages of cases that somebody has looked at: to draw one takes a while, and who else looks gets the same.
+	// views caches the rendered view of each case, because drawing is slow.
 	views sync.Map
-	// outages are the channels that do not reach people.
+	// outages lists the failing notification channels.
 	outages []message.Outage
-	// fragile are the workloads that would not survive the loss of one node.
 	fragile impact.Fragile
 }
 
-// source reads what the pages show.
+// source reads and caches the pages' data.
 type source struct {
 	*cases.Reader
 	outages func(context.Context) ([]message.Outage, error)
@@ -58,14 +55,14 @@ type source struct {
 
 	fleet cached[*snapshot]
 	rows  cached[[]cases.Row]
-	// read has what a case was for workloads, by its name and version.
+	// outageCache maps a case version to its []inspect.Outage.
 	outageCache *cache.LRUExpireCache
-	// reading has a place for the one who reads: the others find it there.
+	// outageLock lets one request fill the cache while the others wait.
 	outageLock lock
 }
 
-// newSource makes a source with a client and a limit of its own: who looks at pages uses up
-// none of the calls by which nodes are fenced.
+// newSource returns a source with its own client and rate limit, so that viewers cannot delay
+// fencing.
 func newSource(o Options) (*source, error) {
 	cfg := rest.CopyConfig(o.Cluster)
 	cfg.QPS = callsPerSecond
@@ -81,7 +78,7 @@ func newSource(o Options) (*source, error) {
 	}, nil
 }
 
-// see gives a look at the cluster that is no older than freshFor.
+// snapshot returns a snapshot that is no older than freshFor.
 func (s *source) snapshot(ctx context.Context) (*snapshot, error) {
 	l, _, err := s.fleet.get(ctx, s.now, s.readSnapshot)
 	return l, err
@@ -89,7 +86,7 @@ func (s *source) snapshot(ctx context.Context) (*snapshot, error) {
 
 func (s *source) readSnapshot(ctx context.Context, last *snapshot) (*snapshot, error) {
 	l := &snapshot{machines: map[string]cases.Row{}, full: map[string]*v1alpha1.FencingCase{}, coming: map[string]inspect.Coming{}}
-	var g errgroup.Group // of a large cluster each half takes its time
+	var g errgroup.Group // both halves are slow in a large cluster
 	g.Go(func() error { return s.readFleet(ctx, l) })
 	g.Go(func() (err error) {
 		l.cases, l.at, err = s.rows.get(ctx, s.now, s.listCases)
@@ -101,7 +98,7 @@ func (s *source) readSnapshot(ctx context.Context, last *snapshot) (*snapshot, e
 	return l, g.Wait()
 }
 
-// lookAtFleet adds all but the cases.
+// readFleet reads everything except the cases.
 func (s *source) readFleet(ctx context.Context, l *snapshot) error {
 	machines, err := s.Machines(ctx)
 	if err != nil {
@@ -126,7 +123,8 @@ func (s *source) listCases(ctx context.Context, _ []cases.Row) ([]cases.Row, err
 	return s.Rows(ctx)
 }
 
-// fill adds the cases that are shown with their timelines. What has not changed is not read again.
+// readFullCases reads the cases that are shown with their timelines, reusing unchanged ones from
+// last.
 func (s *source) readFullCases(ctx context.Context, l, last *snapshot) error {
 	open := 0
 	closed := 0
@@ -162,23 +160,24 @@ func (s *source) readFullCases(ctx context.Context, l, last *snapshot) error {
 	return err
 }
 
-// view gives the page of a case, which is made once for everybody.
+// view returns the cached view of a case.
 func (l *snapshot) view(fc *v1alpha1.FencingCase) caseView {
 	made, _ := l.views.LoadOrStore(fc.Name, sync.OnceValue(func() caseView { return newCaseView(fc, l.at) }))
 	return made.(func() caseView)() //nolint:forcetypeassert // nothing else is put there
 }
 
-// heldFirst puts the cases in front that cannot go on: if not all can be shown, people see those that wait for them.
+// heldFirst moves held cases to the front, so that a limit does not hide those that need an
+// operator.
 func heldFirst(all []cases.Row) []cases.Row {
 	held := func(r cases.Row) bool { return r.Open() && r.Columns["Held"] != "" }
 	others := slices.DeleteFunc(slices.Clone(all), held)
 	return append(slices.DeleteFunc(slices.Clone(all), func(r cases.Row) bool { return !held(r) }), others...)
 }
 
-// version is a case as it was at one time.
+// version identifies one revision of a case.
 type version struct{ name, version string }
 
-// namespace gives what losses of nodes did to the workloads of a namespace.
+// namespace returns the outages in a namespace.
 func (s *source) namespace(ctx context.Context, name string) (inspect.Outages, error) {
 	rows, at, err := s.rows.get(ctx, s.now, s.listCases)
 	if err != nil {

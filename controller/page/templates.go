@@ -10,7 +10,7 @@ import (
 //go:embed templates/*.html
 var files embed.FS
 
-// templates are the pages by name, each with the frame around it.
+// templates has each page's template, including the frame.
 var templates = func() map[string]*template.Template {
 	pages := map[string]*template.Template{}
 	for _, name := range []string{"fleet", "nodes", "case", "namespace", "problem"} {
@@ -21,10 +21,10 @@ var templates = func() map[string]*template.Template {
 	return pages
 }()
 
-// machineTime gives a time as browsers read it.
+// machineTime formats a time for a datetime attribute.
 func machineTime(t any) string { return moment(t).UTC().Format(time.RFC3339) }
 
-// clock gives a time as people read it. All times are UTC, as in the cases and logs.
+// clock formats a time for display. It uses UTC, as cases and logs do.
 func clock(t any) string {
 	at := moment(t).UTC()
 	if time.Since(at) > 20*time.Hour {

@@ -12,73 +12,72 @@ import (
 )
 
 const (
-	// mostDown bounds the workloads that are named for one node.
+	// maxDown limits the workloads listed per node.
 	maxDown = 12
-	// mostStranded bounds those that are named because they do not start elsewhere.
+	// maxStranded limits triage.Stranded.
 	maxStranded = 50
-	// startsWithin is how long workloads may take to start elsewhere until a person is asked to look.
+	// startsWithin is how long a workload may take to restart before it needs attention.
 	startsWithin = 2 * time.Minute
 )
 
-// triage is who has to do what about the open cases.
+// triage sorts cases by who must act.
 type triage struct {
-	// Needs are those that a person has to do something about, by its cause: the worst first.
+	// Needs groups the cases that need an operator by reason, worst first.
 	Needs []attentionGroup
-	// Works are those that nodefence goes on with by itself.
+	// Works lists the cases that nodefence is handling.
 	Works []caseSummary
-	// Rests are those that harm nobody now, by what is left to do.
+	// Rests groups the cases that can wait by their remaining step.
 	Rests []deferredGroup
-	// Stranded are workloads that may run elsewhere, and do not.
+	// Stranded lists the workloads that are free to restart but have not.
 	Stranded []stranded
-	// MoreStranded is how many others there are.
+	// MoreStranded counts those beyond maxStranded.
 	MoreStranded int
-	// Down is how many workloads are down, and Longest since when the first of them is.
+	// Down counts the workloads that are down. Longest is when the first went down.
 	Down    int
 	Longest time.Time
 }
 
-// need is a cause with the nodes that a person is needed for.
+// attentionGroup lists the nodes that need an operator for one reason.
 type attentionGroup struct {
 	fencing.Text
-	// Remedy is what all of them have in common. A command for one node stands beside that.
+	// Remedy applies to all nodes. A command that names a node is in its caseSummary.
 	Remedy   remedy
 	Nodes    []caseSummary
 	severity fencing.Severity
 	reason   string
 }
 
-// Critical tells whether more is lost with every minute.
+// Critical reports whether the reason is critical.
 func (n attentionGroup) Critical() bool { return n.severity == fencing.Critical }
 
-// chore is what can wait, with the nodes that it is so for.
+// deferredGroup lists the nodes that share a step that can wait.
 type deferredGroup struct {
 	What  string
 	Nodes []caseSummary
 }
 
-// trouble is the case of one node.
+// caseSummary is a case as the overview shows it.
 type caseSummary struct {
 	Case, Node string
 	Since      time.Time
-	// Facts are what was found out about this node.
+	// Facts is the message of the hold or verdict.
 	Facts   string
 	Command string
-	// Next is what nodefence does about it.
-	Next inspect.Coming
-	// At is when it was looked at.
+	Next    inspect.Coming
+	// At is when the case was read.
 	At time.Time
-	// Down are its workloads that are down, and MoreDown is how many others there are.
+	// Down lists the workloads that are down, and MoreDown counts the rest.
 	Down     []inspect.Outage
 	MoreDown int
 }
 
-// stranded is a workload that does not start elsewhere.
+// stranded is a workload that has not restarted, with a command to diagnose it.
 type stranded struct {
 	inspect.Outage
 	Command string
 }
 
-// sortOut says of each case that was read in full who is next.
+// newTriage sorts the cases that were read in full.
 func newTriage(l *snapshot) triage {
 	var t triage
 	for _, row := range l.cases {
@@ -122,7 +121,7 @@ func newTriage(l *snapshot) triage {
 	return t
 }
 
-// letGo tells whether nothing of a case is in the way of the workloads any more.
+// evacuated reports whether the case no longer blocks any workload.
 func evacuated(s *v1alpha1.FencingCaseStatus) bool {
 	return s.Hold == nil && s.State == fencing.Tainted.String() && s.Taint != nil && s.Taint.EvacuatedAt != nil
 }
@@ -136,7 +135,7 @@ func (t *triage) count(down []inspect.Outage) {
 	}
 }
 
-// need adds a node to its cause.
+// addAttention adds a case to the group for its reason.
 func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSummary) {
 	if h := fc.Status.Hold; h != nil {
 		tr.Facts = h.Message
@@ -154,7 +153,7 @@ func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSumma
 		text.Sentence = cmp.Or(text.Sentence, why)
 		severity := fencing.Hold{Reason: fencing.Reason(why)}.Alert(time.Time{}).Severity
 		if why == string(fencing.ReasonStorm) {
-			severity = fencing.Warning // told once for all, which makes it no less
+			severity = fencing.Warning // a storm alerts once for all nodes, but is still a warning
 		}
 		i = len(t.Needs)
 		t.Needs = append(t.Needs, attentionGroup{Text: text, Remedy: r, severity: severity, reason: why})
@@ -162,7 +161,7 @@ func (t *triage) addAttention(fc *v1alpha1.FencingCase, why string, tr caseSumma
 	t.Needs[i].Nodes = append(t.Needs[i].Nodes, tr)
 }
 
-// rest adds a node to what is left to do.
+// addDeferred adds a case to the group for its remaining step.
 func (t *triage) addDeferred(what string, tr caseSummary) {
 	i := slices.IndexFunc(t.Rests, func(c deferredGroup) bool { return c.What == what })
 	if i < 0 {
@@ -172,8 +171,8 @@ func (t *triage) addDeferred(what string, tr caseSummary) {
 	t.Rests[i].Nodes = append(t.Rests[i].Nodes, tr)
 }
 
-// strand takes out the workloads that could run elsewhere for a while and do not: they wait for something that is not
-// nodefence's.
+// takeStranded records the workloads that have been free to restart for startsWithin, and returns
+// the others.
 func (t *triage) takeStranded(down []inspect.Outage, now time.Time) (others []inspect.Outage) {
 	for _, o := range down {
 		free := o.DownSince
@@ -189,7 +188,7 @@ func (t *triage) takeStranded(down []inspect.Outage, now time.Time) (others []in
 			continue
 		}
 		s := stranded{Outage: o}
-		if o.Kind != "Pod" { // of one that nothing starts anew there is nothing to see
+		if o.Kind != "Pod" { // an unmanaged pod no longer exists
 			s.Command = "kubectl -n " + o.Namespace + " describe " + o.Workload()
 		}
 		t.Stranded = append(t.Stranded, s)
@@ -197,13 +196,13 @@ func (t *triage) takeStranded(down []inspect.Outage, now time.Time) (others []in
 	return others
 }
 
-// quiet tells whether a hold for that reason harms nobody.
+// informational reports whether a hold with this reason needs no attention.
 func informational(held string) bool {
 	why := fencing.Reason(held)
 	return why != fencing.ReasonObserveOnly && fencing.Hold{Reason: why}.Alert(time.Time{}).Severity == fencing.Info && why != fencing.ReasonStorm
 }
 
-// sentenceOf says why a case is held, without a full stop.
+// sentenceOf returns the sentence for a hold, without the full stop.
 func sentenceOf(h *v1alpha1.Hold) string {
 	text, _ := fencing.Reason(h.Why()).Text()
 	return strings.TrimSuffix(cmp.Or(text.Sentence, h.Message), ".")

@@ -17,38 +17,37 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// fleetPage is the part of the first page.
+// fleetPage is the data of fleet.html.
 type fleetPage struct {
 	triage
 	At time.Time
-	// Nodes is how many there are, and Heard are those that report and are in no case.
+	// Nodes is the total. Heard lists the healthy nodes without a case.
 	Nodes   int
 	Heard   []nodeView
 	Domains []domainView
-	// Silent is how many nodes are silent and have no case.
+	// Silent counts the unresponsive nodes without a case.
 	Silent int
-	// Storm is set while cases are held because many nodes are silent.
+	// Storm is set while a storm holds any case.
 	Storm bool
-	// Outages are the channels that do not reach people.
+	// Outages lists the failing notification channels.
 	Outages []message.Outage
-	// Fragile are the workloads that would not survive the loss of one node.
+	// Fragile lists the workloads that would not survive the loss of one node.
 	Fragile impact.Fragile
-	// MoreNeeds and MoreOpen are cases that were not read in full: those that need a person, and the others.
+	// MoreNeeds and MoreOpen list the cases not read in full that do and do not need an operator.
 	MoreNeeds, MoreOpen links
-	// Weak are the nodes that could not be fenced if they failed now.
+	// Weak lists the nodes that are not fenceable.
 	Weak []unfenceableGroup
-	// Past are the newest closed cases.
+	// Past lists the latest closed cases.
 	Past []inspect.Past
 }
 
-// links lead to cases that are not told of.
+// links lists cases by name only.
 type links struct {
 	Names []string
-	// Unnamed is how many others there are.
+	// Unnamed counts the cases beyond maxLinks.
 	Unnamed int
 }
 
-// mostLinks bounds them.
 const maxLinks = 100
 
 func (l *links) add(name string) {
@@ -61,7 +60,7 @@ func (l *links) add(name string) {
 
 func (l *links) count() int { return len(l.Names) + l.Unnamed }
 
-// headline says the most important thing that is so.
+// headline returns the most urgent fact.
 func (f *fleetPage) headline() string {
 	needed := f.MoreNeeds.count()
 	for _, n := range f.Needs {
@@ -88,7 +87,7 @@ func (f *fleetPage) headline() string {
 	return "No action needed now"
 }
 
-// Well says in a sentence how the nodes are that report.
+// Well summarises the healthy nodes.
 func (f *fleetPage) Well() string {
 	parts := countConditions(f.Heard)
 	if len(f.Heard) == f.Nodes && len(parts) == 1 && parts[0].Condition == Fenceable {
@@ -101,7 +100,7 @@ func (f *fleetPage) Well() string {
 	return strings.TrimSuffix(fmt.Sprintf("%d of %s healthy: %s", len(f.Heard), counted(f.Nodes, "node"), strings.Join(words, ", ")), ": ") + "."
 }
 
-// past gives the closed cases that were read in full, each in a line.
+// past summarises the closed cases that were read in full.
 func past(l *snapshot) []inspect.Past {
 	var c inspect.Cluster
 	for _, fc := range l.full {
@@ -110,27 +109,26 @@ func past(l *snapshot) []inspect.Past {
 	return c.History(inspect.Filter{})
 }
 
-// nodesPage is the part of the list of nodes.
+// nodesPage is the data of nodes.html.
 type nodesPage struct {
 	Text       string
 	Condition  Condition
 	Conditions []Condition
 	Nodes      []nodeView
 	Total      int
-	// More is how many were found that are not listed.
+	// More counts the matches that are not listed.
 	More int
 }
 
-// decision is an entry of a case's timeline.
 type timelineEntry struct {
 	At                        time.Time
 	Severity, Sentence, Words string
 }
 
-// conclusion is how the timeline tells of a new verdict: its kind, its reason, and what was found out.
+// verdictMessage matches the timeline message of a new verdict, "KIND (REASON): DETAIL".
 var verdictMessage = regexp.MustCompile(`^\w+ \((\w+)\): (.*)$`)
 
-// timeline gives a case's entries, the newest first.
+// timeline returns a case's entries, newest first.
 func timeline(fc *v1alpha1.FencingCase) []timelineEntry {
 	entries := make([]timelineEntry, 0, len(fc.Status.Timeline))
 	for _, e := range slices.Backward(fc.Status.Timeline) {
@@ -142,29 +140,29 @@ func timeline(fc *v1alpha1.FencingCase) []timelineEntry {
 		}
 		text, _ := why.Text()
 		if strings.EqualFold(strings.TrimSuffix(text.Sentence, "."), words) {
-			words = "" // it says the same
+			words = "" // the message only repeats the sentence
 		}
 		d := timelineEntry{At: e.At.Time, Severity: e.Severity, Sentence: cmp.Or(text.Sentence, string(why)), Words: words}
-		if last := len(entries) - 1; last < 0 || entries[last] != d { // a verdict and its hold may say the same
+		if last := len(entries) - 1; last < 0 || entries[last] != d { // a verdict and its hold may have the same text
 			entries = append(entries, d)
 		}
 	}
 	return entries
 }
 
-// caseView is a case with the words of its reasons.
+// caseView is the data of case.html.
 type caseView struct {
 	*v1alpha1.FencingCase
 	Timeline []timelineEntry
-	// Verdict and Hold are what the reasons of both say to people.
+	// Verdict and Hold are the texts of the respective reasons.
 	Verdict, Hold fencing.Text
-	// Remedy is what a person can do about the hold.
+	// Remedy is the remedy for the hold.
 	Remedy remedy
-	// Next is what nodefence does about a case that is open and not held.
+	// Next is the next step of an open case that is not held.
 	Next inspect.Coming
-	// At is when it was looked at.
+	// At is when the case was read.
 	At time.Time
-	// Outcome says how a closed case ended. The page shows it instead of the last verdict.
+	// Outcome describes how a closed case ended. The page shows it instead of the last verdict.
 	Outcome string
 	pictures
 }
@@ -188,7 +186,7 @@ func newCaseView(fc *v1alpha1.FencingCase, now time.Time) caseView {
 	return v
 }
 
-// Doubt is what the verdict says, unless the case is held for the same.
+// Doubt returns the verdict's message, unless the hold has the same reason.
 func (c caseView) Doubt() string {
 	v := c.Status.Verdict
 	h := c.Status.Hold
@@ -198,15 +196,15 @@ func (c caseView) Doubt() string {
 	return v.Message
 }
 
-// said is a reading, with how often the provider said the same one after the other.
+// readingRun is a series of consecutive equal readings.
 type readingRun struct {
 	v1alpha1.Reading
-	// First is when it was asked the first time, and Times how often.
+	// First is the time of the first of the Times readings.
 	First time.Time
 	Times int
 }
 
-// readings gives a provider's, the newest first.
+// readings returns a provider's runs, newest first.
 func readings(w v1alpha1.Witness) []readingRun {
 	var all []readingRun
 	for _, r := range slices.Backward(w.Readings) {
@@ -227,7 +225,7 @@ func sameResult(a, b *v1alpha1.Reading) bool {
 	return a.Power == b.Power && a.Identity == b.Identity && a.IdentityReason == b.IdentityReason && a.Address == b.Address && a.Conflict == b.Conflict && a.Raw == b.Raw
 }
 
-// counted gives a number, of whichever kind the objects have, with its noun.
+// counted formats a number of any integer type with its noun.
 func counted(n any, noun string) string {
 	if text := fmt.Sprint(n); text != "1" {
 		return text + " " + noun + "s"
@@ -235,10 +233,10 @@ func counted(n any, noun string) string {
 	return "1 " + noun
 }
 
-// unnamed is how many there are beside the first ones that are named.
+// unnamed returns how many names n omits.
 func unnamed(n *v1alpha1.Names) int { return max(0, int(n.Total)-len(n.Names)) }
 
-// moment gives the time of whichever kind the objects have; zero for none.
+// moment converts any of the API's time types, and returns zero for nil.
 func moment(t any) time.Time {
 	switch t := t.(type) {
 	case time.Time:

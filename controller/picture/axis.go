@@ -6,28 +6,29 @@ import (
 )
 
 const (
-	// longer is how many times longer than all that is shorter a time is in which nothing happens, until it is cut.
+	// cutFactor is how many times an idle segment must exceed the sum of all shorter ones to be
+	// cut.
 	cutFactor = 3
-	// coarse is what is never cut for the sake of something finer.
+	// minCutScale is the floor of that sum, so that short idle segments are never cut.
 	minCutScale = 30 * time.Second
 )
 
-// axis leads from times to places between 0 and 1. Where nothing happens for long it is cut: what matters of an outage of
-// a night are its first minute and its last.
+// axis maps times to positions from 0 to 1. It compresses long idle segments, because the first and
+// last minutes of a long outage matter most.
 type axis struct {
 	segments []segment
 	length   time.Duration
 }
 
-// part is the time between two moments, one after the other.
+// segment is the interval between two consecutive moments.
 type segment struct {
 	from, to time.Time
-	// at is how far from the beginning it is drawn, and long is how long. Both are as long as it lasted, unless it is cut.
+	// at and length are the drawn offset and length. A cut segment is drawn shorter than it lasted.
 	at, length time.Duration
 	cut        bool
 }
 
-// moments are all times at which something begins, ends or happens.
+// moments returns the sorted, distinct times in the picture.
 func (p Picture) moments() []time.Time {
 	var all []time.Time
 	for _, l := range p.Lanes {
@@ -68,7 +69,7 @@ func newAxis(moments []time.Time) axis {
 	return a
 }
 
-// place gives where a time is drawn. One before the beginning or after the end is drawn there.
+// place returns the position of a time, clamped to the axis.
 func (a axis) place(t time.Time) float64 {
 	for _, p := range a.segments {
 		if t.Before(p.to) {
@@ -79,14 +80,14 @@ func (a axis) place(t time.Time) float64 {
 	return 1
 }
 
-// steps are the distances of times that people count in.
+// steps lists the possible intervals between ticks.
 var steps = []time.Duration{
 	time.Second, 2 * time.Second, 5 * time.Second, 10 * time.Second, 15 * time.Second, 30 * time.Second,
 	time.Minute, 2 * time.Minute, 5 * time.Minute, 10 * time.Minute, 15 * time.Minute, 30 * time.Minute,
 	time.Hour, 2 * time.Hour, 3 * time.Hour, 6 * time.Hour, 12 * time.Hour,
 }
 
-// round gives the times that people count in, at most so many of them in the whole, where the axis is not cut.
+// roundTicks returns up to maxTicks round times in the uncut segments.
 func (a axis) roundTicks(maxTicks int) []time.Time {
 	step := 24 * time.Hour
 	for _, s := range steps {

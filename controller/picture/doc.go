@@ -1,6 +1,5 @@
-// Package picture draws what happened beside each other in time: one axis, and a lane for each of those that had a part
-// in it. It draws the same as SVG for pages and documents, and in letters for terminals.
+// Package picture draws timelines: lanes of states and events on one time axis, as SVG or as text.
 //
-// What lives here: the axis, the layout and the drawing. What must not: what a case is, which package inspect knows,
-// I/O and clocks. All words are taken for text, wherever they come from.
+// It knows nothing about cases (see package inspect), does no I/O and reads no clock. All labels
+// are escaped.
 package picture

@@ -7,58 +7,57 @@ import (
 	"time"
 )
 
-// canvas is what a drawing is laid out on, in units of its own: columns or pixels.
+// canvas holds the dimensions of a layout, in columns or pixels.
 type canvas struct {
-	// width is that of the axis.
+	// width is the length of the axis.
 	width float64
-	// text gives how wide words are. sign is the width of what stands at a mark before its words, and gap what is left
-	// free between two.
+	// sign is the width of a mark's symbol, and gap the space between labels.
 	textWidth func(string) float64
 	sign, gap float64
-	// edge is what a span needs beside its words.
+	// edge is the padding of a label inside a bar.
 	edge float64
 }
 
-// bar is a span with its place.
+// bar is a positioned Span.
 type bar struct {
 	from, to float64
 	tone     Tone
-	// says is what stands in it; empty where there is no room.
+	// label is empty if fullLabel does not fit in the bar.
 	label, fullLabel string
 }
 
-// flag is a mark with its place, or the words of a bar that is too short for them.
+// flag is a positioned Mark, or a label that does not fit in its bar.
 type flag struct {
 	at float64
-	// row counts from that of the bars on.
+	// row is the line within the lane. The bars are on line 0.
 	row int
-	// left is set when the words stand on the left of the place.
+	// left is set if the label is to the left of its position.
 	left  bool
 	label string
 	tone  Tone
-	// ofBar is set for the words of a bar.
+	// ofBar is set for a bar's label.
 	ofBar bool
 }
 
-// row is a lane with the places of all that is in it.
+// row is a positioned Lane.
 type row struct {
 	title string
 	bars  []bar
 	flags []flag
-	// lines is how many rows of words it takes, that of the bars included.
+	// lines is the number of text lines, including that of the bars.
 	lines int
 }
 
-// tick is a time on the axis, with its words from `from` on.
+// tick is a time on the axis. Its label starts at from.
 type tick struct {
 	at, from float64
 	label    string
 }
 
-// cut is where the axis leaves something out.
+// cut is a position where the axis is compressed.
 type cut struct{ at float64 }
 
-// drawing is a picture with the places of everything.
+// drawing is a positioned Picture.
 type drawing struct {
 	rows  []row
 	ticks []tick
@@ -107,14 +106,14 @@ func (c canvas) row(a axis, l Lane) row {
 	return r
 }
 
-// taken is a part of a line that has words.
+// interval is an occupied part of a line.
 type interval struct{ from, to float64 }
 
-// place finds a line for each flag: the first in which nothing is in its way.
+// place puts each flag on the first line where it overlaps nothing.
 func (c canvas) place(r *row) {
 	lines := [][]interval{{}}
 	for _, b := range r.bars {
-		lines[0] = append(lines[0], interval{b.from, b.to - c.gap}) // what happened at its end stands behind it
+		lines[0] = append(lines[0], interval{b.from, b.to - c.gap}) // a mark at the bar's end may follow directly
 	}
 	for i := range r.flags {
 		f := &r.flags[i]
@@ -129,7 +128,7 @@ func (c canvas) place(r *row) {
 			t = interval{f.at - c.sign - c.textWidth(f.label), f.at}
 		}
 		if f.ofBar {
-			f.row = 1 // below it
+			f.row = 1 // below the bar
 		}
 		for f.row < len(lines) && slices.ContainsFunc(lines[f.row], func(o interval) bool { return t.from < o.to+c.gap && o.from < t.to+c.gap }) {
 			f.row++
@@ -142,7 +141,7 @@ func (c canvas) place(r *row) {
 	r.lines = len(lines)
 }
 
-// shorten keeps the beginning of what has no room, and shows that there was more.
+// shorten truncates s to a drawn width, with an ellipsis.
 func (c canvas) shorten(s string, room float64) string {
 	if c.textWidth(s) <= room {
 		return s
@@ -154,7 +153,7 @@ func (c canvas) shorten(s string, room float64) string {
 	return string(letters) + "…"
 }
 
-// ticks gives as many times as have room: the first and the last, those after a cut, and then round ones.
+// ticks returns the ticks that fit, preferring the ends, then the edges of cuts, then round times.
 func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	if len(moments) == 0 {
 		return nil
@@ -186,7 +185,7 @@ func (c canvas) ticks(a axis, moments []time.Time, now time.Time) []tick {
 	return all
 }
 
-// clock gives a time as short as it is understood, with the day where that is another one.
+// clock formats a time briefly, with the date if it differs from that of first.
 func clock(t, first time.Time) string {
 	t = t.UTC()
 	label := strings.TrimSuffix(t.Format("15:04:05"), ":00")

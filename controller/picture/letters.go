@@ -7,19 +7,18 @@ import (
 )
 
 const (
-	// widestTitle is the most columns that the names of the lanes get.
+	// maxTitleWidth limits lane titles, in columns.
 	maxTitleWidth = 32
-	// narrowestAxis is the least that the axis gets, in columns.
+	// minAxisWidth is in columns.
 	minAxisWidth = 30
 )
 
-// lines are what the states are drawn with. They differ where there is no colour, too.
+// lineRunes distinguishes tones without colour.
 var lineRunes = map[Tone]rune{Plain: '─', Well: '─', Lost: '━', Off: '═', Unclear: '╌', Waits: '┅'}
 
-// colours are for those that want to be seen.
 var colours = map[Tone]text.Color{Well: text.FgGreen, Lost: text.FgRed, Off: text.FgCyan, Unclear: text.FgYellow, Waits: text.FgYellow}
 
-// line is a row of letters, each with its tone.
+// line is a row of characters with their tones.
 type line struct {
 	letters []rune
 	tones   []Tone
@@ -67,7 +66,8 @@ func (l *line) render(colour bool) string {
 	return b.String()
 }
 
-// Letters draws for a terminal or a document of so many columns. No line ends with blanks.
+// Letters draws the picture as lines of text, at most width columns wide and without trailing
+// spaces.
 func (p Picture) Letters(width int, colour bool) []string {
 	if p.Empty() {
 		return nil

@@ -7,66 +7,66 @@ import (
 	"unicode"
 )
 
-// Tone is what a state means to who looks. Each has a look of its own in both drawings, and no state is told by it alone.
+// Tone selects the appearance of a state. It is never the only indication of the state.
 type Tone uint8
 
 // The tones.
 const (
-	// Plain is neither good nor bad.
+	// Plain is neutral.
 	Plain Tone = iota
-	// Well: nobody is needed.
+	// Well is a healthy state.
 	Well
-	// Lost: it does not work.
+	// Lost is a failed state.
 	Lost
 	// Off is a machine without power.
 	Off
-	// Unclear: nobody knows.
+	// Unclear is an unknown state.
 	Unclear
-	// Waits: it goes on when somebody has done something.
+	// Waits is a state that waits for an operator.
 	Waits
 )
 
-// tones are their names in the style sheet.
+// tones has the CSS class of each tone.
 var tones = map[Tone]string{Plain: "plain", Well: "well", Lost: "lost", Off: "off", Unclear: "unclear", Waits: "waits"}
 
-// Span is a state that lasted.
+// Span is a state with a duration.
 type Span struct {
 	From, To time.Time
 	Says     string
 	Tone     Tone
 }
 
-// Mark is something that happened at one moment.
+// Mark is an event.
 type Mark struct {
 	At   time.Time
 	Says string
 	Tone Tone
 }
 
-// Lane is one of those that had a part in it. Spans follow each other and do not overlap.
+// Lane is the timeline of one participant. Its spans are in order and do not overlap.
 type Lane struct {
 	Title string
 	Spans []Span
 	Marks []Mark
 }
 
-// Picture is what is drawn. One without a moment is empty, and draws nothing.
+// Picture is a timeline with several lanes.
 type Picture struct {
-	// Title says what it is about, for those who do not see it.
+	// Title describes the picture for screen readers.
 	Title string
 	Lanes []Lane
-	// Now is when it was looked at, if it goes on; else zero.
+	// Now is the time of viewing if the timeline is still running, or else zero.
 	Now time.Time
-	// Clock names the times; UTC where it is empty.
+	// Clock labels the axis. The default is "UTC".
 	Clock string
 }
 
 func (p Picture) clock() string { return cmp.Or(p.Clock, "UTC") }
 
-// Empty tells whether there is nothing to draw.
+// Empty reports whether there is nothing to draw.
 func (p Picture) Empty() bool { return len(p.moments()) < 2 }
 
-// Says tells the same in words, a sentence for each lane.
+// Says describes the picture in one sentence per lane.
 func (p Picture) Says() []string {
 	moments := p.moments()
 	second := func(t time.Time) string { return clock(t, moments[0]) }
@@ -86,7 +86,8 @@ func (p Picture) Says() []string {
 	return all
 }
 
-// OneLine keeps what others wrote from moving the cursor or beginning a line.
+// OneLine replaces unprintable characters, so that untrusted text cannot move the cursor or start a
+// line.
 func OneLine(s string) string {
 	return strings.TrimSpace(strings.Map(func(r rune) rune {
 		if !unicode.IsPrint(r) {

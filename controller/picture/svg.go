@@ -1,7 +1,7 @@
 package picture
 
 import (
-	_ "embed" // for the colours
+	_ "embed" // for Style
 	"fmt"
 	"html"
 	"math"
@@ -9,29 +9,30 @@ import (
 	"unicode"
 )
 
-// Style has the colours of the drawing, for a page that has it among its own. A drawing by itself has them in it.
+// Style is the CSS that a page must include for SVG. Document embeds it.
 //
 //go:embed picture.css
 var Style string
 
-// Sizes in pixels. Words are as large as on the page around them, so that a drawing is made for a width, and not scaled.
+// Sizes in pixels. A drawing is laid out for one width and not scaled, so that its text matches the
+// page's.
 const (
 	lineHeight = 26
 	barHeight  = 20
 	headHeight = 34
 	laneGap    = 8
 	fontSize   = 14
-	// baseline is that of words in a line, and middle is where a sign stands.
+	// baseline and middle are the vertical offsets of text and symbols in a line.
 	baseline, middle = 15, 10
-	// margin is left free on both sides of the axis for the signs there.
+	// margin leaves room for symbols at both ends of the axis.
 	margin = 7
-	// narrowestBar is how wide a moment is.
+	// minBarWidth keeps an instant visible.
 	minBarWidth = 5
-	// narrow is the width below which the names of the lanes stand above them.
+	// narrowLayoutBelow is the width below which titles appear above their lanes.
 	narrowLayoutBelow = 600
 )
 
-// wide is how wide words are at most, in pixels: fonts differ.
+// textWidth returns an upper estimate in pixels, because fonts differ.
 func textWidth(s string) float64 {
 	sum := 0.0
 	for _, r := range s {
@@ -47,13 +48,13 @@ func textWidth(s string) float64 {
 	return sum
 }
 
-// SVG draws for a page that has that many pixels of width. It needs no script and no style but Style.
+// SVG returns an inline SVG element, width pixels wide. It needs Style and no script.
 func (p Picture) SVG(width int) string { return p.svg(width, 0) }
 
-// Document gives the drawing as a file of its own, with a border around it.
+// Document returns a standalone SVG file with a border.
 func (p Picture) Document(width int) string { return p.svg(width-2*border, border) }
 
-// border is what a file has around the drawing, in pixels.
+// border is in pixels.
 const border = 12
 
 func (p Picture) svg(width, around int) string {
@@ -91,7 +92,7 @@ func (p Picture) svg(width, around int) string {
 	return head(p, width, int(y), around) + s.below.String() + s.bars.String() + s.labels.String() + "</svg>"
 }
 
-// head begins a drawing. One with something around it is a file, and has its colours in it.
+// head returns the opening markup. A drawing with a border is standalone and embeds Style.
 func head(p Picture, width, height, around int) string {
 	whole := fmt.Sprintf(`x="-%d" y="-%d" width="%d" height="%d"`, around, around, width+2*around, height+2*around)
 	begin := fmt.Sprintf(`<svg xmlns="http://www.w3.org/2000/svg" class="picture" role="img" width="%d" height="%d" viewBox="-%d -%d %d %d" font-size="%d" aria-label="%s">`,
@@ -102,16 +103,16 @@ func head(p Picture, width, height, around int) string {
 	return begin + "<style>" + Style + `</style><rect class="paper" ` + whole + "/>"
 }
 
-// sheet has what is drawn in three layers, so that nothing crosses words.
+// layers orders the output so that nothing covers a label.
 type layers struct {
-	// left is where the axis begins.
+	// left is the x coordinate of the axis.
 	left                float64
 	below, bars, labels strings.Builder
 }
 
 func write(b *strings.Builder, format string, args ...any) { fmt.Fprintf(b, format, args...) }
 
-// draw adds a lane at a height.
+// draw adds a lane at height y.
 func (s *layers) draw(r row, y float64, cuts []cut) {
 	for _, b := range r.bars {
 		at := s.left + b.from
@@ -147,5 +148,5 @@ func (s *layers) draw(r row, y float64, cuts []cut) {
 
 func px(v float64) string { return strings.TrimSuffix(fmt.Sprintf("%.1f", v), ".0") }
 
-// escape makes text of whatever it is, also of what XML has no place for.
+// escape returns s as XML text, replacing characters that XML forbids.
 func escape(s string) string { return html.EscapeString(OneLine(strings.ToValidUTF8(s, "?"))) }

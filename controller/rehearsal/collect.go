@@ -24,7 +24,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Stage is where a rehearsal takes place.
+// Stage is the cluster and configuration for a rehearsal.
 type Stage struct {
 	Client  kube.API
 	Dynamic dynamic.Interface
@@ -33,49 +33,50 @@ type Stage struct {
 	Namespace string
 	// Server is the version of the API server.
 	Server string
-	// GracePeriod is after how long without a sign of life Kubernetes calls a node not Ready; zero to find it out.
+	// GracePeriod is how long Kubernetes waits before it marks a node NotReady. Zero means detect
+	// it.
 	GracePeriod time.Duration
 }
 
-// Seen is what was really found.
+// Seen is the data collected for a rehearsal.
 type Seen struct {
 	Policy      fencing.Policy
 	Observation fencing.Observation
 	Ways        []Way
-	// RenewedEvery is the time between two renewals of the node's Lease.
+	// RenewedEvery is the interval between renewals of the node's Lease.
 	RenewedEvery time.Duration
-	// GracePeriod is that of the Stage, and GraceKnown tells whether it is not only assumed.
+	// GracePeriod is as in Stage. GraceKnown is false if it is an assumed default.
 	GracePeriod time.Duration
 	GraceKnown  bool
-	// LeaderLost is how long another nodefence takes to lead when the node fails; zero where the one that leads runs on
-	// another node. LeaderAlone: there is no other one, and Kubernetes has to start it elsewhere.
+	// LeaderLost is how long another replica takes to become the leader, or zero if the leader runs
+	// on another node. LeaderAlone is set if there is no other replica.
 	LeaderLost  time.Duration
 	LeaderAlone bool
-	// Unlearned says why it is not known what earlier leaders have learned of the machine; empty where it is.
+	// Unlearned is why the FencingMachines could not be read, if so.
 	Unlearned string
 }
 
-// Way is how one provider has answered.
+// Way holds the readings of one management path.
 type Way struct {
 	fencing.Source
 	Readings []fencing.Reading
 	Access   fencing.Access
 }
 
-// look is one look in the making.
+// collector holds the state of one call of Look.
 type collector struct {
 	Stage
 	clock  clock.Clock
 	kube   *kube.Cluster
 	memory *memory.Memory
 	prober *machines.Prober
-	// open are the open cases by their nodes.
+	// open has the open cases by node.
 	open map[string]fencing.Case
 	seen Seen
 }
 
-// Look reads what is to be known of a node that is well, and asks its machine as often as a proof takes. That lasts about as
-// long as the node's kubelet needs to renew its Lease. An error says why there is nothing to rehearse.
+// Look collects the state of a healthy node and queries its machine as a proof would. It takes
+// about one heartbeat interval. An error explains why the node cannot be rehearsed.
 func (s Stage) Look(ctx context.Context, node string) (Seen, error) {
 	now := clock.New(time.Now)
 	quiet := zap.NewNop()
@@ -115,7 +116,7 @@ func (s Stage) Look(ctx context.Context, node string) (Seen, error) {
 	return col.seen, err
 }
 
-// within bounds what is waited for from the API server at a time.
+// apiTimeout bounds each group of API calls.
 const apiTimeout = time.Minute
 
 func bounded(ctx context.Context, call func(context.Context) error) error {
@@ -133,13 +134,14 @@ func (col *collector) noSuchNode(name string) error {
 	return fmt.Errorf("there is no node %q; list the names with kubectl get nodes", name)
 }
 
-// readCluster takes in what the controller would know of all nodes.
+// readCluster loads what the controller would know about all nodes.
 func (col *collector) readCluster(ctx context.Context) error {
 	leases, err := col.Client.CoordinationV1().Leases(corev1.NamespaceNodeLease).List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return fmt.Errorf("list the nodes' Leases: %w", err)
 	}
-	// How old a renewal is, the newest of all tells: our clock may differ from those of the kubelets.
+	// Ages are relative to the newest renewal, because the local clock may differ from the
+	// kubelets'.
 	newest := time.Time{}
 	for i := range leases.Items {
 		if at := kube.LeaseFacts(&leases.Items[i]).RenewedAt; at.After(newest) {
@@ -175,7 +177,7 @@ func (col *collector) readCluster(ctx context.Context) error {
 	return nil
 }
 
-// readCases finds the nodes that have an open case. Where nodefence is not installed there is none.
+// readCases loads the open cases. There are none if nodefence is not installed.
 func (col *collector) readCases(ctx context.Context) error {
 	all, err := kube.NewCaseClient(col.Dynamic).List(ctx)
 	if _, err = kube.Tolerate(err); err != nil && !apierrors.IsNotFound(err) {
@@ -190,7 +192,7 @@ func (col *collector) readCases(ctx context.Context) error {
 	return nil
 }
 
-// speaks makes sure that the node is well: what has failed cannot fail.
+// checkHealthy returns an error unless the node is healthy and has no open case.
 func (col *collector) checkHealthy(n *corev1.Node) error {
 	facts := kube.NodeFacts(n)
 	lease := col.memory.Renewals.Get(n.Name)
@@ -211,7 +213,7 @@ func (col *collector) checkHealthy(n *corev1.Node) error {
 	return nil
 }
 
-// ask reads the machine by every way at once, and meanwhile sees how often the Lease is renewed.
+// probe queries all management paths concurrently, and measures the heartbeat interval meanwhile.
 func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
 	col.seen.Policy = a.Policy
 	col.seen.Ways = make([]Way, len(a.Ways))
@@ -230,8 +232,8 @@ func (col *collector) probe(ctx context.Context, n *corev1.Node, a fleet.Assignm
 	return errors.Join(err, ctx.Err())
 }
 
-// doubtful tells whether a provider has called the machine off, and it is not known yet that it was wrong: that takes a sign
-// of life that is certainly younger.
+// offUnrefuted reports whether a provider reported Off and no later heartbeat has contradicted it
+// yet.
 func (col *collector) offUnrefuted(n *corev1.Node) bool {
 	for _, w := range col.seen.Ways {
 		heard := col.memory.Statements.Of(n.Name, w.Source)
@@ -242,7 +244,8 @@ func (col *collector) offUnrefuted(n *corev1.Node) bool {
 	return false
 }
 
-// askOften reads the machine by one way at the policy's interval: the first time with all that a survey finds out.
+// readRepeatedly queries one management path at the policy's interval. The first query is a full
+// periodic check.
 func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, into *Way) {
 	read := func(ctx context.Context, m providers.Machine) (r fencing.Reading) {
 		r, into.Access = providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
@@ -259,7 +262,7 @@ func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fenc
 		col.prober.Hear(n, p, w.Source, r)
 		read = w.Driver.Read
 		if len(into.Readings) == readings || r.Failure.Kind == fencing.Unauthorized {
-			return // many BMCs lock an account after a few bad log-ins
+			return // many BMCs lock an account after a few failed logins
 		}
 		select {
 		case <-ctx.Done():
@@ -269,13 +272,12 @@ func (col *collector) readRepeatedly(ctx context.Context, n *corev1.Node, p fenc
 	}
 }
 
-// mostReadings is how often a machine is asked at most, though a proof may take more: nobody waits for a quarter of an hour.
+// maxReadings keeps a rehearsal short even if a proof needs more readings.
 const maxReadings = 5
 
-// lookAgain is how often it is looked whether the Lease was renewed.
 const leasePollInterval = time.Second
 
-// awaitRenewal waits for the next renewal of the Lease, and keeps how long after the last one it came.
+// awaitRenewal waits for the next Lease renewal and records the interval.
 func (col *collector) awaitRenewal(ctx context.Context, node string) error {
 	before := col.memory.Renewals.Get(node)
 	next := time.NewTicker(leasePollInterval)

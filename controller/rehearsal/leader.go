@@ -14,15 +14,16 @@ import (
 	"github.com/nodefence/nodefence/controller/election"
 )
 
-// restartedAfter is how long Kubernetes takes to start a pod elsewhere whose node is not Ready: it tolerates that for 5 minutes.
+// restartedAfter is how long Kubernetes takes to replace a pod on a NotReady node, given the
+// default toleration of 5 minutes.
 const restartedAfter = 5*time.Minute + 30*time.Second
 
-// readLeader finds out whether the nodefence that leads runs on the node, and would be lost with it.
+// readLeader determines whether the leader runs on the node and would fail with it.
 func (col *collector) readLeader(ctx context.Context, node string) error {
 	settings := election.DefaultSettings()
 	lease, err := col.Client.CoordinationV1().Leases(col.Namespace).Get(ctx, settings.Name, metav1.GetOptions{})
 	if apierrors.IsNotFound(err) || apierrors.IsForbidden(err) {
-		return nil // nobody leads, or it is not to be known
+		return nil // there is no leader, or it cannot be read
 	}
 	if err != nil {
 		return fmt.Errorf("read the leader election Lease: %w", err)
@@ -43,13 +44,13 @@ func (col *collector) readLeader(ctx context.Context, node string) error {
 	return nil
 }
 
-// isProcessOf tells whether an identity is that of a process in the pod: its host name and the ID of the process.
+// isProcessOf reports whether an election identity, HOSTNAME-PID, belongs to the pod.
 func isProcessOf(identity, pod string) bool {
 	process, is := strings.CutPrefix(identity, pod+"-")
 	return is && process != "" && strings.Trim(process, "0123456789") == ""
 }
 
-// hasSibling tells whether another pod of the same kind runs on another node, and could take over.
+// hasSibling reports whether a replica on another node could take over.
 func hasSibling(pods []corev1.Pod, leader *corev1.Pod) bool {
 	for i := range pods {
 		p := &pods[i]
@@ -60,7 +61,7 @@ func hasSibling(pods []corev1.Pod, leader *corev1.Pod) bool {
 	return false
 }
 
-// leaderBack is how long nobody leads after the failure; zero where the leader runs elsewhere.
+// leaderlessFor returns how long the failure leaves nodefence without a leader.
 func (s *Seen) leaderlessFor() time.Duration {
 	if s.LeaderAlone {
 		return s.GracePeriod + restartedAfter

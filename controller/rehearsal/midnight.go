@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// atMidnight moves what was seen to the next midnight. A story that begins then has times that count from its failure, also in
-// the words of package fencing; and whatever a machine tells of its past stays in the past.
+// atMidnight shifts an observation to the next midnight. Clock times in messages then equal the
+// time since the failure, and timestamps reported by the machine stay in the past.
 //
 //nolint:gocritic // by value, as Decide
 func atMidnight(o fencing.Observation) fencing.Observation {

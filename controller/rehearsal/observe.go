@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// observe puts together what a decision would be made from.
+// observe assembles the Observation for a decision.
 func (col *collector) observe(ctx context.Context, n *corev1.Node, a fleet.Assignment) error {
 	o := fencing.Observation{Now: col.clock.Now(), Node: kube.NodeFacts(n), Lease: col.memory.Renewals.Get(n.Name), Sources: a.Sources(), Cluster: col.memory.Nodes.Cluster(n.Name)}
 	col.countInAction(&o.Cluster)
@@ -62,7 +62,7 @@ func (col *collector) countInAction(c *fencing.ClusterFacts) {
 	}
 }
 
-// addControlPlane adds how the rest of the control plane is, for a node that is part of it.
+// addControlPlane adds the quorum if the node is part of the control plane.
 func (col *collector) addControlPlane(o *fencing.Observation) {
 	plane := col.kube.ControlPlane()
 	o.Node.ControlPlane = o.Node.ControlPlane || plane.Nodes[o.Node.Name]
@@ -85,7 +85,7 @@ func split(readings []fencing.Reading) (earlier []*fencing.Reading, newest *fenc
 	return earlier, newest
 }
 
-// addVolumes adds what is attached to the node, and who needs it there.
+// addVolumes adds the node's attached volumes and the pods that use them.
 func (col *collector) addVolumes(ctx context.Context, o *fencing.Observation) error {
 	node := o.Node.Name
 	pods, err := col.kube.PodsOn(node)

@@ -11,7 +11,7 @@ import (
 
 var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang: "If the machine hung but stayed on"}
 
-// Page gives the rehearsal for people.
+// Page formats the rehearsal.
 func (r *Rehearsal) Page() inspect.Page {
 	page := inspect.Page{{Text: r.summary()}}
 	warnings := inspect.Part{Title: "Warnings"}
@@ -42,7 +42,7 @@ func (r *Rehearsal) Page() inspect.Page {
 	return append(page, assumed)
 }
 
-// summary says in a few sentences what a person wants to know first.
+// summary returns the opening sentences.
 func (r *Rehearsal) summary() []string {
 	text := []string{fmt.Sprintf("Node %s, group %s, mode %s. Nothing was changed.", r.Node, r.Group, r.Mode)}
 	if r.Mode != r.Played {
@@ -69,7 +69,7 @@ func (r *Rehearsal) summary() []string {
 	return text
 }
 
-// doubts are what is to be mended before the node fails.
+// problemsPart lists the providers' problems with their remedies.
 func (r *Rehearsal) problemsPart() inspect.Part {
 	p := inspect.Part{Title: "Problems to fix before the node fails"}
 	for i := range r.Machine {
@@ -84,7 +84,7 @@ func lower(sentence string) string {
 	return strings.ToLower(sentence[:min(1, len(sentence))]) + sentence[min(1, len(sentence)):]
 }
 
-// part is what happens, and what holds it with the remedy, unless that was said before.
+// part formats a story. It adds the hold's remedy unless its reason is in reported.
 func (s *Story) part(reported map[fencing.Reason]bool) inspect.Part {
 	p := inspect.Part{Title: titles[s.Failure], Picture: s.picture}
 	add := func(tone inspect.Tone, cells ...string) {
@@ -106,7 +106,7 @@ func (s *Story) part(reported map[fencing.Reason]bool) inspect.Part {
 	return p
 }
 
-// real is what was really seen.
+// observedPart lists what was observed instead of assumed.
 func (r *Rehearsal) observedPart() inspect.Part {
 	o := &r.seen.Observation
 	p := inspect.Part{Title: "Observed in the cluster"}
@@ -130,7 +130,7 @@ func (r *Rehearsal) observedPart() inspect.Part {
 	return p
 }
 
-// said is one provider's answer in words.
+// summary describes a provider's readings in one line.
 func (m *Machine) summary() string {
 	if m.Readings == 0 {
 		return "not queried"

@@ -12,23 +12,23 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// teller writes down what changes in a story.
+// recorder builds a Story from the changes in a scenario.
 type recorder struct {
 	seen   *Seen
 	story  Story
 	began  time.Time
 	before scenario.Facts
-	// kase is the node's case as it would be stored.
+	// kase is the node's case as the controller would store it.
 	kase v1alpha1.FencingCase
 }
 
-// record keeps a decision as the controller does.
+// record stores a decision as the controller does.
 func (rec *recorder) record(in journal.Input, d fencing.Decision) {
 	written := rec.kase.Status.ZippedJournal
 	rec.kase.Name = d.Case.Name
 	rec.kase.Spec, rec.kase.Status = v1alpha1.FromCase(d.Case)
 	if more, err := journal.Append(written, journal.Decision{Input: in, Outcome: journal.OutcomeOf(d)}); err == nil {
-		written = more // without it the picture has less to show
+		written = more // on an error, the picture merely shows less
 	}
 	rec.kase.Status.ZippedJournal = written
 }
@@ -41,7 +41,7 @@ func (rec *recorder) after() int {
 	return int(rec.before.Now.Sub(rec.began).Round(time.Second).Seconds())
 }
 
-// see takes in how all is now, and tells whether the story is over.
+// observe records what changed since the last call, and reports whether the simulation is over.
 func (rec *recorder) observe(f scenario.Facts) (over bool) {
 	old := rec.before
 	rec.before = f
@@ -81,14 +81,14 @@ func (rec *recorder) observe(f scenario.Facts) (over bool) {
 	return rec.final()
 }
 
-// final tells whether nothing more can come: a machine that is on stays so where nodefence may not power it off.
+// final reports whether nothing more can happen: the machine hangs and may not be powered off.
 func (rec *recorder) final() bool {
 	c := &rec.before.Case
 	known := !c.NotReadySince.IsZero() && rec.before.Now.Sub(c.NotReadySince) > fencing.AskVolumesAfter
 	return c.Held() && c.Hold.Reason != fencing.ReasonNothingLeaving && known && rec.story.Failure == Hang && rec.seen.policy().Mode != fencing.Fence
 }
 
-// end says how the story ends.
+// end records the result.
 func (rec *recorder) end() {
 	c := &rec.before.Case
 	last := rec.story.Moments[len(rec.story.Moments)-1]
@@ -104,7 +104,7 @@ func (rec *recorder) end() {
 	rec.story.Held = &Held{Reason: h.Reason, Sentence: sentence(h.Reason), Message: h.Message, Remedy: h.Reason.Remedy(rec.before.Node.Name), Detach: rec.detach()}
 }
 
-// detach is what Kubernetes does with the volumes of a node about which nothing is done.
+// detach describes what Kubernetes does with the volumes if nobody intervenes.
 func (rec *recorder) detach() string {
 	d := rec.before.Case.Detach
 	if d.At.IsZero() {
@@ -113,10 +113,9 @@ func (rec *recorder) detach() string {
 	return fmt.Sprintf("Kubernetes force-detaches volume %s after %s, even if the machine is still running", d.Volume, stamp(int(d.At.Sub(rec.began).Seconds())))
 }
 
-// most is how many pods are named.
 const maxNamedPods = 3
 
-// left says what has gone from the node: first the pods whose volumes others wait for.
+// evacuationMessage describes the evacuation, naming the pods with volumes first.
 func (rec *recorder) evacuationMessage() string {
 	w := &rec.seen.Observation.Workloads
 	if w.NothingToMove() {
@@ -148,7 +147,7 @@ func counted(n int, noun string) string {
 	return fmt.Sprintf("%d %ss", n, noun)
 }
 
-// stamp gives seconds as people read them from a clock.
+// stamp formats seconds as M:SS.
 func stamp(seconds int) string { return fmt.Sprintf("%d:%02d", seconds/60, seconds%60) }
 
 func sentence(r fencing.Reason) string {

@@ -8,52 +8,53 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Rehearsal is what would follow if a node failed now. Its JSON form is stable: fields are added, never renamed.
+// Rehearsal describes what would happen if a node failed now. Its JSON form is stable: fields are
+// added, never renamed.
 type Rehearsal struct {
 	Node  string    `json:"node"`
 	Group string    `json:"group"`
 	Mode  string    `json:"mode"`
 	At    time.Time `json:"at"`
-	// Played is the mode of the stories: that of the group, but Confirm in the place of Observe.
+	// Played is the simulated mode: the group's, or Confirm instead of Observe.
 	Played string `json:"played"`
-	// Good tells whether the workloads would be released after each failure that the mode is for.
+	// Good is set if the workloads would fail over after every failure that the mode covers.
 	Good    bool      `json:"good"`
 	Stories []Story   `json:"stories"`
 	Machine []Machine `json:"machine"`
-	// Warnings are why it would not come to that, beside what the stories say.
+	// Warnings lists risks that Stories does not show.
 	Warnings []string `json:"warnings,omitempty"`
-	// LeaseRenewedEvery is how often the kubelet was seen to renew its Lease, in seconds.
+	// LeaseRenewedEvery is the observed heartbeat interval, in seconds.
 	LeaseRenewedEvery int `json:"leaseRenewedEvery"`
-	// Assumed is what was not seen.
+	// Assumed lists the assumptions.
 	Assumed []string `json:"assumed"`
-	// Loss is what a loss of power costs; absent where that is not known.
+	// Loss is the impact of a power loss, if known.
 	Loss *impact.Loss `json:"loss,omitempty"`
 
 	seen *Seen
 }
 
-// Machine is what one provider has said of the machine.
+// Machine summarises one provider's readings.
 type Machine struct {
 	Provider string `json:"provider"`
 	Driver   string `json:"driver,omitempty"`
 	Address  string `json:"address,omitempty"`
-	// Readings is how often the machine was asked, and Failed how often in vain.
+	// Readings counts the queries, and Failed those that failed.
 	Readings int    `json:"readings"`
 	Failed   int    `json:"failed"`
 	Power    string `json:"power,omitempty"`
 	Identity string `json:"identity,omitempty"`
-	// Milliseconds is how long the slowest reading took.
+	// Milliseconds is the duration of the slowest reading.
 	Milliseconds int64 `json:"milliseconds,omitempty"`
-	// PowerOff is whether the account may power the machine off, where that is needed and known.
+	// PowerOff is the account's permission to power off, if needed and known.
 	PowerOff string `json:"powerOff,omitempty"`
-	// TrustedUntil is when the provider's certificate expires, if its date counts.
+	// TrustedUntil is when the provider's certificate expires, if expiry is checked.
 	TrustedUntil *time.Time `json:"trustedUntil,omitempty"`
-	// Reason and Message are what stands in the way, or will.
+	// Reason and Message describe a current or upcoming problem.
 	Reason  fencing.Reason `json:"reason,omitempty"`
 	Message string         `json:"message,omitempty"`
 }
 
-// Of plays both failures with what was seen.
+// Of simulates both failures from the collected data.
 func Of(seen Seen) (*Rehearsal, error) {
 	p := seen.policy()
 	r := &Rehearsal{
@@ -77,7 +78,7 @@ func Of(seen Seen) (*Rehearsal, error) {
 	return r, nil
 }
 
-// Cost adds what the loss of the node costs, as far as that can be told from a snapshot of the cluster.
+// Cost sets Loss from a snapshot of the cluster.
 func (r *Rehearsal) Cost(s *impact.Snapshot) error {
 	if power := &r.Stories[0]; power.Released {
 		s.Release(r.Node, impact.Recovery{Seconds: power.ReleasedAfter, Basis: impact.Policy})
@@ -102,7 +103,7 @@ func (w *Way) machine(p fencing.Policy) Machine {
 		if r.Failed() {
 			m.Failed++
 		}
-		if !shown.Failed() { // the first failure is what people should know of
+		if !shown.Failed() { // show the first failure, or else the last reading
 			shown = r
 		}
 	}
@@ -115,7 +116,7 @@ func (w *Way) machine(p fencing.Policy) Machine {
 	return m
 }
 
-// assumed says what was not seen.
+// assumed lists the simulation's assumptions.
 func (s *Seen) assumed() []string {
 	all := []string{
 		"The nodefence leader uses this configuration.",

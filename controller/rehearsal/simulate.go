@@ -13,14 +13,14 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// Failure is what a node's machine does. Its values are stable.
+// Failure is a kind of machine failure. Its values are stable.
 type Failure string
 
-// The failures that are played.
+// The simulated failures.
 const (
-	// PowerLoss: the machine loses its power.
+	// PowerLoss means that the machine loses power.
 	PowerLoss Failure = "PowerLoss"
-	// Hang: the machine stays on, and its kubelet is silent.
+	// Hang means that the machine stays on but sends no heartbeats.
 	Hang Failure = "Hang"
 )
 
@@ -29,48 +29,49 @@ var (
 	descriptions = map[Failure]string{PowerLoss: "the machine loses power", Hang: "the machine hangs: it stays on, but its kubelet stops sending heartbeats"}
 )
 
-// What Kubernetes does with its default settings (docs/performance.md): its pod garbage collector runs every 20 s. In the fast
-// lane nodefence does that one's work within seconds. Then the volumes are detached.
+// Default timings (docs/performance.md). The pod garbage collector runs every 20 s. With fast
+// failover, nodefence deletes the pods itself within seconds. The volumes are detached afterwards.
 const (
 	collectedAfter = 20 * time.Second
 	deletedAfter   = 5 * time.Second
 	detachedAfter  = 5 * time.Second
 )
 
-// Story is what would follow from a failure. Its JSON form is stable.
+// Story is the simulated course of a failure. Its JSON form is stable.
 type Story struct {
 	Failure Failure `json:"failure"`
-	// Moments are what happens, in order.
+	// Moments lists the events in order.
 	Moments []Moment `json:"moments"`
-	// Released tells whether the workloads may run elsewhere in the end, and ReleasedAfter when, in seconds since the failure.
+	// Released is set if the workloads fail over, ReleasedAfter seconds after the failure.
 	Released      bool `json:"released"`
 	ReleasedAfter int  `json:"releasedAfter,omitempty"`
-	// Held is what stands in the way otherwise.
+	// Held is what blocks failover otherwise.
 	Held *Held `json:"held,omitempty"`
 
 	picture picture.Picture
 }
 
-// Moment is something that happens.
+// Moment is an event in a Story.
 type Moment struct {
-	// After is how many seconds after the failure.
+	// After is the number of seconds since the failure.
 	After int `json:"after"`
-	// Event names it for programs, and What says it for people.
+	// Event is a stable name, and What a description.
 	Event string `json:"event"`
 	What  string `json:"what"`
 }
 
-// Held is why nothing is done.
+// Held explains why nodefence would not taint the node.
 type Held struct {
 	Reason   fencing.Reason `json:"reason"`
 	Sentence string         `json:"sentence"`
 	Message  string         `json:"message"`
 	Remedy   string         `json:"remedy"`
-	// Detach is what Kubernetes does by itself meanwhile.
+	// Detach describes what Kubernetes does on its own meanwhile.
 	Detach string `json:"detach,omitempty"`
 }
 
-// policy is the one that is played: Observe does nothing, and what people want to know is what would be done otherwise.
+// policy returns the policy to simulate. It replaces Observe with Confirm, because Observe would
+// show no action.
 func (s *Seen) policy() fencing.Policy {
 	p := s.Policy
 	if p.Mode == fencing.Observe {
@@ -79,7 +80,7 @@ func (s *Seen) policy() fencing.Policy {
 	return p
 }
 
-// given is what stories begin with, as a scenario has it.
+// initialState returns the scenario commands that recreate the observed state.
 func (s *Seen) initialState() (string, error) {
 	o := s.Observation
 	o.Sources = slices.Clone(o.Sources)
@@ -95,7 +96,7 @@ func (s *Seen) initialState() (string, error) {
 	return scenario.Given("The state that nodefence rehearse "+o.Node.Name+" observed, and what would happen if the node failed now.", journal.Input{Policy: s.policy(), Observation: atMidnight(o)})
 }
 
-// short leaves out the raw answers of machines that are on: in a story they are off.
+// withoutRawOn drops the raw responses of On readings, because the simulated machine will be off.
 func withoutRawOn(readings []fencing.Reading) []fencing.Reading {
 	all := slices.Clone(readings)
 	for i := range all {
@@ -106,13 +107,13 @@ func withoutRawOn(readings []fencing.Reading) []fencing.Reading {
 	return all
 }
 
-// A node on which nothing has to move is not tainted. So that there is something to see, it has these.
+// An empty node is not tainted, so the simulation gives it this pod and volume.
 const (
 	assumedPod    = "assumed/pod"
 	assumedVolume = "assumed-volume"
 )
 
-// begin gives the commands that begin a story.
+// failureCommands returns the scenario commands that start a failure.
 func (s *Seen) failureCommands(f Failure) string {
 	pods := s.podsLeave()
 	var b strings.Builder
@@ -132,13 +133,13 @@ func (s *Seen) failureCommands(f Failure) string {
 	return b.String()
 }
 
-// longest is how long a story goes on in which nothing is released: by then all that the policy has is over.
+// maxDuration bounds a simulation without failover. It exceeds all timeouts of the policy.
 func (s *Seen) maxDuration() time.Duration {
 	p := &s.Policy
 	return 10*time.Minute + s.leaderlessFor() + s.GracePeriod + p.Hold + p.HoldDomain + p.PowerOffAfter + 2*p.StartWithin + time.Duration(p.PowerOffAttempts)*p.PowerOffRetry
 }
 
-// play has the failure happen, and what follows.
+// simulate runs one failure.
 func (s *Seen) simulate(f Failure) (Story, error) {
 	given, err := s.initialState()
 	if err != nil {
@@ -158,10 +159,11 @@ func (s *Seen) simulate(f Failure) (Story, error) {
 	return rec.story, nil
 }
 
-// longer is how much longer a scenario goes on than its story, so that another setting shows what it does.
+// scenarioMargin extends an exported scenario, so that it still shows the result if the user
+// changes a setting.
 const scenarioMargin = 6 * time.Minute
 
-// Scenario gives both stories as a file that nodefence simulate plays to the same end.
+// Scenario returns both failures as a file for nodefence simulate.
 func (r *Rehearsal) Scenario() (string, error) {
 	given, err := r.seen.initialState()
 	if err != nil {

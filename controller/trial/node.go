@@ -22,8 +22,8 @@ func (t Trial) cluster() *kube.Cluster {
 	return kube.NewCluster(t.Client, nil, clock.New(time.Now), zap.NewNop(), zap.NewNop())
 }
 
-// harmless refuses a reset that the control plane or a volume would suffer from. Where a drain is to come, the pods that it
-// moves do not count.
+// checkSafeToReset refuses a reset that would endanger the control plane's quorum or a volume. If
+// drains is set, it ignores the pods that the drain will evict.
 func (t Trial) checkSafeToReset(ctx context.Context, boot string, drains bool) (*corev1.Node, error) {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -52,7 +52,8 @@ func (t Trial) checkSafeToReset(ctx context.Context, boot string, drains bool) (
 	return n, nil
 }
 
-// well tells whether another node of the control plane can be counted on. One that is cordoned may be tested just now.
+// healthy reports whether another control plane node counts towards the quorum. A cordoned node
+// does not, because it may be under test too.
 func (t Trial) healthy(ctx context.Context, k *kube.Cluster, name string) bool {
 	n, there := k.Node(name)
 	if !there || !kube.IsReady(n) || n.Spec.Unschedulable || kube.NodeFacts(n).Taint.Present {
@@ -62,7 +63,8 @@ func (t Trial) healthy(ctx context.Context, k *kube.Cluster, name string) bool {
 	return err == nil && time.Since(kube.LeaseFacts(l).RenewedAt) < fencing.LateAfter
 }
 
-// writes tells whether a pod runs and has a volume that is neither the host's nor made by the kubelet.
+// usesStorage reports whether an unfinished pod has a volume that is neither a host path nor
+// provided by the kubelet.
 func usesStorage(p *corev1.Pod) bool {
 	runs := p.Status.Phase != corev1.PodSucceeded && p.Status.Phase != corev1.PodFailed
 	return runs && slices.ContainsFunc(p.Spec.Volumes, func(v corev1.Volume) bool {
@@ -70,7 +72,7 @@ func usesStorage(p *corev1.Pod) bool {
 	})
 }
 
-// moves tells whether somebody makes a pod anew elsewhere.
+// reschedulable reports whether a controller would recreate the pod on another node.
 func reschedulable(p *corev1.Pod) bool {
 	owner := metav1.GetControllerOfNoCopy(p)
 	return owner != nil && owner.Kind != "DaemonSet" && owner.Kind != "Node"
@@ -84,7 +86,8 @@ func names(pods []corev1.Pod) string {
 	return strings.Join(all, ", ")
 }
 
-// cordon gives what undoes it, also after ctx has ended. A cordon that was there stays.
+// cordon cordons the node and returns an undo function that works after ctx ends. An existing
+// cordon is left in place.
 func (t Trial) cordon(ctx context.Context, n *corev1.Node) (undo func() error, _ error) {
 	set := func(on bool) error {
 		if n.Spec.Unschedulable {
@@ -101,7 +104,7 @@ func (t Trial) cordon(ctx context.Context, n *corev1.Node) (undo func() error, _
 	return func() error { return set(false) }, set(true)
 }
 
-// drain evicts until nothing is left that moves, as disruption budgets allow.
+// drain evicts all reschedulable pods, respecting disruption budgets.
 func (t Trial) drain(ctx context.Context) error {
 	k := t.cluster()
 	left := ""

@@ -1,4 +1,5 @@
-// Package trial has the agent of a node let its watchdog fire, for a person who waits for the result.
+// Package trial implements nodefence watchdog test. It orders a node's agent to let its watchdog
+// reset the machine.
 package trial
 
 import (
@@ -24,28 +25,30 @@ import (
 type Trial struct {
 	Client kube.API
 	Node   string
-	// Drain has its pods evicted first.
+	// Drain evicts the node's pods first.
 	Drain bool
-	// Progress is told of each step.
+	// Progress receives a line for each step.
 	Progress io.Writer
 }
 
-// ErrRefused is the cause when the test would do harm, and ErrFailed when the watchdog does not cover the machine after it.
+// ErrRefused means that the test would be unsafe. ErrFailed means that the watchdog does not cover
+// the machine after the test.
 var (
 	ErrRefused = errors.New("not tested")
 	ErrFailed  = errors.New("not covered")
 )
 
 const (
-	// orderLasts is above two renewals of the slowest agent. Later, what was looked at may be so no more.
+	// orderTTL exceeds two renewals of the slowest agent. After that, the safety checks may be
+	// stale.
 	orderTTL = 90 * time.Second
-	// armsWithin is above what an agent needs to find its peers.
+	// armsWithin exceeds the time that an agent needs to find its peers.
 	armsWithin  = 90 * time.Second
 	callTimeout = 30 * time.Second
 )
 
-// Run resets the machine, and gives the bound with which it is covered from then on. The node is cordoned meanwhile, and
-// stays so where it is not known what has become of the test.
+// Run resets the machine and returns the watchdog's bound. The node is cordoned during the test,
+// and stays cordoned if the result is unknown.
 func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	before, err := t.statement(ctx)
 	if err != nil {
@@ -66,7 +69,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 		err = t.drain(ctx)
 	}
 	if err == nil {
-		_, err = t.checkSafeToReset(ctx, before.BootID, false) // a pod may have come before the cordon, and a drain takes its time
+		_, err = t.checkSafeToReset(ctx, before.BootID, false) // a pod may have arrived before the cordon, and a drain takes time
 	}
 	if err != nil {
 		return 0, errors.Join(err, uncordon())
@@ -94,7 +97,7 @@ func (t Trial) Run(ctx context.Context) (time.Duration, error) {
 	return s.Bound(), nil
 }
 
-// fire gives the order, and waits for the agent's word on it.
+// fire orders the test and waits for the agent's result.
 func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
 	order := protocol.Order{ID: rand.Text(), BootID: boot, Until: time.Now().Add(orderTTL)}
 	text, err := json.Marshal(order)
@@ -119,7 +122,8 @@ func (t Trial) fire(ctx context.Context, boot string) (protocol.Test, error) {
 	return s.Test, nil
 }
 
-// await gives the last statement that was read. Failures pass: the machine may run one of the API servers.
+// await polls until done and returns the last statement read. It ignores read errors, because the
+// machine may host an API server.
 func (t Trial) await(ctx context.Context, done func(*protocol.Statement) bool) (last protocol.Statement, err error) {
 	err = wait.PollUntilContextCancel(ctx, time.Second, true, func(ctx context.Context) (bool, error) {
 		s, err := t.statement(ctx)

@@ -12,11 +12,11 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// GetCertificate gives the certificate for a connection, as tls.Config asks for it.
+// GetCertificate is the type of tls.Config.GetCertificate.
 type GetCertificate func(*tls.ClientHelloInfo) (*tls.Certificate, error)
 
-// SelfSigned makes a certificate that nobody can verify: it keeps tokens from those who
-// listen, not from somebody who answers in our place.
+// SelfSigned generates an unverifiable certificate. It protects tokens from eavesdropping, but not
+// from an impersonated server.
 func SelfSigned(host string) (GetCertificate, error) {
 	const longerThanAnyProcess = 10 * 365 * 24 * time.Hour
 	crt, key, err := cert.GenerateSelfSignedCertKeyWithOptions(cert.SelfSignedCertKeyOptions{Host: host, MaxAge: longerThanAnyProcess})
@@ -30,10 +30,10 @@ func SelfSigned(host string) (GetCertificate, error) {
 	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &pair, nil }, nil
 }
 
-// rereadEvery is how long a renewed certificate waits until it is used.
+// rereadEvery is the longest delay before a renewed certificate is used.
 const rereadEvery = 10 * time.Second
 
-// files are a certificate and its key on disk, which somebody else renews.
+// keyPairFiles is a certificate and key on disk that another process renews.
 type keyPairFiles struct {
 	certificate, key string
 	log              *zap.Logger
@@ -41,12 +41,12 @@ type keyPairFiles struct {
 	mu    sync.Mutex
 	read  time.Time
 	inUse *tls.Certificate
-	// refused is what the log last said of the files; empty while they are good.
+	// lastError is the last error logged, or empty while the files are valid.
 	lastError string
 }
 
-// FromFiles reads a certificate and its key, and reads them again from time to time. What
-// cannot be used then is refused, and the old pair stays in use.
+// FromFiles loads a certificate and key, and reloads them periodically. If a reload fails, the
+// previous pair stays in use.
 func FromFiles(certificate, key string, log *zap.Logger) (GetCertificate, error) {
 	f := &keyPairFiles{certificate: certificate, key: key, log: log}
 	if err := f.load(time.Now()); err != nil {
@@ -55,7 +55,7 @@ func FromFiles(certificate, key string, log *zap.Logger) (GetCertificate, error)
 	return func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return f.current(time.Now()), nil }, nil
 }
 
-// current looks at the files when a connection is made, and not for each of them.
+// current returns the certificate, reloading it at most once per rereadEvery.
 func (f *keyPairFiles) current(now time.Time) *tls.Certificate {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -1,8 +1,7 @@
-// Package web serves the controller's pages to those who may see them.
+// Package web serves the controller's HTTP endpoints. It handles access control, TLS and limits,
+// but no content.
 //
-// A page is for those whom the API server lets see it (gate.go, review.go), unless it is
-// named as open. Bearer tokens do not travel in clear (certificate.go), and everything is
-// bounded, so that strangers can neither fill the process nor delay its end (server.go).
-//
-// What lives here: who may ask, TLS, limits. What must not: what the pages say.
+// Unless a path is listed as open, the API server must authorize the request (gate.go, review.go).
+// Bearer tokens are encrypted in transit (certificate.go). Every resource is bounded, so that an
+// unauthenticated client can neither exhaust the process nor delay its shutdown (server.go).
 package web

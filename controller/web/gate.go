@@ -11,40 +11,39 @@ import (
 	"go.uber.org/zap"
 )
 
-// Gate stands before all pages. A page that is not named as open is for those whom the
-// API server lets see it; so are the pages that are added one day.
+// Gate has the API server authorize every path that is not listed as open, including paths added
+// later. While the API server is unavailable, it admits no new clients.
 //
-// It is ours because a sidecar is one more image to trust, k8s.io/apiserver brings much of the control plane, and not every
-// network enforces policies. While the API server is away, nobody new gets in.
+// The alternatives are worse: a sidecar is another image to trust, k8s.io/apiserver imports much of
+// the control plane, and not every network enforces policies.
 type Gate struct {
 	Pages http.Handler
-	// Open are the paths that everybody may ask for; one that ends with / stands for all below.
+	// Open lists the paths that need no token. A trailing / matches a subtree.
 	Open []string
-	// Local are further ones, for who asks for this machine by a loopback address: a browser
-	// also asks for those who have written the page that it shows, by a name of theirs that
-	// leads here.
+	// Local lists paths that need no token if the Host header is a loopback address. The header
+	// check stops DNS rebinding by a website in the user's browser.
 	Local []string
-	// Namespace gives the namespace whose workloads a path shows, and nothing for any other path. It is for those who may
-	// list the pods there, whatever other pages they may see. Nil for no such path.
+	// Namespace, if set, returns the namespace that a path shows, or "". Such a path requires
+	// permission to list pods there, regardless of access to other paths.
 	Namespace func(path string) string
 	Reviewer  *Reviewer
 	Log       *zap.Logger
 
 	mu sync.Mutex
-	// complained is when the log last said what prevents a review.
+	// loggedAt is when a review error was last logged.
 	loggedAt time.Time
 }
 
-// ServeHTTP answers, or says why not.
+// ServeHTTP passes an authorized request to Pages and refuses any other.
 func (g *Gate) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	open := matchesPath(r.URL.Path, g.Open) || matchesPath(r.URL.Path, g.Local) && toLoopback(r.Host)
 	status, why := g.authorize(r, open)
 	if open || status != http.StatusOK {
-		// Only who was let in may keep one of the few connections.
+		// Only authorized clients may keep one of the few connections.
 		w.Header().Set("Connection", "close")
 	}
 	if status == http.StatusUnauthorized {
-		// A browser asks its user for the second.
+		// The Basic challenge makes a browser prompt for the token.
 		w.Header()["Www-Authenticate"] = []string{"Bearer", `Basic realm="nodefence: enter any user name, and a Kubernetes token as the password", charset="UTF-8"`}
 	}
 	if status != http.StatusOK {
@@ -60,7 +59,7 @@ func matchesPath(path string, all []string) bool {
 	})
 }
 
-// toLoopback tells whether a request's Host is a loopback address, or the name of one.
+// toLoopback reports whether a Host header is localhost or a loopback address.
 func toLoopback(host string) bool {
 	if h, _, err := net.SplitHostPort(host); err == nil {
 		host = h
@@ -68,7 +67,7 @@ func toLoopback(host string) bool {
 	return strings.EqualFold(host, "localhost") || net.ParseIP(strings.Trim(host, "[]")).IsLoopback()
 }
 
-// judge says whether a request goes on to the pages, and if not, why.
+// authorize returns 200 for a permitted request, or else a status and its explanation.
 func (g *Gate) authorize(r *http.Request, open bool) (status int, why string) {
 	if r.ContentLength != 0 {
 		return http.StatusRequestEntityTooLarge, "requests must not have a body"
@@ -92,7 +91,7 @@ func (g *Gate) authorize(r *http.Request, open bool) (status int, why string) {
 	case Unknown:
 		return http.StatusUnauthorized, "the API server rejected the token; it may be invalid or expired"
 	}
-	if r.Context().Err() == nil { // nobody hung up
+	if r.Context().Err() == nil { // the client has not disconnected
 		g.logReviewError(err)
 	}
 	return http.StatusServiceUnavailable, "cannot verify your access with the API server; try again, or check the nodefence log"
@@ -107,8 +106,7 @@ func (g *Gate) review(r *http.Request, token string) (Answer, error) {
 	return g.Reviewer.Review(r.Context(), token, strings.ToLower(r.Method), r.URL.Path)
 }
 
-// complain says in the log what prevents a review, once a minute at most: strangers can
-// ask as often as they like.
+// logReviewError logs at most once a minute, because any client can cause errors.
 func (g *Gate) logReviewError(err error) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -118,7 +116,7 @@ func (g *Gate) logReviewError(err error) {
 	}
 }
 
-// bearer gives the request's token; empty when it has none. Browsers send it as a password.
+// bearer returns the request's token, or "". Browsers send it as the Basic password.
 func bearer(r *http.Request) string {
 	if _, password, basic := r.BasicAuth(); basic {
 		return strings.TrimSpace(password)

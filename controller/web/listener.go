@@ -6,14 +6,14 @@ import (
 	"sync"
 )
 
-// sharedListener bounds how many connections are open at once, and never keeps a new one waiting: the client
-// that has the most loses its oldest. So nobody who holds many keeps out the kubelet, which ends a controller
-// whose probe is not answered.
+// fairListener limits open connections without blocking new ones. At the limit, the client with the
+// most connections loses its oldest. No client can therefore lock out the kubelet, which kills a
+// controller whose probe fails.
 type fairListener struct {
 	net.Listener
 	limit int
 	mu    sync.Mutex
-	// open are the connections in the order in which they came.
+	// open lists the connections, oldest first.
 	open []*fairConn
 }
 
@@ -37,7 +37,7 @@ func (l *fairListener) Accept() (net.Conn, error) {
 	return next, nil
 }
 
-// add takes a connection in, and gives the one that has to make room for it.
+// add registers a connection and returns the one to close for it, if any.
 func (l *fairListener) add(next *fairConn) *fairConn {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -56,7 +56,7 @@ func (l *fairListener) add(next *fairConn) *fairConn {
 	return l.open[slices.IndexFunc(l.open, func(c *fairConn) bool { return c.client == busiest })]
 }
 
-// Close ends the connection and gives its place back.
+// Close closes the connection and frees its slot.
 func (c *fairConn) Close() error {
 	c.from.mu.Lock()
 	c.from.open = slices.DeleteFunc(c.from.open, func(o *fairConn) bool { return o == c })

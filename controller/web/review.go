@@ -23,22 +23,20 @@ import (
 )
 
 const (
-	// reviewDeadline is for both questions together: a Prometheus waits 10 s for its
-	// whole scrape.
+	// reviewDeadline covers both reviews, within Prometheus' scrape timeout of 10 s.
 	reviewDeadline = 5 * time.Second
-	// permitLasts is how long a withdrawn right may still be used.
+	// permitTTL is how long a revoked permission remains usable.
 	permitTTL = time.Minute
-	// mostPermits bounds the memory; there are a few scrapers.
+	// maxPermits bounds the cache, which serves a few scrapers.
 	maxPermits = 256
-	// reviewsPerSecond and reviewsAtOnce bound what strangers can make us ask.
+	// These limit the reviews that unauthenticated clients can cause.
 	reviewsPerSecond, reviewBurst = 5, 10
 )
 
-// question is what the API server is asked about the owner of a token: may they see a page, or list the pods of a
-// namespace? It is one of the two.
+// access is the permission to review: either a verb on a path, or listing pods in a namespace.
 type access struct{ verb, path, namespace string }
 
-// String names what is asked for.
+// String describes the permission.
 func (q access) String() string {
 	if q.namespace != "" {
 		return "list pods in namespace " + q.namespace
@@ -59,46 +57,46 @@ func (q access) spec(user *authenticationv1.UserInfo) authorizationv1.SubjectAcc
 	return spec
 }
 
-// Answer is what the API server says of a token and a page.
+// Answer is the result of a review.
 type Answer int
 
-// The answers. The zero value lets nobody in.
+// The results. The zero value denies access.
 const (
-	// NotAsked is when the API server could not be asked, or gave no clear answer.
+	// NotAsked means that the review failed or was inconclusive.
 	NotAsked Answer = iota
-	// Unknown is for a token that belongs to nobody.
+	// Unknown means that the token is not authenticated.
 	Unknown
-	// Forbidden is for somebody who may not see the page.
+	// Forbidden means that the user lacks the permission.
 	Forbidden
-	// Permitted is for somebody who may.
+	// Permitted means that the user has the permission.
 	Permitted
 )
 
-// Reviewer asks the API server who a token belongs to and whether they may see a page.
+// Reviewer authenticates and authorizes tokens through the API server.
 type Reviewer struct {
 	tokens typedauthenticationv1.TokenReviewInterface
 	access typedauthorizationv1.SubjectAccessReviewInterface
-	// permits holds only who was let in. A refusal is asked anew each time: a right that
-	// was just given is in force at once, and strangers can push nobody out.
+	// permits caches only successes, so a new permission applies immediately and invalid tokens
+	// cannot evict entries.
 	permits *cache.LRUExpireCache
 	limit   flowcontrol.RateLimiter
-	// deadline is for one review.
+	// deadline bounds one review.
 	deadline time.Duration
 }
 
-// permit is what the owner of a token may do, with the token's digest: the memory holds no token.
+// permit is a cache key. It holds the token's digest, never the token.
 type permit struct {
 	token [sha256.Size]byte
 	access
 }
 
-// NewReviewer makes a reviewer with clients and a limit of its own, so that no storm of
-// scrapes uses up the calls by which nodes are fenced.
+// NewReviewer returns a Reviewer with its own clients and rate limit, so that scrapes cannot delay
+// fencing.
 func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	cfg := rest.CopyConfig(cluster)
 	cfg.ContentType = runtime.ContentTypeJSON
 	cfg.QPS = -1
-	cfg.RateLimiter = nil // Review has the limit: who is beyond it does not wait
+	cfg.RateLimiter = nil // review applies its own limit, which rejects instead of waiting
 	client, err := rest.HTTPClientFor(cfg)
 	if err != nil {
 		return nil, fmt.Errorf("create a client for reviews: %w", err)
@@ -118,13 +116,13 @@ func NewReviewer(cluster *rest.Config) (*Reviewer, error) {
 	}, nil
 }
 
-// Review tells whether whoever has the token may see a page. An error comes with the
-// answer NotAsked, and never holds the token.
+// Review checks whether the token's user may access a path. An error comes with NotAsked and never
+// contains the token.
 func (r *Reviewer) Review(ctx context.Context, token, verb, path string) (Answer, error) {
 	return r.review(ctx, token, access{verb: verb, path: path})
 }
 
-// ReviewPods tells in the same way whether they may list the pods of a namespace.
+// ReviewPods is like Review, for the permission to list pods in a namespace.
 func (r *Reviewer) ReviewPods(ctx context.Context, token, namespace string) (Answer, error) {
 	return r.review(ctx, token, access{namespace: namespace})
 }
@@ -158,7 +156,7 @@ func (a Answer) unless(err error) Answer {
 	return a
 }
 
-// whose gives the token's user; nil when it belongs to nobody.
+// authenticate returns the token's user, or nil if the token is invalid.
 func (r *Reviewer) authenticate(ctx context.Context, token string) (*authenticationv1.UserInfo, error) {
 	review, err := r.tokens.Create(ctx, &authenticationv1.TokenReview{Spec: authenticationv1.TokenReviewSpec{Token: token}}, metav1.CreateOptions{})
 	switch {
@@ -172,14 +170,14 @@ func (r *Reviewer) authenticate(ctx context.Context, token string) (*authenticat
 	return &review.Status.User, nil
 }
 
-// may tells whether the user may do what is asked.
+// authorize reports whether the user has the permission.
 func (r *Reviewer) authorize(ctx context.Context, user *authenticationv1.UserInfo, q access) (bool, error) {
 	sent := q.spec(user)
 	review, err := r.access.Create(ctx, &authorizationv1.SubjectAccessReview{Spec: sent}, metav1.CreateOptions{})
 	if err != nil {
 		return false, fmt.Errorf("review the permission to %s: %w", q, sanitize(ctx, err))
 	}
-	// The API server repeats the question. An answer to another one is none.
+	// The API server echoes the request. A response to any other request is an error.
 	echoed := review.Spec
 	if echoed.User != sent.User || !reflect.DeepEqual(echoed.NonResourceAttributes, sent.NonResourceAttributes) || !reflect.DeepEqual(echoed.ResourceAttributes, sent.ResourceAttributes) {
 		return false, fmt.Errorf("review the permission to %s: the API server's response is for a different request", q)
@@ -187,8 +185,7 @@ func (r *Reviewer) authorize(ctx context.Context, user *authenticationv1.UserInf
 	return review.Status.Allowed && !review.Status.Denied, nil
 }
 
-// inOurWords says what went wrong in our own words: what a server, or something in
-// its place, answers may repeat the token that it was sent.
+// sanitize replaces an error's text, because a server or proxy may echo the token in it.
 func sanitize(ctx context.Context, err error) error {
 	var (
 		status apierrors.APIStatus

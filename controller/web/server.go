@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	// mostConnections is for a few scrapers and kubelets.
+	// maxConnections allows for a few scrapers and kubelets.
 	maxConnections = 64
-	// shutdownGrace is what those who are being answered have left when we end.
+	// shutdownGrace is how long requests in progress may take at shutdown.
 	shutdownGrace = 2 * time.Second
 )
 
-// Serve answers until ctx ends.
+// Serve handles requests until ctx ends.
 func (s *Site) Serve(ctx context.Context) error {
-	// Strangers can cause most of what the server complains about.
+	// Any client can provoke most server errors, so they are logged at debug level.
 	errorLog, err := zap.NewStdLogAt(s.log, zap.DebugLevel)
 	if err != nil {
 		return err
@@ -29,10 +29,10 @@ func (s *Site) Serve(ctx context.Context) error {
 	server := &http.Server{
 		Handler: s.handler, ErrorLog: errorLog, MaxHeaderBytes: 16 << 10,
 		ReadHeaderTimeout: 5 * time.Second, ReadTimeout: 10 * time.Second, WriteTimeout: 30 * time.Second, IdleTimeout: 2 * time.Minute,
-		BaseContext: func(net.Listener) context.Context { return ctx }, // who waits for a review need not any more
+		BaseContext: func(net.Listener) context.Context { return ctx }, // shutdown cancels pending reviews
 		Protocols:   &http.Protocols{},
 	}
-	// With HTTP/2 a connection could carry any number of requests.
+	// HTTP/2 would let one connection carry any number of requests.
 	server.Protocols.SetHTTP1(true)
 	stopped := make(chan struct{})
 	serving, stop := context.WithCancel(ctx)
@@ -42,7 +42,7 @@ func (s *Site) Serve(ctx context.Context) error {
 		grace, cancel := context.WithTimeout(context.WithoutCancel(ctx), shutdownGrace)
 		defer cancel()
 		if server.Shutdown(grace) != nil {
-			_ = server.Close() // what is still open has had its time
+			_ = server.Close() // the grace period is over
 		}
 	}()
 	l := &fairListener{Listener: s.listener, limit: maxConnections}

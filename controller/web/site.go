@@ -13,7 +13,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Site is an address on which pages are served.
+// Site is a listening HTTP server.
 type Site struct {
 	listener    net.Listener
 	handler     http.Handler
@@ -21,29 +21,28 @@ type Site struct {
 	log         *zap.Logger
 }
 
-// Options say where the controller's pages are, and for whom.
+// Options configures a Site.
 type Options struct {
-	// Address is a host and a port. On a loopback address metrics are for everybody, and
-	// plain HTTP will do.
+	// Address is HOST:PORT. On a loopback address, metrics need no token and TLS is optional.
 	Address string
-	// CertFile and KeyFile hold the certificate. Without them a site that is not on a
-	// loopback address makes its own.
+	// CertFile and KeyFile hold the certificate. Without them, a site on a non-loopback address
+	// generates one.
 	CertFile, KeyFile string
-	// AnonymousMetrics opens /metrics to everybody, wherever it is.
+	// AnonymousMetrics serves /metrics without a token on any address.
 	AnonymousMetrics bool
-	// Pages are what is served.
+	// Pages handles the authorized requests.
 	Pages http.Handler
-	// Local are further paths that everybody may ask for on a loopback address, as metrics;
-	// one that ends with / stands for all below.
+	// Local lists more paths that need no token on a loopback address. A trailing / matches a
+	// subtree.
 	Local []string
-	// Namespace: see Gate.
+	// Namespace sets Gate.Namespace.
 	Namespace func(path string) string
-	// Cluster is asked who may see a page.
+	// Cluster is the API server that authorizes requests.
 	Cluster *rest.Config
 	Log     *zap.Logger
 }
 
-// Listen opens the address. The site answers once it is served.
+// Listen opens the address. Call Serve to handle requests.
 func Listen(ctx context.Context, o Options) (*Site, error) {
 	if (o.CertFile == "") != (o.KeyFile == "") {
 		return nil, errors.New("the TLS certificate and key must be set together; specify both files or neither")
@@ -85,8 +84,8 @@ func selfSignedForHost() (GetCertificate, error) {
 	return SelfSigned(host)
 }
 
-// ListenProfiles opens an address for Go's profiles of this process. They show its
-// memory, with the credentials in it: only a loopback address will do.
+// ListenProfiles opens an address for pprof. It requires a loopback address, because profiles
+// expose memory, including credentials.
 func ListenProfiles(ctx context.Context, address string, log *zap.Logger) (*Site, error) {
 	a, err := net.ResolveTCPAddr("tcp", address)
 	if err != nil {
@@ -105,14 +104,14 @@ func ListenProfiles(ctx context.Context, address string, log *zap.Logger) (*Site
 	return s, s.open(ctx, a)
 }
 
-// open listens on the very address that was judged: a name may have several.
+// open listens on the resolved address that was checked, because a name may have several.
 func (s *Site) open(ctx context.Context, a *net.TCPAddr) (err error) {
 	s.listener, err = (&net.ListenConfig{}).Listen(ctx, "tcp", a.String())
 	return err
 }
 
-// Addr is where the site is.
+// Addr returns the listening address.
 func (s *Site) Addr() net.Addr { return s.listener.Addr() }
 
-// Encrypted tells whether the site speaks HTTPS.
+// Encrypted reports whether the site uses HTTPS.
 func (s *Site) Encrypted() bool { return s.certificate != nil }

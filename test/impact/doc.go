@@ -1,3 +1,3 @@
-// Package impact holds what nodefence foretells of a loss (controller/impact) against what Kubernetes' own scheduler then
-// does: on the real control plane, with clusters that are drawn by chance.
+// Package impact compares the predictions of controller/impact with the real Kubernetes scheduler,
+// on randomly generated clusters.
 package impact

@@ -1,3 +1,3 @@
-// Package page looks at the controller's pages with a real browser, beside a real control
-// plane. It is a module of its own, so that nodefence's does not depend on a browser's.
+// Package page tests the web pages with a real browser and control plane. It is a separate module,
+// so that nodefence does not depend on a browser library.
 package page

@@ -1,5 +1,4 @@
-// Package night is a cluster after a bad night, for tests: what stories of the decision core
-// have left in it, as the controller stores it.
+// Package night is a test fixture: a cluster with the stored cases of several failure scenarios.
 package night
 
 import (
@@ -17,10 +16,10 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// Now is when people look: a while after every story has begun.
+// Now is the time of viewing, after all scenarios have run.
 var Now = time.Date(2026, 1, 1, 12, 30, 0, 0, time.UTC)
 
-// Stories are what happened to each node, as a scenario.
+// Stories has each node's scenario.
 var Stories = map[string]string{
 	"node-1": "machine loses-power\nrun 3m\nmachine on\nrun until=Closed",
 	"node-2": "policy mode=Fence\nkubelet stops\nrun 8m",
@@ -31,7 +30,7 @@ var Stories = map[string]string{
 	"node-7": "policy mode=Observe\nmachine loses-power\nrun 2m",
 }
 
-// Play gives the case that a story ends with, as the controller stores it.
+// Play runs a scenario and returns its last case as the controller would store it.
 func Play(t testing.TB, node, story string) *v1alpha1.FencingCase {
 	t.Helper()
 	w := scenario.New()
@@ -53,7 +52,7 @@ func Play(t testing.TB, node, story string) *v1alpha1.FencingCase {
 	return fc
 }
 
-// Cluster is that cluster: what the stories left, and two nodes that are well.
+// Cluster returns the fixture: the nodes of Stories and two healthy nodes.
 func Cluster(t testing.TB) inspect.Cluster {
 	t.Helper()
 	c := inspect.Cluster{Now: Now, Outages: []message.Outage{{
@@ -85,7 +84,7 @@ func machine(node string, fenceable bool) *v1alpha1.FencingMachine {
 	return &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: node}, Status: v1alpha1.FencingMachineStatus{Group: "workers", Mode: "Confirm", Conditions: []metav1.Condition{c}}}
 }
 
-// CaseOf gives the case of a node.
+// CaseOf returns a node's case.
 func CaseOf(t testing.TB, c inspect.Cluster, node string) *v1alpha1.FencingCase {
 	t.Helper()
 	for _, fc := range c.Cases {
