@@ -1,6 +1,9 @@
 package impact
 
-import "math/bits"
+import (
+	"math/bits"
+	"slices"
+)
 
 // nodeSet is a bit set of node indexes.
 type nodeSet []uint64
@@ -25,12 +28,7 @@ func (s nodeSet) without(o nodeSet) {
 }
 
 func (s nodeSet) empty() bool {
-	for _, word := range s {
-		if word != 0 {
-			return false
-		}
-	}
-	return true
+	return !slices.ContainsFunc(s, func(word uint64) bool { return word != 0 })
 }
 
 func (s nodeSet) size() (n int) {

@@ -136,11 +136,7 @@ type budget struct {
 
 // AddBudget adds a PodDisruptionBudget.
 func (s *Snapshot) AddBudget(b *policyv1.PodDisruptionBudget) {
-	selector, err := metav1.LabelSelectorAsSelector(b.Spec.Selector)
-	if err != nil {
-		return // Kubernetes cannot parse it either, so it covers nothing
-	}
-	s.budgets[b.Namespace] = append(s.budgets[b.Namespace], &budget{b.Name, selector, int(b.Status.CurrentHealthy), int(b.Status.DesiredHealthy)})
+	s.budgets[b.Namespace] = append(s.budgets[b.Namespace], &budget{b.Name, selectorOf(b.Spec.Selector), int(b.Status.CurrentHealthy), int(b.Status.DesiredHealthy)})
 }
 
 // pod is a pod that is bound to a node and has not finished.

@@ -5,8 +5,10 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/duration"
+	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/fencing"
@@ -53,12 +55,7 @@ func (c Cluster) machine(node string) *v1alpha1.FencingMachine {
 
 // fenceable returns a machine's Fenceable condition.
 func fenceable(m *v1alpha1.FencingMachine) metav1.Condition {
-	for _, c := range m.Status.Conditions {
-		if c.Type == "Fenceable" {
-			return c
-		}
-	}
-	return metav1.Condition{Status: metav1.ConditionUnknown}
+	return ptr.Deref(meta.FindStatusCondition(m.Status.Conditions, "Fenceable"), metav1.Condition{Status: metav1.ConditionUnknown})
 }
 
 // open returns the open cases, held ones first, then the oldest first.

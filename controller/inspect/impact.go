@@ -9,6 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/duration"
 
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/plural"
 )
 
 // outcomeTitles lists the section of each outcome, worst first.
@@ -27,7 +28,7 @@ func ImpactPage(l impact.Loss) Page {
 	if len(l.Workloads) == 0 {
 		return Page{{Text: []string{ifLost(l.Nodes) + ", no workload would lose a pod."}}}
 	}
-	page := Page{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), counted(len(l.Workloads), "workload"), counted(l.Pods, "pod"))}}}
+	page := Page{{Text: []string{fmt.Sprintf("%s, %s would lose %s.", ifLost(l.Nodes), plural.Count(len(l.Workloads), "workload"), plural.Count(l.Pods, "pod"))}}}
 	remedies := Part{Title: "Recommendations for workload owners"}
 	for _, f := range outcomeTitles {
 		p := Part{Title: f.title, Head: []string{"workload", "pods lost", "downtime", "reason"}}
@@ -62,7 +63,7 @@ func reasons(w *impact.Workload) string {
 	for _, r := range w.Reasons {
 		text := string(r.Cause) + ": " + r.Message
 		if r.Pods < w.Lost {
-			text += fmt.Sprintf(" (%s)", counted(r.Pods, "pod"))
+			text += fmt.Sprintf(" (%s)", plural.Count(r.Pods, "pod"))
 		}
 		if r.Estimated {
 			text += " (estimated)"
@@ -109,7 +110,7 @@ func basis(r impact.Recovery) string {
 	took := duration.HumanDuration(time.Duration(r.Seconds) * time.Second)
 	switch r.Basis {
 	case impact.Measured:
-		return fmt.Sprintf("%s is the median downtime of %s in this cluster.", took, counted(r.Cases, "case"))
+		return fmt.Sprintf("%s is the median downtime of %s in this cluster.", took, plural.Count(r.Cases, "case"))
 	case impact.Policy:
 		return took + " is calculated from the policy of the nodes' group. It excludes the time that the pods take to start."
 	case impact.Kubernetes:
@@ -144,7 +145,7 @@ func EachPage(losses []impact.Loss) Page {
 		page = append(page, p)
 	}
 	if harmless > 0 {
-		page = append(page, Part{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", counted(harmless, "node"))}})
+		page = append(page, Part{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", plural.Count(harmless, "node"))}})
 	}
 	return page
 }
@@ -172,11 +173,4 @@ func ifLost(names []string) string {
 	default:
 		return fmt.Sprintf("If %s and %s lost power now", strings.Join(names[:n-1], ", "), names[n-1])
 	}
-}
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
 }

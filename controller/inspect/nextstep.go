@@ -1,9 +1,11 @@
 package inspect
 
 import (
+	"slices"
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/timing"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 )
@@ -44,10 +46,6 @@ func ComingOf(fc *v1alpha1.FencingCase) Coming {
 //
 //nolint:gocritic // by value, as Decide
 func due(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
-	leaves := collectedAfter
-	if p.Fast {
-		leaves = deletedAfter
-	}
 	switch s.State {
 	case fencing.Suspected.String():
 		proved := provedBy(s, p)
@@ -56,16 +54,16 @@ func due(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
 		}
 		notReady := timeOf(s.NotReadySince)
 		if notReady.IsZero() && s.LeaseRenewedAt != nil {
-			notReady = s.LeaseRenewedAt.UTC().Add(notReadyAfter)
+			notReady = s.LeaseRenewedAt.UTC().Add(timing.NotReady)
 		}
-		return later(proved, notReady)
+		return slices.MaxFunc([]time.Time{proved, notReady}, time.Time.Compare)
 	case fencing.PoweringOff.String():
 		if s.PowerOff != nil && s.PowerOff.EndedAt != nil {
 			return s.PowerOff.EndedAt.UTC().Add(p.HoldAfterPowerOff)
 		}
 	case fencing.Tainted.String():
 		if s.Taint != nil && s.Taint.AppliedAt != nil && s.Taint.EvacuatedAt == nil {
-			return s.Taint.AppliedAt.UTC().Add(leaves)
+			return s.Taint.AppliedAt.UTC().Add(timing.PodDeletion(p.Fast))
 		}
 	case fencing.Recovering.String():
 		if s.ReadySince != nil {
@@ -88,11 +86,4 @@ func provedBy(s *v1alpha1.FencingCaseStatus, p fencing.Policy) time.Time {
 		return s.NotReadySince.UTC().Add(p.PowerOffAfter)
 	}
 	return time.Time{}
-}
-
-func later(a, b time.Time) time.Time {
-	if a.After(b) {
-		return a
-	}
-	return b
 }

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+
+	"github.com/nodefence/nodefence/controller/internal/plural"
 )
 
 // maxRecent limits the finished outages on the status page.
@@ -50,7 +52,7 @@ func (o Outages) list(title string, all []Outage) Part {
 
 func (o Outages) withUnread(p Page) Page {
 	if o.Unread > 0 {
-		p = append(p, Part{Text: []string{"Not shown: outages from " + counted(o.Unread, "more node failure") + "."}})
+		p = append(p, Part{Text: []string{"Not shown: outages from " + plural.Count(o.Unread, "more node failure") + "."}})
 	}
 	return p
 }

@@ -8,19 +8,13 @@ import (
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/timing"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// Default timings (docs/performance.md). Kubernetes marks a node NotReady after 50 s, a Lease is
-// late after 15 s, and the pod garbage collector runs every 20 s. With fast failover, nodefence
-// deletes the pods itself within seconds.
-const (
-	notReadyAfter  = 50 * time.Second
-	lateAfter      = 15 * time.Second
-	collectedAfter = 20 * time.Second
-	deletedAfter   = 5 * time.Second
-)
+// lateAfter is how long after its last renewal a Lease is noticed as late (docs/performance.md).
+const lateAfter = 15 * time.Second
 
 // Recoveries returns the expected downtime for each node that nodefence would taint after a power
 // loss.
@@ -99,9 +93,9 @@ func median(all []time.Duration) time.Duration {
 //
 //nolint:gocritic // by value, as Decide
 func expectedDowntime(p fencing.Policy) time.Duration {
-	proved := max(lateAfter, p.SuspectAfter) + p.Hold
-	if p.Fast {
-		return proved + deletedAfter
+	tainted := max(lateAfter, p.SuspectAfter) + p.Hold
+	if !p.Fast {
+		tainted = max(tainted, timing.NotReady)
 	}
-	return max(proved, notReadyAfter) + collectedAfter
+	return tainted + timing.PodDeletion(p.Fast)
 }

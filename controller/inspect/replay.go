@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
@@ -51,7 +52,7 @@ func ReplayPage(all []Replayed) Page {
 		}
 		p.Rows = append(p.Rows, row)
 	}
-	summary := fmt.Sprintf("%s replayed, none changed.", counted(len(all), "decision"))
+	summary := fmt.Sprintf("%s replayed, none changed.", plural.Count(len(all), "decision"))
 	if differ > 0 {
 		summary = fmt.Sprintf("%d of %d decisions would now differ.", differ, len(all))
 	}

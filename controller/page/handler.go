@@ -8,6 +8,7 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -15,6 +16,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/client-go/rest"
 
+	"github.com/nodefence/nodefence/controller/cases"
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/picture"
 	"github.com/nodefence/nodefence/fencing"
@@ -214,11 +216,7 @@ func (p *pages) fencingCase(r *http.Request, l *snapshot) (title string, page an
 	name := r.PathValue("name")
 	fc := l.full[name]
 	if fc == nil {
-		known := false
-		for _, c := range l.cases {
-			known = known || c.Name == name
-		}
-		if !known {
+		if !slices.ContainsFunc(l.cases, func(c cases.Row) bool { return c.Name == name }) {
 			return "", nil, errNoPage
 		}
 		ctx, cancel := context.WithTimeout(r.Context(), readTimeout)

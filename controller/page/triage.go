@@ -91,9 +91,8 @@ func newTriage(l *snapshot) triage {
 		if free {
 			down = t.takeStranded(down, l.at)
 		}
-		tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(fc.Status.OpenedAt), Next: l.coming[fc.Name], At: l.at}
-		tr.MoreDown = max(0, len(down)-maxDown)
-		tr.Down = down[:len(down)-tr.MoreDown]
+		tr := caseSummary{Case: fc.Name, Node: fc.Spec.NodeName, Since: moment(fc.Status.OpenedAt), Next: l.coming[fc.Name], At: l.at, Down: down}
+		tr.MoreDown = cutTo(&tr.Down, maxDown)
 		h := fc.Status.Hold
 		switch {
 		case free && len(down) > 0:

@@ -1,6 +1,7 @@
 package picture
 
 import (
+	"cmp"
 	"slices"
 	"time"
 )
@@ -55,7 +56,7 @@ func newAxis(moments []time.Time) axis {
 	for i := range a.segments {
 		byLength = append(byLength, &a.segments[i])
 	}
-	slices.SortFunc(byLength, func(a, b *segment) int { return int(min(max(a.length-b.length, -1), 1)) })
+	slices.SortFunc(byLength, func(a, b *segment) int { return cmp.Compare(a.length, b.length) })
 	for i, p := range byLength {
 		if shorter := max(a.length, minCutScale); i > 0 && p.length/cutFactor > shorter {
 			p.length = shorter / 2

@@ -1,6 +1,7 @@
 package picture
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/jedib0t/go-pretty/v6/text"
@@ -25,11 +26,7 @@ type line struct {
 }
 
 func newLine(width int) *line {
-	l := &line{letters: make([]rune, width), tones: make([]Tone, width)}
-	for i := range l.letters {
-		l.letters[i] = ' '
-	}
-	return l
+	return &line{letters: slices.Repeat([]rune{' '}, width), tones: make([]Tone, width)}
 }
 
 func (l *line) write(at int, label string, t Tone) {

@@ -4,7 +4,6 @@ import (
 	_ "embed" // for Style
 	"fmt"
 	"html"
-	"math"
 	"strings"
 	"unicode"
 )
@@ -79,15 +78,15 @@ func (p Picture) svg(width, around int) string {
 	s := layers{left: left + margin}
 	y := float64(headHeight)
 	for _, r := range d.rows {
-		write(&s.labels, `<text class="title" x="0" y="%s">%s</text>`, px(y+baseline), escape(c.shorten(r.title, room/1.1)))
+		fmt.Fprintf(&s.labels, `<text class="title" x="0" y="%s">%s</text>`, px(y+baseline), escape(c.shorten(r.title, room/1.1)))
 		s.draw(r, y+lead, d.cuts)
 		y += lead + float64(r.lines*lineHeight) + laneGap
 	}
 	for _, t := range d.ticks {
-		write(&s.below, `<path class="grid" d="M%s 20V%s"/><text class="soft" x="%s" y="14">%s</text>`, px(s.left+t.at), px(y), px(s.left+t.from), escape(t.label))
+		fmt.Fprintf(&s.below, `<path class="grid" d="M%s 20V%s"/><text class="soft" x="%s" y="14">%s</text>`, px(s.left+t.at), px(y), px(s.left+t.from), escape(t.label))
 	}
 	if lead == 0 {
-		write(&s.below, `<text class="soft" x="0" y="14">%s</text>`, escape(p.clock()))
+		fmt.Fprintf(&s.below, `<text class="soft" x="0" y="14">%s</text>`, escape(p.clock()))
 	}
 	return head(p, width, int(y), around) + s.below.String() + s.bars.String() + s.labels.String() + "</svg>"
 }
@@ -110,22 +109,20 @@ type layers struct {
 	below, bars, labels strings.Builder
 }
 
-func write(b *strings.Builder, format string, args ...any) { fmt.Fprintf(b, format, args...) }
-
 // draw adds a lane at height y.
 func (s *layers) draw(r row, y float64, cuts []cut) {
 	for _, b := range r.bars {
 		at := s.left + b.from
-		write(&s.bars, `<g class="%s"><title>%s</title><rect x="%s" y="%s" width="%s" height="%d" rx="3"/></g>`,
-			tones[b.tone], escape(b.fullLabel), px(at), px(y), px(math.Max(minBarWidth, b.to-b.from-1)), barHeight)
+		fmt.Fprintf(&s.bars, `<g class="%s"><title>%s</title><rect x="%s" y="%s" width="%s" height="%d" rx="3"/></g>`,
+			tones[b.tone], escape(b.fullLabel), px(at), px(y), px(max(minBarWidth, b.to-b.from-1)), barHeight)
 		for _, c := range cuts {
 			if b.from < c.at-10 && c.at+10 < b.to {
 				x := s.left + c.at
-				write(&s.bars, `<path class="cut" d="M%s %sl6 -%dM%s %sl6 -%d"/>`, px(x-5), px(y+barHeight), barHeight, px(x), px(y+barHeight), barHeight)
+				fmt.Fprintf(&s.bars, `<path class="cut" d="M%s %sl6 -%dM%s %sl6 -%d"/>`, px(x-5), px(y+barHeight), barHeight, px(x), px(y+barHeight), barHeight)
 			}
 		}
 		if b.label != "" {
-			write(&s.labels, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.label))
+			fmt.Fprintf(&s.labels, `<text x="%s" y="%s">%s</text>`, px(at+7), px(y+baseline), escape(b.label))
 		}
 	}
 	for _, f := range r.flags {
@@ -138,11 +135,11 @@ func (s *layers) draw(r row, y float64, cuts []cut) {
 			anchor = "end"
 		}
 		if f.ofBar {
-			write(&s.bars, `<path class="lead" d="M%s %sV%sh%s"/>`, px(at+1), px(y+barHeight), px(top+middle), px(side*6))
+			fmt.Fprintf(&s.bars, `<path class="lead" d="M%s %sV%sh%s"/>`, px(at+1), px(y+barHeight), px(top+middle), px(side*6))
 		} else {
-			write(&s.bars, `<g class="%s"><circle cx="%s" cy="%s" r="5"/></g>`, tones[f.tone], px(at), px(top+middle))
+			fmt.Fprintf(&s.bars, `<g class="%s"><circle cx="%s" cy="%s" r="5"/></g>`, tones[f.tone], px(at), px(top+middle))
 		}
-		write(&s.labels, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.label))
+		fmt.Fprintf(&s.labels, `<text x="%s" y="%s" text-anchor="%s">%s</text>`, px(at+side*9), px(top+baseline), anchor, escape(f.label))
 	}
 }
 

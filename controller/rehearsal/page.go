@@ -6,6 +6,7 @@ import (
 
 	"github.com/nodefence/nodefence/controller/impact"
 	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -14,12 +15,8 @@ var titles = map[Failure]string{PowerLoss: "If the machine lost power now", Hang
 // Page formats the rehearsal.
 func (r *Rehearsal) Page() inspect.Page {
 	page := inspect.Page{{Text: r.summary()}}
-	warnings := inspect.Part{Title: "Warnings"}
-	for _, w := range r.Warnings {
-		warnings.Rows = append(warnings.Rows, inspect.Row{Cells: []string{"-", w}, Tone: inspect.Alarming})
-	}
-	if len(warnings.Rows) > 0 {
-		page = append(page, warnings)
+	if len(r.Warnings) > 0 {
+		page = append(page, bullets("Warnings", inspect.Alarming, r.Warnings))
 	}
 	if problems := r.problemsPart(); len(problems.Rows) > 0 {
 		page = append(page, problems)
@@ -34,12 +31,15 @@ func (r *Rehearsal) Page() inspect.Page {
 	if r.Loss != nil {
 		page = append(page, inspect.ImpactPage(*r.Loss)...)
 	}
-	page = append(page, r.observedPart())
-	assumed := inspect.Part{Title: "Assumptions"}
-	for _, a := range r.Assumed {
-		assumed.Rows = append(assumed.Rows, inspect.Row{Cells: []string{"-", a}})
+	return append(page, r.observedPart(), bullets("Assumptions", inspect.Plain, r.Assumed))
+}
+
+func bullets(title string, tone inspect.Tone, items []string) inspect.Part {
+	p := inspect.Part{Title: title}
+	for _, item := range items {
+		p.Rows = append(p.Rows, inspect.Row{Cells: []string{"-", item}, Tone: tone})
 	}
-	return append(page, assumed)
+	return p
 }
 
 // summary returns the opening sentences.
@@ -117,7 +117,7 @@ func (r *Rehearsal) observedPart() inspect.Part {
 	for i := range r.Machine {
 		add(r.Machine[i].Provider, "%s", r.Machine[i].summary())
 	}
-	add("workloads", "%s and %s would have to leave the node", counted(len(o.Workloads.Leaving), "pod"), counted(len(o.Workloads.Attachments), "volume"))
+	add("workloads", "%s and %s would have to leave the node", plural.Count(len(o.Workloads.Leaving), "pod"), plural.Count(len(o.Workloads.Attachments), "volume"))
 	if r.seen.GraceKnown {
 		add("Kubernetes", "marks an unresponsive node NotReady after %s", r.seen.GracePeriod)
 	}
@@ -125,7 +125,7 @@ func (r *Rehearsal) observedPart() inspect.Part {
 		add("cluster", "%d of %d nodes currently unresponsive", silent, o.Cluster.Nodes)
 	}
 	if d := o.Cluster.Domain; d.Name != "" {
-		add("failure domain", "%s, with %s", d.Name, counted(d.Nodes, "node"))
+		add("failure domain", "%s, with %s", d.Name, plural.Count(d.Nodes, "node"))
 	}
 	return p
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/internal/plural"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
 	"github.com/nodefence/nodefence/fencing/scenario"
@@ -133,18 +134,11 @@ func (rec *recorder) evacuationMessage() string {
 	rest := len(w.Leaving) - len(named)
 	switch {
 	case len(named) == 0:
-		return "the node is evacuated: " + counted(rest, "pod") + " can start elsewhere"
+		return "the node is evacuated: " + plural.Count(rest, "pod") + " can start elsewhere"
 	case rest == 0:
 		return "the node is evacuated and its volumes are detached: " + strings.Join(named, ", ") + " can start elsewhere"
 	}
-	return fmt.Sprintf("the node is evacuated and its volumes are detached: %s and %s can start elsewhere", strings.Join(named, ", "), counted(rest, "other pod"))
-}
-
-func counted(n int, noun string) string {
-	if n == 1 {
-		return "1 " + noun
-	}
-	return fmt.Sprintf("%d %ss", n, noun)
+	return fmt.Sprintf("the node is evacuated and its volumes are detached: %s and %s can start elsewhere", strings.Join(named, ", "), plural.Count(rest, "other pod"))
 }
 
 // stamp formats seconds as M:SS.

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/controller/impact"
+	"github.com/nodefence/nodefence/controller/internal/timing"
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -122,7 +123,7 @@ func (s *Seen) assumed() []string {
 		"The nodefence leader uses this configuration.",
 		"The machine fails just after the kubelet renews its Lease. This is the worst case, and failover is usually a few seconds faster.",
 		"The provider keeps responding as it did in this rehearsal, and reports Off as soon as the machine is off. A BMC that loses power together with its machine does neither.",
-		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within another %d s.", int(s.podsLeave().Seconds()), int(detachedAfter.Seconds())),
+		fmt.Sprintf("Kubernetes deletes the pods of a tainted node within %d s, and detaches their volumes within another %d s.", int(timing.PodDeletion(s.Policy.Fast).Seconds()), int(detachedAfter.Seconds())),
 	}
 	if !s.GraceKnown {
 		all = append(all, fmt.Sprintf("Kubernetes marks an unresponsive node NotReady after %s, the default of this version. If your kube-controller-manager uses another value, pass it with --grace-period.", s.GracePeriod))
@@ -142,11 +143,4 @@ func (s *Seen) assumed() []string {
 		all = append(all, "nodefence has no earlier record of the machine. The FencingMachines could not be read: "+s.Unlearned)
 	}
 	return all
-}
-
-func (s *Seen) podsLeave() time.Duration {
-	if s.Policy.Fast {
-		return deletedAfter
-	}
-	return collectedAfter
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/controller/inspect"
+	"github.com/nodefence/nodefence/controller/internal/timing"
 	"github.com/nodefence/nodefence/controller/picture"
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/journal"
@@ -29,13 +30,8 @@ var (
 	descriptions = map[Failure]string{PowerLoss: "the machine loses power", Hang: "the machine hangs: it stays on, but its kubelet stops sending heartbeats"}
 )
 
-// Default timings (docs/performance.md). The pod garbage collector runs every 20 s. With fast
-// failover, nodefence deletes the pods itself within seconds. The volumes are detached afterwards.
-const (
-	collectedAfter = 20 * time.Second
-	deletedAfter   = 5 * time.Second
-	detachedAfter  = 5 * time.Second
-)
+// detachedAfter is how long Kubernetes takes to detach volumes once their pods are gone.
+const detachedAfter = 5 * time.Second
 
 // Story is the simulated course of a failure. Its JSON form is stable.
 type Story struct {
@@ -115,7 +111,7 @@ const (
 
 // failureCommands returns the scenario commands that start a failure.
 func (s *Seen) failureCommands(f Failure) string {
-	pods := s.podsLeave()
+	pods := timing.PodDeletion(s.Policy.Fast)
 	var b strings.Builder
 	fmt.Fprintf(&b, "live-on grace=%s renewed-every=%s pods-leave=%s volumes-leave=%s\n", s.GracePeriod, max(s.RenewedEvery.Round(time.Second), time.Second), pods, pods+detachedAfter)
 	for _, w := range s.Ways {

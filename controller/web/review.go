@@ -138,22 +138,21 @@ func (r *Reviewer) review(ctx context.Context, token string, q access) (Answer, 
 	ctx, cancel := context.WithTimeout(ctx, r.deadline)
 	defer cancel()
 	user, err := r.authenticate(ctx, token)
-	if err != nil || user == nil {
-		return Unknown.unless(err), err
+	if err != nil {
+		return NotAsked, err
+	}
+	if user == nil {
+		return Unknown, nil
 	}
 	allowed, err := r.authorize(ctx, user, q)
-	if err != nil || !allowed {
-		return Forbidden.unless(err), err
+	if err != nil {
+		return NotAsked, err
+	}
+	if !allowed {
+		return Forbidden, nil
 	}
 	r.permits.Add(key, true, permitTTL)
 	return Permitted, nil
-}
-
-func (a Answer) unless(err error) Answer {
-	if err != nil {
-		return NotAsked
-	}
-	return a
 }
 
 // authenticate returns the token's user, or nil if the token is invalid.

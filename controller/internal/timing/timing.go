@@ -1,0 +1,16 @@
+// Package timing has the default delays of Kubernetes on which estimates rest (docs/performance.md).
+package timing
+
+import "time"
+
+// NotReady is how long after its last heartbeat a node is marked NotReady.
+const NotReady = 50 * time.Second
+
+// PodDeletion returns how long the pods of a tainted node take to go. The pod garbage collector
+// runs every 20 s. With fast failover, nodefence deletes the pods itself.
+func PodDeletion(fast bool) time.Duration {
+	if fast {
+		return 5 * time.Second
+	}
+	return 20 * time.Second
+}
