@@ -9,13 +9,11 @@ import (
 	"time"
 
 	larkconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/lark"
-	matrixconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 	signalconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/signal"
 	slackconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/slack"
 	teamsconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/teams"
 	telegramconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/telegram"
 	wecomconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/chat/wecom"
-	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 	opsgenieconfig "github.com/nicholas-fedor/shoutrrr/pkg/services/incident/opsgenie"
 
 	"github.com/nodefence/nodefence/config"
@@ -91,9 +89,17 @@ func (w *worker) newSender(address string) (sender.Sender, error) {
 		return nil, sender.Failure{Text: "the URL has the invalid port 0", Refused: true}
 	case u.Scheme == "pagerduty":
 		return pagerduty.New(*u)
+	case u.Scheme == "matrix":
+		return matrix.New(u)
+	case u.Scheme == "smtp":
+		return mail.New(*u, 2*w.s.Patience)
+	case u.Scheme == "teams" && strings.HasPrefix(u.Query().Get("host"), "https://"): // Current Shoutrrr wraps a workflow's URL.
+		return teams.Workflow{URL: u.Query().Get("host")}, nil
 	case u.Scheme == "jsm" && u.Host != "" && path[0] != "":
 		return opsgenie.NewJSM(u.Host, u.Path[1:]), nil
 	case u.Scheme != "https" || u.Host == "":
+	case isSlack(u) && (path[0] == "triggers" || path[0] == "workflows"):
+		return slack.Workflow{URL: address}, nil
 	case isSlack(u):
 		return slack.NewWebhook(address), nil
 	case slices.Contains(path, "workflows") && slices.Contains(path, "triggers"): // Each Microsoft cloud has its own domains.
@@ -117,10 +123,6 @@ func (w *worker) newSender(address string) (sender.Sender, error) {
 		return teams.Connector{URL: teamsconfig.BuildWebhookURL(c.Host, c.Group, c.Tenant, c.AltID, c.GroupOwner, c.ExtraID)}, nil
 	case *telegramconfig.Service:
 		return telegram.Sender{Config: s.Config}, nil
-	case *smtp.Service:
-		return mail.New(s.Config, 2*w.s.Patience)
-	case *matrixconfig.Service:
-		return &matrix.Sender{Config: s.Config}, nil
 	case *larkconfig.Service:
 		return lark.Sender{Config: s.Config}, nil
 	case *wecomconfig.Service:

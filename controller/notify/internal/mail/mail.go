@@ -9,16 +9,18 @@ import (
 	"errors"
 	"fmt"
 	"html"
-	"io"
 	"net"
 	"net/textproto"
+	"net/url"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/email/smtp"
 	"github.com/wneessen/go-mail"
 
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
 )
 
 const (
@@ -33,15 +35,37 @@ type Sender struct {
 	config *smtp.Config
 	// greeting bounds the time until the server is ready for a message.
 	greeting time.Duration
+	// helo is the client's name in the EHLO command.
+	helo string
 }
 
-// New returns a sender, or an error if an address is invalid.
-func New(c *smtp.Config, greeting time.Duration) (*Sender, error) {
+// New returns the sender for an smtp:// URL.
+func New(u url.URL, greeting time.Duration) (*Sender, error) {
+	query := url.Values{}
+	for key, values := range u.Query() {
+		query[strings.ToLower(key)] = values // Shoutrrr ignores the case of keys.
+	}
+	service, err := shoutrrr.Parse(u.String())
+	parsed, ok := service.(*smtp.Service)
+	if err != nil || !ok {
+		return nil, sender.ErrURL
+	}
+	c := parsed.Config
 	c.FixEmailTags() // URL decoding turns each "+" into a space.
-	if msg := mail.NewMsg(); msg.From(c.FromAddress) != nil || msg.To(c.ToAddresses...) != nil {
+	msg := mail.NewMsg()
+	if msg.From(c.FromAddress) != nil || msg.To(c.ToAddresses...) != nil {
 		return nil, sender.Failure{Text: "the URL contains an invalid email address", Refused: true}
 	}
-	return &Sender{config: c, greeting: max(greeting, c.Timeout)}, nil
+	return &Sender{config: c, greeting: max(greeting, c.Timeout), helo: heloName(query.Get("clienthost"), msg.GetFrom()[0].Address)}, nil
+}
+
+// heloName returns the configured name, or else the sender's domain. Servers reject "localhost",
+// which is Shoutrrr's default, and many also reject a pod's host name, which is not fully qualified.
+func heloName(configured, from string) string {
+	if configured == "auto" {
+		configured, _ = os.Hostname() // On failure, the sender's domain is used.
+	}
+	return cmp.Or(configured, from[strings.LastIndex(from, "@")+1:])
 }
 
 // Send sends a separate email to each recipient, because a server may reject a shared email
@@ -57,9 +81,9 @@ func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 		id := sha256.Sum256([]byte(m.EventID() + m.Text + to)) // A stable ID lets mailboxes discard duplicates.
 		msg.SetMessageIDWithValue(fmt.Sprintf("%x@nodefence", id[:16]))
 		msg.SetGenHeader("Auto-Submitted", "auto-generated")
-		msg.SetBodyString(mail.TypeTextPlain, m.Text)
+		msg.SetBodyString(mail.TypeTextPlain, m.Text+m.Footer)
 		if s.config.UseHTML {
-			msg.AddAlternativeString(mail.TypeTextHTML, "<pre>"+html.EscapeString(m.Text)+"</pre>")
+			msg.AddAlternativeString(mail.TypeTextHTML, "<pre>"+html.EscapeString(m.Text+m.Footer)+"</pre>")
 		}
 		return "250", s.deliver(ctx, msg)
 	})
@@ -91,13 +115,12 @@ func (s *Sender) options(ctx context.Context) []mail.Option {
 	c := s.config
 	trust := &tls.Config{ServerName: c.Host, MinVersion: tls.VersionTLS12, InsecureSkipVerify: c.SkipTLSVerify} //nolint:gosec // The URL asks for it.
 	implicitTLS := c.Encryption == smtp.EncMethods.ImplicitTLS || c.Encryption == smtp.EncMethods.Auto && c.Port == smtp.ImplicitTLSPort
-	dial := func(dialing context.Context, network, address string) (net.Conn, error) {
-		raw, err := (&net.Dialer{}).DialContext(dialing, network, address)
+	connect := func(dialing context.Context, _, address string) (net.Conn, error) {
+		conn, err := dial(dialing, address, sender.Proxy)
 		if err != nil {
 			return nil, err
 		}
-		context.AfterFunc(ctx, func() { _ = raw.Close() })
-		conn := boundedConn{raw, io.LimitReader(raw, maxResponses)}
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		if implicitTLS {
 			return tls.Client(conn, trust), nil
 		}
@@ -109,13 +132,9 @@ func (s *Sender) options(ctx context.Context) []mail.Option {
 	} else if c.RequireStartTLS {
 		policy = mail.TLSMandatory
 	}
-	helo := c.ClientHost
-	if helo == "auto" {
-		helo, _ = os.Hostname()
-	}
 	options := []mail.Option{
-		mail.WithPort(int(c.Port)), mail.WithTimeout(s.greeting), mail.WithHELO(cmp.Or(helo, "localhost")), mail.WithTLSConfig(trust),
-		mail.WithTLSPolicy(policy), mail.WithDialContextFunc(dial), mail.WithoutNoop(), mail.WithUsername(c.Username), mail.WithPassword(c.Password),
+		mail.WithPort(int(c.Port)), mail.WithTimeout(s.greeting), mail.WithHELO(s.helo), mail.WithTLSConfig(trust),
+		mail.WithTLSPolicy(policy), mail.WithDialContextFunc(connect), mail.WithoutNoop(), mail.WithUsername(c.Username), mail.WithPassword(c.Password),
 	}
 	switch c.Auth {
 	case smtp.AuthTypes.Plain:
@@ -141,11 +160,3 @@ func redact(err error) error {
 	}
 	return sender.Failure{Text: fmt.Sprintf("the mail server rejected the message with code %d", code), Refused: code >= 500}
 }
-
-// boundedConn is a connection that is read through a size limit.
-type boundedConn struct {
-	net.Conn
-	limited io.Reader
-}
-
-func (c boundedConn) Read(b []byte) (int, error) { return c.limited.Read(b) }

@@ -14,7 +14,7 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/matrix"
 
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
-	"github.com/nodefence/nodefence/fencing/message"
+	"github.com/nodefence/nodefence/controller/notify/internal/shoutrrr"
 )
 
 // maxText, in characters, keeps an event below the 64 KiB that servers accept.
@@ -22,8 +22,21 @@ const maxText = 10000
 
 // Sender sends to the rooms of a matrix:// URL, or to all rooms that the account has joined.
 type Sender struct {
-	Config *matrix.Config
-	token  string
+	config matrix.Config
+	// token is kept between messages, because Synapse allows only five logins and then one in 333 seconds.
+	token string
+}
+
+// New returns the sender for a matrix:// URL. It avoids Shoutrrr's router, which would log in.
+func New(u *url.URL) (*Sender, error) {
+	s := &Sender{}
+	if shoutrrr.Recover(func() error { return s.config.SetURL(u) }) != nil {
+		return nil, sender.ErrURL
+	}
+	if s.config.User == "" {
+		s.token = s.config.Password
+	}
+	return s, nil
 }
 
 // response has the fields of all responses that Sender reads.
@@ -35,12 +48,22 @@ type response struct {
 	RetryAfter int64    `json:"retry_after_ms"`
 }
 
-// Send implements sender.Sender.
+// Send implements sender.Sender. It logs in again if the server no longer accepts its token.
 func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
+	loggedIn := s.token != ""
+	response, err := s.send(ctx, m)
+	if loggedIn && s.token == "" {
+		m.Missed = ""
+		return s.send(ctx, m)
+	}
+	return response, err
+}
+
+func (s *Sender) send(ctx context.Context, m *sender.Message) (string, error) {
 	if err := s.login(ctx); err != nil {
 		return "", err
 	}
-	rooms := s.Config.Rooms
+	rooms := s.config.Rooms
 	if len(rooms) == 0 {
 		r, err := s.call(ctx, http.MethodGet, "/joined_rooms", nil)
 		if rooms = r.Rooms; len(rooms) == 0 {
@@ -53,7 +76,7 @@ func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 		r, err := s.call(ctx, http.MethodPost, "/join/"+url.PathEscape(room), struct{}{})
 		if err == nil && r.Room != "" {
 			path := fmt.Sprintf("/rooms/%s/send/m.room.message/%x", url.PathEscape(r.Room), transaction[:16])
-			r, err = s.call(ctx, http.MethodPut, path, map[string]string{"msgtype": "m.text", "body": message.Cut(m.Text, maxText)})
+			r, err = s.call(ctx, http.MethodPut, path, map[string]string{"msgtype": "m.text", "body": m.Plain(maxText)})
 		}
 		if err == nil && r.Event == "" {
 			err = sender.ErrUnconfirmed
@@ -62,11 +85,10 @@ func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	})
 }
 
-// login sets the token: the URL's own, or a new one for its user and password.
+// login gets a token for the URL's user and password, unless there is one.
 func (s *Sender) login(ctx context.Context) error {
-	c := s.Config
-	if c.User == "" {
-		s.token = c.Password
+	c := s.config
+	if c.User == "" || s.token != "" {
 		return nil
 	}
 	r, err := s.call(ctx, http.MethodPost, "/login", map[string]any{
@@ -79,13 +101,16 @@ func (s *Sender) login(ctx context.Context) error {
 
 func (s *Sender) call(ctx context.Context, method, path string, body any) (r response, err error) {
 	scheme, authorization := "https://", ""
-	if s.Config.DisableTLS {
+	if s.config.DisableTLS {
 		scheme = "http://"
 	}
 	if s.token != "" {
 		authorization = "Bearer " + s.token
 	}
-	a, err := sender.JSON(ctx, method, scheme+s.Config.Host+"/_matrix/client/v3"+path, authorization, body)
+	a, err := sender.JSON(ctx, method, scheme+s.config.Host+"/_matrix/client/v3"+path, authorization, body)
+	if a.Status == http.StatusUnauthorized && s.config.User != "" {
+		s.token = ""
+	}
 	if json.Unmarshal(a.Body, &r) != nil && err == nil {
 		return r, sender.ErrUnconfirmed
 	}

@@ -7,6 +7,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"net/http"
 	"net/url"
 	"strings"
@@ -28,21 +29,31 @@ type Sender struct {
 
 // New returns the sender for an opsgenie:// URL.
 func New(c *opsgenie.Config) Sender {
+	if c.Host == "api.atlassian.com" {
+		return Sender{jsmURL(c.Host), c}
+	}
 	return Sender{fmt.Sprintf("https://%s:%d/v2/alerts", c.Host, c.Port), c}
 }
 
 // NewJSM returns the sender for a jsm:// URL.
 func NewJSM(host, key string) Sender {
-	return Sender{"https://" + host + "/jsm/ops/integration/v2/alerts", &opsgenie.Config{APIKey: key}}
+	return Sender{jsmURL(host), &opsgenie.Config{APIKey: key}}
 }
+
+func jsmURL(host string) string { return "https://" + host + "/jsm/ops/integration/v2/alerts" }
 
 // Send creates or closes the alert m.Key. Creating an alert that is open only increments its count.
 func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	c, to := s.config, s.url
 	alias := strings.ReplaceAll(m.Key, "/", ":") // The alias becomes a path segment.
+	details := map[string]string{}
+	if m.Runbook != "" {
+		details["runbook"] = m.Runbook
+	}
+	maps.Copy(details, c.Details)
 	var body any = opsgenie.AlertPayload{
 		Message: m.Headline(maxMessage), Description: message.Cut(strings.TrimSpace(m.Text+"\n"+c.Description), maxDescription), Alias: alias,
-		Responders: c.Responders, VisibleTo: c.VisibleTo, Actions: c.Actions, Tags: c.Tags, Details: c.Details,
+		Responders: c.Responders, VisibleTo: c.VisibleTo, Actions: c.Actions, Tags: c.Tags, Details: details,
 		Entity: cmp.Or(c.Entity, m.View.Node), Source: cmp.Or(c.Source, "nodefence"), User: c.User, Note: c.Note,
 		Priority: cmp.Or(c.Priority, m.BySeverity("P5", "P3", "P1")),
 	}

@@ -33,6 +33,7 @@ var (
 	ErrUntrusted   = errors.New("the service's certificate is not trusted")
 	ErrTimeout     = errors.New("timed out waiting for a complete response")
 	ErrUnreachable = errors.New("cannot connect: connection refused, unknown host or unreachable network")
+	ErrProxy       = errors.New("cannot connect: the proxy is unreachable or refused the connection")
 	ErrURL         = Failure{Text: "the URL is not a valid Shoutrrr URL; see docs/notifications.md for examples", Refused: true}
 	ErrUnconfirmed = Failure{Text: "unexpected response: the service did not confirm that it accepted the message"}
 )
@@ -88,6 +89,8 @@ func Redact(err error) error {
 		return ErrUntrusted
 	}
 	switch kind := providers.ClassifyNetwork(err); {
+	case isProxyError(err):
+		return ErrProxy
 	case kind == fencing.TimedOut, errors.Is(err, context.DeadlineExceeded):
 		return ErrTimeout
 	case kind == fencing.Unreachable, unreachableText.MatchString(err.Error()):

@@ -44,7 +44,7 @@ func (b Bounded) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // Do makes one request. It follows no redirect, which would send the message and a token elsewhere.
 // A 2xx response with an incomplete or oversized body is an error.
-func (b Bounded) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+func Do(ctx context.Context, b Bounded, r providers.Request) (providers.Answer, error) {
 	req, err := http.NewRequestWithContext(ctx, r.Method, r.URL, bytes.NewReader(r.Body))
 	if err != nil {
 		return providers.Answer{}, ErrURL
@@ -73,7 +73,7 @@ func JSON(ctx context.Context, method, url, authorization string, body any, fina
 			return a, fmt.Errorf("encode the message: %w", err)
 		}
 	}
-	if a, err = (Bounded{}).Do(ctx, r); err != nil {
+	if a, err = Do(ctx, Bounded{}, r); err != nil {
 		return a, Redact(err)
 	}
 	return a, StatusError(a, time.Now(), final...)

@@ -35,6 +35,10 @@ type Message struct {
 	Digest int
 	// Key identifies the alert that a pager opens or resolves.
 	Key string
+	// Runbook links to the notice's runbook section, if it has one.
+	Runbook string
+	// Footer is a last line with that link, for services that have no field for it. It is never cut.
+	Footer string
 	// Reached holds the recipients that have the message, so that a retry skips them.
 	Reached map[string]bool
 	// Missed says why a recipient was skipped for good although others were reached.
@@ -50,21 +54,41 @@ func (m *Message) Headline(limit int) string {
 	return prefix + m.View.Headline(limit-len(prefix))
 }
 
-// Body returns the text to show below the headline. It omits the title if the headline has all of it.
-func (m *Message) Body(limit int) string {
-	body := m.Text
-	if strings.HasPrefix(m.Headline(LockScreen), m.View.Title) {
-		body = strings.TrimSpace(strings.TrimPrefix(m.Text, m.View.Title))
+// Plain returns the text and the footer in at most limit characters.
+func (m *Message) Plain(limit int) string { return m.withFooter(m.Text, limit) }
+
+// Body is like Plain, for a service that shows the headline separately.
+func (m *Message) Body(limit int) string { return m.withFooter(m.body(), limit) }
+
+// Full is like Plain, but starts with the headline, for a service without a title field.
+func (m *Message) Full(limit int) string {
+	headline := m.Headline(LockScreen)
+	if strings.HasPrefix(m.Text, m.View.Title) && strings.HasPrefix(headline, m.View.Title) || m.Text == headline {
+		return m.Plain(limit)
 	}
-	return message.Cut(cmp.Or(body, m.Text), limit)
+	return m.withFooter(headline+"\n"+m.body(), limit)
 }
 
-// Full returns the headline and the body as one text, for services without a title field.
-func (m *Message) Full(limit int) string {
-	if strings.HasPrefix(m.Text, m.View.Title) && strings.HasPrefix(m.Headline(LockScreen), m.View.Title) {
-		return message.Cut(m.Text, limit)
+// body omits the title if the headline has all of it.
+func (m *Message) body() string {
+	if !strings.HasPrefix(m.Headline(LockScreen), m.View.Title) {
+		return m.Text
 	}
-	return message.Cut(m.Headline(LockScreen)+"\n"+m.Body(limit), limit)
+	return cmp.Or(strings.TrimSpace(strings.TrimPrefix(m.Text, m.View.Title)), m.Text)
+}
+
+func (m *Message) withFooter(text string, limit int) string {
+	return message.Cut(text, limit-len(m.Footer)) + m.Footer
+}
+
+// InBytes calls text, such as [Message.Full], with a limit at which the result has at most maxBytes
+// bytes. maxBytes must leave room for the footer.
+func InBytes(text func(limit int) string, maxBytes int) string {
+	for limit := maxBytes; ; limit = limit * 9 / 10 {
+		if s := text(limit); len(s) <= maxBytes || limit == 0 {
+			return s
+		}
+	}
 }
 
 // EventID returns an ID that is the same for every delivery of the notice, by any leader.

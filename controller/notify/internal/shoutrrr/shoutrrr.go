@@ -7,8 +7,11 @@ import (
 	"crypto/tls"
 	"errors"
 	"net/http"
+	"strings"
+	"time"
 
 	"github.com/nicholas-fedor/shoutrrr/pkg/router"
+	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/discord"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/mattermost"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/chat/rocketchat"
 	"github.com/nicholas-fedor/shoutrrr/pkg/services/push/gotify"
@@ -17,15 +20,16 @@ import (
 	"github.com/nicholas-fedor/shoutrrr/pkg/types"
 
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
-	"github.com/nodefence/nodefence/fencing/message"
 )
 
 const (
 	// MaxPending bounds a channel's abandoned sends. The library takes no context and some services
 	// set no deadline, so such a send ends only with its connection.
 	MaxPending = 5
-	// maxText is what most services accept, in characters.
+	// maxText is what most services accept, in bytes.
 	maxText = 4000
+	// maxPushover is Pushover's limit, in characters.
+	maxPushover = 1024
 )
 
 // Parse returns the library's service for a URL.
@@ -68,12 +72,8 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	default:
 		return "", errors.New("earlier messages are still pending: the service accepts connections but does not respond")
 	}
-	boundClient(service)
-	text, params := message.Cut(m.Text, maxText), types.Params{}
-	switch service.GetID() {
-	case "ntfy", "pushbullet", "pushover", "gotify", "join", "bark": // These show a separate title.
-		text, params["title"] = m.Body(maxText), m.Headline(sender.LockScreen)
-	}
+	boundClient(ctx, service)
+	text, params := s.format(service.GetID(), m)
 	result := make(chan error, 1)
 	go func() {
 		defer func() { <-s.Pending }()
@@ -90,11 +90,52 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	return "success", nil
 }
 
-// boundClient limits the time and response size of a service that has its own HTTP client.
+// criticalPriority is the priority at which each push service alerts the user. Gotify's default is silent.
+var criticalPriority = map[string]string{"ntfy": "5", "pushover": "1", "gotify": "8"}
+
+// format returns the text and the parameters for a service.
+func (s Sender) format(service string, m *sender.Message) (string, types.Params) {
+	params := types.Params{}
+	if p := m.BySeverity("", "", criticalPriority[service]); p != "" && !strings.Contains(strings.ToLower(s.URL), "priority=") {
+		params["priority"] = p
+	}
+	switch service {
+	case "pushover":
+		params["title"] = m.Headline(sender.LockScreen)
+		return m.Body(maxPushover), params
+	case "ntfy", "pushbullet", "gotify", "join", "bark":
+		params["title"] = m.Headline(sender.LockScreen)
+		return sender.InBytes(m.Body, maxText), params
+	}
+	return sender.InBytes(m.Plain, maxText), params
+}
+
+// attempt ends the retries of Shoutrrr's Discord service with the attempt's context. They would
+// otherwise continue for minutes and duplicate the worker's retries.
+type attempt struct {
+	ctx    context.Context
+	client *http.Client
+}
+
+func (a attempt) Do(r *http.Request) (*http.Response, error) {
+	return a.client.Do(r.WithContext(a.ctx))
+}
+
+func (a attempt) Sleep(d time.Duration) {
+	select {
+	case <-a.ctx.Done():
+	case <-time.After(d):
+	}
+}
+
+// boundClient applies the time limit, size limit and proxy to a service that has its own HTTP client.
 // The others use http.DefaultClient, which notify.BoundDefaultClient limits.
-func boundClient(service types.Service) {
+func boundClient(ctx context.Context, service types.Service) {
 	var c *http.Client
 	switch s := service.(type) {
+	case *discord.Service:
+		c = &http.Client{}
+		s.HTTPClient, s.Sleeper = attempt{ctx, c}, attempt{ctx, c}
 	case *mattermost.Service:
 		c = s.GetHTTPClient()
 	case *gotify.Service:
@@ -105,14 +146,14 @@ func boundClient(service types.Service) {
 		c = s.Client
 	case *ntfy.Service:
 		trust := &tls.Config{MinVersion: tls.VersionTLS12, InsecureSkipVerify: s.Config.DisableTLSVerification} //nolint:gosec // The URL asks for it.
-		c = &http.Client{Transport: &http.Transport{Proxy: http.ProxyFromEnvironment, TLSClientConfig: trust}}
+		c = &http.Client{Transport: sender.Transport(trust)}
 		s.SetHTTPClient(c)
 	}
 	if c == nil {
 		return
 	}
 	if own, ok := c.Transport.(*http.Transport); ok {
-		own.DisableKeepAlives = true // The client serves one message.
+		c.Transport = sender.Transport(own.TLSClientConfig) // The library's transports ignore the proxy.
 	}
 	c.Transport, c.Timeout = sender.Bounded{Next: c.Transport}, sender.Timeout
 }

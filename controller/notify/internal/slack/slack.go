@@ -54,6 +54,22 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	return "ok", apiError(a)
 }
 
+// Workflow starts a workflow through its webhook trigger.
+type Workflow struct{ URL string }
+
+// Send passes the message in the variable "text". A trigger accepts only flat, string-valued variables.
+// It responds with status 400 if they do not match the workflow's, which an operator can fix.
+func (w Workflow) Send(ctx context.Context, m *sender.Message) (string, error) {
+	a, err := sender.JSON(ctx, http.MethodPost, w.URL, "", map[string]string{"text": m.Full(maxText)})
+	switch {
+	case a.Status == http.StatusBadRequest:
+		err = sender.Failure{Text: `the Slack workflow rejected the request; check that it is published and that its only variable is "text"`, Refused: true}
+	case err == nil && len(a.Body) > 0: // Slack's own SDK counts an empty response as a success.
+		err = apiError(a)
+	}
+	return "ok", err
+}
+
 // apiError returns the error in a JSON response with status 200. It quotes only documented error codes.
 func apiError(a providers.Answer) error {
 	var r slack.APIResponse

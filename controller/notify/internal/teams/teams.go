@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 )
 
-// maxText, in characters, keeps a card below the 28 KB that Teams accepts.
-const maxText = 3000
+// These limits keep a card below the 28 KB that Teams accepts. maxText is in characters.
+const maxText, maxBlocks = 3000, 50
 
 // Workflow posts to a workflow that starts when it receives a webhook request.
 type Workflow struct{ URL string }
@@ -22,6 +22,10 @@ func (w Workflow) Send(ctx context.Context, m *sender.Message) (string, error) {
 	var r struct{ Error any }
 	if err == nil && json.Unmarshal(a.Body, &r) == nil && r.Error != nil {
 		err = sender.Failure{Text: "the workflow returned a success status but reported an error"}
+	}
+	// Azure Logic Apps still uses this domain, so the URL cannot be rejected in advance.
+	if f := sender.AsFailure(err); f.Refused && strings.Contains(w.URL, ".logic.azure.com") {
+		return "", sender.Failure{Text: f.Text + ": Microsoft retired the logic.azure.com URLs of Teams workflows; copy the workflow's current URL", Refused: true}
 	}
 	return sender.Status(a), sender.RetryIfMentions(err, a, "notenabled", "disabled", "notfound")
 }
@@ -42,10 +46,14 @@ func (c Connector) Send(ctx context.Context, m *sender.Message) (string, error) 
 func card(m *sender.Message) map[string]any {
 	headline := m.Headline(sender.LockScreen)
 	blocks := []map[string]any{{"type": "TextBlock", "text": headline, "wrap": true, "weight": "Bolder"}}
-	for line := range strings.SplitSeq(m.Body(maxText), "\n") {
+	m.Footer = ""
+	for _, line := range strings.SplitN(m.Body(maxText), "\n", maxBlocks) {
 		blocks = append(blocks, map[string]any{"type": "TextBlock", "text": line, "wrap": true})
 	}
 	content := map[string]any{"$schema": "http://adaptivecards.io/schemas/adaptive-card.json", "type": "AdaptiveCard", "version": "1.2", "body": blocks}
+	if m.Runbook != "" {
+		content["actions"] = []any{map[string]string{"type": "Action.OpenUrl", "title": "Runbook", "url": m.Runbook}}
+	}
 	attachment := map[string]any{"contentType": "application/vnd.microsoft.card.adaptive", "content": content}
 	return map[string]any{"type": "message", "summary": headline, "attachments": []any{attachment}}
 }

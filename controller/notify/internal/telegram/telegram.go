@@ -23,7 +23,7 @@ import (
 const maxText = 4096
 
 // textError matches the errors that concern a message's text, as opposed to the chat.
-var textError = regexp.MustCompile(`message (is too long|text is empty)|can't parse`)
+var textError = regexp.MustCompile(`message (is too long|text is empty)|[Tt]ext is too long|can't parse`)
 
 // Sender sends to the chats of a telegram:// URL.
 type Sender struct{ Config *telegram.Config }

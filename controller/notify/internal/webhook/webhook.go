@@ -30,7 +30,8 @@ type Sender struct {
 // data is an event's payload; docs/notifications.md lists its fields.
 type data struct {
 	message.View
-	Text string `json:"text"`
+	Text    string `json:"text"`
+	Runbook string `json:"runbook,omitempty"`
 }
 
 // Send implements sender.Sender.
@@ -43,7 +44,7 @@ func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
 	if m.View.Node != "" {
 		e.SetSubject(m.View.Node)
 	}
-	dataErr := e.SetData(event.ApplicationJSON, data{m.View, m.Text})
+	dataErr := e.SetData(event.ApplicationJSON, data{m.View, m.Text, m.Runbook})
 	body, err := json.Marshal(e)
 	if err := errors.Join(dataErr, err); err != nil {
 		return "", fmt.Errorf("encode the event: %w", err)

@@ -12,15 +12,15 @@ import (
 	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 )
 
-// maxText is in characters.
-const maxText = 1300
+// maxText is WeCom's limit, in bytes.
+const maxText = 2048
 
 // Sender posts to the bot of a wecom:// URL.
 type Sender struct{ Config *wecom.Config }
 
 // Send implements sender.Sender.
 func (s Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
-	text := map[string]any{"content": m.Full(maxText)}
+	text := map[string]any{"content": sender.InBytes(m.Full, maxText)}
 	for key, list := range map[string]string{"mentioned_list": s.Config.MentionedList, "mentioned_mobile_list": s.Config.MentionedMobileList} {
 		if list != "" {
 			text[key] = strings.Split(list, ",")
