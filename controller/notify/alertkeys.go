@@ -4,12 +4,11 @@ import (
 	"cmp"
 	"context"
 	"crypto/sha256"
-	"encoding/hex"
+	"fmt"
 	"maps"
-	"slices"
-	"sync"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -17,59 +16,88 @@ import (
 // maxKey stays below PagerDuty's limit of 255 characters.
 const maxKey = 250
 
-// alertKey returns the key of the notice's subject. It is the same for every leader, and differs
-// between clusters.
-func alertKey(v message.View) string {
-	key := "nodefence/"
-	if cluster := cmp.Or(v.Cluster, v.Installation); cluster != "" {
-		key += cluster + "/"
-	}
+// subjectOf names what a notice is about: a case, a machine, a channel, the storm, and so on.
+func subjectOf(v message.View) string {
 	switch {
 	case v.Key != "":
-		key += "workload/" + v.Key
+		return "workload/" + v.Key
 	case v.Case != "":
-		key += "case/" + v.Case
+		return "case/" + v.Case
 	case v.Kind == message.Illness:
-		key += "illness/" + v.Node
+		return "illness/" + v.Node
 	case v.Node != "":
-		key += "machine/" + v.Node
+		return "machine/" + v.Node
 	case v.Channel != "":
-		key += "channel/" + v.Channel
+		return "channel/" + v.Channel
 	case v.Kind == message.Test:
-		key += "test"
-	default:
-		key += "storm"
+		return "test"
 	}
-	if len(key) > maxKey {
-		sum := sha256.Sum256([]byte(key))
-		key = "nodefence/" + hex.EncodeToString(sum[:])
+	return "storm"
+}
+
+// alertOf names the pager alert of a notice. A subject's warnings share one alert. Each critical
+// reason has its own, because a pager notifies nobody of an event for an alert that is already open.
+func alertOf(v message.View) string {
+	if isCritical(v) && v.Reason != "" {
+		return subjectOf(v) + "/" + v.Reason
+	}
+	return subjectOf(v)
+}
+
+// isCritical reports whether v is a critical notice that does not end its subject.
+func isCritical(v message.View) bool { return v.Severity == fencing.Critical.String() && !v.Over }
+
+// alertKey returns the pager's key for an alert. It differs between clusters. It must be the same
+// for every leader and version, or alerts that another one opened would never be resolved.
+func (w *worker) alertKey(alert string) string {
+	key := "nodefence/"
+	if cluster := cmp.Or(w.ch.Cluster, w.s.Installation); cluster != "" {
+		key += cluster + "/"
+	}
+	if key += alert; len(key) > maxKey {
+		return fmt.Sprintf("nodefence/%x", sha256.Sum256([]byte(key)))
 	}
 	return key
 }
 
-// openAlerts holds the last notice of each alert that may be open.
-type openAlerts struct {
-	mu    sync.Mutex
-	views map[string]message.View
-}
-
-func (o *openAlerts) keep(v message.View) {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	if v.Over {
-		delete(o.views, alertKey(v))
-		return
+// markOpen notes that the alert of v may be open.
+func (q *queue) markOpen(v message.View) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	subject := subjectOf(v)
+	if q.open[subject] == nil {
+		q.open[subject] = map[string]message.View{}
 	}
-	o.views[alertKey(v)] = v
+	q.open[subject][alertOf(v)] = v
 }
 
-func (o *openAlerts) all() []message.View {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return slices.Collect(maps.Values(o.views))
+// isOpen reports whether the alert of v may be open. For a resolution, any alert of its subject counts.
+func (q *queue) isOpen(v message.View) bool {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	alerts := q.open[subjectOf(v)]
+	_, open := alerts[alertOf(v)]
+	return open || v.Over && len(alerts) > 0
 }
 
-// resolveAll resolves the alerts of a removed channel, because no other worker will.
+// unresolved returns a notice for each alert that may be open, including those whose resolution is
+// still queued.
+func (q *queue) unresolved() map[string]message.View {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	all := map[string]message.View{}
+	for _, it := range q.items {
+		if it.view.Over {
+			all[it.alert] = it.view
+		}
+	}
+	for _, alerts := range q.open {
+		maps.Copy(all, alerts)
+	}
+	return all
+}
+
+// resolveAll resolves the alerts of a removed channel or renamed cluster, because no other worker will.
 func (w *worker) resolveAll(term context.Context) {
 	ctx, cancel := context.WithTimeout(term, resolveAllTimeout)
 	defer cancel()
@@ -77,24 +105,23 @@ func (w *worker) resolveAll(term context.Context) {
 	if w.ch.Kind == config.Alertmanager {
 		alerts := w.wantedAlerts(now)
 		for i := range alerts {
-			if alerts[i].EndsAt.After(now) {
-				alerts[i].EndsAt = now.UTC()
-			}
-		}
-		if len(alerts) == 0 {
-			return
+			alerts[i].EndsAt = earliest(alerts[i].EndsAt, now.UTC())
 		}
 		_ = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) { // On failure, the alerts expire.
+			if len(alerts) == 0 {
+				return false, nil
+			}
 			return true, w.postAlerts(ctx, c, alerts)
 		})
 		return
 	}
-	w.queue = newQueue()
-	w.next = nil
-	for _, v := range w.alerts.all() {
-		v.Over = true
-		v.At = now
-		w.queue.push(v, true)
+	if w.ch.Kind == config.Webhook || w.to.digests {
+		return // It keeps no alerts.
 	}
-	w.drain(ctx)
+	last := newWorker(w.s, w.ch, w.conditions) // The channel's next worker may need the queue.
+	for alert, v := range w.queue.unresolved() {
+		v.Over = true
+		last.queue.items = append(last.queue.items, &item{view: v, alert: alert, silent: true, expires: now.Add(resolveAllTimeout)})
+	}
+	last.drain(ctx)
 }

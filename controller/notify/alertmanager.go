@@ -33,6 +33,9 @@ const (
 	// characters.
 	maxAlertsPerRequest, maxDescription = 100, 4000
 	testDuration                        = time.Minute
+	// lateFor is how long a critical alert fires that ended before Alertmanager received it. It
+	// outlasts the usual group_wait, during which a resolved alert notifies nobody.
+	lateFor = 2 * time.Minute
 	// batchDelay is how long a change waits for further changes.
 	batchDelay = 500 * time.Millisecond
 )
@@ -43,6 +46,8 @@ type alert struct {
 	Annotations map[string]string `json:"annotations"`
 	StartsAt    time.Time         `json:"startsAt"`
 	EndsAt      time.Time         `json:"endsAt"`
+	// late is set if the alert has ended but is sent as firing.
+	late bool
 }
 
 // syncAlerts keeps Alertmanager's alerts equal to the conditions until ctx ends.
@@ -57,11 +62,12 @@ func (w *worker) syncAlerts(ctx context.Context) {
 			})
 		}
 		if err != nil {
-			if !sleep(ctx, max(backoff.Step(), sender.AsFailure(err).After)) {
+			if !w.backOff(ctx, backoff.Step(), sender.AsFailure(err).After) {
 				return
 			}
 			continue
 		}
+		w.markFired(alerts)
 		backoff = retries()
 		select {
 		case <-ctx.Done():
@@ -95,7 +101,41 @@ func (w *worker) wantedAlerts(now time.Time) []alert {
 		at[labels] = len(all)
 		all = append(all, a)
 	}
-	return all
+	maps.DeleteFunc(w.firing, func(labels string, _ time.Time) bool { _, known := at[labels]; return !known })
+	for labels, i := range at {
+		if all[i].Labels["severity"] == "critical" {
+			w.keepFiring(labels, &all[i], now)
+		}
+	}
+	return slices.DeleteFunc(all, func(a alert) bool { return now.Sub(a.EndsAt) > endedFor })
+}
+
+// keepFiring delays the end of a critical alert that Alertmanager has never seen firing. If the alert
+// started under the previous leader and has already ended, that leader is assumed to have sent it.
+func (w *worker) keepFiring(labels string, a *alert, now time.Time) {
+	until, known := w.firing[labels]
+	switch ended := !a.EndsAt.After(now); {
+	case !ended:
+		w.firing[labels] = until
+	case !known && a.StartsAt.Before(w.started):
+	case until.Before(a.StartsAt):
+		w.firing[labels] = until
+		a.EndsAt, a.late = now.Add(lateFor).UTC(), true
+	case until.After(a.EndsAt):
+		a.EndsAt = until
+	}
+}
+
+// markFired notes that Alertmanager has accepted the alerts.
+func (w *worker) markFired(alerts []alert) {
+	for _, a := range alerts {
+		labels := fmt.Sprint(a.Labels)
+		if until, critical := w.firing[labels]; a.late {
+			w.firing[labels] = a.EndsAt
+		} else if critical && until.Before(a.StartsAt) {
+			w.firing[labels] = a.StartsAt
+		}
+	}
 }
 
 // makeAlert returns the alert for c. Its labels do not change while it is active.

@@ -41,7 +41,7 @@ func Check(ctx context.Context, ch *config.Channel, secrets config.SecretGetter)
 }
 
 // placeholder matches the placeholders in the URLs of docs/notifications.md.
-var placeholder = regexp.MustCompile(`…|(^|[/@:=,!])(API-KEY|INTEGRATION-KEY|TOKEN|WEBHOOK|TOPIC|ID)([/@:&,?]|$)`)
+var placeholder = regexp.MustCompile(`…|(^|[/@:=,!])(API-KEY|INTEGRATION-KEY|TOKEN|WEBHOOK|TOPIC|TENANT|SECRET|ID)([/@:&,?]|$)`)
 
 var schemesWithHost = []string{"http", "https", "smtp", "smtps", "matrix", "generic", "opsgenie", "jsm", "mattermost", "rocketchat", "gotify", "ntfy", "signal", "bark"}
 
@@ -63,7 +63,7 @@ func checkURL(text string) error {
 	case u.Scheme == "opsgenie" && key == "":
 		return errors.New("the URL has no key")
 	case isSlack(u) && strings.Count(key, "/") < 3:
-		return errors.New("the Slack webhook URL is incomplete: expected three path segments after https://hooks.slack.com/services/")
+		return errors.New("the Slack webhook URL is incomplete: expected three path segments after /services/ or /triggers/")
 	case u.Scheme == "telegram" && slices.Contains(strings.Split(u.Query().Get("chats"), ","), ""):
 		return errors.New("the URL has an empty chat ID")
 	case u.Scheme == "logger":
@@ -102,7 +102,7 @@ func Test(ctx context.Context, s Settings, ch *config.Channel) error {
 	}
 	v := test.View(ch.Cluster)
 	send := func(what string) error {
-		m := w.render(v, nil)
+		m := w.render(v)
 		response, err := to.send(sending, &m.Message)
 		if m.Missed != "" {
 			response += ", but not every recipient was reached: " + m.Missed

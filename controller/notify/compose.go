@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"maps"
 	"slices"
 
 	"go.uber.org/zap"
@@ -10,103 +11,124 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// outgoing is a message, and the numbers of the queued items that it covers.
+// maxDigestLines is how many notices message.Grouped names.
+const maxDigestLines = 10
+
+// outgoing is a message and the queued items that it covers. If it has no text, the items are discarded.
 type outgoing struct {
 	sender.Message
-	numbers []int
+	items []*item
 }
 
-// compose returns the next message: one notice, or a digest. A message without text covers items
-// that are to be discarded.
-func (w *worker) compose(items []item, to destination) *outgoing {
+// compose returns the next message, or nil if there is none.
+func (w *worker) compose(items []*item, to destination) *outgoing {
 	switch {
 	case len(items) == 0:
 		return w.probe(to)
 	case to.pager:
 		return w.nextAlert(items)
 	}
-	var views []message.View
-	var numbers, obsolete []int
-	alone := false
+	var obsolete []*item
 	now := w.s.Now()
-	for i := range items {
-		if items[i].silent || now.Sub(items[i].view.At) > maxAge || to.digests && superseded(items[i:]) {
-			obsolete = append(obsolete, items[i].number)
-			continue
+	for i, it := range items {
+		if it.silent || !it.critical && now.Sub(it.view.At) > maxAge || to.digests && superseded(it, items[i+1:]) {
+			obsolete = append(obsolete, it)
 		}
-		views = append(views, items[i].view)
-		numbers = append(numbers, items[i].number)
-		alone = alone || items[i].alone
 	}
-	switch {
-	case len(obsolete) > 0:
-		return &outgoing{numbers: obsolete}
-	case to.digests && len(views) > w.ch.GroupAbove && !alone:
-		views = message.ByUrgency(views)
-		return &outgoing{sender.Message{View: views[0], Text: message.Grouped(views), Digest: len(views)}, numbers}
+	if len(obsolete) > 0 {
+		return &outgoing{items: obsolete}
 	}
-	return w.render(views[0], numbers[:1])
+
+	// A critical notice overtakes the others, and shares a digest only with critical notices.
+	first := max(0, slices.IndexFunc(items, func(it *item) bool { return isCritical(it.view) && !it.postponed }))
+	next := items[first]
+	batch := slices.DeleteFunc(slices.Clone(items[first:]), func(it *item) bool { return isCritical(it.view) != isCritical(next.view) })
+	if !to.digests || len(batch) <= w.ch.GroupAbove || slices.ContainsFunc(batch, func(it *item) bool { return it.alone }) {
+		return w.single(next, batch[:1])
+	}
+	if isCritical(next.view) {
+		batch = batch[:min(len(batch), maxDigestLines)] // Each must be named.
+	}
+	return w.digest(batch)
 }
 
-// superseded reports whether the first item is a warning whose resolution is already queued.
-func superseded(items []item) bool {
-	v := items[0].view
-	if v.Over || v.Severity != fencing.Warning.String() {
-		return false
-	}
-	return slices.ContainsFunc(items[1:], func(i item) bool { return i.view.Over && !i.silent && alertKey(i.view) == alertKey(v) })
-}
-
-func critical(v message.View) bool { return v.Severity == fencing.Critical.String() && !v.Over }
-
-// render applies the channel's template, or the default template if that fails.
-func (w *worker) render(v message.View, numbers []int) *outgoing {
-	text, err := w.ch.Text(v)
-	if err != nil {
-		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
-		text, _ = message.Default().Text(v) // The default template never fails.
-	}
-	return &outgoing{sender.Message{View: v, Text: text, Key: alertKey(v)}, numbers}
+// superseded reports whether it is a warning whose resolution is among the later items.
+func superseded(it *item, later []*item) bool {
+	return !it.view.Over && it.view.Severity == fencing.Warning.String() &&
+		slices.ContainsFunc(later, func(l *item) bool { return l.view.Over && !l.silent && l.subject == it.subject })
 }
 
 // nextAlert returns the most urgent message for a pager. It sends only each alert's current state,
 // so a resolved warning pages nobody. A resolved critical notice still pages, because data may be
 // damaged. Info notices open no alert.
-func (w *worker) nextAlert(items []item) *outgoing {
-	type life struct {
-		newest  *message.View
-		numbers []int
+func (w *worker) nextAlert(items []*item) *outgoing {
+	type state struct {
+		newest *item
+		items  []*item
 		// full is set if the remaining items need a separate message.
 		full bool
 	}
-	lives := map[string]*life{}
-	keys := []string(nil)
-	for i := range items {
-		v := &items[i].view
-		key := alertKey(*v)
-		l := lives[key]
-		if l == nil {
-			l = &life{}
-			lives[key], keys = l, append(keys, key)
+	states := map[string]*state{}
+	var order []*state
+	for _, it := range items {
+		s, v := states[it.alert], &it.view
+		if s == nil {
+			s = &state{}
+			states[it.alert], order = s, append(order, s)
 		}
-		l.full = l.full || v.Over && l.newest != nil && critical(*l.newest)
-		if l.full {
+		if s.full = s.full || v.Over && s.newest != nil && isCritical(s.newest.view); s.full {
 			continue
 		}
-		l.numbers = append(l.numbers, items[i].number)
-		if v.Over || v.Severity != fencing.Info.String() && (l.newest == nil || message.Urgency(*v) >= message.Urgency(*l.newest)) {
-			l.newest = v
+		s.items = append(s.items, it)
+		if v.Over || v.Severity != fencing.Info.String() {
+			s.newest = it
 		}
 	}
-	var next *life
-	for _, key := range keys {
-		l := lives[key]
-		if l.newest == nil {
-			return &outgoing{numbers: l.numbers}
+	next := order[0]
+	for _, s := range order {
+		if s.newest == nil {
+			return &outgoing{items: s.items}
 		}
-		if next == nil || message.Urgency(*l.newest) > message.Urgency(*next.newest) {
-			next = l
+		if message.Urgency(s.newest.view) > message.Urgency(next.newest.view) {
+			next = s
 		}
 	}
-	return w.render(*next.newest, next.numbers)
+	return w.single(next.newest, next.items)
+}
+
+// single returns the message for one item, which stands for all of covered.
+func (w *worker) single(it *item, covered []*item) *outgoing {
+	m := w.render(it.view)
+	m.Key, m.Reached, m.items = w.alertKey(it.alert), maps.Clone(it.reached), covered
+	if it.short {
+		m.Text = m.Headline(sender.LockScreen)
+	}
+	return m
+}
+
+// digest returns one message for several items. It skips the recipients that have all of them.
+func (w *worker) digest(items []*item) *outgoing {
+	reached := maps.Clone(items[0].reached)
+	var views []message.View
+	for _, it := range items {
+		views = append(views, it.view)
+		maps.DeleteFunc(reached, func(to string, _ bool) bool { return !it.reached[to] })
+	}
+	views = message.ByUrgency(views)
+	link := noticeRunbook(views[0])
+	return &outgoing{sender.Message{View: views[0], Text: message.Grouped(views), Digest: len(views), Reached: reached, Runbook: link, Footer: footer(link)}, items}
+}
+
+// render applies the channel's template, or the default template if that fails.
+func (w *worker) render(v message.View) *outgoing {
+	text, err := w.ch.Text(v)
+	if err != nil {
+		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
+		text, _ = message.Default().Text(v) // The default template never fails.
+	}
+	m := sender.Message{View: v, Text: text, Key: w.alertKey(alertOf(v)), Runbook: noticeRunbook(v)}
+	if w.ch.Template == "" { // A custom template may produce a format such as JSON, which a footer would break.
+		m.Footer = footer(m.Runbook)
+	}
+	return &outgoing{Message: m}
 }

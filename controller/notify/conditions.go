@@ -28,6 +28,15 @@ const (
 // down.
 const endedFor = 15 * time.Minute
 
+// retention returns how long a resolved condition is kept. A critical one is kept longer, because
+// it must still fire if Alertmanager was down for as long as it was active.
+func retention(e fencing.Entry) time.Duration {
+	if e.Severity == fencing.Critical {
+		return maxImportantAge
+	}
+	return endedFor
+}
+
 // condition is an active or recently resolved alert.
 type condition struct {
 	name   string
@@ -85,7 +94,7 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 	}
 	b.pruned = now
 	for key, all := range b.about {
-		all = slices.DeleteFunc(all, func(c condition) bool { return !c.until.IsZero() && now.Sub(c.until) > endedFor })
+		all = slices.DeleteFunc(all, func(c condition) bool { return !c.until.IsZero() && now.Sub(c.until) > retention(c.notice.Entry) })
 		b.about[key] = all
 		if len(all) == 0 {
 			delete(b.about, key)
@@ -135,7 +144,7 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 		if !kase.Open() {
 			until = earliest(until, kase.ClosedAt)
 		}
-		if until.IsZero() || now.Sub(until) <= endedFor {
+		if until.IsZero() || now.Sub(until) <= retention(e) {
 			n := message.Notice{Kind: message.Held, Entry: e, Node: kase.Node, Group: kase.Group, Case: kase}
 			if name != alertHeld {
 				n.Kind = message.Step
@@ -154,11 +163,16 @@ func caseConditions(kase fencing.Case, now time.Time) []condition {
 			add(alertHeld, e, heldUntil(kase, i, now))
 		case e.Reason == fencing.ReasonTaintApplied:
 			add(alertFenced, e, kase.Taint.RemovedAt)
-		case e.Severity == fencing.Critical && !message.IsHold(e) && (e.Reason == fencing.ReasonDetachAhead || e.Reason == fencing.ReasonDetachedUnproved):
+		case e.Severity == fencing.Critical && e.Reason != fencing.ReasonVerdict && !hasHold(kase, e.Reason):
 			add(alertDanger, e, time.Time{})
 		}
 	}
 	return all
+}
+
+// hasHold reports whether the case is or was held for the reason, which then has a FencingHeld alert.
+func hasHold(kase fencing.Case, r fencing.Reason) bool {
+	return kase.Hold.Reason == r || slices.ContainsFunc(kase.Timeline, func(e fencing.Entry) bool { return message.IsHold(e) && e.Reason == r })
 }
 
 // heldAgain reports whether a later hold has the reason of entry i. Both are one alert.
@@ -187,7 +201,7 @@ func earliest(a, b time.Time) time.Time {
 	return a
 }
 
-// all returns every condition in a stable order.
+// all returns every condition in a stable order, the most severe first.
 func (b *conditions) all() []condition {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -196,7 +210,7 @@ func (b *conditions) all() []condition {
 		all = append(all, c...)
 	}
 	slices.SortFunc(all, func(x, y condition) int {
-		return cmp.Or(strings.Compare(x.notice.Node, y.notice.Node), x.since.Compare(y.since), strings.Compare(x.name, y.name),
+		return cmp.Or(cmp.Compare(y.notice.Entry.Severity, x.notice.Entry.Severity), strings.Compare(x.notice.Node, y.notice.Node), x.since.Compare(y.since), strings.Compare(x.name, y.name),
 			strings.Compare(string(x.notice.Entry.Reason), string(y.notice.Entry.Reason)))
 	})
 	return all

@@ -1,12 +1,13 @@
 package notify
 
 import (
-	"fmt"
 	"maps"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
@@ -14,19 +15,57 @@ import (
 // the notifier's lock.
 func (w *worker) offer(n message.Notice, now time.Time) {
 	if w.ch.Kind == config.Alertmanager {
+		if n.Entry.Severity == fencing.Critical {
+			trySend(w.queue.urgent)
+		}
 		return
+	}
+	if n.Resumed && n.Quiet && n.Entry.Reason == "" { // The first notice of a case that a new leader found.
+		w.replayCritical(n.Case, now)
 	}
 	n.Quiet = n.Quiet || w.sentBefore(&n)
-	wanted := w.due(&n, now) && !n.Quiet && w.ch.Wants(n)
-	began := w.ch.Kind == config.Shoutrrr && w.ch.Began(n)
-	if n.Quiet && !n.Over && began {
-		w.alerts.keep(w.view(n)) // The previous leader sent it.
+	due := w.due(&n, now)
+	v := w.view(n)
+	due = due || isCritical(v) && !w.queue.isOpen(v) // The first critical notice is never a mere reminder.
+	wanted := due && !n.Quiet && w.ch.Wants(n)
+	if (n.Quiet || n.Over && (n.Resumed || !w.queue.isOpen(v))) && w.ch.Began(n) {
+		w.assumeOpen(n)
 	}
-	if !wanted && !(n.Over && began) {
-		return
+	if wanted && n.Over && n.Entry.Severity == fencing.Critical {
+		n.Over = false // A pager would otherwise receive only the resolution.
+		w.push(w.view(n), true, now)
 	}
-	if n := w.queue.push(w.view(n), !wanted); n > 0 {
-		w.drop(n, fmt.Sprintf("more than %d notifications are queued", maxQueued))
+	if wanted || v.Over && w.queue.isOpen(v) {
+		w.push(v, !wanted, now)
+	}
+}
+
+// assumeOpen marks every alert as open that another leader or an earlier version may have opened
+// for the subject of n. Resolving an alert that does not exist is harmless.
+func (w *worker) assumeOpen(n message.Notice) {
+	for _, critical := range w.criticalNotices(n.Case) {
+		w.queue.markOpen(w.view(critical))
+	}
+	n.Over, n.Entry.Severity = false, fencing.Warning
+	w.queue.markOpen(w.view(n))
+}
+
+// criticalNotices returns the critical notices in a case's timeline that the channel wants, newest first.
+func (w *worker) criticalNotices(kase fencing.Case) (all []message.Notice) {
+	for _, n := range slices.Backward(message.Told(kase)) {
+		if n.Kind == message.Step {
+			n.Kind = message.Held // A critical entry is first reported as an alert, which has this kind.
+		}
+		if n.Entry.Severity == fencing.Critical && w.ch.Wants(n) {
+			all = append(all, n)
+		}
+	}
+	return all
+}
+
+func (w *worker) push(v message.View, silent bool, now time.Time) {
+	if n := w.queue.push(v, silent, now); n > 0 {
+		w.drop(n, "too many notifications are queued")
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"go.uber.org/zap"
@@ -21,6 +22,8 @@ type channelRecord struct {
 	Lately []string `json:"lately,omitempty"`
 	// Open maps each case with an open alert to its node.
 	Open map[string]string `json:"open,omitempty"`
+	// Critical describes each critical alert of those cases, by the alert's name.
+	Critical map[string]criticalRecord `json:"critical,omitempty"`
 	// Machines maps each node that was reported as unfenceable to the reason.
 	Machines map[string]fencing.Reason `json:"machines,omitempty"`
 	// Ill maps each node that was reported as degraded to the reason.
@@ -30,6 +33,23 @@ type channelRecord struct {
 	// Fails and Misses are the channel's health.
 	Fails  *outage `json:"fails,omitempty"`
 	Misses *outage `json:"misses,omitempty"`
+}
+
+// criticalRecord is a critical alert that is not resolved yet. It suffices to deliver and resolve
+// the alert even if the case is deleted or its timeline is truncated.
+type criticalRecord struct {
+	Case   string         `json:"case"`
+	Node   string         `json:"node"`
+	Reason fencing.Reason `json:"reason"`
+	// Undelivered is set if the notice is still queued. Only then are At and Message set.
+	Undelivered bool      `json:"undelivered,omitempty"`
+	At          time.Time `json:"at,omitzero"`
+	Message     string    `json:"message,omitempty"`
+}
+
+func (c criticalRecord) notice() message.Notice {
+	e := fencing.Entry{At: c.At, Severity: fencing.Critical, Reason: c.Reason, Message: c.Message}
+	return message.Notice{Kind: message.Held, Entry: e, Node: c.Node, Case: fencing.Case{Name: c.Case, Node: c.Node}}
 }
 
 // stormKey is the storm's key in lastNotified.
@@ -58,7 +78,7 @@ func (n *Notifier) Resume(record []byte) {
 	}
 	for name, gone := range all {
 		if alerts := len(gone.Open) + len(gone.Machines) + len(gone.Ill); alerts > 0 {
-			n.s.Log.Warn("a channel was removed from the configuration while there was no leader; close its open alerts manually in the service", zap.String("channel", name), zap.Int("alerts", alerts))
+			n.s.Log.Warn("a channel was removed from the configuration while there was no leader; if it was a pager, close its open alerts manually", zap.String("channel", name), zap.Int("alerts", alerts))
 		}
 		if gone.Fails != nil && gone.Fails.Told {
 			n.forget(name)
@@ -77,12 +97,12 @@ func (n *Notifier) Settle(isCase, isNode func(name string) bool) {
 	for _, w := range n.workers {
 		for name, node := range w.previous.Open {
 			if !isCase(name) {
-				w.queue.push(w.view(message.OfDeleted(fencing.Case{Name: name, Node: node}, now)), true)
+				w.offer(message.OfDeleted(fencing.Case{Name: name, Node: node}, now), now)
 			}
 		}
 		for node := range w.previous.Machines {
 			if !isNode(node) {
-				w.queue.push(w.view(message.OfForgotten(node, now)), true)
+				w.offer(message.OfForgotten(node, now), now)
 			}
 		}
 		stormy = stormy || !w.previous.Storm.IsZero()
@@ -122,9 +142,13 @@ func (n *Notifier) settleIllness() {
 
 func (w *worker) record() channelRecord {
 	s := w.queue.record(w.s.Now())
-	for _, v := range w.alerts.all() {
-		if v.Case != "" {
-			s.Open[v.Case] = v.Node
+	for alert, v := range w.queue.unresolved() {
+		if v.Case == "" {
+			continue
+		}
+		s.Open[v.Case] = v.Node
+		if reason, critical := strings.CutPrefix(alert, subjectOf(v)+"/"); critical && !s.Critical[alert].Undelivered {
+			s.Critical[alert] = criticalRecord{Case: v.Case, Node: v.Node, Reason: fencing.Reason(reason)}
 		}
 	}
 	s.Fails, s.Misses = w.health.get()
@@ -138,11 +162,41 @@ func (w *worker) resume(before channelRecord) {
 	w.queue.resume(before)
 	if !before.Storm.IsZero() {
 		w.lastNotified[stormKey] = before.Storm
-		w.alerts.keep(w.view(message.OfStorm(fencing.Entry{Reason: fencing.ReasonStorm})))
+		w.queue.markOpen(w.view(message.OfStorm(fencing.Entry{Reason: fencing.ReasonStorm})))
 	}
 	for node, reason := range before.Machines {
-		w.alerts.keep(w.view(message.OfMachine(node, "", fencing.Readiness{Reason: reason}, time.Time{})))
+		w.queue.markOpen(w.view(message.OfMachine(node, "", fencing.Readiness{Reason: reason}, time.Time{})))
 	}
+	for name, node := range before.Open {
+		w.assumeOpen(message.OfDeleted(fencing.Case{Name: name, Node: node}, time.Time{}))
+	}
+	for _, alert := range slices.Sorted(maps.Keys(before.Critical)) {
+		c := before.Critical[alert]
+		w.queue.markOpen(w.view(c.notice()))
+		if c.Undelivered {
+			w.replay(c.notice(), w.s.Now())
+		}
+	}
+}
+
+// replayCritical queues the critical notices of a case that the previous leader's record does not
+// account for, however old they are. The record omits closed cases once their alerts are resolved,
+// so for those only recent notices count.
+func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
+	_, unresolved := w.previous.Open[kase.Name]
+	for _, n := range w.criticalNotices(kase) {
+		n.Resumed = true
+		missed := kase.Open() || (unresolved || now.Sub(n.Entry.At) < message.ReplayFor) && !w.sentBefore(&n)
+		if missed && !w.queue.isOpen(w.view(n)) {
+			w.replay(n, now)
+		}
+	}
+}
+
+// replay queues a critical notice, and keeps the case's own notices from repeating it.
+func (w *worker) replay(n message.Notice, now time.Time) {
+	w.push(w.view(n), false, now)
+	w.previous.Lately = append(w.previous.Lately, deliveryID(n.Case.Name, n.Entry.Reason, n.Entry.At))
 }
 
 // maxDeliveries bounds Lately. A new leader repeats the deliveries beyond it.
@@ -159,14 +213,40 @@ func deliveryID(kase string, reason fencing.Reason, at time.Time) string {
 	return base64.RawURLEncoding.EncodeToString(sum[:6])
 }
 
-// record returns the deliveries that a new leader would otherwise repeat or not know about.
+// recordDelivery notes a delivery for the next leader. The caller holds q.mu.
+func (q *queue) recordDelivery(it *item) {
+	switch v := it.view; {
+	case v.Case+v.Key != "" && !it.silent:
+		q.delivered = append(q.delivered, delivery{deliveryID(v.Case+v.Key, fencing.Reason(v.Reason), v.At), v.At})
+		q.delivered = q.delivered[max(0, len(q.delivered)-maxDeliveries):]
+	case v.Kind == message.Storm && v.Over:
+		q.storm = time.Time{}
+	case v.Kind == message.Storm:
+		q.storm = v.At
+	case v.Kind == message.Illness && v.Over:
+		delete(q.ill, v.Node)
+	case v.Kind == message.Illness:
+		q.ill[v.Node] = fencing.Reason(v.Reason)
+	case v.Kind == message.Machine && v.Over:
+		delete(q.machines, v.Node)
+	case v.Kind == message.Machine:
+		q.machines[v.Node] = fencing.Reason(v.Reason)
+	}
+}
+
+// record returns what a new leader must not repeat, and the critical notices that it must deliver.
 func (q *queue) record(now time.Time) channelRecord {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	q.delivered = slices.DeleteFunc(q.delivered, func(d delivery) bool { return now.Sub(d.at) > 2*message.ReplayFor })
-	s := channelRecord{Open: map[string]string{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
+	s := channelRecord{Open: map[string]string{}, Critical: map[string]criticalRecord{}, Machines: maps.Clone(q.machines), Ill: maps.Clone(q.ill), Storm: q.storm}
 	for _, d := range q.delivered {
 		s.Lately = append(s.Lately, d.id)
+	}
+	for _, it := range q.items {
+		if v := it.view; isCritical(v) && v.Case != "" {
+			s.Critical[it.alert] = criticalRecord{Case: v.Case, Node: v.Node, Reason: fencing.Reason(v.Reason), Undelivered: true, At: v.At, Message: v.Message}
+		}
 	}
 	return s
 }

@@ -136,8 +136,8 @@ func (w *worker) missed(why string) {
 
 // refused drops and reports a message that the service will never accept.
 func (w *worker) refused(m *outgoing, f sender.Failure) {
-	w.queue.done(m.numbers)
-	w.drop(len(m.numbers), "permanently rejected: "+f.Text)
+	w.queue.done(m.items)
+	w.drop(len(m.items), "permanently rejected: "+f.Text)
 	o := message.Outage{
 		Channel: w.ch.Name, Partly: true, Tried: w.s.Now(), Answer: f.Text,
 		Remedy: "The service rejected this message, and nodefence will not resend it: " + m.Headline(sender.LockScreen),
@@ -169,7 +169,7 @@ func (w *worker) probe(to destination) *outgoing {
 	if !to.pager && !w.ch.Wants(n) {
 		return nil
 	}
-	return w.render(w.view(n), nil)
+	return w.render(w.view(n))
 }
 
 // credentialsSource names where a channel's URL and credentials are stored.
@@ -183,7 +183,7 @@ func credentialsSource(ch *config.Channel) string {
 // remedy returns the operator's next step for err.
 func remedy(ch *config.Channel, err error) string {
 	switch f := sender.AsFailure(err); {
-	case errors.Is(err, sender.ErrUnreachable), errors.Is(err, sender.ErrTimeout):
+	case errors.Is(err, sender.ErrUnreachable), errors.Is(err, sender.ErrTimeout), errors.Is(err, sender.ErrProxy):
 		return "Check that the service is up and that the nodefence pods can reach it (DNS, proxy, firewall, NetworkPolicy)."
 	case errors.Is(err, sender.ErrUntrusted) && ch.Kind != config.Shoutrrr:
 		return "Add the CA that signed the service's certificate to the channel's tls settings."

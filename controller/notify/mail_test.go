@@ -20,7 +20,7 @@ import (
 )
 
 // letter is a mail that a server has taken.
-type letter struct{ to, text string }
+type letter struct{ to, text, helo string }
 
 // mailbox is a mail server that follows RFC 5321: a second MAIL within a transaction is 503.
 type mailbox struct {
@@ -84,11 +84,14 @@ func (m *mailbox) serve(c net.Conn) {
 	in := bufio.NewReader(c)
 	say := func(s string) { _, _ = io.WriteString(c, s+"\r\n") }
 	say("220 here")
-	open, known, to := false, m.login == "", ""
+	open, known, to, helo := false, m.login == "", "", ""
 	for {
 		line, err := in.ReadString('\n')
 		if err != nil {
 			return
+		}
+		if name, ok := strings.CutPrefix(line, "EHLO "); ok {
+			helo = strings.TrimSpace(name)
 		}
 		switch word := strings.ToUpper(strings.Fields(line + " x")[0]); {
 		case word == "EHLO" && m.login != "":
@@ -111,7 +114,7 @@ func (m *mailbox) serve(c net.Conn) {
 			say("250 yes")
 		case word == "DATA":
 			say("354 go on")
-			open = !m.take(in, to, say)
+			open = !m.take(in, to, helo, say)
 		case word == "QUIT":
 			say("221 bye")
 			return
@@ -121,7 +124,7 @@ func (m *mailbox) serve(c net.Conn) {
 	}
 }
 
-func (m *mailbox) take(in *bufio.Reader, to string, say func(string)) bool {
+func (m *mailbox) take(in *bufio.Reader, to, helo string, say func(string)) bool {
 	text := ""
 	for {
 		line, err := in.ReadString('\n')
@@ -143,7 +146,7 @@ func (m *mailbox) take(in *bufio.Reader, to string, say func(string)) bool {
 		head, body, _ := strings.Cut(text, "\r\n\r\n")
 		plain, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(body)))
 		m.mu.Lock()
-		m.letters = append(m.letters, letter{to, strings.ReplaceAll(head, "\r\n ", " ") + "\n\n" + string(plain)})
+		m.letters = append(m.letters, letter{to, strings.ReplaceAll(head, "\r\n ", " ") + "\n\n" + string(plain), helo})
 		m.mu.Unlock()
 	}
 	say(code)

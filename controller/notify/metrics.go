@@ -1,8 +1,6 @@
 package notify
 
-import (
-	"github.com/prometheus/client_golang/prometheus"
-)
+import "github.com/prometheus/client_golang/prometheus"
 
 // Metrics count delivery attempts. docs/metrics.md describes them.
 type Metrics struct {

@@ -19,6 +19,7 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/config"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
 	"github.com/nodefence/nodefence/fencing/message"
 	"github.com/nodefence/nodefence/providers"
 )
@@ -28,6 +29,16 @@ type Connection interface {
 	Do(ctx context.Context, r providers.Request) (providers.Answer, error)
 	Close()
 }
+
+// connection is the default Connection.
+type connection struct{ transport Bounded }
+
+func (c connection) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+	return sender.Do(ctx, c.transport, r)
+}
+
+// Close has nothing to do, because the transport keeps no connections.
+func (connection) Close() {}
 
 // Settings configure a Notifier.
 type Settings struct {
@@ -74,7 +85,9 @@ func New(s Settings) *Notifier {
 	}
 	s.Patience = cmp.Or(s.Patience, AttemptTimeout)
 	if s.Connect == nil {
-		s.Connect = func(cfg *tls.Config) Connection { return providers.NewHTTP(cfg, 0, s.Now) }
+		s.Connect = func(cfg *tls.Config) Connection {
+			return connection{Bounded{Next: sender.Transport(cfg), Most: providers.DefaultMaxBody}}
+		}
 	}
 	return &Notifier{s: s, conditions: newConditions(), workers: map[string]*worker{}}
 }
@@ -143,13 +156,11 @@ func (n *Notifier) Reload() {
 		}
 		w := newWorker(n.s, ch, n.conditions)
 		w.notifyOthers = func(notice message.Notice) { n.broadcast(ch.Name, notice) }
-		switch {
-		case old == nil || old.ch.Kind != ch.Kind:
-			old = nil
-		case old.ch.Cluster == ch.Cluster:
+		if old != nil && old.ch.Kind == ch.Kind {
 			w.channelState = old.channelState
-		default:
-			w.queue = old.queue // The old worker resolves the alerts under the old name.
+			trySend(w.queue.urgent) // What is queued has waited already.
+		} else {
+			old = nil
 		}
 		w.wake() // The queue may not be empty.
 		workers[ch.Name] = w
@@ -165,7 +176,7 @@ func (n *Notifier) Reload() {
 	}
 	for name, w := range n.workers {
 		if next := workers[name]; next != w {
-			w.removed.Store(next == nil || next.channelState != w.channelState)
+			w.removed.Store(next == nil || next.ch.Kind != w.ch.Kind || next.ch.Cluster != w.ch.Cluster)
 			w.stop()
 		}
 	}

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -10,92 +11,142 @@ import (
 )
 
 const (
-	// maxQueued bounds a channel's notices, and maxEnds its silent items.
-	maxQueued, maxEnds = 1000, 5000
-	// maxAge is how long a notice is worth sending.
+	// maxQueued bounds a channel's ordinary notices.
+	maxQueued = 1000
+	// maxReserved bounds its critical items, and separately its silent items. Neither kind can
+	// displace or be displaced by another.
+	maxReserved = 5000
+	// maxAge is how long an ordinary notice is worth sending.
 	maxAge = time.Hour
-	// maxEndAge replaces maxAge for a resolution, without which the alert would stay open.
-	maxEndAge = 24 * time.Hour
+	// maxImportantAge replaces maxAge for a critical notice, and for a resolution, without which an
+	// alert would stay open.
+	maxImportantAge = 24 * time.Hour
 )
 
+// item is a queued notice.
 type item struct {
-	number int
-	view   message.View
-	// silent is set if the item only resolves a pager's alert.
+	view message.View
+	// subject is what the notice is about, and alert is the pager alert that it opens or resolves.
+	subject, alert string
+	// silent is set if only a pager needs the item.
 	silent bool
+	// critical is set for a critical notice and for the resolution of its alert.
+	critical bool
+	expires  time.Time
+
+	// Only the worker's goroutine uses the remaining fields.
+
 	// alone is set if a digest with this item was rejected.
 	alone bool
+	// short is set if the full text was rejected, so that only the headline is sent.
+	short bool
+	// postponed is set if the item was moved back, and may no longer overtake others.
+	postponed bool
+	// reached holds the recipients that have the notice.
+	reached map[string]bool
 }
 
-// queue holds a channel's undelivered notices, oldest first, and what it has delivered.
+// queue holds a channel's undelivered notices, oldest first, its open alerts, and what it has delivered.
 type queue struct {
-	mu        sync.Mutex
-	items     []item
-	last      int // The number of the newest item.
+	// urgent has an element if a critical notice arrived since the last call of waiting.
+	urgent chan struct{}
+
+	mu    sync.Mutex
+	items []*item
+	// open holds the last notice of each alert that may be open, by subject and alert. An alert is
+	// added when it is queued, because a request may succeed although its response is lost.
+	open      map[string]map[string]message.View
 	delivered []delivery
 	// machines, storm and ill become the fields of the same names in channelRecord.
-	machines map[string]fencing.Reason
-	storm    time.Time
-	ill      map[string]fencing.Reason
+	machines, ill map[string]fencing.Reason
+	storm         time.Time
 }
 
 func newQueue() *queue {
-	return &queue{machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{}}
+	return &queue{
+		urgent: make(chan struct{}, 1), open: map[string]map[string]message.View{},
+		machines: map[string]fencing.Reason{}, ill: map[string]fencing.Reason{},
+	}
 }
 
-// push appends a notice and returns how many it displaced. Resolutions are displaced last. Silent
-// items have their own limit, because a new leader may queue many.
-func (q *queue) push(v message.View, silent bool) (dropped int) {
+// push queues a notice and returns how many notices it displaced. A resolution resolves every open
+// alert of its subject, or the subject's own alert if none is known.
+func (q *queue) push(v message.View, silent bool, now time.Time) (dropped int) {
+	if !v.Over && v.Severity != fencing.Info.String() {
+		q.markOpen(v)
+	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.last++
-	q.items = append(q.items, item{number: q.last, view: v, silent: silent})
+	subject, alerts := subjectOf(v), []string{alertOf(v)}
+	if open := q.open[subject]; v.Over && len(open) > 0 {
+		alerts = slices.Sorted(maps.Keys(open))
+		delete(q.open, subject)
+	}
+	if isCritical(v) {
+		if v.Again && slices.ContainsFunc(q.items, func(it *item) bool { return it.alert == alerts[0] && !it.view.Over }) {
+			return 0 // Reminders must not pile up behind the undelivered original.
+		}
+		trySend(q.urgent)
+	}
+	for i, alert := range alerts {
+		it := &item{view: v, subject: subject, alert: alert, silent: silent || i > 0, expires: v.At.Add(maxAge), reached: map[string]bool{}}
+		it.critical = alert != subject || v.Severity == fencing.Critical.String()
+		switch {
+		case it.critical:
+			it.expires = now.Add(maxImportantAge) // A new leader may find it long after it happened.
+		case v.Over:
+			it.expires = v.At.Add(maxImportantAge)
+		}
+		q.items = append(q.items, it)
+		dropped += q.makeRoom(it)
+	}
+	return dropped
+}
+
+// makeRoom enforces the limit for items like added. It removes the oldest one, resolutions last,
+// and returns how many notices it removed.
+func (q *queue) makeRoom(added *item) (dropped int) {
 	limit := maxQueued
-	if silent {
-		limit = maxEnds
+	if added.critical || added.silent {
+		limit = maxReserved
 	}
 	if len(q.items) <= limit {
 		return 0
 	}
-	alike := 0
-	first := -1
-	goesOn := -1
-	for i := range q.items {
-		if q.items[i].silent != silent {
+	count, oldest := 0, -1
+	for i, it := range q.items {
+		if it.critical != added.critical || !it.critical && it.silent != added.silent {
 			continue
 		}
-		alike++
-		if first < 0 {
-			first = i
-		}
-		if goesOn < 0 && !q.items[i].view.Over {
-			goesOn = i
+		count++
+		if oldest < 0 || q.items[oldest].view.Over && !it.view.Over {
+			oldest = i
 		}
 	}
-	if alike <= limit {
+	if count <= limit {
 		return 0
 	}
-	if goesOn >= 0 {
-		first = goesOn
+	if !q.items[oldest].silent {
+		dropped = 1
 	}
-	q.items = slices.Delete(q.items, first, first+1)
-	if silent {
-		return 0
-	}
-	return 1
+	q.items = slices.Delete(q.items, oldest, oldest+1)
+	return dropped
 }
 
 // waiting removes expired items, and returns the rest and the number of notices removed.
-func (q *queue) waiting(now time.Time) (items []item, dropped int) {
+func (q *queue) waiting(now time.Time) (items []*item, dropped int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.items = slices.DeleteFunc(q.items, func(i item) bool {
-		age := now.Sub(i.view.At)
-		old := age > maxEndAge || age > maxAge && !i.view.Over
-		if old && !i.silent {
+	select {
+	case <-q.urgent:
+	default:
+	}
+	q.items = slices.DeleteFunc(q.items, func(it *item) bool {
+		expired := now.After(it.expires)
+		if expired && !it.silent {
 			dropped++
 		}
-		return old
+		return expired
 	})
 	return slices.Clone(q.items), dropped
 }
@@ -104,70 +155,35 @@ func (q *queue) waiting(now time.Time) (items []item, dropped int) {
 func (q *queue) length() (n int) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	for i := range q.items {
-		if !q.items[i].silent {
+	for _, it := range q.items {
+		if !it.silent {
 			n++
 		}
 	}
 	return n
 }
 
-// done removes delivered items.
-func (q *queue) done(numbers []int) {
+// done removes items that need no further attempt.
+func (q *queue) done(items []*item) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	q.items = slices.DeleteFunc(q.items, func(i item) bool {
-		arrived := slices.Contains(numbers, i.number)
-		if arrived {
-			q.arrived(i)
+	q.items = slices.DeleteFunc(q.items, func(it *item) bool { return slices.Contains(items, it) })
+	for _, it := range items {
+		q.recordDelivery(it)
+	}
+}
+
+// postpone moves a subject's items to the end, keeping their order.
+func (q *queue) postpone(subject string) {
+	q.mu.Lock()
+	defer q.mu.Unlock()
+	var front, back []*item
+	for _, it := range q.items {
+		if it.subject == subject {
+			back = append(back, it)
+		} else {
+			front = append(front, it)
 		}
-		return arrived
-	})
-	q.delivered = q.delivered[max(0, len(q.delivered)-maxDeliveries):]
-}
-
-// arrived notes a delivery for the next leader.
-func (q *queue) arrived(i item) {
-	v := i.view
-	switch {
-	case v.Case+v.Key != "" && !i.silent:
-		q.delivered = append(q.delivered, delivery{deliveryID(v.Case+v.Key, fencing.Reason(v.Reason), v.At), v.At})
-	case v.Kind == message.Storm && v.Over:
-		q.storm = time.Time{}
-	case v.Kind == message.Storm:
-		q.storm = v.At
-	case v.Kind == message.Illness && v.Over:
-		delete(q.ill, v.Node)
-	case v.Kind == message.Illness:
-		q.ill[v.Node] = fencing.Reason(v.Reason)
-	case v.Kind == message.Machine && v.Over:
-		delete(q.machines, v.Node)
-	case v.Kind == message.Machine:
-		q.machines[v.Node] = fencing.Reason(v.Reason)
 	}
-}
-
-// separate keeps items out of digests.
-func (q *queue) separate(numbers []int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	for i := range q.items {
-		q.items[i].alone = q.items[i].alone || slices.Contains(numbers, q.items[i].number)
-	}
-}
-
-// postpone moves an item to the end, with all items about the same subject so that their order is
-// kept.
-func (q *queue) postpone(number int) {
-	q.mu.Lock()
-	defer q.mu.Unlock()
-	at := slices.IndexFunc(q.items, func(i item) bool { return i.number == number })
-	if at < 0 {
-		return
-	}
-	about := alertKey(q.items[at].view)
-	slices.SortStableFunc(q.items, func(a, b item) int {
-		behind := map[bool]int{true: 1}
-		return behind[alertKey(a.view) == about] - behind[alertKey(b.view) == about]
-	})
+	q.items = slices.Concat(front, back)
 }

@@ -38,7 +38,7 @@ func pack(all map[string]channelRecord) []byte {
 	for limit := 1 << 20; ; limit /= 2 {
 		for name, s := range all {
 			s.Open, s.Machines = firstKeys(s.Open, limit), firstKeys(s.Machines, limit)
-			s.Ill = firstKeys(s.Ill, limit)
+			s.Ill, s.Critical = firstKeys(s.Ill, limit), firstKeys(s.Critical, limit)
 			all[name] = s
 		}
 		var out bytes.Buffer

@@ -1,30 +1,56 @@
 package notify
 
-import "github.com/nodefence/nodefence/fencing"
+import (
+	"cmp"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
+)
 
 const runbook = "https://github.com/nodefence/nodefence/blob/main/docs/runbook.md"
 
-// runbookURL returns the link to the runbook section for an Alertmanager alert.
+// runbookURL returns the link to the runbook section for an alert name and reason.
 func runbookURL(alert string, reason fencing.Reason) string {
-	switch {
-	case alert == alertHeld && reason == fencing.ReasonContradiction:
-		return runbook + "#nodefencecontradiction"
-	case alert == alertDanger && reason == fencing.ReasonDetachedUnproved:
-		return runbook + "#nodefencedetachedunproved"
-	case alert == alertMachine && reason == fencing.ReasonTrustEnds:
-		return runbook + "#nodefencecertificateexpires"
-	}
-	return runbook + runbookAnchors[alert]
+	return runbook + cmp.Or(reasonAnchors[reason], runbookAnchors[alert])
 }
 
-// runbookAnchors maps each alert to its default section. The test alert links to the top of the page.
+// reasonAnchors lists the reasons that have their own section.
+var reasonAnchors = map[fencing.Reason]string{
+	fencing.ReasonContradiction:    "#nodefencecontradiction",
+	fencing.ReasonDetachAhead:      "#nodefencedetachnear",
+	fencing.ReasonDetachedUnproved: "#nodefencedetachedunproved",
+	fencing.ReasonTaintApplied:     "#nodefencenodefenced",
+	fencing.ReasonTrustEnds:        "#nodefencecertificateexpires",
+}
+
+// runbookAnchors maps alerts to their default sections. The others link to the top of the page.
 var runbookAnchors = map[string]string{
 	alertHeld:    "#nodefencecaseheld",
-	alertFenced:  "#nodefencenodefenced",
-	alertDanger:  "#nodefencedetachnear",
 	alertStorm:   "#nodefencestorm",
 	alertMachine: "#nodefencenotfenceable",
 	alertIll:     "#a-node-is-degraded",
 	alertChannel: "#nodefencenotificationsfailing",
 	alertDown:    "#pods-are-stuck-in-terminating",
+}
+
+// kindAlerts maps kinds of notice to the names of their alerts.
+var kindAlerts = map[message.Kind]string{
+	message.Held: alertHeld, message.Storm: alertStorm, message.Machine: alertMachine, message.Illness: alertIll, message.Channel: alertChannel,
+}
+
+// noticeRunbook returns the link for a notice. A resolution has none, and neither has a notice for
+// workload owners, because the runbook addresses cluster operators.
+func noticeRunbook(v message.View) string {
+	if v.Over || v.Kind == message.Workload {
+		return ""
+	}
+	return runbookURL(kindAlerts[v.Kind], fencing.Reason(v.Reason))
+}
+
+// footer returns the last line of a text that has a runbook link.
+func footer(link string) string {
+	if link == "" {
+		return ""
+	}
+	return "\nRunbook: " + link
 }

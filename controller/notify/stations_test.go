@@ -5,11 +5,12 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 )
 
-// station is a service as its maker documents it.
+// station is a fake service. The comment of each constructor names its source.
 type station struct {
 	name string
 	// channel gives the settings of a channel, and its secret, which lead to the player of this ID.
@@ -20,6 +21,9 @@ type station struct {
 	refuse, limit, dress func(http.ResponseWriter)
 	// alerts is set where alerts are kept.
 	alerts bool
+	// The rate limit admits burst requests, and then one for each interval of every. Zero is no limit.
+	burst int
+	every time.Duration
 }
 
 func answer(status int, body string) func(http.ResponseWriter) {
@@ -40,20 +44,24 @@ func shoutrrrURL(url string) func(*world, string) (string, string) {
 
 func stations() []*station {
 	return []*station{pagerDuty(), opsgenie("Opsgenie", "opsgenie://ID.opsgenie.com/key"), opsgenie("Jira Service Management", "jsm://ID.atlassian.com/key"),
-		slackWebhook(), slackBot(), teams(), telegram(), matrix(), lark(), wecom(), signal(), alertmanagerAPI(), cloudEvents()}
+		slackWebhook(), slackBot(), slackWorkflow(), teams(), telegram(), matrix(), lark(), wecom(), signal(), alertmanagerAPI(), cloudEvents()}
 }
 
-// Events API, version 2: 202 is success, 400 an invalid event, 429 too many.
+// pagerDuty follows PagerDuty/developer-docs at 9422439, docs/events-API-v2. An event for an open
+// dedup_key notifies nobody. That source calls the rate limit dynamic; 120 a minute is assumed.
 func pagerDuty() *station {
 	return &station{
-		name: "PagerDuty", alerts: true, channel: shoutrrrURL("pagerduty://ID.pagerduty.com/0123456789abcdef0123456789abcdef"),
+		name: "PagerDuty", alerts: true, burst: 120, every: time.Minute / 120, channel: shoutrrrURL("pagerduty://ID.pagerduty.com/0123456789abcdef0123456789abcdef"),
 		take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
 			var e struct {
 				Action  string `json:"event_action"`
 				Key     string `json:"dedup_key"`
-				Payload struct{ Summary string }
+				Routing string `json:"routing_key"`
+				Payload struct{ Summary, Source, Severity string }
 			}
-			if json.Unmarshal(body, &e) != nil || r.URL.Path != "/v2/enqueue" || len(e.Key) > 255 || len([]rune(e.Payload.Summary)) > 1024 {
+			if json.Unmarshal(body, &e) != nil || r.URL.Path != "/v2/enqueue" || len(e.Key) > 255 || len([]rune(e.Payload.Summary)) > 1024 ||
+				len(body) > 512<<10 || len(e.Routing) != 32 || e.Payload.Summary == "" || e.Payload.Source == "" ||
+				!slices.Contains([]string{"critical", "error", "warning", "info"}, e.Payload.Severity) {
 				answer(http.StatusBadRequest, `{"status":"invalid event"}`)(w)
 				return nil
 			}
@@ -65,14 +73,16 @@ func pagerDuty() *station {
 	}
 }
 
-// Alert API: 202 is success, 422 a message that is not valid, 429 too many.
+// opsgenie follows opsgenie/opsgenie-oas at 71c5534, with the sizes in docs.opsgenie.com/docs/alerts-and-alert-fields.
+// An alert with an open alias notifies nobody. The rate limit depends on the plan; 60 a minute is assumed.
 func opsgenie(name, service string) *station {
 	return &station{
-		name: name, alerts: true, channel: shoutrrrURL(service),
+		name: name, alerts: true, burst: 60, every: time.Second, channel: shoutrrrURL(service),
 		take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
-			var a struct{ Message, Alias string }
+			var a struct{ Message, Alias, Description string }
 			_, path, found := strings.Cut(r.URL.EscapedPath(), "/v2/alerts")
-			if json.Unmarshal(body, &a) != nil || !found || len([]rune(a.Message)) > 130 || r.Header.Get("Authorization") != "GenieKey key" {
+			if json.Unmarshal(body, &a) != nil || !found || len([]rune(a.Message)) > 130 || len(a.Alias) > 512 || len([]rune(a.Description)) > 15000 ||
+				r.Header.Get("Authorization") != "GenieKey key" {
 				answer(http.StatusUnprocessableEntity, `{"message":"Request body is not processable."}`)(w)
 				return nil
 			}
@@ -93,16 +103,17 @@ func slackPayload(body []byte) []taking {
 		Text        string
 		Attachments []struct{ Text string }
 	}
-	if json.Unmarshal(body, &m) != nil || m.Text == "" || len(m.Attachments) == 0 {
+	if json.Unmarshal(body, &m) != nil || m.Text == "" || len(m.Attachments) == 0 || len(m.Attachments) > 100 {
 		return nil
 	}
 	return []taking{{text: m.Text}}
 }
 
-// Incoming webhooks answer "ok", or an error in words with a status of its own.
+// slackWebhook follows @slack/webhook in slackapi/node-slack-sdk at 4322e14f. Slack admits one message a
+// second, with short bursts (api.slack.com/docs/rate-limits).
 func slackWebhook() *station {
 	return &station{
-		name: "Slack", channel: shoutrrrURL("slack://hook:ID-BBBBBBBBB-123456789123456789123456@webhook"),
+		name: "Slack", burst: 3, every: time.Second, channel: shoutrrrURL("slack://hook:ID-BBBBBBBBB-123456789123456789123456@webhook"),
 		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
 			answer(http.StatusOK, "ok")(w)
 			return slackPayload(body)
@@ -111,10 +122,29 @@ func slackWebhook() *station {
 	}
 }
 
-// The Web API says in the body whether it has taken a message. All bots have one address.
+// slackWorkflow follows WebhookTrigger.ts in slackapi/node-slack-sdk at 4322e14f: all variables are strings,
+// and the response is JSON. The rate limit is assumed to be that of incoming webhooks.
+func slackWorkflow() *station {
+	return &station{
+		name: "Slack workflow", burst: 3, every: time.Second, channel: shoutrrrURL("https://hooks.slack.com/triggers/ID/1/secret"),
+		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
+			var variables map[string]string
+			if json.Unmarshal(body, &variables) != nil || variables["text"] == "" {
+				answer(http.StatusBadRequest, `{"ok":false}`)(w)
+				return nil
+			}
+			answer(http.StatusOK, `{"ok":true}`)(w)
+			return []taking{{text: variables["text"]}}
+		},
+		limit: answer(http.StatusTooManyRequests, ""), dress: answer(http.StatusOK, `{"ok":false,"error":"internal_error"}`),
+	}
+}
+
+// slackBot is chat.postMessage, with the response type of Shoutrrr 0.13.2 and the rate limit of slackWebhook.
+// All bots share one address.
 func slackBot() *station {
 	return &station{
-		name: "Slack by a bot", channel: func(_ *world, _ string) (string, string) {
+		name: "Slack by a bot", burst: 3, every: time.Second, channel: func(_ *world, _ string) (string, string) {
 			return "kind: Shoutrrr, groupWait: 0s", "slack://xoxb:123456789012-1234567890123-4mt0t4l1YL3g1T5L4cK70k3N@C001CH4NN3L"
 		},
 		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
@@ -126,10 +156,11 @@ func slackBot() *station {
 	}
 }
 
-// A workflow takes an Adaptive Card of at most 28 KB, and answers 202.
+// teams is a workflow that accepts an Adaptive Card of at most 28 KB. The format and the limit of four
+// requests a second are those of incoming webhooks in MicrosoftDocs/msteams-docs at 05cb216f.
 func teams() *station {
 	return &station{
-		name: "Teams", channel: shoutrrrURL("https://ID.westeurope.logic.azure.com:443/workflows/1/triggers/manual/paths/invoke?api-version=2016-06-01&sig=secret"),
+		name: "Teams", burst: 4, every: time.Second / 4, channel: shoutrrrURL("https://ID.01.environment.api.powerplatform.com:443/powerautomate/automations/direct/workflows/1/triggers/manual/paths/invoke?api-version=1&sig=secret"),
 		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
 			var m struct {
 				Type        string
@@ -151,10 +182,10 @@ func teams() *station {
 	}
 }
 
-// The Bot API says in the body whether it has taken a message, and how long to wait.
+// telegram follows Bot API 10.0 (tdlib/telegram-bot-api at 01a3679). Its FAQ allows 20 messages a minute to a group.
 func telegram() *station {
 	return &station{
-		name: "Telegram", channel: shoutrrrURL("telegram://110201543:AAHdqTcvCH1vGWJxfSeofSAs0K5ID@telegram?chats=-1001"),
+		name: "Telegram", burst: 20, every: time.Minute / 20, channel: shoutrrrURL("telegram://110201543:AAHdqTcvCH1vGWJxfSeofSAs0K5ID@telegram?chats=-1001"),
 		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
 			var m struct{ Text string }
 			if json.Unmarshal(body, &m) != nil || m.Text == "" || len([]rune(m.Text)) > 4096 {
@@ -173,11 +204,12 @@ func telegram() *station {
 	}
 }
 
-// The Client-Server API takes each transaction once, and gives a room's ID for its alias.
+// matrix follows Synapse 1.157.1: it accepts each transaction once, events of up to 64 KiB, and messages at
+// the default rc_message. Joining a room again does not count.
 func matrix() *station {
 	sent := map[string]bool{} // by the player's path, under its lock
 	return &station{
-		name: "Matrix", channel: shoutrrrURL("matrix://:token@ID.example.com/?rooms=oncall:example.com"),
+		name: "Matrix", burst: 10, every: 5 * time.Second, channel: shoutrrrURL("matrix://:token@ID.example.com/?rooms=oncall:example.com"),
 		take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
 			if r.Header.Get("Authorization") != "Bearer token" {
 				answer(http.StatusUnauthorized, `{"errcode":"M_MISSING_TOKEN"}`)(w)
@@ -190,6 +222,10 @@ func matrix() *station {
 			var m struct{ MsgType, Body string }
 			if json.Unmarshal(body, &m) != nil || m.MsgType != "m.text" || r.Method != http.MethodPut || !strings.HasPrefix(r.URL.Path, "/_matrix/client/v3/rooms/!1:example.com/send/m.room.message/") {
 				answer(http.StatusBadRequest, `{"errcode":"M_BAD_JSON"}`)(w)
+				return nil
+			}
+			if len(body) > 64<<10 {
+				answer(http.StatusRequestEntityTooLarge, `{"errcode":"M_TOO_LARGE"}`)(w)
 				return nil
 			}
 			answer(http.StatusOK, `{"event_id":"$1"}`)(w)
@@ -206,7 +242,8 @@ func matrix() *station {
 	}
 }
 
-// Alertmanager's API, version 2: 200 is success, 400 an alert that is not valid.
+// alertmanagerAPI is API v2, which identifies an alert by its labels and has no rate limit. TestAlertmanager
+// uses a real Alertmanager.
 func alertmanagerAPI() *station {
 	return &station{
 		name: "Alertmanager", alerts: true,
@@ -231,7 +268,7 @@ func alertmanagerAPI() *station {
 	}
 }
 
-// A webhook takes an event with any status of success.
+// cloudEvents is a receiver of CloudEvents 1.0 in structured mode.
 func cloudEvents() *station {
 	return &station{
 		name: "webhook",

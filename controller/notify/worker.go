@@ -2,7 +2,7 @@ package notify
 
 import (
 	"context"
-	"fmt"
+	"maps"
 	"sync/atomic"
 	"time"
 
@@ -41,12 +41,14 @@ type worker struct {
 	// removed is set if the worker must resolve its alerts before it stops.
 	removed      atomic.Bool
 	notifyOthers func(message.Notice)
+	// to is the destination for the credentials in toFor. Reusing it keeps its login.
+	to    destination
+	toFor providers.Credentials
 }
 
 // channelState passes to the channel's next worker when its settings change.
 type channelState struct {
-	queue  *queue
-	alerts *openAlerts
+	queue *queue
 	// lastNotified is when each hold was last reported, by case and reason. The notifier's lock
 	// guards it and previous.
 	lastNotified map[string]time.Time
@@ -54,19 +56,26 @@ type channelState struct {
 	previous channelRecord
 	pending  chan struct{}
 	health   health
-	// next is a message that reached only some recipients. It is retried unchanged.
-	next *outgoing
+	// started is when the channel began to run under this leader.
+	started time.Time
+	// firing maps the labels of each critical Alertmanager alert to the time until which it must
+	// fire. The time precedes the alert's start until Alertmanager has accepted it as firing.
+	firing map[string]time.Time
 }
 
 func newWorker(s Settings, ch config.Channel, b *conditions) *worker {
 	return &worker{s: s, ch: ch, conditions: b, wakes: make(chan struct{}, 1), stopped: make(chan struct{}), notifyOthers: func(message.Notice) {}, channelState: &channelState{
-		queue: newQueue(), lastNotified: map[string]time.Time{}, alerts: &openAlerts{views: map[string]message.View{}}, pending: make(chan struct{}, shoutrrr.MaxPending),
+		queue: newQueue(), lastNotified: map[string]time.Time{}, pending: make(chan struct{}, shoutrrr.MaxPending),
+		started: s.Now(), firing: map[string]time.Time{},
 	}}
 }
 
-func (w *worker) wake() {
+func (w *worker) wake() { trySend(w.wakes) }
+
+// trySend puts an element into c unless it has one.
+func trySend(c chan<- struct{}) {
 	select {
-	case w.wakes <- struct{}{}:
+	case c <- struct{}{}:
 	default:
 	}
 }
@@ -92,7 +101,7 @@ func (w *worker) serve(ctx context.Context) {
 			return
 		case <-w.wakes:
 		}
-		if w.ch.Kind == config.Shoutrrr && !sleep(ctx, w.ch.GroupWait.Duration) {
+		if w.ch.Kind == config.Shoutrrr && !w.pause(ctx, w.ch.GroupWait.Duration) {
 			return
 		}
 		if !w.drain(ctx) {
@@ -108,7 +117,7 @@ func (w *worker) drain(ctx context.Context) bool {
 	for {
 		items, dropped := w.queue.waiting(w.s.Now())
 		if dropped > 0 {
-			w.drop(dropped, fmt.Sprintf("delivery failed for %s", maxAge))
+			w.drop(dropped, "delivery failed until they expired")
 		}
 		if failing, _ := w.health.get(); len(items) == 0 && failing == nil {
 			return true
@@ -125,47 +134,50 @@ func (w *worker) drain(ctx context.Context) bool {
 			w.settle(m)
 			backoff = retries()
 			continue
-		case m != nil && f.Final && m.Digest > 0:
-			w.queue.separate(m.numbers)
-			continue
 		case m != nil && f.Final:
-			w.refused(m, f)
+			w.rejected(m, f)
 			continue
-		case m != nil && f.Refused && len(m.Reached) == 0:
-			w.queue.postpone(m.numbers[0]) // It must not block the others.
+		case m != nil && len(m.items) > 0 && (f.Refused || len(m.Reached) > 0):
+			// The service works, so this message or one of its recipients must not block the others.
+			for _, it := range m.items {
+				it.postponed = true
+				maps.Copy(it.reached, m.Reached)
+			}
+			w.queue.postpone(m.items[0].subject)
 		}
-		if !sleep(ctx, max(backoff.Step(), f.After)) {
+		if !w.backOff(ctx, backoff.Step(), f.After) {
 			return false
 		}
 	}
 }
 
+// rejected handles a message that the service will never accept. A digest is split, and a critical
+// notice is retried with only its headline. Anything else is dropped.
+func (w *worker) rejected(m *outgoing, f sender.Failure) {
+	if m.Digest == 0 && (!isCritical(m.View) || m.items[len(m.items)-1].short) {
+		w.refused(m, f)
+		return
+	}
+	for _, it := range m.items {
+		it.alone, it.short = true, m.Digest == 0
+	}
+}
+
 // sendOne attempts the next message. m is nil if there is nothing to send or the destination is
 // invalid.
-func (w *worker) sendOne(ctx context.Context, items []item) (m *outgoing, err error) {
+func (w *worker) sendOne(ctx context.Context, items []*item) (m *outgoing, err error) {
 	err = w.attempt(ctx, func(ctx context.Context, c providers.Credentials) (bool, error) {
-		to, err := w.destination(c)
-		if err != nil {
-			return false, err
+		if w.to.Sender == nil || c != w.toFor {
+			to, err := w.destination(c)
+			if err != nil {
+				return false, err
+			}
+			w.to, w.toFor = to, c
 		}
-		m = w.next
-		if m == nil {
-			m = w.compose(items, to)
-		}
-		if m == nil || m.Text == "" {
+		if m = w.compose(items, w.to); m == nil || m.Text == "" {
 			return false, nil
 		}
-		if to.pager && !m.View.Over {
-			w.alerts.keep(m.View) // The alert may open even if the response is lost.
-		}
-		_, err = to.send(ctx, &m.Message)
-		w.next = nil
-		if err != nil && len(m.Reached) > 0 {
-			w.next = m
-		}
-		if err == nil && m.View.Over {
-			w.alerts.keep(m.View)
-		}
+		_, err := w.to.send(ctx, &m.Message)
 		return true, err
 	})
 	return m, err
@@ -176,7 +188,7 @@ func (w *worker) settle(m *outgoing) {
 	if m == nil {
 		return
 	}
-	w.queue.done(m.numbers)
+	w.queue.done(m.items)
 	switch {
 	case m.Missed != "":
 		w.missed(m.Missed)
@@ -224,6 +236,24 @@ func (w *worker) drop(n int, why string) {
 	w.s.Metrics.dropped(w.ch.Name, n)
 	w.health.lose(n)
 	w.s.Log.Error("dropped notifications", zap.String("channel", w.ch.Name), zap.Int("notifications", n), zap.String("why", why))
+}
+
+// backOff waits before a retry, and returns false if ctx ends first. A new critical notice shortens
+// the backoff, but not the delay that the service requested.
+func (w *worker) backOff(ctx context.Context, backoff, requested time.Duration) bool {
+	least := max(requested, time.Second)
+	return sleep(ctx, least) && w.pause(ctx, backoff-least)
+}
+
+// pause is like sleep, but ends early if a critical notice arrives.
+func (w *worker) pause(ctx context.Context, d time.Duration) bool {
+	select {
+	case <-ctx.Done():
+		return false
+	case <-w.queue.urgent:
+	case <-time.After(d):
+	}
+	return true
 }
 
 // sleep waits for d, and returns false if ctx ends first.

@@ -11,6 +11,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"golang.org/x/time/rate"
 )
 
 // The ways in which a service may answer.
@@ -44,6 +46,10 @@ type player struct {
 	got     []taking
 	// written is how much of an endless answer was taken, in bytes.
 	written int
+	// bodies are those of the requests that were accepted.
+	bodies []string
+	// limiter enforces the station's rate limit. It is set only in virtual time.
+	limiter *rate.Limiter
 }
 
 func (p *player) behave(how string) {
@@ -82,8 +88,14 @@ func (p *player) serve(w http.ResponseWriter, r *http.Request) {
 	p.mu.Lock()
 	p.asked = append(p.asked, time.Now())
 	how := p.how
+	if how == takes && p.limiter != nil && !strings.Contains(r.URL.Path, "/join/") && !p.limiter.Allow() {
+		how = limits
+	}
 	if how == takes || how == silently {
-		p.got = append(p.got, p.station.take(w, r, body)...)
+		taken := p.station.take(w, r, body)
+		if p.got = append(p.got, taken...); len(taken) > 0 {
+			p.bodies = append(p.bodies, string(body))
+		}
 	}
 	p.mu.Unlock()
 	switch how {

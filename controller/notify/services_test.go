@@ -1,0 +1,209 @@
+package notify_test
+
+import (
+	"bytes"
+	"fmt"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+// TestRunbookLinks checks that every service receives the link, and that a resolution has none.
+func TestRunbookLinks(t *testing.T) {
+	const link = "runbook.md#nodefencecontradiction"
+	eachService(t, anyService, func(t *testing.T, v virtual) {
+		b := v.lead(t, "")
+		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
+		pass(time.Second)
+		if n := strings.Count(v.requests(), link); n == 0 || n > 1 && notAlertmanager(v.station) { // Alertmanager gets each alert repeatedly.
+			t.Errorf("%d links in %s", n, v.requests())
+		}
+		b.decided(over(dec, time.Now()))
+		pass(time.Second)
+		if notAlertmanager(v.station) && strings.Count(v.requests(), "runbook.md") != 1 {
+			t.Errorf("the resolution has a link: %s", v.requests())
+		}
+	})
+	inVirtualTime(t, telegram(), func(t *testing.T, v virtual) {
+		v.lead(t, "template: '{{.Title}}',").decided(held("node-1", time.Now()))
+		pass(time.Second)
+		if got := v.requests(); got == "" || strings.Contains(got, "runbook") {
+			t.Errorf("a custom template's text was changed: %s", got)
+		}
+	})
+}
+
+// TestSizeLimits sends the longest texts that a template can produce.
+func TestSizeLimits(t *testing.T) {
+	for _, text := range []string{strings.Repeat("节", 5000), strings.Repeat("x\n", 7000), strings.Repeat("<", 15000)} {
+		eachService(t, anyService, func(t *testing.T, v virtual) {
+			b := v.lead(t, "template: "+strconv.Quote("{{.Title}}\n"+text)+",")
+			b.decided(held("node-1", time.Now()))
+			pass(time.Second)
+			if v.about("node-1") != 1 || b.count(t, "it", "failed") != 0 {
+				t.Errorf("%.3q: %s", text, b.said())
+			}
+		})
+	}
+}
+
+// TestServiceURLs checks where each form of URL leads and what it adds to the request.
+func TestServiceURLs(t *testing.T) {
+	const flow = "https://a.b.environment.api.powerplatform.com/powerautomate/automations/direct/workflows/1/triggers/manual/paths/invoke?sig=s"
+	const pager = "pagerduty://events.eu.pagerduty.com/0123456789abcdef0123456789abcdef"
+	for address, tt := range map[string]struct {
+		s        *station
+		url, has string
+	}{
+		"https://hooks.slack.com/triggers/T1/2/s":         {slackWorkflow(), "https://hooks.slack.com/triggers/T1/2/s", ""},
+		"https://hooks.slack.com/workflows/T1/A2/3/s":     {slackWorkflow(), "https://hooks.slack.com/workflows/T1/A2/3/s", ""},
+		"https://hooks.slack-gov.com/triggers/T1/2/s":     {slackWorkflow(), "https://hooks.slack-gov.com/triggers/T1/2/s", ""},
+		"teams://?host=" + url.QueryEscape(flow):          {teams(), flow, ""},
+		"opsgenie://api.atlassian.com/key":                {opsgenie("", ""), "https://api.atlassian.com/jsm/ops/integration/v2/alerts", ""},
+		pager + `?details={"team":"a"}`:                   {pagerDuty(), "https://events.eu.pagerduty.com:443/v2/enqueue", `"custom_details":{"team":"a"}`},
+		pager + "?contexts=link:https://example.com/wiki": {pagerDuty(), "https://events.eu.pagerduty.com:443/v2/enqueue", `{"href":"https://example.com/wiki"}`},
+	} {
+		take := tt.s.take
+		tt.s.channel = shoutrrrURL(address)
+		tt.s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+			if r.URL.String() != tt.url || !bytes.Contains(body, []byte(tt.has)) {
+				t.Errorf("%s leads to %s with %s", address, r.URL, body)
+			}
+			return take(w, r, body)
+		}
+		inVirtualTime(t, tt.s, func(t *testing.T, v virtual) {
+			v.lead(t, "").decided(held("node-1", time.Now()))
+			pass(time.Hour)
+			if len(v.all()) != 1 || len(v.times()) != 1 {
+				t.Errorf("%s: %d messages in %d requests", address, len(v.all()), len(v.times()))
+			}
+		})
+	}
+}
+
+// TestRefusalsNameTheCause covers workflows that an operator has to fix. The message is kept.
+func TestRefusalsNameTheCause(t *testing.T) {
+	retired := teams()
+	retired.channel = shoutrrrURL("https://prod-1.westeurope.logic.azure.com:443/workflows/1/triggers/manual/paths/invoke?sig=s")
+	for want, s := range map[string]*station{"copy the workflow's current URL": retired, `its only variable is "text"`: slackWorkflow()} {
+		s.refuse = answer(http.StatusBadRequest, `{"ok":false}`)
+		inVirtualTime(t, s, func(t *testing.T, v virtual) {
+			v.behave(refuses)
+			b := v.lead(t, "")
+			b.decided(held("node-1", time.Now()))
+			pass(time.Second)
+			v.behave(takes)
+			pass(time.Minute)
+			if !strings.Contains(b.said(), want) || v.about("node-1") != 1 {
+				t.Errorf("want %q and one message: %s", want, b.said())
+			}
+		})
+	}
+}
+
+// TestMatrixKeepsItsLogin checks that Check does not log in, that messages share one login, and that
+// a revoked token is replaced. Synapse allows five logins and then one in 333 seconds (rc_login).
+func TestMatrixKeepsItsLogin(t *testing.T) {
+	s := matrix()
+	s.channel = shoutrrrURL("matrix://bot:password@ID.example.com/?rooms=oncall:example.com")
+	take, logins, valid := s.take, 0, false
+	s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+		switch {
+		case strings.HasSuffix(r.URL.Path, "/login"):
+			logins, valid = logins+1, true
+			answer(http.StatusOK, `{"access_token":"token"}`)(w)
+		case !valid:
+			answer(http.StatusUnauthorized, `{"errcode":"M_UNKNOWN_TOKEN"}`)(w)
+		default:
+			return take(w, r, body)
+		}
+		return nil
+	}
+	inVirtualTime(t, s, func(t *testing.T, v virtual) {
+		if err := notify.Check(t.Context(), &parse(t, v.channel).Notifications[0], nil); err != nil || len(v.times()) > 0 {
+			t.Errorf("Check returned %v after %d requests", err, len(v.times()))
+		}
+		b := v.lead(t, "")
+		for i := range 12 {
+			valid = valid && i != 6
+			b.decided(held(fmt.Sprint("node-", i), time.Now()))
+			pass(time.Minute)
+		}
+		if logins != 2 || len(v.all()) != 12 || b.count(t, "it", "failed") != 0 {
+			t.Errorf("%d logins for %d messages: %s", logins, len(v.all()), b.said())
+		}
+	})
+}
+
+// TestPushPriority checks that a critical notice gets a priority that alerts, unless the URL sets one.
+func TestPushPriority(t *testing.T) {
+	x := newWorld(t)
+	host := strings.TrimPrefix(x.plain.URL, "http://")
+	for i, tt := range []struct{ url, warning, critical string }{
+		{"ntfy://" + host + "/ID?scheme=http", "Priority:[Default]", "Priority:[Max]"},
+		{"ntfy://" + host + "/ID?scheme=http&priority=2", "Priority:[Low]", "Priority:[Low]"},
+		{"gotify://" + host + "/ID/AzyoeNS.D4iJLVa?disabletls=yes", `"priority": 0`, `"priority": 8`},
+		{"pushover://shoutrrr:token@user/", "", "priority=1"},
+	} {
+		s := &station{channel: shoutrrrURL(tt.url), take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+			answer(http.StatusOK, "{}")(w)
+			return []taking{{text: fmt.Sprint(r.Header, string(body))}}
+		}}
+		id := fmt.Sprint("PUSH", i)
+		if strings.HasPrefix(tt.url, "pushover") {
+			id = "api.pushover.net"
+		}
+		p := x.play(id, s)
+		b := start(t, channelTo(t, x, s, id))
+		dec := b.decided(held("node-1", time.Now()))
+		await(t, "the warning arrives", func() bool { return len(p.all()) == 1 })
+		b.decided(escalate(dec, fencing.ReasonContradiction))
+		await(t, "the critical notice arrives", func() bool { return len(p.all()) == 2 })
+		if all := p.all(); !strings.Contains(all[0].text, tt.warning) || !strings.Contains(all[1].text, tt.critical) {
+			t.Errorf("%s: %v", tt.url, all)
+		}
+		b.end()
+	}
+}
+
+// TestDiscordRetriesEndWithTheAttempt checks that the library's own retries do not duplicate a message.
+func TestDiscordRetriesEndWithTheAttempt(t *testing.T) {
+	s := &station{channel: shoutrrrURL("https://discord.com/api/webhooks/123/abc"), take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
+		w.WriteHeader(http.StatusNoContent)
+		return []taking{{text: string(body)}}
+	}}
+	inVirtualTime(t, s, func(t *testing.T, v virtual) {
+		v.behave(breaks)
+		v.lead(t, "").decided(held("node-1", time.Now()))
+		pass(20 * time.Second)
+		v.behave(takes)
+		pass(10 * time.Minute)
+		if n := len(v.all()); n != 1 {
+			t.Errorf("%d messages", n)
+		}
+	})
+}
+
+// TestMailGreeting checks the name in EHLO. Google's relay rejects "localhost".
+func TestMailGreeting(t *testing.T) {
+	host, err := os.Hostname()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for option, want := range map[string]string{"": "example.com", "&clientHost=mx.example.org": "mx.example.org", "&clienthost=auto": host} {
+		m := &mailbox{}
+		if err := notify.Test(t.Context(), notify.Settings{}, &parse(t, serveMail(t, m, "a@example.com"+option)).Notifications[0]); err != nil {
+			t.Fatal(err)
+		}
+		if got := m.all()[0].helo; got != want {
+			t.Errorf("%q: EHLO %s, want %s", option, got, want)
+		}
+	}
+}

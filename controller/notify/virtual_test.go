@@ -1,0 +1,116 @@
+package notify_test
+
+import (
+	"cmp"
+	"context"
+	"crypto/tls"
+	"io"
+	"net/http"
+	"net/http/httptest"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"golang.org/x/time/rate"
+
+	"github.com/nodefence/nodefence/controller/notify"
+	"github.com/nodefence/nodefence/controller/notify/internal/sender"
+	"github.com/nodefence/nodefence/providers"
+)
+
+// inMemory carries requests to a world without a network, so that tests can use virtual time.
+type inMemory struct{ x *world }
+
+func (m inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
+	if err := r.Context().Err(); err != nil {
+		return nil, err
+	}
+	w := httptest.NewRecorder()
+	r = r.Clone(r.Context())
+	r.Body = cmp.Or[io.ReadCloser](r.Body, http.NoBody)
+	m.x.ServeHTTP(w, r)
+	return w.Result(), nil
+}
+
+func (m inMemory) Do(ctx context.Context, r providers.Request) (providers.Answer, error) {
+	return sender.Do(ctx, notify.Bounded{Next: m}, r)
+}
+
+func (inMemory) Close() {}
+
+// virtual is one channel to a fake service that enforces its vendor's rate limit, in virtual time.
+type virtual struct {
+	*player
+	x       *world
+	channel string
+}
+
+// lead starts a leader. settings are added to the channel, and may replace its groupWait.
+func (v virtual) lead(t *testing.T, settings string) *bench {
+	t.Helper()
+	channel := strings.Replace(v.channel, "name: it,", "name: it, "+settings, 1)
+	if strings.Contains(settings, "groupWait") {
+		channel = strings.Replace(channel, ", groupWait: 0s", "", 1)
+	}
+	return start(t, channel, func(s *notify.Settings) {
+		s.Connect = func(*tls.Config) notify.Connection { return inMemory{v.x} }
+	})
+}
+
+func inVirtualTime(t *testing.T, s *station, test func(*testing.T, virtual)) {
+	t.Helper()
+	x := &world{players: map[string]*player{}, plain: &httptest.Server{URL: "http://service.test"}}
+	before := http.DefaultTransport
+	http.DefaultTransport = inMemory{x}
+	defer func() { http.DefaultTransport = before }()
+	synctest.Test(t, func(t *testing.T) {
+		p := x.play("", s)
+		if s.burst > 0 {
+			p.limiter = rate.NewLimiter(rate.Every(s.every), s.burst)
+		}
+		test(t, virtual{p, x, channelTo(t, x, s, "VIRTUAL01")})
+	})
+}
+
+// eachService runs a test in virtual time for each service that wanted accepts.
+func eachService(t *testing.T, wanted func(*station) bool, test func(*testing.T, virtual)) {
+	t.Helper()
+	for _, s := range stations() {
+		if wanted(s) {
+			t.Run(s.name, func(t *testing.T) { inVirtualTime(t, s, test) })
+		}
+	}
+}
+
+func anyService(*station) bool { return true }
+
+func isPager(s *station) bool { return s.alerts && s.name != "Alertmanager" }
+
+func notAlertmanager(s *station) bool { return s.name != "Alertmanager" }
+
+// pass advances virtual time.
+func pass(d time.Duration) {
+	time.Sleep(d)
+	synctest.Wait()
+}
+
+// notifications returns what a person was notified of. A service that keeps alerts notifies only
+// when an alert opens.
+func (p *player) notifications() (texts []string) {
+	open := map[string]bool{}
+	for _, g := range p.all() {
+		if !g.ends && !open[g.key] {
+			texts = append(texts, g.text)
+		}
+		open[g.key] = p.station.alerts && !g.ends
+	}
+	return texts
+}
+
+// requests returns the bodies of all accepted requests.
+func (p *player) requests() string {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return strings.Join(p.bodies, "\n")
+}
