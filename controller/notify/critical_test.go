@@ -148,19 +148,21 @@ func TestAlertsEndWithoutTheTimeline(t *testing.T) {
 }
 
 // TestCriticalOvertakes checks that a critical notice survives a full queue, does not wait for
-// groupWait or behind a rate-limited backlog, and is not folded into a digest of warnings.
+// groupWait or behind a backlog, and is not folded into a digest of warnings.
 func TestCriticalOvertakes(t *testing.T) {
 	eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
+		v.behave(breaks) // A webhook has no groupWait.
 		b := v.lead(t, "groupWait: 5m,")
 		for i := range 1200 {
 			b.decided(held(fmt.Sprint("other-", i), time.Now()))
 		}
-		pass(time.Second)
+		pass(time.Minute)
+		v.behave(takes)
 		b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
-		pass(time.Second)
+		pass(2 * time.Second)
 		v.wantPages(t, fencing.ReasonDetachAhead, 1)
-		if strings.Contains(v.requests(), "notifications: [prod] node-1:") {
-			t.Error("the critical notice is part of a digest")
+		if got := v.notifications(); len(got) == 0 || !strings.Contains(got[0], "node-1:") || strings.Contains(got[0], "notifications") {
+			t.Errorf("the first message is not the critical notice by itself: %.300s", fmt.Sprint(got))
 		}
 	})
 	inVirtualTime(t, pagerDuty(), func(t *testing.T, v virtual) {
