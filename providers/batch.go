@@ -23,10 +23,13 @@ var ErrNoAnswer = errors.New("the response does not include the machine")
 // been sent, because the response could predate it. Each caller gets its own result and waits only
 // as long as its own context allows. The call continues while any caller is waiting.
 //
+// While a Budget delays a group's call, the group's next call keeps gathering until that call returns. Batches thus grow
+// as the rate limit tightens, instead of queueing.
+//
 // G is what the lookups of one call have in common, such as region and credentials. K identifies an
 // item, and V describes it.
 type Batch[G, K comparable, V any] struct {
-	// Ask makes the call. keys contains no duplicates.
+	// Ask makes the call. keys contains no duplicates. The context's deadline is the latest of the callers'.
 	Ask func(ctx context.Context, group G, keys []K) (map[K]V, error)
 	// Divides reports whether an error may concern only some keys, as when one unknown key fails
 	// the whole call. The keys are then bisected until the failing ones are isolated. It may be nil.
@@ -38,7 +41,12 @@ type Batch[G, K comparable, V any] struct {
 
 	mu   sync.Mutex
 	open map[G]*batchCall[K, V]
+	// delayed is each group's latest running call that has waited for a Budget.
+	delayed map[G]*batchCall[K, V]
 }
+
+// onDelay is the context key of a func() that Budget.Take calls before it waits.
+type onDelay struct{}
 
 // batchCall is one call and the lookups that share it.
 type batchCall[K comparable, V any] struct {
@@ -47,8 +55,10 @@ type batchCall[K comparable, V any] struct {
 	send    *time.Timer
 	keys    []K
 	waiting int
-	done    chan struct{} // closed when results is complete
-	results map[K]batchResult[V]
+	// deadline is the latest of the callers' deadlines, and zero if any caller has none.
+	deadline time.Time
+	done     chan struct{} // closed when results is complete
+	results  map[K]batchResult[V]
 }
 
 type batchResult[V any] struct {
@@ -77,25 +87,34 @@ func (b *Batch[G, K, V]) Get(ctx context.Context, group G, key K) (V, error) {
 func (b *Batch[G, K, V]) join(ctx context.Context, group G, key K) *batchCall[K, V] {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	deadline, _ := ctx.Deadline()
 	c := b.open[group]
 	if c == nil {
 		if b.open == nil {
-			b.open = map[G]*batchCall[K, V]{}
+			b.open, b.delayed = map[G]*batchCall[K, V]{}, map[G]*batchCall[K, V]{}
 		}
-		c = &batchCall[K, V]{done: make(chan struct{})}
+		c = &batchCall[K, V]{done: make(chan struct{}), deadline: deadline}
 		// The first caller may leave before the others.
 		c.ctx, c.cancel = context.WithCancel(context.WithoutCancel(ctx))
-		c.send = time.AfterFunc(cmp.Or(b.Gather, DefaultGather), func() { b.run(group, c) })
+		c.send = time.AfterFunc(cmp.Or(b.Gather, DefaultGather), func() {
+			b.awaitDelayed(group, c)
+			b.run(group, c)
+		})
 		b.open[group] = c
 	}
 	c.waiting++
+	if deadline.IsZero() || !c.deadline.IsZero() && deadline.After(c.deadline) {
+		c.deadline = deadline
+	}
 	if slices.Contains(c.keys, key) {
 		return c
 	}
 	c.keys = append(c.keys, key)
-	if len(c.keys) >= b.Most && c.send.Stop() {
+	if len(c.keys) >= b.Most {
 		delete(b.open, group)
-		go b.run(group, c)
+		if c.send.Stop() {
+			go b.run(group, c)
+		}
 	}
 	return c
 }
@@ -115,15 +134,46 @@ func (b *Batch[G, K, V]) leave(group G, c *batchCall[K, V]) {
 	}
 }
 
+// awaitDelayed keeps c open until the group's delayed call returns. It leaves c at least half of its time, because that
+// call may hang.
+func (b *Batch[G, K, V]) awaitDelayed(group G, c *batchCall[K, V]) {
+	b.mu.Lock()
+	ahead, deadline := b.delayed[group], c.deadline
+	b.mu.Unlock()
+	if ahead == nil {
+		return
+	}
+	select {
+	case <-ahead.done:
+	case <-time.After(time.Until(deadline) / 2):
+	case <-c.ctx.Done():
+	}
+}
+
 // run closes the call to new lookups and makes it.
 func (b *Batch[G, K, V]) run(group G, c *batchCall[K, V]) {
 	b.mu.Lock()
 	if b.open[group] == c {
 		delete(b.open, group)
 	}
-	keys := c.keys
+	keys, deadline := c.keys, c.deadline
 	b.mu.Unlock()
-	c.results = b.fetch(c.ctx, group, keys)
+	ctx := context.WithValue(c.ctx, onDelay{}, func() {
+		b.mu.Lock()
+		defer b.mu.Unlock()
+		b.delayed[group] = c
+	})
+	if !deadline.IsZero() {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithDeadline(ctx, deadline)
+		defer cancel()
+	}
+	c.results = b.fetch(ctx, group, keys)
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.delayed[group] == c {
+		delete(b.delayed, group)
+	}
 	close(c.done)
 }
 

@@ -44,6 +44,9 @@ func Switch(ctx context.Context, m Machine, look func(context.Context) (Target, 
 		return nil
 	}
 	p := ProblemOf(err)
+	if p.Throttled && p.Refused {
+		return p // not executed, and a stale Done must not count as our own power-off
+	}
 	switch p.Kind {
 	case fencing.Unauthorized, fencing.Forbidden, fencing.Misconfigured, fencing.WrongMachine:
 		return p // not executed, whatever the state is

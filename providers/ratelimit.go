@@ -2,6 +2,7 @@ package providers
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -10,10 +11,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// Budget keeps requests below an API's rate limit per account. Throttling affects every client of
-// the account, so it is better to send less than to be rejected.
+// Budget keeps requests below an API's rate limit per account. Throttling affects every client of the account, so it is
+// better to send less than to be rejected.
 type Budget struct {
-	// PerSecond is an account's sustained request rate, and Burst its bucket size.
+	// PerSecond is an account's sustained request rate, and Burst its bucket size. If PerSecond is zero, only Rest
+	// delays requests.
 	PerSecond float64
 	Burst     int
 
@@ -26,62 +28,97 @@ type account struct {
 	pausedUntil time.Time
 }
 
-// maxWait bounds the wait in Take. A request that would wait longer is better retried later than
-// sent close to its deadline.
-const maxWait = time.Second
+// minPatience is how long Take waits if the context has no later deadline.
+const minPatience = time.Second
 
-// rateLimited returns the error for a request that the budget does not allow yet.
-func rateLimited(retryAfter time.Duration) *Problem {
-	p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
-	p.RetryAfter, p.Throttled = retryAfter, true
-	return p
+// Take waits until the account may send a request. If that would outlast both the context's deadline and 1 second, it
+// immediately returns a *Problem of kind Busy with RetryAfter set.
+func (b *Budget) Take(ctx context.Context, name string) error {
+	patience := minPatience
+	if deadline, ok := ctx.Deadline(); ok {
+		patience = max(patience, time.Until(deadline))
+	}
+	for limit := time.Now().Add(patience); ; {
+		token, delay := b.reserve(name)
+		err := awaitBudget(ctx, delay, limit)
+		switch {
+		case err != nil:
+			if token != nil {
+				token.Cancel()
+			}
+			return err
+		case token != nil && !b.paused(name): // a pause may have begun during the wait
+			return nil
+		}
+	}
 }
 
-// Take waits until the account may send a request. If that would take too long, it returns a
-// *Problem of kind Busy with RetryAfter set.
-func (b *Budget) Take(ctx context.Context, name string) error {
-	a := b.account(name)
-	b.mu.Lock()
-	rest := time.Until(a.pausedUntil)
-	b.mu.Unlock()
-	if rest > 0 {
-		return rateLimited(rest)
+// awaitBudget sleeps for delay, unless that would end after limit.
+func awaitBudget(ctx context.Context, delay time.Duration, limit time.Time) error {
+	switch {
+	case delay <= 0:
+		return nil
+	case delay > time.Until(limit):
+		p := Refusedf(fencing.Busy, "nothing was sent: the account has reached its rate limit, or the API is throttling it")
+		p.RetryAfter, p.Throttled = delay, true
+		return p
 	}
-	reservation := a.calls.Reserve()
-	delay := reservation.Delay()
-	if delay > maxWait {
-		reservation.Cancel()
-		return rateLimited(delay)
+	if notify, ok := ctx.Value(onDelay{}).(func()); ok {
+		notify()
 	}
-	timer := time.NewTimer(delay)
-	defer timer.Stop()
 	select {
-	case <-timer.C:
+	case <-time.After(delay):
 		return nil
 	case <-ctx.Done():
-		reservation.Cancel()
 		return ctx.Err()
 	}
 }
 
-// Rest pauses the requests of a throttled account for d. It never shortens a pause.
-func (b *Budget) Rest(name string, d time.Duration) {
-	a := b.account(name)
+// reserve returns a token and the time until it is valid. During a pause it returns no token and the rest of the
+// pause, so that the waiting requests are paced when it ends.
+func (b *Budget) reserve(name string) (*rate.Reservation, time.Duration) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
+	a := b.account(name)
+	if pause := time.Until(a.pausedUntil); pause > 0 {
+		return nil, pause
+	}
+	token := a.calls.Reserve()
+	return token, token.Delay()
+}
+
+func (b *Budget) paused(name string) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return time.Now().Before(b.account(name).pausedUntil)
+}
+
+// Rest pauses the requests of a throttled account for d. It never shortens a pause.
+func (b *Budget) Rest(name string, d time.Duration) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	a := b.account(name)
 	if until := time.Now().Add(d); until.After(a.pausedUntil) {
 		a.pausedUntil = until
 	}
 }
 
+// account returns the named account, and creates it if necessary. b.mu must be held.
 func (b *Budget) account(name string) *account {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+	if a := b.accounts[name]; a != nil {
+		return a
+	}
 	if b.accounts == nil {
 		b.accounts = map[string]*account{}
 	}
-	if b.accounts[name] == nil {
-		b.accounts[name] = &account{calls: rate.NewLimiter(rate.Limit(b.PerSecond), b.Burst)}
+	// Names come and go with machines and tokens. An account with a full bucket and no pause is the same as a new one.
+	maps.DeleteFunc(b.accounts, func(_ string, a *account) bool {
+		return time.Now().After(a.pausedUntil) && (b.PerSecond == 0 || a.calls.Tokens() >= float64(b.Burst))
+	})
+	limit := rate.Limit(b.PerSecond)
+	if b.PerSecond == 0 {
+		limit = rate.Inf
 	}
+	b.accounts[name] = &account{calls: rate.NewLimiter(limit, b.Burst)}
 	return b.accounts[name]
 }

@@ -154,10 +154,11 @@ func TestThrottledAccountIsLeftInPeace(t *testing.T) {
 	s := account(t)
 	d := newDriver(t, s, `, "callsPerSecond": 1`)
 	s.Intercept(func(w http.ResponseWriter, _ *http.Request, _ ec2api.Call) bool {
+		w.Header().Set("Retry-After", "60") // longer than a reading can wait
 		ec2api.WriteError(w, http.StatusServiceUnavailable, "RequestLimitExceeded", "Request limit exceeded.")
 		return true
 	})
-	if r := d.Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 5*time.Second {
+	if r := d.Read(t.Context(), machine(one)); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != time.Minute {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)

@@ -21,6 +21,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -108,9 +109,6 @@ var retryConnection = retry.NewStandard(func(o *retry.StandardOptions) {
 // describe queries instances of one zone.
 func (a *api) describe(ctx context.Context, acc access, ids []string) (map[string]instance, error) {
 	const op = "DescribeInstances"
-	if err := a.budget.Take(ctx, acc.account()); err != nil {
-		return nil, err
-	}
 	var asked time.Time
 	c, err := a.client(ctx, acc, &asked)
 	if err != nil {
@@ -120,9 +118,13 @@ func (a *api) describe(ctx context.Context, acc access, ids []string) (map[strin
 	in := &ec2.DescribeInstancesInput{InstanceIds: ids}
 	var first time.Time // later pages may be as old as the first
 	for range maxPages {
-		out, err := c.DescribeInstances(ctx, in)
+		var out *ec2.DescribeInstancesOutput
+		err := throttle.Do(ctx, a.budget, acc.account(), func() (err error) {
+			out, err = c.DescribeInstances(ctx, in)
+			return a.failed(ctx, op, err, acc)
+		})
 		if err != nil {
-			return nil, a.failed(ctx, op, err, acc)
+			return nil, err
 		}
 		if first.IsZero() {
 			first = asked
@@ -167,7 +169,7 @@ func (a *api) stop(ctx context.Context, acc access, id string, dryRun bool) erro
 // and a repeat could hit a machine that someone has just started.
 func noRetry(o *ec2.Options) { o.Retryer = aws.NopRetryer{} }
 
-// failed converts an SDK error, and pauses a throttled account.
+// failed converts an SDK error, which may be nil.
 func (a *api) failed(ctx context.Context, op string, err error, acc access) error {
 	if err == nil {
 		return nil
@@ -175,11 +177,7 @@ func (a *api) failed(ctx context.Context, op string, err error, acc access) erro
 	if ctx.Err() != nil {
 		return ctx.Err() // a response truncated by the deadline looks malformed
 	}
-	p := explain(op, err, acc.creds.Password, a.now())
-	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
-		a.budget.Rest(acc.account(), p.RetryAfter)
-	}
-	return p
+	return explain(op, err, acc.creds.Password, a.now())
 }
 
 // account returns the key of EC2's rate limit: region and access key

@@ -18,6 +18,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // name is the driver's name in configuration and readings.
@@ -171,7 +172,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // command calls send unless the instance is already in one of the states in to.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			i, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			return providers.Target{
 				Name: i.id, Identity: fencing.Identity{InstanceID: i.id}, Proof: providers.ByProviderID,

@@ -3,6 +3,7 @@ package aws
 import (
 	"errors"
 	"fmt"
+	"net/http"
 	"strings"
 	"time"
 
@@ -13,10 +14,6 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 )
-
-// throttledFor is the default pause of a throttled account, after which an empty bucket is full
-// again (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
-const throttledFor = 5 * time.Second
 
 // codes maps EC2's error codes to a kind and a remedy
 // (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/errors-overview.html).
@@ -56,27 +53,27 @@ func explain(op string, err error, secret string, now time.Time) *providers.Prob
 	if !errors.As(err, &api) {
 		return explainNetwork(op, err, secret)
 	}
-	p := &providers.Problem{Kind: fencing.Failed, Code: api.ErrorCode(), Refused: true}
+	p := &providers.Problem{Kind: fencing.Failed, Code: api.ErrorCode()}
 	message, _, _ := strings.Cut(api.ErrorMessage(), " Encoded authorization failure message:")
 	p.Text = fmt.Sprintf("%s: %s: %s", op, p.Code, strings.TrimSuffix(message, "."))
 	if known, ok := codes[p.Code]; ok {
 		p.Kind = known.kind
 		p.Text += "; " + known.advice
 	}
-	if _, throttled := retry.DefaultThrottleErrorCodes[p.Code]; throttled {
-		p.Kind = fencing.Busy
-		p.RetryAfter, p.Throttled = throttledFor, true
-		p.Text += "; the account has exceeded EC2's rate limit, which all its clients share"
-	}
+	status := 0
 	var answer *smithyhttp.ResponseError
 	if errors.As(err, &answer) && answer.Response != nil && answer.Response.Response != nil {
-		if after := providers.RetryAfter(answer.Response.Header, now); after > 0 {
-			p.RetryAfter = after
-		}
-		if p.Kind == fencing.Failed && answer.HTTPStatusCode() == 503 {
-			p.Kind = fencing.Busy
-		}
+		status, p.RetryAfter = answer.HTTPStatusCode(), providers.RetryAfter(answer.Response.Header, now)
 	}
+	switch _, throttled := retry.DefaultThrottleErrorCodes[p.Code]; {
+	case throttled, status == http.StatusTooManyRequests:
+		p.Kind, p.Throttled = fencing.Busy, true
+		p.Text += "; the account has exceeded EC2's rate limit, which all its clients share"
+	case status == http.StatusServiceUnavailable && p.Kind == fencing.Failed:
+		p.Kind = fencing.Busy
+	}
+	// EC2 reports its rate limit with 503. After any other server error, a command may have been executed.
+	p.Refused = p.Throttled || status < http.StatusInternalServerError
 	p.Text = providers.WithoutSecrets(p.Text, secret)
 	return p
 }

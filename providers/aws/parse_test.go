@@ -150,8 +150,8 @@ func TestExplain(t *testing.T) {
 		if p.Kind != want || !strings.Contains(p.Text, code) || strings.Contains(p.Text, "hunter2") || strings.Contains(p.Text, "abc") {
 			t.Errorf("%s: %s, want %s: %s", code, p.Kind, want, p.Text)
 		}
-		if throttled := strings.Contains(code, "Limit") || code == "Throttling"; throttled != (p.RetryAfter > 0) {
-			t.Errorf("%s: retry after %s", code, p.RetryAfter)
+		if throttled := strings.Contains(code, "Limit") || code == "Throttling"; throttled != p.Throttled {
+			t.Errorf("%s: Throttled is %t", code, p.Throttled)
 		}
 	}
 	if p := explain("Call", errors.New("x hunter2"), "hunter2", time.Now()); p.Kind != fencing.Failed || strings.Contains(p.Text, "hunter2") {

@@ -176,18 +176,18 @@ func TestListsThatMislead(t *testing.T) {
 	}
 }
 
-// TestThrottledSubscriptionIsLeftInPeace: the next machine's reading sends nothing.
-func TestThrottledSubscriptionIsLeftInPeace(t *testing.T) {
+// TestThrottledMachineIsPaused checks that its next reading sends nothing.
+func TestThrottledMachineIsPaused(t *testing.T) {
 	s := account(t)
 	d, m := newDriver(t, s, ""), machineOf(s.Get("", "one"))
 	s.Intercept(func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
 		if c.Name == "Get" {
-			w.Header().Set("Retry-After", "17")
+			w.Header().Set("Retry-After", "47") // longer than a reading can wait
 			azureapi.WriteError(w, http.StatusTooManyRequests, "OperationNotAllowed", "The server rejected the request because too many requests have been received for this subscription.")
 		}
 		return c.Name == "Get"
 	})
-	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 17*time.Second {
+	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 47*time.Second {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)

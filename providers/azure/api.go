@@ -15,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -25,6 +26,11 @@ const (
 	maxPages = 50
 	// burst is the size of the request bucket.
 	burst = 20
+	// Each machine has a bucket of 36 reads, which gains 12 once a minute
+	// (https://learn.microsoft.com/azure/virtual-machines/compute-throttling-limits). A continuous limiter stays within
+	// that if its burst is smaller by one refill.
+	machineReadsPerSecond = 12.0 / 60
+	machineBurst          = 36 - 12
 )
 
 // api calls Resource Manager. Each call creates an SDK client, which is cheap, because a shared
@@ -34,7 +40,8 @@ type api struct {
 	send   policy.Transporter
 	now    func() time.Time
 	logins *logins
-	budget *providers.Budget
+	// budget is per subscription, and machineBudget per machine.
+	budget, machineBudget *providers.Budget
 }
 
 // request contains the login and options of one call, and the time when it was sent.
@@ -62,32 +69,41 @@ func clientOptions(o options, send policy.Transporter) policy.ClientOptions {
 	}
 }
 
-// get queries one machine.
-func (a *api) get(ctx context.Context, c providers.Credentials, p location) (machine, error) {
-	if err := a.budget.Take(ctx, account(c, p.subscription)); err != nil {
-		return machine{}, err
-	}
+// get queries one machine. A rejection pauses only this machine: other clients can exhaust its limit for a minute,
+// which must not interrupt the proofs of the whole subscription.
+func (a *api) get(ctx context.Context, c providers.Credentials, p location) (m machine, err error) {
+	err = throttle.Do(ctx, a.machineBudget, p.id(), func() (err error) {
+		if err := throttle.Wait(ctx, a.budget, account(c, p.subscription)); err != nil {
+			return err
+		}
+		m, err = a.getOnce(ctx, c, p)
+		return err
+	})
+	return m, err
+}
+
+func (a *api) getOnce(ctx context.Context, c providers.Credentials, p location) (machine, error) {
 	q := a.newRequest(c)
 	var m machine
 	view := to.Ptr(armcompute.InstanceViewTypesInstanceView)
 	if p.set == "" {
 		client, err := armcompute.NewVirtualMachinesClient(p.subscription, q.login, q.opts)
 		if err != nil {
-			return m, a.failed(ctx, "read the virtual machine", err, c, p)
+			return m, a.failed(ctx, "read the virtual machine", err, c)
 		}
 		v, err := client.Get(ctx, p.group, p.name, &armcompute.VirtualMachinesClientGetOptions{Expand: view})
 		if err != nil {
-			return m, a.failed(ctx, "read the virtual machine", err, c, p)
+			return m, a.failed(ctx, "read the virtual machine", err, c)
 		}
 		m = parseMachine(v.VirtualMachine)
 	} else {
 		client, err := armcompute.NewVirtualMachineScaleSetVMsClient(p.subscription, q.login, q.opts)
 		if err != nil {
-			return m, a.failed(ctx, "read the scale set instance", err, c, p)
+			return m, a.failed(ctx, "read the scale set instance", err, c)
 		}
 		v, err := client.Get(ctx, p.group, p.set, p.name, &armcompute.VirtualMachineScaleSetVMsClientGetOptions{Expand: view})
 		if err != nil {
-			return m, a.failed(ctx, "read the scale set instance", err, c, p)
+			return m, a.failed(ctx, "read the scale set instance", err, c)
 		}
 		m = parseMember(v.VirtualMachineScaleSetVM)
 	}
@@ -130,24 +146,29 @@ func (a *api) members(ctx context.Context, f scaleSet, names []string) (map[stri
 
 func (f scaleSet) member(name string) location { return location{f.subscription, f.group, f.set, name} }
 
-// list queries all machines of a scale set.
-func (a *api) list(ctx context.Context, f scaleSet) (map[string]memberResult, error) {
+// list queries all machines of a scale set. A rejection restarts the list, because the SDK's pager cannot retry a page.
+func (a *api) list(ctx context.Context, f scaleSet) (all map[string]memberResult, err error) {
+	err = throttle.Do(ctx, a.budget, account(f.creds, f.subscription), func() (err error) {
+		all, err = a.listOnce(ctx, f)
+		return err
+	})
+	return all, err
+}
+
+func (a *api) listOnce(ctx context.Context, f scaleSet) (map[string]memberResult, error) {
 	const op = "list the scale set instances"
 	q := a.newRequest(f.creds)
 	client, err := armcompute.NewVirtualMachineScaleSetVMsClient(f.subscription, q.login, q.opts)
 	if err != nil {
-		return nil, a.failed(ctx, op, err, f.creds, f.member(""))
+		return nil, a.failed(ctx, op, err, f.creds)
 	}
 	out := map[string]memberResult{}
 	pages := client.NewListPager(f.group, f.set, &armcompute.VirtualMachineScaleSetVMsClientListOptions{Expand: to.Ptr("instanceView")})
 	var first time.Time // later pages may be as old as the first
 	for range maxPages {
-		if err := a.budget.Take(ctx, account(f.creds, f.subscription)); err != nil {
-			return nil, err
-		}
 		page, err := pages.NextPage(ctx)
 		if err != nil {
-			return nil, a.failed(ctx, op, err, f.creds, f.member(""))
+			return nil, a.failed(ctx, op, err, f.creds)
 		}
 		if first.IsZero() {
 			first = q.at
@@ -169,6 +190,9 @@ func (a *api) list(ctx context.Context, f scaleSet) (map[string]memberResult, er
 		}
 		if !pages.More() {
 			return out, nil
+		}
+		if err := throttle.Wait(ctx, a.budget, account(f.creds, f.subscription)); err != nil {
+			return nil, err
 		}
 	}
 	return nil, providers.Problemf(fencing.Malformed, "%s: the response has more than %d pages", op, maxPages)
@@ -192,7 +216,7 @@ func (a *api) stop(ctx context.Context, c providers.Credentials, p location) err
 			_, err = client.BeginPowerOff(ctx, p.group, p.set, p.name, &armcompute.VirtualMachineScaleSetVMsClientBeginPowerOffOptions{SkipShutdown: to.Ptr(true)})
 		}
 	}
-	return a.failed(ctx, "power the machine off", err, c, p)
+	return a.failed(ctx, "power the machine off", err, c)
 }
 
 // start starts a machine that is stopped or deallocated.
@@ -212,7 +236,7 @@ func (a *api) start(ctx context.Context, c providers.Credentials, p location) er
 			_, err = client.BeginStart(ctx, p.group, p.set, p.name, nil)
 		}
 	}
-	return a.failed(ctx, "start the machine", err, c, p)
+	return a.failed(ctx, "start the machine", err, c)
 }
 
 // grants returns the caller's permissions on a machine.
@@ -222,27 +246,27 @@ func (a *api) grants(ctx context.Context, c providers.Credentials, p location) (
 	q.opts.APIVersion = "" // the option applies only to the Compute API
 	client, err := arm.NewClient("nodefence/azure", "v1.0.0", q.login, q.opts)
 	if err != nil {
-		return nil, a.failed(ctx, op, err, c, p)
+		return nil, a.failed(ctx, op, err, c)
 	}
 	r, err := runtime.NewRequest(ctx, http.MethodGet, runtime.JoinPaths(client.Endpoint(), p.scope(), "/providers/Microsoft.Authorization/permissions"))
 	if err != nil {
-		return nil, a.failed(ctx, op, err, c, p)
+		return nil, a.failed(ctx, op, err, c)
 	}
 	r.Raw().URL.RawQuery = "api-version=2022-04-01"
 	resp, err := client.Pipeline().Do(r)
 	if err != nil {
-		return nil, a.failed(ctx, op, err, c, p)
+		return nil, a.failed(ctx, op, err, c)
 	}
 	defer func() { _ = resp.Body.Close() }()
 	if resp.StatusCode != http.StatusOK {
-		return nil, a.failed(ctx, op, runtime.NewResponseError(resp), c, p)
+		return nil, a.failed(ctx, op, runtime.NewResponseError(resp), c)
 	}
 	var answer struct {
 		Value    []grant `json:"value"`
 		NextLink string  `json:"nextLink"`
 	}
 	if err := decode(resp, &answer); err != nil {
-		return nil, a.failed(ctx, op, err, c, p)
+		return nil, a.failed(ctx, op, err, c)
 	}
 	if answer.NextLink != "" {
 		return answer.Value, providers.Problemf(fencing.Malformed, "%s: the list is too long for one response", op)
@@ -250,19 +274,15 @@ func (a *api) grants(ctx context.Context, c providers.Credentials, p location) (
 	return answer.Value, nil
 }
 
-// failed converts an SDK error, and pauses a throttled subscription.
-func (a *api) failed(ctx context.Context, op string, err error, c providers.Credentials, p location) error {
+// failed converts an SDK error, which may be nil.
+func (a *api) failed(ctx context.Context, op string, err error, c providers.Credentials) error {
 	if err == nil {
 		return nil
 	}
 	if ctx.Err() != nil {
 		return ctx.Err() // a response truncated by the deadline looks malformed
 	}
-	why := explain(op, err, c.Password, a.now())
-	if why.Kind == fencing.Busy && why.RetryAfter > 0 {
-		a.budget.Rest(account(c, p.subscription), why.RetryAfter)
-	}
-	return why
+	return explain(op, err, c.Password, a.now())
 }
 
 // account returns the key of Azure's rate limit: subscription and identity

@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // name is the driver's name in configuration and readings.
@@ -47,7 +48,8 @@ func New(s providers.Settings) (providers.Driver, error) {
 	send := providers.NewJSONClient(cfg)
 	a := &api{
 		opts: o, send: send, now: s.Now, logins: &logins{opts: o, send: send, known: map[string]*login{}},
-		budget: &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst},
+		budget:        &providers.Budget{PerSecond: o.CallsPerSecond, Burst: burst},
+		machineBudget: &providers.Budget{PerSecond: machineReadsPerSecond, Burst: machineBurst},
 	}
 	return &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, api: a,
@@ -157,7 +159,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		if err != nil {
 			return err
 		}
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			v, err := d.api.get(ctx, m.Credentials, p)
 			power, _ := v.power()
 			t := providers.Target{

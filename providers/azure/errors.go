@@ -15,9 +15,6 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
-// throttledFor is the minimum pause of a throttled subscription.
-const throttledFor = 5 * time.Second
-
 const (
 	notFoundAdvice = "check the address, and that the identity belongs to the same directory. Not found does not mean powered off"
 	capacityAdvice = "Azure currently has no capacity for the machine"
@@ -92,8 +89,8 @@ func explain(op string, err error, secret string, now time.Time) *providers.Prob
 	}
 	if api.StatusCode == http.StatusTooManyRequests {
 		p.Kind = fencing.Busy
-		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
-		p.Text += "; the subscription has exceeded Azure's rate limit, which all its clients share"
+		p.Throttled = true
+		p.Text += "; the subscription or the machine has exceeded Azure's rate limit, which all clients share"
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secret)
 	return p

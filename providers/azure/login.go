@@ -123,7 +123,11 @@ func (l *login) refused(err error) *providers.Problem {
 		// The rest is only useful to Microsoft's support.
 		words, _, _ = strings.Cut(answer.Description, " Trace ID:")
 	}
-	return providers.Problemf(kind, "Azure rejected the login: %s", providers.WithoutSecrets(words, l.secret))
+	p := providers.Refusedf(kind, "Azure rejected the login: %s", providers.WithoutSecrets(words, l.secret))
+	if failed.RawResponse.StatusCode == http.StatusTooManyRequests {
+		p.Throttled, p.RetryAfter = true, providers.RetryAfter(failed.RawResponse.Header, time.Now())
+	}
+	return p
 }
 
 // errorRecorder keeps the last transport error, which the SDK's login errors contain only as text.

@@ -51,6 +51,7 @@ func refuse(status int, reason, message string) func(*gceapi.Server, *providers.
 	return func(s *gceapi.Server, _ *providers.Machine) {
 		s.Intercept(func(w http.ResponseWriter, _ *http.Request, c gceapi.Call) bool {
 			if c.Name != "token" {
+				w.Header().Set("Retry-After", "60") // longer than a reading can wait
 				gceapi.WriteError(w, status, reason, message)
 			}
 			return c.Name != "token"
@@ -182,7 +183,7 @@ func TestThrottledProjectIsLeftInPeace(t *testing.T) {
 	s, key := account(t)
 	d, m := newDriver(t, s, ""), machine("one", key)
 	refuse(http.StatusTooManyRequests, "rateLimitExceeded", "Quota exceeded.")(s, &m)
-	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != 10*time.Second {
+	if r := d.Read(t.Context(), m); r.Failure.Kind != fencing.Busy || !r.Failure.Throttled || r.Failure.RetryAfter != time.Minute {
 		t.Errorf("throttled: %s, retry after %s: %s", r.Failure.Kind, r.Failure.RetryAfter, r.Failure.Message)
 	}
 	s.Intercept(nil)

@@ -3,6 +3,7 @@ package gcp
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -57,16 +60,22 @@ func (a *api) find(ctx context.Context, z zone, names []string) (map[string]inst
 	return map[string]instance{names[0]: one}, nil
 }
 
+// read sends a GET within the rate limit. It returns when the successful request was sent.
+func (a *api) read(ctx context.Context, op string, z zone, path string, query url.Values, into any) (at time.Time, err error) {
+	err = throttle.Do(ctx, a.budget, z.account(), func() (err error) {
+		at, err = a.rest.call(ctx, z, request{verb: http.MethodGet, path: path, query: query}, into)
+		return failed(ctx, op, err, z)
+	})
+	return at, err
+}
+
 // get queries one instance.
 func (a *api) get(ctx context.Context, z zone, name string) (instance, error) {
 	const op = "instances.get"
-	if err := a.budget.Take(ctx, z.account()); err != nil {
-		return instance{}, err
-	}
 	var r resource
-	at, err := a.rest.call(ctx, z, request{verb: http.MethodGet, path: "/" + name, query: url.Values{"fields": {fields}}}, &r)
+	at, err := a.read(ctx, op, z, "/"+name, url.Values{"fields": {fields}}, &r)
 	if err != nil {
-		return instance{}, a.failed(ctx, op, err, z)
+		return instance{}, err
 	}
 	if !z.has(r, name) {
 		return instance{}, providers.Problemf(fencing.Malformed, "%s: the response describes %q instead of the requested instance", op, r.SelfLink)
@@ -92,13 +101,10 @@ func (a *api) list(ctx context.Context, z zone, names []string) (map[string]inst
 	out := map[string]instance{}
 	var first time.Time // later pages may be as old as the first
 	for range maxPages {
-		if err := a.budget.Take(ctx, z.account()); err != nil {
-			return nil, err
-		}
 		var part page
-		at, err := a.rest.call(ctx, z, request{verb: http.MethodGet, query: query}, &part)
+		at, err := a.read(ctx, op, z, "", query, &part)
 		if err != nil {
-			return nil, a.failed(ctx, op, err, z)
+			return nil, err
 		}
 		if first.IsZero() {
 			first = at
@@ -142,7 +148,7 @@ func (a *api) command(ctx context.Context, z zone, number, verb string, query ur
 	var result operation
 	_, err := a.rest.call(ctx, z, request{verb: http.MethodPost, path: "/" + number + "/" + verb, query: query}, &result)
 	if err != nil {
-		return a.failed(ctx, op, err, z)
+		return failed(ctx, op, err, z)
 	}
 	if len(result.Error.Errors) == 0 {
 		return nil
@@ -163,20 +169,23 @@ func (a *api) mayStop(ctx context.Context, z zone, name string) (bool, error) {
 	var has permissions
 	_, err := a.rest.call(ctx, z, request{verb: http.MethodPost, path: "/" + name + "/testIamPermissions", body: permissions{[]string{stopPermission}}}, &has)
 	if err != nil {
-		return false, a.failed(ctx, "instances.testIamPermissions", err, z)
+		return false, failed(ctx, "instances.testIamPermissions", err, z)
 	}
 	return slices.Contains(has.Permissions, stopPermission), nil
 }
 
-// failed converts an error, and pauses a throttled project.
-func (a *api) failed(ctx context.Context, op string, err error, z zone) error {
-	if ctx.Err() != nil {
+// failed converts err, which may be nil, to a Problem that names op and contains no secrets.
+func failed(ctx context.Context, op string, err error, z zone) error {
+	var p *providers.Problem
+	switch {
+	case err == nil:
+		return nil
+	case ctx.Err() != nil:
 		return ctx.Err() // a response truncated by the deadline looks malformed
+	case !errors.As(err, &p):
+		return cloudapi.TransportProblem(op, err, z.creds.Password)
 	}
-	p := explain(op, err, z.creds.Password)
-	if p.Kind == fencing.Busy && p.RetryAfter > 0 {
-		a.budget.Rest(z.account(), p.RetryAfter)
-	}
+	p.Text = providers.WithoutSecrets(op+": "+p.Text, z.creds.Password)
 	return p
 }
 

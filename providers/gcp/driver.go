@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // name is the driver's name in configuration and readings.
@@ -135,7 +136,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		if err != nil {
 			return err
 		}
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			i, err := d.api.get(ctx, zoneOf(p, m), p.name)
 			return providers.Target{
 				Name: i.name, Identity: i.identity(p), Proof: providers.ByProviderID,

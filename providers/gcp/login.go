@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"sync"
+	"time"
 
 	"cloud.google.com/go/auth"
 	"cloud.google.com/go/auth/credentials"
@@ -137,5 +138,9 @@ func explainLogin(err error, key string) *providers.Problem {
 	if json.Unmarshal(answer.Body, &body) == nil && body.Code != "" {
 		words = body.Code + ": " + body.Description
 	}
-	return providers.Problemf(kind, "Google rejected the login: %s", providers.WithoutSecrets(words, key))
+	p := providers.Refusedf(kind, "Google rejected the login: %s", providers.WithoutSecrets(words, key))
+	if answer.Response.StatusCode == http.StatusTooManyRequests {
+		p.Kind, p.Throttled, p.RetryAfter = fencing.Busy, true, providers.RetryAfter(answer.Response.Header, time.Now())
+	}
+	return p
 }

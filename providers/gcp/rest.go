@@ -130,9 +130,6 @@ func (r *rest) call(ctx context.Context, z zone, q request, into any) (time.Time
 	return at, nil
 }
 
-// throttledFor is the minimum pause of a throttled project. Google's quotas are per minute.
-const throttledFor = 10 * time.Second
-
 const notFoundAdvice = "check the address. Google stops listing a deleted instance immediately. Not found does not mean powered off"
 
 // statuses maps HTTP statuses to a kind and a remedy
@@ -154,29 +151,29 @@ var throttling = map[string]bool{"rateLimitExceeded": true, "userRateLimitExceed
 // explainStatus converts an error response to a Problem.
 func explainStatus(resp *http.Response, text []byte, now time.Time) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "HTTP status %d", resp.StatusCode)
+	p.RetryAfter = providers.RetryAfter(resp.Header, now)
+	status := resp.StatusCode
 	var body errorBody
 	if json.Unmarshal(text, &body) != nil || body.Error.Message == "" {
-		// A proxy's error page proves nothing about an instance.
 		p.Text += ", with a body that is not a Google API error"
-		return p
-	}
-	status := resp.StatusCode
-	if len(body.Error.Errors) > 0 {
-		reason := body.Error.Errors[0].Reason
-		p.Text += ", " + reason
-		if throttling[reason] {
-			status = http.StatusTooManyRequests
+		if status != http.StatusTooManyRequests {
+			return p // a proxy's error page proves nothing about an instance
 		}
+	} else {
+		if len(body.Error.Errors) > 0 {
+			reason := body.Error.Errors[0].Reason
+			p.Text += ", " + reason
+			if throttling[reason] {
+				status = http.StatusTooManyRequests
+			}
+		}
+		p.Text += ": " + strings.TrimSuffix(body.Error.Message, ".")
+		p.Refused = resp.StatusCode < http.StatusInternalServerError
 	}
-	p.Text += ": " + strings.TrimSuffix(body.Error.Message, ".")
-	p.Refused = resp.StatusCode < http.StatusInternalServerError
-	p.RetryAfter = providers.RetryAfter(resp.Header, now)
 	if known, ok := statuses[status]; ok {
 		p.Kind = known.kind
 		p.Text += "; " + known.advice
 	}
-	if status == http.StatusTooManyRequests {
-		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
-	}
+	p.Throttled = status == http.StatusTooManyRequests
 	return p
 }

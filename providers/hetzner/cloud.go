@@ -12,6 +12,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -42,14 +43,18 @@ func newCloud(endpoint string, cfg *tls.Config, now func() time.Time) *cloud {
 	return &cloud{endpoint: endpoint, now: now, budget: budget, transport: cloudapi.NewTransport(cfg)}
 }
 
+// get sends a GET within the rate limit. It returns when the successful request was sent.
+func (c *cloud) get(ctx context.Context, creds providers.Credentials, path string, into any) (resp *hcloud.Response, asked time.Time, err error) {
+	err = throttle.Do(ctx, c.budget, creds.Password, func() (err error) {
+		resp, asked, err = c.call(ctx, creds, http.MethodGet, path, into)
+		return err
+	})
+	return resp, asked, err
+}
+
 // call sends one request, without retries or redirects.
 func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, path string, into any) (*hcloud.Response, time.Time, error) {
 	var asked time.Time
-	if method == http.MethodGet { // commands bypass the budget
-		if err := c.budget.Take(ctx, creds.Password); err != nil {
-			return nil, asked, err
-		}
-	}
 	client := hcloud.NewClient(
 		hcloud.WithEndpoint(c.endpoint), hcloud.WithToken(creds.Password), hcloud.WithApplication("nodefence", ""),
 		hcloud.WithRetryOpts(hcloud.RetryOpts{MaxRetries: 0}),
@@ -65,11 +70,7 @@ func (c *cloud) call(ctx context.Context, creds providers.Credentials, method, p
 		err = fmt.Errorf("%w %d", hcloud.ErrStatusCode, resp.StatusCode)
 	}
 	if err != nil {
-		p := explainCloud(ctx, method+" "+path, resp, err, creds.Password)
-		if p.Throttled {
-			c.budget.Rest(creds.Password, p.RetryAfter)
-		}
-		return resp, asked, p
+		return resp, asked, explainCloud(ctx, method+" "+path, resp, err, creds.Password, c.now())
 	}
 	return resp, asked, nil
 }
@@ -90,7 +91,7 @@ func (c *cloud) servers(ctx context.Context, creds providers.Credentials, ids []
 			Servers []server `json:"servers"`
 		}
 		path := fmt.Sprintf("/servers?sort=id&per_page=%d&page=%d", perPage, page)
-		resp, asked, err := c.call(ctx, creds, http.MethodGet, path, &out)
+		resp, asked, err := c.get(ctx, creds, path, &out)
 		switch {
 		case err != nil:
 			return nil, err
@@ -114,7 +115,7 @@ func (c *cloud) server(ctx context.Context, creds providers.Credentials, id int6
 	var out struct {
 		Server server `json:"server"`
 	}
-	_, asked, err := c.call(ctx, creds, http.MethodGet, fmt.Sprintf("/servers/%d", id), &out)
+	_, asked, err := c.get(ctx, creds, fmt.Sprintf("/servers/%d", id), &out)
 	s := out.Server
 	s.askedAt, s.answeredAt = asked, c.now()
 	switch {

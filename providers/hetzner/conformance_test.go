@@ -51,6 +51,9 @@ func answers(status int, body string) interceptor {
 // fails gives everybody the same error.
 func fails(status int, code string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ hetznerapi.Call) bool {
+		if status == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", "60") // longer than a reading can wait
+		}
 		hetznerapi.WriteError(w, status, code, "It cannot be done.")
 		return true
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // name is the driver's name in configuration and readings.
@@ -118,7 +119,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			p, s, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			power, _ := s.power(p)
 			t := providers.Target{

@@ -15,10 +15,6 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
-// throttledFor is the pause of a throttled project, which regains one request per second
-// (https://docs.hetzner.cloud/reference/cloud#rate-limiting).
-const throttledFor = 5 * time.Second
-
 const notFoundAdvice = "check the project or account. Hetzner stops listing a deleted server immediately. Not found does not mean powered off"
 
 // codes maps Hetzner's error codes to a kind and a remedy
@@ -39,7 +35,7 @@ var codes = map[hcloud.ErrorCode]struct {
 }
 
 // explainCloud converts an SDK error to a Problem without secrets.
-func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err error, secret string) *providers.Problem {
+func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err error, secret string, now time.Time) *providers.Problem {
 	var api hcloud.Error
 	var syntax *json.SyntaxError
 	var wrongType *json.UnmarshalTypeError
@@ -51,17 +47,17 @@ func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err err
 		p.Kind = fencing.TimedOut
 		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &api):
-		p.Refused, p.Text = true, fmt.Sprintf("%s: %s: %s", op, api.Code, providers.CleanRaw(api.Message))
+		p.Text = fmt.Sprintf("%s: %s: %s", op, api.Code, providers.CleanRaw(api.Message))
 		p.Code, p.Throttled = string(api.Code), api.Code == hcloud.ErrorCodeRateLimitExceeded
 		if known, ok := codes[api.Code]; ok {
 			p.Kind = known.kind
 			p.Text += "; " + known.advice
 		}
 	case errors.Is(err, hcloud.ErrStatusCode):
-		p.Refused, p.Text = true, fmt.Sprintf("%s: HTTP %d without a Hetzner error message: a proxy responded, or the API has an outage", op, resp.StatusCode)
+		p.Text = fmt.Sprintf("%s: HTTP %d without a Hetzner error message: a proxy responded, or the API has an outage", op, resp.StatusCode)
 		switch {
-		case resp.StatusCode == http.StatusServiceUnavailable:
-			p.Kind = fencing.Busy
+		case resp.StatusCode == http.StatusServiceUnavailable, resp.StatusCode == http.StatusTooManyRequests:
+			p.Kind, p.Throttled = fencing.Busy, resp.StatusCode == http.StatusTooManyRequests
 		case resp.StatusCode < 400:
 			p.Kind = fencing.Malformed
 		}
@@ -70,8 +66,9 @@ func explainCloud(ctx context.Context, op string, resp *hcloud.Response, err err
 	default:
 		p = cloudapi.TransportProblem(op, err)
 	}
-	if p.Kind == fencing.Busy {
-		p.RetryAfter = throttledFor
+	if resp != nil && resp.Response != nil && resp.StatusCode >= http.StatusMultipleChoices {
+		// After a server error, a command may have been executed.
+		p.Refused, p.RetryAfter = resp.StatusCode < http.StatusInternalServerError, providers.RetryAfter(resp.Header, now)
 	}
 	p.Text = providers.WithoutSecrets(p.Text, secret)
 	return p

@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -50,7 +51,10 @@ func (r *robot) server(ctx context.Context, creds providers.Credentials, number 
 	if err := r.checkLockout(creds); err != nil {
 		return server{}, err
 	}
-	if err := r.budget.Take(ctx, creds.Username); err != nil {
+	// The budget refills too slowly to wait for, and Robot's readings are never part of a proof.
+	wait, cancel := context.WithTimeout(ctx, time.Second)
+	defer cancel()
+	if err := throttle.Wait(wait, &r.budget, creds.Username); err != nil {
 		return server{}, err
 	}
 	h := providers.NewHTTP(r.tls.Clone(), 0, r.now)

@@ -14,12 +14,15 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
-	vmsPath      = "/api/vmm/v4.0/ahv/config/vms"
-	clustersPath = "/api/clustermgmt/v4.0/config/clusters"
-	tasksPath    = "/api/prism/v4.0/config/tasks"
+	vmsPath = "/api/vmm/v4.0/ahv/config/vms"
+	// vmsPathWithAttributes is the first version that has custom attributes. Older Prism Centrals do not serve it.
+	vmsPathWithAttributes = "/api/vmm/v4.2/ahv/config/vms"
+	clustersPath          = "/api/clustermgmt/v4.0/config/clusters"
+	tasksPath             = "/api/prism/v4.0/config/tasks"
 
 	// keyHeader carries a service account's API key. As a username, it marks the password as an API
 	// key.
@@ -30,7 +33,22 @@ const (
 	maxPages = 10
 	// maxBody bounds one response, in bytes: a page of machines with all their disks.
 	maxBody = 8 << 20
+
+	// Each operation has its own rate limit. These are the limits of the smallest Prism Central, from x-rate-limit in
+	// the OpenAPI descriptions: for listing virtual machines, and for reading a machine, a cluster or its hosts.
+	vmListsPerSecond = 2
+	readsPerSecond   = 10
 )
+
+// budgets paces the queries of a driver, by Prism Central and operation.
+type budgets struct{ vmLists, reads providers.Budget }
+
+func newBudgets() *budgets {
+	return &budgets{
+		vmLists: providers.Budget{PerSecond: vmListsPerSecond, Burst: vmListsPerSecond},
+		reads:   providers.Budget{PerSecond: readsPerSecond, Burst: readsPerSecond},
+	}
+}
 
 // access is a Prism Central and the credentials for it.
 type access struct {
@@ -46,8 +64,8 @@ func (a access) header() (name, prefix, secret string) {
 	return "Authorization", "Basic ", base64.StdEncoding.EncodeToString([]byte(a.creds.Username + ":" + a.creds.Password))
 }
 
-// backoffs pauses accounts that were just rejected or throttled. All machines share the account, so
-// their readings would lock it within seconds.
+// backoffs pauses accounts whose login was rejected, or whose Prism Central asked for a pause. All machines share the
+// account, so their readings would lock it within seconds.
 type backoffs struct {
 	mu sync.Mutex
 	of map[access]backoff
@@ -85,7 +103,10 @@ type client struct {
 	http     *providers.HTTP
 	acc      access
 	backoffs *backoffs
+	budgets  *budgets
 	now      func() time.Time
+	// askedAt is when the first successful request of a lookup was sent.
+	askedAt time.Time
 	// trustedUntil is that of the last response.
 	trustedUntil time.Time
 }
@@ -98,7 +119,7 @@ func (d *driver) newClient(acc access) (*client, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), acc: acc, backoffs: &d.backoffs, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), acc: acc, backoffs: &d.backoffs, budgets: d.budgets, now: d.front.Now}, nil
 }
 
 // envelope wraps every response of the API. An empty list has no data.
@@ -108,6 +129,19 @@ type envelope[T any] struct {
 		Total *int `json:"totalAvailableResults"`
 	} `json:"metadata"`
 	etag string
+}
+
+// get sends a GET within the operation's rate limit.
+func get[T any](ctx context.Context, t *client, op, path string) (e envelope[T], err error) {
+	budget := &t.budgets.reads
+	if strings.HasPrefix(path, vmsPath+"?") {
+		budget = &t.budgets.vmLists
+	}
+	err = throttle.Do(ctx, budget, t.acc.host+" "+op, func() (err error) {
+		e, err = call[T](ctx, t, op, http.MethodGet, path, nil)
+		return err
+	})
+	return e, err
 }
 
 // call makes one request. op names it in messages.
@@ -129,7 +163,7 @@ func call[T any](ctx context.Context, t *client, op, method, path string, more m
 	case a.Status != http.StatusOK && a.Status != http.StatusAccepted:
 		p := explainStatus(op, a, t.now())
 		p.Text = t.clean(p.Text)
-		if p.RetryAfter > 0 {
+		if p.RetryAfter > 0 && !p.Throttled {
 			t.backoffs.begin(t.acc, *p, t.now())
 		}
 		return body, p
@@ -139,6 +173,9 @@ func call[T any](ctx context.Context, t *client, op, method, path string, more m
 	}
 	body.etag = a.Header.Get("ETag")
 	t.trustedUntil = a.TrustedUntil
+	if t.askedAt.IsZero() {
+		t.askedAt = a.AskedAt
+	}
 	return body, nil
 }
 
@@ -158,7 +195,7 @@ func list[T any](ctx context.Context, t *client, op, path string, filters ...str
 	var all []T
 	total := 0
 	for page := range maxPages {
-		a, err := call[[]T](ctx, t, op, http.MethodGet, fmt.Sprintf("%s&$page=%d", path, page), nil)
+		a, err := get[[]T](ctx, t, op, fmt.Sprintf("%s&$page=%d", path, page))
 		switch {
 		case err != nil:
 			return nil, err

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // taskWatchTimeout is how long a command's task is watched for a failure.
@@ -37,18 +38,22 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			return err
 		}
 		defer t.http.Close()
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			found, err := t.lookup(ctx, []selector{w}, false)
 			s := found[w]
+			if err := cmp.Or(err, s.err); err != nil {
+				return providers.Target{}, err
+			}
+			identity, err := t.identify(ctx, s.vm, m.Expected)
 			power, against := s.power()
 			if power == fencing.Suspended && to == fencing.On {
 				against = providers.Problemf(fencing.Failed, "%s is paused, and would resume with its previous memory: power it off first", s.Name)
 			}
 			return providers.Target{
-				Name: s.Name, Identity: s.identity(m.Expected), Proof: providers.ByProviderID, Against: against, Done: power == to,
+				Name: s.Name, Identity: identity, Proof: providers.ByProviderID, Against: against, Done: power == to,
 				Repeat: to == fencing.Off, // the record may be stale, and a shorter proof window follows
 				Send:   func(ctx context.Context) error { return t.send(ctx, s.vm, action) },
-			}, cmp.Or(err, s.err)
+			}, err
 		})
 	})
 }
@@ -56,17 +61,17 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 // send sends a command. The API requires the machine's ETag, which lists omit, and a request ID for
 // deduplication.
 func (t *client) send(ctx context.Context, v vm, action string) error {
-	path := vmsPath + "/" + url.PathEscape(v.ID)
-	now, err := call[vm](ctx, t, "read the virtual machine", http.MethodGet, path, nil)
+	now, err := t.vm(ctx, vmsPath, v.ID)
 	switch {
 	case err != nil:
 		p := providers.ProblemOf(err)
 		p.Refused = true
 		return p
-	case now.Data.ID != v.ID, now.etag == "":
+	case now.etag == "":
 		return providers.Refusedf(fencing.Malformed, "nothing was sent: Prism Central returned no ETag for %s; check whether a proxy is in between", v.Name)
 	}
-	begun, err := call[reference](ctx, t, action, http.MethodPost, path+"/$actions/"+action, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
+	path := vmsPath + "/" + url.PathEscape(v.ID) + "/$actions/" + action
+	begun, err := call[reference](ctx, t, action, http.MethodPost, path, map[string]string{"If-Match": now.etag, "NTNX-Request-Id": uuid.NewString()})
 	switch {
 	case err != nil:
 		return err
@@ -86,9 +91,9 @@ func (t *client) watch(ctx context.Context, begun reference) error {
 			return nil // accepted; readings show the result
 		case <-time.After(wait):
 		}
-		a, err := call[task](ctx, t, "read the task", http.MethodGet, tasksPath+"/"+url.PathEscape(begun.ID), nil)
+		a, err := get[task](ctx, t, "read the task", tasksPath+"/"+url.PathEscape(begun.ID))
 		if err != nil {
-			return nil //nolint:nilerr // the command was accepted, and that is all that was asked
+			return nil //nolint:nilerr // accepted; readings show the result
 		}
 		switch a.Data.Status {
 		case "SUCCEEDED":

@@ -31,6 +31,7 @@ func serve(t *testing.T, id, name string, now func() time.Time, accounts ...pris
 		t.Fatal(err)
 	}
 	nutanix.Gather(d, time.Millisecond)
+	nutanix.Unpaced(d)
 	return s, d
 }
 
@@ -61,13 +62,13 @@ func start(t *testing.T, spec providertest.Spec) *providertest.Endpoint {
 		prismapi.Account{Name: spec.Operator.Username, Password: spec.Operator.Password},
 		prismapi.Account{Name: spec.Reader.Username, Password: spec.Reader.Password, ReadOnly: true})
 	words := map[fencing.PowerState]string{fencing.On: "ON", fencing.Off: "OFF", fencing.Suspended: "PAUSED"}
-	begun := `{"metadata":{"totalAvailableResults":1},"data":[{"extId":"` + spec.UUID + `","cluster":{"extId":"east"}`
+	begun := `{"data":{"extId":"` + spec.UUID + `","cluster":{"extId":"east"}`
 	played := map[providertest.Capability]fault{
 		providertest.Hangs:      hang,
 		providertest.HangsLater: at("/hosts", hang),
 		providertest.Garbage:    answers(http.StatusOK, "\x00\xff{]"),
-		providertest.Truncated:  at("/vms", answers(http.StatusOK, begun+`,"powerState":"OFF"`)),
-		providertest.NoState:    at("/vms", answers(http.StatusOK, begun+`}]}`)),
+		providertest.Truncated:  at("/vms/"+spec.UUID, answers(http.StatusOK, begun+`,"powerState":"OFF"`)),
+		providertest.NoState:    at("/vms/"+spec.UUID, answers(http.StatusOK, begun+`}}`)),
 		providertest.Busy:       answers(http.StatusServiceUnavailable, ""),
 	}
 	return &providertest.Endpoint{

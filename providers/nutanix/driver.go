@@ -5,6 +5,7 @@
 package nutanix
 
 import (
+	"cmp"
 	"context"
 	"strings"
 	"time"
@@ -25,6 +26,8 @@ var About = providers.About{
 const (
 	// maxBatch bounds the machines in one batch, whose filter must fit in a URL.
 	maxBatch = 20
+	// maxSingleGets is the largest batch that is read by UUID instead of with one list.
+	maxSingleGets = 4
 	// gather is how long a reading waits for others. A reading takes up to five calls, and Prism
 	// Central limits their rate.
 	gather = 250 * time.Millisecond
@@ -34,6 +37,7 @@ type driver struct {
 	front    providers.Front
 	tls      providers.TLS
 	backoffs backoffs
+	budgets  *budgets
 	batch    *providers.Batch[batchGroup, selector, vmStatus]
 }
 
@@ -49,7 +53,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err := providers.DecodeOptions(s.Options, &struct{}{}); err != nil {
 		return nil, err
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS}
+	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, budgets: newBudgets()}
 	d.batch = &providers.Batch[batchGroup, selector, vmStatus]{Ask: d.fetch, Most: maxBatch, Gather: gather}
 	return d, nil
 }
@@ -106,10 +110,21 @@ func (d *driver) read(ctx context.Context, m providers.Machine, survey bool) (fe
 			return providers.Said{}, err
 		}
 		s, err = d.batch.Get(ctx, batchGroup{acc, survey}, w)
-		if err != nil {
+		if err := cmp.Or(err, s.err); err != nil {
 			return providers.Said{}, err
 		}
-		return s.observation(m.Expected), s.err
+		said := s.observation(m.Expected)
+		if s.needsAttributes(m.Expected) {
+			t, err := d.newClient(acc)
+			if err != nil {
+				return said, err
+			}
+			defer t.http.Close()
+			said.Identity, err = t.identify(ctx, s.vm, m.Expected)
+			said.AnsweredAt = t.now()
+			return said, err
+		}
+		return said, nil
 	})
 	return r, s
 }

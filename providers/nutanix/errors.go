@@ -10,11 +10,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The minimum pauses after a rejected login and after throttling.
-const (
-	unauthorizedBackoff = time.Minute
-	throttledFor        = time.Second
-)
+// unauthorizedBackoff is the minimum pause after a rejected login.
+const unauthorizedBackoff = time.Minute
 
 // messages is the API's list of errors.
 type messages []struct {
@@ -53,8 +50,7 @@ func explainStatus(op string, a providers.Answer, now time.Time) *providers.Prob
 		p.Kind = fencing.Forbidden
 		p.Text += ": see docs/providers/nutanix.md for the required roles"
 	case a.Status == http.StatusTooManyRequests:
-		p.Kind = fencing.Busy
-		p.RetryAfter, p.Throttled = max(p.RetryAfter, throttledFor), true
+		p.Kind, p.Throttled = fencing.Busy, true
 	case a.Status == http.StatusServiceUnavailable, a.Status == http.StatusConflict, a.Status == http.StatusPreconditionFailed:
 		p.Kind = fencing.Busy
 	case a.Status == http.StatusNotFound && words != "":

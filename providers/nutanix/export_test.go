@@ -8,3 +8,6 @@ import (
 
 // Gather sets how long a reading waits for others: tests make hundreds, one after the other.
 func Gather(d providers.Driver, wait time.Duration) { d.(*driver).batch.Gather = wait }
+
+// Unpaced turns off the pacing of requests, for tests that make many readings of an API without limits.
+func Unpaced(d providers.Driver) { d.(*driver).budgets = &budgets{} }

@@ -2,9 +2,10 @@ package nutanix
 
 import (
 	"context"
-	"net/http"
 	"net/url"
 	"slices"
+	"strings"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
@@ -18,8 +19,8 @@ var activeTasks = []string{
 // lookup finds the machines and their clusters. It verifies those that are OFF, or all if survey is
 // set.
 func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[selector]vmStatus, error) {
-	askedAt := t.now()
-	vms, err := t.vms(ctx, all)
+	t.askedAt = time.Time{}
+	vms, err := t.find(ctx, all)
 	if err != nil {
 		return nil, err
 	}
@@ -41,12 +42,57 @@ func (t *client) lookup(ctx context.Context, all []selector, survey bool) (map[s
 	found := map[selector]vmStatus{}
 	for i, s := range statuses {
 		s.clusters = clusters
-		s.askedAt = askedAt
+		s.askedAt = t.askedAt
 		s.answeredAt = t.now()
 		s.trustedUntil = t.trustedUntil
 		found[all[i]] = s
 	}
 	return found, nil
+}
+
+// find reads a few machines by UUID, which has a higher rate limit than a list. A list finds all others, and those
+// whose guest reports a byte-swapped UUID.
+func (t *client) find(ctx context.Context, all []selector) ([]vm, error) {
+	if len(all) > maxSingleGets || slices.ContainsFunc(all, func(w selector) bool { return w.name != "" }) {
+		return t.vms(ctx, all)
+	}
+	var found []vm
+	for _, w := range all {
+		e, err := t.vm(ctx, vmsPath, w.id.String())
+		switch kind := providers.KindOf(err); {
+		case kind == fencing.NotFound, kind == fencing.Forbidden && len(all) > 1: // one hidden machine must not fail the others
+			return t.vms(ctx, all)
+		case err != nil:
+			return nil, err
+		}
+		found = append(found, e.Data)
+	}
+	return found, nil
+}
+
+// vm reads one machine below path, which selects the API version.
+func (t *client) vm(ctx context.Context, path, id string) (envelope[vm], error) {
+	const op = "read the virtual machine"
+	e, err := get[vm](ctx, t, op, path+"/"+url.PathEscape(id))
+	if err == nil && !strings.EqualFold(e.Data.ID, id) {
+		err = malformed(op)
+	}
+	return e, err
+}
+
+// identify returns the machine's identity. If neither of its UUIDs is the Node's provider ID, it looks for the custom
+// attribute that preserves the provider ID across a failover. Without that attribute, the identity is a mismatch.
+func (t *client) identify(ctx context.Context, v vm, expected fencing.Expectation) (fencing.Identity, error) {
+	if !v.needsAttributes(expected) {
+		return v.identity(expected), nil
+	}
+	e, err := t.vm(ctx, vmsPathWithAttributes, v.ID)
+	if err == nil {
+		v.Attributes = e.Data.Attributes
+	} else if p := providers.ProblemOf(err); p.Throttled || !p.Refused { // an older Prism Central rejects the version
+		return fencing.Identity{}, err
+	}
+	return v.identity(expected), nil
 }
 
 func (t *client) vms(ctx context.Context, all []selector) ([]vm, error) {
@@ -110,7 +156,7 @@ func (t *client) cluster(ctx context.Context, id string) cluster {
 		return cluster{err: malformed(op)}
 	}
 	path := clustersPath + "/" + url.PathEscape(id)
-	a, err := call[cluster](ctx, t, op, http.MethodGet, path, nil)
+	a, err := get[cluster](ctx, t, op, path)
 	c := a.Data
 	switch {
 	case err != nil:

@@ -32,6 +32,8 @@ type vm struct {
 	Cluster reference `json:"cluster"`
 	// Host runs the machine. The API does not report the last host of a machine that is off.
 	Host reference `json:"host"`
+	// Attributes are key:value pairs, from version 4.2 of the API.
+	Attributes []string `json:"customAttributes"`
 }
 
 // cluster contains the relevant fields of clustermgmt.v4.config.Cluster.
@@ -89,7 +91,7 @@ func findOne(w selector, all []vm) (vm, error) {
 	switch len(found) {
 	case 0:
 		return vm{}, providers.Problemf(fencing.NotFound, "this account sees no virtual machine with %s in Prism Central. A failed-over or imported machine "+
-			"has a new UUID: set `system` to it. Not found does not mean powered off", w)
+			"has a new UUID: set `system` to it, or to {{ .SystemUUID }}. Not found does not mean powered off", w)
 	case 1:
 		return found[0], nil
 	}
@@ -183,14 +185,31 @@ func (s vmStatus) checkRunningElsewhere() error {
 	return nil
 }
 
-// identity returns the machine's identity. A provider ID contains the original UUID, which after a
-// failover can survive only as the BIOS UUID.
+// identity returns the machine's identity. A provider ID contains the original UUID, which after a failover can survive
+// only as the BIOS UUID or as a custom attribute.
 func (v vm) identity(expected fencing.Expectation) fencing.Identity {
 	id := fencing.Identity{UUID: strings.ToLower(cmp.Or(v.BIOS, v.ID)), InstanceID: strings.ToLower(v.ID)}
-	if fencing.SameUUID(id.UUID, expected.InstanceID) {
+	if fencing.SameUUID(id.UUID, expected.InstanceID) || expected.InstanceID != "" && v.preservedID() == expected.InstanceID {
 		id.InstanceID = expected.InstanceID
 	}
 	return id
+}
+
+// preservedID returns the first providerid attribute, parsed as github.com/nutanix-cloud-native/cloud-provider-nutanix
+// does, or "".
+func (v vm) preservedID() string {
+	for _, attribute := range v.Attributes {
+		key, value, _ := strings.Cut(strings.ToLower(attribute), ":")
+		if value = strings.TrimSpace(value); strings.TrimSpace(key) == "providerid" && value != "" {
+			return value
+		}
+	}
+	return ""
+}
+
+// needsAttributes reports whether only a custom attribute could still match the Node's provider ID.
+func (v vm) needsAttributes(expected fencing.Expectation) bool {
+	return expected.InstanceID != "" && v.identity(expected).InstanceID != expected.InstanceID
 }
 
 // observation converts the status for a reading.

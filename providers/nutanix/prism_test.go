@@ -1,6 +1,7 @@
 package nutanix_test
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"net/http"
@@ -224,6 +225,58 @@ func TestProviderID(t *testing.T) {
 	}
 }
 
+// TestFailover covers a machine with new UUIDs. Its Node reports the new system UUID, but keeps the old provider ID.
+func TestFailover(t *testing.T) {
+	for name, c := range map[string]struct {
+		attributes []string
+		oldAPI     bool
+		nodeUUID   string
+		want       fencing.IdentityMatch
+	}{
+		"the attribute":          {attributes: []string{"providerid:" + otherID}, want: fencing.IdentityProved},
+		"another spelling":       {attributes: []string{"team:a", "providerid:", " providerID : " + strings.ToUpper(otherID)}, want: fencing.IdentityProved},
+		"no attribute":           {want: fencing.IdentityMismatch},
+		"another key":            {attributes: []string{"source:" + otherID, otherID}, want: fencing.IdentityMismatch},
+		"another Node's":         {attributes: []string{"providerid:" + swapped, "providerid:" + otherID}, want: fencing.IdentityMismatch},
+		"a copy of the machine":  {attributes: []string{"providerid:" + otherID}, nodeUUID: otherID, want: fencing.IdentityMismatch},
+		"an older Prism Central": {attributes: []string{"providerid:" + otherID}, oldAPI: true, want: fencing.IdentityMismatch},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := newPrism(t)
+			p.With(func(r *records) { r.VMs[0].Attributes, r.ServesV42 = c.attributes, !c.oldAPI })
+			p.machine.System = id
+			p.machine.Expected.Identity = fencing.Identity{UUID: cmp.Or(c.nodeUUID, id), InstanceID: otherID}
+			if match, why := p.machine.Expected.Match(p.reads(t, fencing.Off).Identity); match != c.want {
+				t.Errorf("%v: %s", match, why)
+			}
+			if err := p.driver.PowerOn(t.Context(), p.machine); (p.Commands() == 1) != (c.want == fencing.IdentityProved) {
+				t.Errorf("%d commands: %v", p.Commands(), err)
+			}
+			p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				return strings.Contains(r.URL.Path, "/v4.2/") && answers(http.StatusServiceUnavailable, "")(w, r)
+			})
+			p.reads(t, fencing.Busy)
+		})
+	}
+}
+
+// TestHiddenMachine checks that a machine that the account may not read does not fail others in its batch.
+func TestHiddenMachine(t *testing.T) {
+	p := newPrism(t)
+	nutanix.Gather(p.driver, time.Second)
+	p.Intercept(at(otherID, answers(http.StatusForbidden, "")))
+	hidden := p.machine
+	hidden.System = otherID
+	var wg sync.WaitGroup
+	wg.Go(func() {
+		if r := p.driver.Read(t.Context(), hidden); !r.Failed() {
+			t.Errorf("the hidden machine reads %v", r.Power)
+		}
+	})
+	p.reads(t, fencing.Off)
+	wg.Wait()
+}
+
 // TestSurveyLooksAhead: what would stand in the way of a proof is told while the machine runs.
 func TestSurveyLooksAhead(t *testing.T) {
 	for want, change := range map[string]func(*records){"": task("RUNNING", id), "east-2": disconnect(0, 1), otherID: namesake("ON")} {
@@ -266,27 +319,38 @@ func TestManyAtOnce(t *testing.T) {
 	}
 }
 
-// TestRests: an account that was refused or throttled waits, and then asks again.
-func TestRests(t *testing.T) {
-	for status, want := range map[int]fencing.FailureKind{http.StatusUnauthorized: fencing.Unauthorized, http.StatusTooManyRequests: fencing.Busy} {
-		p := newPrism(t)
-		p.Intercept(answers(status, ""))
-		failure := p.reads(t, want).Failure
-		if failure.Throttled != (want == fencing.Busy) {
-			t.Errorf("HTTP %d: Throttled is %t", status, failure.Throttled)
+// TestBackoff checks that a rejected account sends nothing for a while, and then recovers.
+func TestBackoff(t *testing.T) {
+	p := newPrism(t)
+	p.Intercept(answers(http.StatusUnauthorized, ""))
+	failure := p.reads(t, fencing.Unauthorized).Failure
+	if failure.Throttled {
+		t.Error("a rejected login is reported as a rate limit")
+	}
+	p.Intercept(nil)
+	p.later.Store(int64(-time.Hour)) // however slow this computer is
+	p.reads(t, fencing.Unauthorized)
+	p.later.Store(int64(failure.RetryAfter))
+	p.reads(t, fencing.Off)
+}
+
+// TestLongRetryAfter checks that a pause that outlasts the reading fails it, and also applies to the next one.
+func TestLongRetryAfter(t *testing.T) {
+	p := newPrism(t)
+	p.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+		w.Header().Set("Retry-After", "300")
+		return answers(http.StatusTooManyRequests, "")(w, r)
+	})
+	for range 2 {
+		if f := p.reads(t, fencing.Busy).Failure; !f.Throttled || f.RetryAfter < time.Minute || p.Calls() != 1 {
+			t.Errorf("after %d requests: %+v", p.Calls(), f)
 		}
-		wait := failure.RetryAfter
-		p.Intercept(nil)
-		p.later.Store(int64(-time.Hour)) // however slow this computer is
-		p.reads(t, want)
-		p.later.Store(int64(wait))
-		p.reads(t, fencing.Off)
 	}
 }
 
 func TestCommandsThatFail(t *testing.T) {
 	for want, f := range map[string]fault{
-		"returned no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`"}}`)),
+		"returned no ETag":             at(id, answers(http.StatusOK, `{"data":{"extId":"`+id+`","powerState":"ON","cluster":{"extId":"east"}}}`)),
 		"412 Precondition Failed":      at("/power-off", answers(http.StatusPreconditionFailed, "")),
 		"may still have been executed": at("/power-off", answers(http.StatusAccepted, `{}`)),
 		"FAILED: the host is busy": func(w http.ResponseWriter, r *http.Request) bool {

@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const (
@@ -43,6 +44,8 @@ type api struct {
 	now      func() time.Time
 	// traffic.
 	transport *http.Transport
+	// budget only pauses after a rejection. Nova has no rate limit of its own, but an operator's proxy can have one.
+	budget providers.Budget
 
 	mu       sync.Mutex
 	sessions map[providers.Credentials]*sessionSlot
@@ -61,6 +64,17 @@ func (a *api) client(token, endpoint string, asked *time.Time) *gophercloud.Serv
 	client := cloudapi.Stamper{Send: a.transport.RoundTrip, Now: a.now, SentAt: asked}.Client()
 	return &gophercloud.ServiceClient{Endpoint: endpoint, ProviderClient: &gophercloud.ProviderClient{TokenID: token, HTTPClient: *client}}
 }
+
+// read is do for queries, which it repeats while a rate limit rejects them.
+func (a *api) read(ctx context.Context, acc access, op string, call func(*gophercloud.ServiceClient) error) (asked time.Time, err error) {
+	err = throttle.Do(ctx, &a.budget, acc.account(), func() (err error) {
+		asked, err = a.do(ctx, acc, op, call)
+		return err
+	})
+	return asked, err
+}
+
+func (acc access) account() string { return acc.region + " " + acc.creds.Username }
 
 // do makes one call to Nova. After a 401 it logs in and retries once, because the rejected call was
 // not executed.
@@ -82,7 +96,7 @@ func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercl
 		if err == nil {
 			return asked, nil
 		}
-		p := explain(ctx, op, err, a.now(), acc.creds.Password, s.token)
+		p := explain(ctx, op, err, novaStatuses, a.now(), acc.creds.Password, s.token)
 		if p.Code != unauthorized || refused != nil {
 			return asked, p
 		}
@@ -93,7 +107,11 @@ func (a *api) do(ctx context.Context, acc access, op string, call func(*gophercl
 // servers queries servers by ID, and omits those that do not exist.
 func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string]server, error) {
 	// Log in first, so that a wrong secret is sent once and not for each server.
-	if _, err := a.session(ctx, acc.creds, nil); err != nil {
+	err := throttle.Do(ctx, &a.budget, acc.account(), func() error {
+		_, err := a.session(ctx, acc.creds, nil)
+		return err
+	})
+	if err != nil {
 		return nil, err
 	}
 	if len(ids) > maxSingleGets {
@@ -113,7 +131,7 @@ func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string
 			switch {
 			case err == nil:
 				found[id] = s
-			case !isNotFound(err):
+			case providers.KindOf(err) != fencing.NotFound:
 				failed = err
 			}
 		})
@@ -125,7 +143,7 @@ func (a *api) servers(ctx context.Context, acc access, ids []string) (map[string
 func (a *api) get(ctx context.Context, acc access, id string) (server, error) {
 	const op = "GET server"
 	var s server
-	asked, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
+	asked, err := a.read(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 		return nova.Get(ctx, c, id).ExtractInto(&s)
 	})
 	if err == nil && s.ID != id {
@@ -147,7 +165,7 @@ func (a *api) list(ctx context.Context, acc access, ids []string) (map[string]se
 	for range maxPages {
 		var page []server
 		last := true
-		asked, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
+		asked, err := a.read(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 			// The SDK's pager would send the token to the next page's link, which is often http://
 			// behind a load balancer.
 			return nova.List(c, nova.ListOpts{Limit: perPage, Marker: marker}).EachPage(ctx, func(_ context.Context, p pagination.Page) (bool, error) {

@@ -101,6 +101,21 @@ func TestWhatStandsInTheWay(t *testing.T) {
 	}
 }
 
+// TestLoginErrorsHaveNoAdviceForNova checks that no error of Keystone is explained as one about a server.
+func TestLoginErrorsHaveNoAdviceForNova(t *testing.T) {
+	for _, status := range []int{400, 401, 403, 404, 406, 409, 500} {
+		c := project(t)
+		c.Intercept(answers(status, "no"))
+		d := newDriver(t, c, "")
+		for _, f := range []fencing.Failure{d.Read(t.Context(), machine(one)).Failure, providers.FailureOf(d.PowerOff(t.Context(), machine(one)))} {
+			if f.Kind == fencing.NotFound || !strings.Contains(f.Message, "log in at Keystone") || strings.Contains(f.Message, "Nova") ||
+				strings.Contains(f.Message, "role") || (status == 404) != strings.Contains(f.Message, "options.authURL") {
+				t.Errorf("HTTP %d: %s: %s", status, f.Kind, f.Message)
+			}
+		}
+	}
+}
+
 // TestHostDown: who is told that the host is down knows that the record is old.
 func TestHostDown(t *testing.T) {
 	c, m := project(t), machine(one)

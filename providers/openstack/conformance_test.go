@@ -56,6 +56,9 @@ var hang = drivertest.Hang[openstackapi.Call]
 // answers gives everybody the same answer.
 func answers(status int, body string) interceptor {
 	return func(w http.ResponseWriter, _ *http.Request, _ openstackapi.Call) bool {
+		if status == http.StatusTooManyRequests {
+			w.Header().Set("Retry-After", "60") // longer than a reading can wait
+		}
 		w.WriteHeader(status)
 		_, _ = io.WriteString(w, body)
 		return true

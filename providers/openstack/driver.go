@@ -12,6 +12,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // name is the driver's name in configuration and readings.
@@ -146,7 +147,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 // Nova rejects stopping a stopped server.
 func (d *driver) command(ctx context.Context, m providers.Machine, op string, send func(context.Context, access, string) error, done func(server, fencing.PowerState) bool) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			s, acc, err := d.find(ctx, m, cloudapi.Unbatched(d.batch))
 			power, _ := s.power()
 			t := providers.Target{

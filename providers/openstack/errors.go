@@ -17,33 +17,34 @@ import (
 	"github.com/nodefence/nodefence/providers/internal/cloudapi"
 )
 
-// throttledFor is the default pause after a Busy response.
-const throttledFor = 5 * time.Second
-
 const notFoundAdvice = "check the region and the application credential's project. Nova stops listing a deleted server even if it is still running on an unreachable host. Not found does not mean powered off"
 
-// Values of Problem.Code, which are HTTP statuses.
-const (
-	unauthorized = "401"
-	notFound     = "404"
-)
+// unauthorized is the Problem.Code of a 401.
+const unauthorized = "401"
 
-// statuses maps HTTP statuses to a kind and a remedy.
-var statuses = map[int]struct {
+// diagnosis is the kind and remedy of an HTTP status.
+type diagnosis struct {
 	kind   fencing.FailureKind
 	advice string
-}{
-	http.StatusUnauthorized:          {fencing.Unauthorized, "the application credential is wrong or has expired, or its access rules do not allow this call"},
-	http.StatusForbidden:             {fencing.Forbidden, "the application credential lacks the required role; see docs/providers/openstack.md"},
-	http.StatusNotFound:              {fencing.NotFound, notFoundAdvice},
-	http.StatusNotAcceptable:         {fencing.Failed, "Nova is older than microversion " + microversion},
-	http.StatusRequestEntityTooLarge: {fencing.Busy, "the cloud is throttling the account"},
-	http.StatusTooManyRequests:       {fencing.Busy, "the cloud is throttling the account"},
-	http.StatusServiceUnavailable:    {fencing.Busy, "this is temporary"},
 }
 
+// The same status means different things to Keystone and to Nova.
+var (
+	keystoneStatuses = map[int]diagnosis{
+		http.StatusUnauthorized: {fencing.Unauthorized, "the application credential is wrong or has expired"},
+		http.StatusForbidden:    {fencing.Forbidden, "Keystone or a proxy does not allow this login: ask the cloud's operator"},
+		http.StatusNotFound:     {fencing.Unauthorized, "the application credential does not exist, or options.authURL does not point to Keystone"},
+	}
+	novaStatuses = map[int]diagnosis{
+		http.StatusUnauthorized:  {fencing.Unauthorized, "the application credential is wrong or has expired, or its access rules do not allow this call"},
+		http.StatusForbidden:     {fencing.Forbidden, "the application credential lacks the required role; see docs/providers/openstack.md"},
+		http.StatusNotFound:      {fencing.NotFound, notFoundAdvice},
+		http.StatusNotAcceptable: {fencing.Failed, "Nova is older than microversion " + microversion},
+	}
+)
+
 // explain converts an SDK error to a Problem without secrets.
-func explain(ctx context.Context, op string, err error, now time.Time, secrets ...string) *providers.Problem {
+func explain(ctx context.Context, op string, err error, statuses map[int]diagnosis, now time.Time, secrets ...string) *providers.Problem {
 	var done *providers.Problem
 	var answer gophercloud.ErrUnexpectedResponseCode
 	p := &providers.Problem{}
@@ -55,7 +56,7 @@ func explain(ctx context.Context, op string, err error, now time.Time, secrets .
 		p.Kind = fencing.TimedOut
 		p.Text = op + ": no complete response within the deadline"
 	case errors.As(err, &answer):
-		p = explainStatus(op, answer, now)
+		p = explainStatus(op, answer, statuses, now)
 	case isNoJSON(err):
 		p.Kind, p.Text = fencing.Malformed, op+": the response came from a proxy or another service instead of OpenStack's API: "+err.Error()
 	default:
@@ -65,24 +66,26 @@ func explain(ctx context.Context, op string, err error, now time.Time, secrets .
 	return p
 }
 
-func explainStatus(op string, answer gophercloud.ErrUnexpectedResponseCode, now time.Time) *providers.Problem {
-	p := &providers.Problem{Kind: fencing.Failed, Code: strconv.Itoa(answer.Actual), Refused: true}
+func explainStatus(op string, answer gophercloud.ErrUnexpectedResponseCode, statuses map[int]diagnosis, now time.Time) *providers.Problem {
+	p := &providers.Problem{Kind: fencing.Failed, Code: strconv.Itoa(answer.Actual)}
+	p.Refused = answer.Actual < http.StatusInternalServerError // otherwise a command may have been executed
 	p.Text = fmt.Sprintf("%s: HTTP %d: %s", op, answer.Actual, message(answer.Body))
-	known, ok := statuses[answer.Actual]
-	switch {
+	switch known, ok := statuses[answer.Actual]; {
 	case ok:
 		p.Kind = known.kind
 		p.Text += "; " + known.advice
-	case answer.Actual < 400:
+	case answer.Actual == http.StatusTooManyRequests, answer.Actual == http.StatusRequestEntityTooLarge: // 413 on old clouds
+		p.Kind, p.Throttled = fencing.Busy, true
+		p.Text += "; the cloud is throttling the account"
+	case answer.Actual == http.StatusServiceUnavailable:
+		p.Kind = fencing.Busy
+		p.Text += "; this is temporary"
+	case answer.Actual < http.StatusBadRequest:
 		p.Kind = fencing.Malformed
 		p.Text += "; a proxy or another service responded, or the address is outdated"
 	}
 	if p.Kind == fencing.Busy {
-		p.Throttled = answer.Actual != http.StatusServiceUnavailable
 		p.RetryAfter = providers.RetryAfter(answer.ResponseHeader, now)
-		if p.RetryAfter == 0 {
-			p.RetryAfter = throttledFor
-		}
 	}
 	return p
 }
@@ -110,13 +113,8 @@ func isNoJSON(err error) bool {
 	return errors.As(err, &syntax) || errors.As(err, &wrongType) || errors.As(err, &long) || strings.HasPrefix(err.Error(), "expected response key")
 }
 
-func isNotFound(err error) bool {
-	var p *providers.Problem
-	return errors.As(err, &p) && p.Code == notFound
-}
-
-// mayAffectSome reports whether err may concern only some servers. Nova fails a whole list if it
-// cannot reach the cell of one server.
+// mayAffectSome reports whether err may concern only some servers. If a cell is down, Nova omits its servers from a
+// list, or fails the whole list if list_records_by_skipping_down_cells is off.
 func mayAffectSome(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code == "500"

@@ -75,7 +75,7 @@ func (a *api) actions(ctx context.Context, acc access, id string) ([]action, err
 	var out struct {
 		Actions *[]action `json:"instanceActions"`
 	}
-	_, err := a.do(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
+	_, err := a.read(ctx, acc, op, func(c *gophercloud.ServiceClient) error {
 		resp, err := c.Get(ctx, c.ServiceURL("servers", id, "os-instance-actions"), &out, &gophercloud.RequestOpts{OkCodes: []int{http.StatusOK}})
 		if err == nil {
 			err = resp.Body.Close()

@@ -200,17 +200,17 @@ func TestExplain(t *testing.T) {
 		409: fencing.Failed, 413: fencing.Busy, 429: fencing.Busy, 500: fencing.Failed, 502: fencing.Failed, 503: fencing.Busy,
 	} {
 		err := fmt.Errorf("operation: %w", gophercloud.ErrUnexpectedResponseCode{Actual: status, Body: []byte(`{"x": {"message": "It holds hunter2."}}`)})
-		p := explain(t.Context(), "Call", err, time.Now(), "", "hunter2")
-		if p.Kind != want || !strings.Contains(p.Text, "It holds …") || (p.Kind == fencing.Busy) != (p.RetryAfter > 0) {
+		p := explain(t.Context(), "Call", err, novaStatuses, time.Now(), "", "hunter2")
+		if p.Kind != want || !strings.Contains(p.Text, "It holds …") || p.Throttled != (status == 413 || status == 429) {
 			t.Errorf("%d: %s, want %s: %s", status, p.Kind, want, p.Text)
 		}
 	}
-	if p := explain(t.Context(), "Call", errors.New("x hunter2"), time.Now(), "hunter2"); p.Kind != fencing.Failed || strings.Contains(p.Text, "hunter2") {
+	if p := explain(t.Context(), "Call", errors.New("x hunter2"), novaStatuses, time.Now(), "hunter2"); p.Kind != fencing.Failed || strings.Contains(p.Text, "hunter2") {
 		t.Errorf("%s: %s", p.Kind, p.Text)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if p := explain(ctx, "Call", &json.SyntaxError{}, time.Now()); p.Kind != fencing.TimedOut {
+	if p := explain(ctx, "Call", &json.SyntaxError{}, novaStatuses, time.Now()); p.Kind != fencing.TimedOut {
 		t.Errorf("cut off: %s", p.Kind)
 	}
 	if got := message([]byte("<html>" + strings.Repeat("ä", 500))); len(got) > 130 {

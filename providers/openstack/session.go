@@ -68,13 +68,7 @@ func (a *api) logIn(ctx context.Context, creds providers.Credentials) (*session,
 		ApplicationCredentialID: creds.Username, ApplicationCredentialSecret: creds.Password,
 	})
 	if out.Err != nil {
-		p := explain(ctx, op, out.Err, a.now(), creds.Password)
-		if p.Code == notFound {
-			// Keystone responds with 404 to an unknown credential.
-			p.Kind = fencing.Unauthorized
-			p.Text += "; the application credential does not exist, or options.authURL does not point to Keystone"
-		}
-		return nil, p
+		return nil, explain(ctx, op, out.Err, keystoneStatuses, a.now(), creds.Password)
 	}
 	s := &session{}
 	token, err := out.ExtractToken()

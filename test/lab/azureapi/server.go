@@ -1,10 +1,9 @@
-// Package azureapi speaks the part of Azure that fencing needs: the log-in with a client
-// secret, the Resource Manager's virtual machines and scale sets, and the permissions of who
-// asks. Paths, parameters and answers of the machines are those of the fakes that the Azure
-// SDK for Go brings, here behind a real HTTP server.
+// Package azureapi is a fake of the parts of Azure that fencing needs: the login with a client secret, virtual
+// machines, scale sets and permissions. Tests inject faults with Server.Intercept.
 //
-// What lives here: a well-behaved Azure. What must not: faults; a test plays those by
-// Server.Intercept.
+// It serves the fakes of armcompute v7.3.0 in the Azure SDK for Go over HTTP. Server.EnforceLimits turns on the read
+// limits of https://learn.microsoft.com/azure/virtual-machines/compute-throttling-limits (2024-05-27) and of Resource
+// Manager.
 package azureapi
 
 import (
@@ -16,12 +15,16 @@ import (
 	"net/http"
 	"net/http/httptest"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore"
 	"github.com/Azure/azure-sdk-for-go/sdk/azcore/runtime"
 	"github.com/Azure/azure-sdk-for-go/sdk/resourcemanager/compute/armcompute/v7/fake"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // What every machine of the server has in common.
@@ -54,6 +57,7 @@ type transport interface {
 
 // Server is an Azure on loopback.
 type Server struct {
+	quota.Limits
 	http    *httptest.Server
 	clients []Client
 
@@ -125,6 +129,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case i < 0:
 		WriteError(w, http.StatusUnauthorized, "InvalidAuthenticationToken", "The access token is invalid.")
+	case r.Method == http.MethodGet && s.throttle(w, c):
 	case c.Name == "Permissions":
 		s.permissions(w, s.clients[i])
 	case s.clients[i].ReadOnly && r.Method != http.MethodGet:
@@ -132,6 +137,23 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	default:
 		s.machine(w, r, c)
 	}
+}
+
+// throttle rejects a read that exceeds a limit, and reports whether it did.
+func (s *Server) throttle(w http.ResponseWriter, c Call) bool {
+	code, wait := "SubscriptionRequestsThrottled", s.Take(c.Client, quota.Bucket{Size: 250, Refill: 25, Every: time.Second})
+	switch {
+	case wait > 0:
+	case c.Name == "Get":
+		code, wait = "OperationNotAllowed", s.Take(c.Path, quota.Bucket{Size: 36, Refill: 12, Every: time.Minute})
+	case c.Name == "List": // no limit is published for this list, so it gets the strictest one for lists
+		code, wait = "OperationNotAllowed", s.Take(c.Name, quota.Bucket{Size: 900, Refill: 300, Every: time.Minute})
+	}
+	if wait > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int((wait+time.Second-1)/time.Second)))
+		WriteError(w, http.StatusTooManyRequests, code, "Too many requests have been received.")
+	}
+	return wait > 0
 }
 
 func nameOf(r *http.Request) string {

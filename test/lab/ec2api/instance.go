@@ -8,6 +8,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Instance is one EC2 instance.
@@ -46,6 +48,9 @@ var wellFormed = regexp.MustCompile(`^i-[0-9a-f]+$`)
 func (s *Server) answer(c Call, key Key) (any, *fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	if c.Action == "DescribeInstances" && s.Take(c.Region, quota.Bucket{Size: 100, Refill: 20, Every: time.Second}) > 0 {
+		return nil, &fault{http.StatusServiceUnavailable, "RequestLimitExceeded", "Request limit exceeded."}
+	}
 	if f := s.findAll(c.IDs); f != nil {
 		return nil, f
 	}

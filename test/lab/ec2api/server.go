@@ -1,10 +1,9 @@
-// Package ec2api speaks the part of Amazon EC2's query API that fencing needs
-// (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/Query-Requests.html): it tells of
-// instances, stops and starts them, in the XML and with the error codes that are published,
-// and refuses what is not signed by a known key (Signature Version 4).
+// Package ec2api is a fake of the parts of Amazon EC2's query API that fencing needs. It describes, stops and starts
+// instances, and verifies Signature Version 4. Tests inject faults with Server.Intercept.
 //
-// What lives here: a well-behaved API. What must not: faults; a test plays those by
-// Server.Intercept.
+// It follows API version 2016-11-15 (https://docs.aws.amazon.com/AWSEC2/latest/APIReference/Query-Requests.html), as
+// modelled in github.com/aws/aws-sdk-go-v2/service/ec2 v1.344.3. Server.EnforceLimits turns on the rate limit of
+// DescribeInstances (https://docs.aws.amazon.com/ec2/latest/devguide/ec2-api-throttling.html).
 package ec2api
 
 import (
@@ -24,6 +23,8 @@ import (
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 	v4 "github.com/aws/aws-sdk-go-v2/aws/signer/v4"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Account is the default owner of instances.
@@ -51,6 +52,7 @@ func (c Call) DryRun() bool { return c.Form.Get("DryRun") == "true" }
 
 // Server is an EC2 API on loopback, the same for all regions.
 type Server struct {
+	quota.Limits
 	http *httptest.Server
 	keys []Key
 

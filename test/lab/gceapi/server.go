@@ -1,10 +1,9 @@
-// Package gceapi speaks the part of Google's Compute Engine API that fencing needs
-// (https://cloud.google.com/compute/docs/reference/rest/v1/instances), and the log-in of
-// service accounts by a signed assertion (RFC 7523): it tells of instances, stops and starts
-// them, in the JSON and with the errors that are published.
+// Package gceapi is a fake of the parts of Google's Compute Engine API that fencing needs, and of the service account
+// login (RFC 7523). Tests inject faults with Server.Intercept.
 //
-// What lives here: a well-behaved API. What must not: faults; a test plays those by
-// Server.Intercept.
+// It follows the discovery document of compute v1, revision 20260908. Server.EnforceLimits turns on a read quota that
+// refills each minute (https://cloud.google.com/compute/api-quota). That page gives no default, so the fake uses the
+// formerly published 20 requests per second.
 package gceapi
 
 import (
@@ -22,6 +21,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // The project and zone of all instances.
@@ -70,6 +72,7 @@ type Call struct {
 
 // Server is a Compute Engine API on loopback.
 type Server struct {
+	quota.Limits
 	http     *httptest.Server
 	accounts []Account
 
@@ -154,6 +157,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		WriteError(w, http.StatusForbidden, "forbidden", "Required 'compute.instances.get' permission for 'projects/"+m[1]+"'")
 	case m[2] != Zone:
 		WriteError(w, http.StatusNotFound, "notFound", "The resource 'projects/"+m[1]+"/zones/"+m[2]+"' was not found")
+	case r.Method == http.MethodGet && s.Take("reads", quota.Bucket{Size: 1200, Refill: 1200, Every: time.Minute}) > 0:
+		WriteError(w, http.StatusForbidden, "rateLimitExceeded", "Quota exceeded for quota metric 'Read requests'.")
 	default:
 		s.answer(w, r, c.Name, m[3], s.accounts[i].ReadOnly)
 	}

@@ -1,9 +1,9 @@
-// Package hetznerapi speaks the parts of two published APIs of Hetzner that fencing needs:
-// Hetzner Cloud tells of servers, powers them off and on (https://docs.hetzner.cloud), and
-// Robot tells of dedicated servers (https://robot.hetzner.com/doc/webservice/en.html).
-//
-// What lives here: well-behaved APIs. What must not: faults; a test plays those by
+// Package hetznerapi is a fake of the parts of Hetzner's two APIs that fencing needs. Tests inject faults with
 // Hetzner.Intercept.
+//
+// It follows the Cloud API v1 (https://docs.hetzner.cloud), as modelled in github.com/hetznercloud/hcloud-go v2.52.0,
+// and the unversioned Robot web service (https://robot.hetzner.com/doc/webservice/en.html). Hetzner.EnforceLimits turns
+// on the rate limits of both.
 package hetznerapi
 
 import (
@@ -16,6 +16,9 @@ import (
 	"strconv"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Token is an API token of the project, or a webservice user of Robot.
@@ -43,6 +46,7 @@ type Call struct {
 
 // Hetzner is both APIs on loopback.
 type Hetzner struct {
+	quota.Limits
 	http   *httptest.Server
 	tokens []Token
 
@@ -131,6 +135,8 @@ func (h *Hetzner) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	switch {
 	case i < 0:
 		WriteError(w, http.StatusUnauthorized, "unauthorized", "unable to authenticate")
+	case h.Take("cloud", quota.Bucket{Size: 3600, Refill: 1, Every: time.Second}) > 0:
+		WriteError(w, http.StatusTooManyRequests, "rate_limit_exceeded", "limit of 3600 requests per hour reached")
 	case call.Name == "list":
 		h.list(w, r)
 	case s == nil:
@@ -219,6 +225,10 @@ func (h *Hetzner) robot(w http.ResponseWriter, r *http.Request, call Call) {
 	switch {
 	case !slices.ContainsFunc(h.tokens, func(t Token) bool { return t.User == user && t.Secret == password }):
 		WriteError(w, http.StatusUnauthorized, "UNAUTHORIZED", "Unauthorized")
+	case h.Take("robot", quota.Bucket{Size: 500, Refill: 500, Every: time.Hour}) > 0:
+		write(w, http.StatusForbidden, map[string]any{"error": map[string]any{
+			"status": http.StatusForbidden, "code": "RATE_LIMIT_EXCEEDED", "max_request": 500, "interval": 3600, "message": "Rate limit exceeded",
+		}})
 	case !ok:
 		WriteError(w, http.StatusNotFound, "SERVER_NOT_FOUND", fmt.Sprintf("Server with id %d not found", call.ID))
 	default:

@@ -1,10 +1,9 @@
-// Package openstackapi speaks the parts of two published APIs of OpenStack that fencing
-// needs: Keystone gives tokens for application credentials, with the catalog of services
-// (https://docs.openstack.org/api-ref/identity/v3/), and Nova tells of servers, stops and
-// starts them (https://docs.openstack.org/api-ref/compute/).
-//
-// What lives here: a well-behaved cloud. What must not: faults; a test plays those by
+// Package openstackapi is a fake of the parts of Keystone and Nova that fencing needs. Tests inject faults with
 // Cloud.Intercept.
+//
+// It follows the Identity API v3 (https://docs.openstack.org/api-ref/identity/v3/) and the Compute API at microversion
+// 2.16 (https://docs.openstack.org/api-ref/compute/). Nova has no rate limit of its own, so Cloud.EnforceLimits turns
+// on an example of an operator's proxy: 20 requests per second.
 package openstackapi
 
 import (
@@ -18,6 +17,8 @@ import (
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Credential is an application credential.
@@ -41,6 +42,7 @@ type Call struct {
 
 // Cloud is an OpenStack cloud on loopback.
 type Cloud struct {
+	quota.Limits
 	http        *httptest.Server
 	credentials []Credential
 
@@ -135,9 +137,12 @@ func (c *Cloud) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		f      *fault
 	)
 	c.locked(func() {
-		if call.Name == "log in" {
+		switch {
+		case c.Take("proxy", quota.Bucket{Size: 20, Refill: 20, Every: time.Second}) > 0:
+			f = &fault{http.StatusTooManyRequests, "error", "Too Many Requests"}
+		case call.Name == "log in":
 			status, answer, f = c.logIn(w, body)
-		} else {
+		default:
 			status, answer, f = c.nova(r, call)
 		}
 		call.Status = status

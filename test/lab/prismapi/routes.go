@@ -10,8 +10,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/google/uuid"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 type object = map[string]any
@@ -23,15 +26,38 @@ func (s *Server) routes() http.Handler {
 		tasks   = "/api/prism/v4.0/config/tasks"
 	)
 	mux := http.NewServeMux()
-	mux.HandleFunc("GET "+vms, func(w http.ResponseWriter, r *http.Request) { list(w, r, s.vms()) })
-	mux.HandleFunc("GET "+vms+"/{id}", func(w http.ResponseWriter, r *http.Request) { one(w, r, s.vms()) })
-	mux.HandleFunc("POST "+vms+"/{id}/$actions/power-off", s.power("OFF"))
-	mux.HandleFunc("POST "+vms+"/{id}/$actions/power-on", s.power("ON"))
-	mux.HandleFunc("GET "+cluster, func(w http.ResponseWriter, r *http.Request) { one(w, r, s.clusters()) })
-	mux.HandleFunc("GET "+cluster+"/hosts", func(w http.ResponseWriter, r *http.Request) { list(w, r, s.hosts(r.PathValue("id"))) })
-	mux.HandleFunc("GET "+tasks, func(w http.ResponseWriter, r *http.Request) { list(w, r, s.tasks()) })
-	mux.HandleFunc("GET "+tasks+"/{id}", func(w http.ResponseWriter, r *http.Request) { one(w, r, s.tasks()) })
+	handle := func(pattern string, perSecond int, h http.HandlerFunc) {
+		mux.HandleFunc(pattern, func(w http.ResponseWriter, r *http.Request) {
+			if s.Take(pattern, quota.Bucket{Size: perSecond, Refill: perSecond, Every: time.Second}) > 0 {
+				w.WriteHeader(http.StatusTooManyRequests)
+				return
+			}
+			h(w, r)
+		})
+	}
+	handle("GET "+vms, 2, func(w http.ResponseWriter, r *http.Request) { list(w, r, s.vms()) })
+	handle("GET "+vms+"/{id}", 10, func(w http.ResponseWriter, r *http.Request) { one(w, r, s.vms()) })
+	handle("POST "+vms+"/{id}/$actions/power-off", 5, s.power("OFF"))
+	handle("POST "+vms+"/{id}/$actions/power-on", 5, s.power("ON"))
+	handle("GET "+cluster, 10, func(w http.ResponseWriter, r *http.Request) { one(w, r, s.clusters()) })
+	handle("GET "+cluster+"/hosts", 10, func(w http.ResponseWriter, r *http.Request) { list(w, r, s.hosts(r.PathValue("id"))) })
+	// The following limits are assumed to equal those of the corresponding vmm 4.0 operations.
+	handle("GET "+tasks, 2, func(w http.ResponseWriter, r *http.Request) { list(w, r, s.tasks()) })
+	handle("GET "+tasks+"/{id}", 10, func(w http.ResponseWriter, r *http.Request) { one(w, r, s.tasks()) })
+	handle("GET /api/vmm/v4.2/ahv/config/vms/{id}", 10, s.vmWithAttributes)
 	return mux
+}
+
+func (s *Server) vmWithAttributes(w http.ResponseWriter, r *http.Request) {
+	if !s.records.ServesV42 {
+		http.NotFound(w, r)
+		return
+	}
+	all := s.vms()
+	for i, v := range s.records.VMs {
+		all[i]["customAttributes"] = v.Attributes
+	}
+	one(w, r, all)
 }
 
 func (s *Server) vms() (all []object) {

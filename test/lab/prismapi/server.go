@@ -1,9 +1,9 @@
-// Package prismapi speaks the part of Prism Central's API that fencing needs, as version 4.0 of the
-// namespaces vmm, clustermgmt and prism describes it (https://developers.nutanix.com/api-reference):
-// virtual machines, clusters, hosts and tasks, with filters, pages and ETags.
+// Package prismapi is a fake of the parts of Prism Central's API that fencing needs: virtual machines, clusters, hosts
+// and tasks, with filters, pages and ETags. Tests inject faults with Server.Intercept.
 //
-// What lives here: a well-behaved API. What must not: faults; a test plays those by
-// Server.Intercept.
+// It follows Nutanix's OpenAPI descriptions vmm 4.0 and clustermgmt 4.0.2, and for tasks and custom attributes
+// github.com/nutanix/ntnx-api-golang-clients (prism 4.0.1, vmm 4.2.1). Server.EnforceLimits turns on the rate limits of
+// the smallest Prism Central (x-rate-limit, xsmall).
 package prismapi
 
 import (
@@ -14,6 +14,8 @@ import (
 	"net/http/httptest"
 	"slices"
 	"sync"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Account is a login. If Name is empty, Password is an API key.
@@ -24,7 +26,11 @@ type Account struct {
 }
 
 // VM is a virtual machine. Cluster and Host are IDs.
-type VM struct{ ID, Name, BIOS, State, Cluster, Host string }
+type VM struct {
+	ID, Name, BIOS, State, Cluster, Host string
+	// Attributes are the custom attributes, which only version 4.2 returns.
+	Attributes []string
+}
 
 // Cluster is a managed cluster. Its ID is also its name.
 type Cluster struct {
@@ -44,6 +50,8 @@ type Records struct {
 	VMs      []VM
 	Clusters []Cluster
 	Tasks    []Task
+	// ServesV42 is set for a Prism Central that also has version 4.2 of the vmm API.
+	ServesV42 bool
 }
 
 // Healthy returns a cluster with the healthy hosts ID-1 and ID-2.
@@ -53,6 +61,7 @@ func Healthy(id string) Cluster {
 
 // Server is the API on loopback.
 type Server struct {
+	quota.Limits
 	http     *httptest.Server
 	accounts []Account
 

@@ -1,0 +1,80 @@
+package azure_test
+
+import (
+	"fmt"
+	"net/http"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/azure"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
+	"github.com/nodefence/nodefence/test/lab/azureapi"
+)
+
+func TestOutage(t *testing.T) {
+	for name, x := range map[string]struct {
+		set              string
+		machines         int
+		interval, window time.Duration
+	}{
+		"standalone machines": {machines: 50},
+		"a scale set":         {set: set, machines: 50},
+		// Unpaced, these readings would empty the machine's own bucket for most of each minute.
+		"a short interval": {machines: 1, interval: 2 * time.Second, window: 5 * time.Minute},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := account(t)
+			s.Intercept(drivertest.CloseConnections)
+			o := drivertest.Outage{API: s, New: azure.New, Interval: x.interval, Window: x.window, SoleClient: x.machines == 1, Settings: providers.Settings{
+				TLS:     providers.TLS{CA: s.CAPEM()},
+				Options: fmt.Appendf(nil, `{"endpoint": %q, "authority": %[1]q, "tenant": %q}`, s.URL(), azureapi.Tenant),
+			}}
+			for n := range x.machines {
+				m := azureapi.Machine{Set: x.set, Name: fmt.Sprint(n), Codes: azureapi.Settled("stopped")}
+				s.Put(m)
+				o.Machines = append(o.Machines, machineOf(m))
+			}
+			o.Run(t)
+		})
+	}
+}
+
+// TestThrottledMachineDoesNotPauseOthers covers Azure's limit per machine, which another client can exhaust.
+func TestThrottledMachineDoesNotPauseOthers(t *testing.T) {
+	s := account(t)
+	s.Put(azureapi.Machine{Name: "two", Codes: azureapi.Settled("stopped")})
+	s.Intercept(func(w http.ResponseWriter, _ *http.Request, c azureapi.Call) bool {
+		limited := strings.HasSuffix(c.Path, "/one")
+		if limited {
+			w.Header().Set("Retry-After", "60")
+			azureapi.WriteError(w, http.StatusTooManyRequests, "OperationNotAllowed", "Too many requests.")
+		}
+		return limited
+	})
+	d := newDriver(t, s, "")
+	if r := d.Read(t.Context(), machineOf(s.Get("", "one"))); !r.Failure.Throttled {
+		t.Errorf("the throttled machine: %+v", r.Failure)
+	}
+	if r := d.Read(t.Context(), machineOf(s.Get("", "two"))); !r.SaysOff() {
+		t.Errorf("another machine: %+v", r.Failure)
+	}
+}
+
+func TestCommandRetry(t *testing.T) {
+	drivertest.CommandRetry[azureapi.Call]{
+		Start: func(t *testing.T, intercept func(http.ResponseWriter, *http.Request, azureapi.Call) bool) (providers.Driver, providers.Machine) {
+			s := account(t)
+			s.Intercept(intercept)
+			return newDriver(t, s, ""), machineOf(s.Get("", "one"))
+		},
+		IsCommand: func(c azureapi.Call) bool { return c.Name == "PowerOff" },
+		Throttle: func(w http.ResponseWriter) {
+			azureapi.WriteError(w, http.StatusTooManyRequests, "OperationNotAllowed", "Too many requests.")
+		},
+		Fail: func(w http.ResponseWriter, status int) {
+			azureapi.WriteError(w, status, "InternalServerError", "An error occurred.")
+		},
+	}.Run(t)
+}
