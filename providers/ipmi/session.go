@@ -107,6 +107,9 @@ func (s *session) request(ctx context.Context) error {
 		RemoteConsoleSessionID: s.keys.consoleID,
 		AuthenticationPayload:  auth, IntegrityPayload: integrity, ConfidentialityPayload: crypt,
 	}
+	if s.level != types.PrivilegeLevelAdministrator { // as ipmitool does; 0 requests the highest level
+		req.RequestedMaximumPrivilegeLevel = s.level
+	}
 	next := func() ([]byte, error) {
 		s.tag++
 		req.MessageTag = s.tag
