@@ -22,8 +22,9 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// labAgent is the name under which this test's own program is a fence agent: one that starts
-// quickly, and speaks to the device below.
+// labAgent is the name under which this test's own program acts as a fence agent for the
+// device below. It starts quickly, and imitates the input, exit codes and status line of
+// lib/fencing.py in fence-agents 4.12.1 and 4.17.
 const labAgent = "fence_lab"
 
 func TestMain(m *testing.M) {

@@ -123,7 +123,7 @@ var reservedParameters = map[string]string{
 	"ip": byMachine, "ipaddr": byMachine, "ipport": byMachine, "plug": byMachine, "port": byMachine, "port_as_ip": byMachine,
 	"username": "it comes from the Secret", "login": "it comes from the Secret", "password": bySecret, "passwd": bySecret,
 	"verbose": logsSecrets, "verbose_level": logsSecrets, "debug": logsSecrets, "debug_file": logsSecrets,
-	"exec": runsProgram, "ssh_options": runsProgram,
+	"exec": runsProgram, "ssh_options": runsProgram, "runonfail": runsProgram, "runonwarn": runsProgram,
 	"missing_as_off": notOff, "network_fencing": notOff,
 }
 

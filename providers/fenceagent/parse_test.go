@@ -40,6 +40,8 @@ func TestOptions(t *testing.T) {
 		`{"agent": "fence_apc", "parameters": {"password_script": "x"}}`:                     "run an arbitrary program",
 		`{"agent": "fence_apc", "parameters": {"telnet-path": "/tmp/x"}}`:                    "run an arbitrary program",
 		`{"agent": "fence_apc", "parameters": {"ssh_options": "-o ProxyCommand=x"}}`:         "run an arbitrary program",
+		`{"agent": "fence_gce", "parameters": {"runonfail": "x"}}`:                           "run an arbitrary program",
+		`{"agent": "fence_gce", "parameters": {"runonwarn": "x"}}`:                           "run an arbitrary program",
 		`{"agent": "fence_apc", "parameters": {"debug_file": "/tmp/x"}}`:                     "log passwords",
 		`{"agent": "fence_bladecenter", "parameters": {"missing_as_off": true}}`:             "is not necessarily off",
 		`{"agent": "fence_apc", "passwordAs": ["action"]}`:                                   "options.passwordAs[0]",
