@@ -12,9 +12,8 @@ import (
 	"github.com/nodefence/nodefence/providers/capture"
 )
 
-// beyond are the captures that this driver does not read, because the library cannot tell systems behind
-// one address apart (docs/providers/bmc.md).
-var beyond = []string{"second-system-silent.json", "second-system-silent-configured.json"}
+// beyond are the captures with several systems, which this driver must reject (docs/providers/bmc.md).
+var beyond = []string{"second-system-silent.json", "second-system-silent-configured.json", "member-is-a-log.json", "twins-with-one-serial.json"}
 
 // TestCaptures reads what real endpoints have answered, and comes to the same as the driver redfish
 // does, but for the chassis: this driver asks none. Then the machines are powered off that are on.
@@ -25,6 +24,17 @@ func TestCaptures(t *testing.T) {
 	}
 	for _, name := range files {
 		if slices.Contains(beyond, filepath.Base(name)) {
+			t.Run(filepath.Base(name), func(t *testing.T) {
+				c, err := capture.Load(name)
+				if err != nil {
+					t.Fatal(err)
+				}
+				c.Driver, c.Options, c.Right = "bmc", []byte(gofish), &capture.Right{Failure: fencing.Failed, Says: "use the redfish driver"}
+				if c.System != "" {
+					c.Right.Failure = fencing.Misconfigured
+				}
+				play(t, c)
+			})
 			continue
 		}
 		t.Run(filepath.Base(name), func(t *testing.T) {
@@ -41,12 +51,12 @@ func TestCaptures(t *testing.T) {
 			if n := len(p.Asked); n > 6 {
 				t.Errorf("%d requests: %q", n, p.Asked)
 			}
-			if command == "" || filepath.Base(name) == "target-absolute-url.json" { // which the library cannot send to
+			if command == "" {
 				return
 			}
 			const system = "GET /redfish/v1/Systems/1"
 			on := c.Answers[system]
-			on.Body = bytes.Replace(on.Body, []byte(`"Off"`), []byte(`"On"`), 1)
+			on.Body = bytes.Replace(on.Body, []byte(`"Off"`), []byte(`"On"`), -1)
 			c.Answers[system] = on
 			right.Power, right.Command = fencing.On, command
 			play(t, c)

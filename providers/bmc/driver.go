@@ -25,6 +25,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 const name = "bmc"
@@ -68,6 +69,7 @@ type result struct {
 	driver string
 	word   string
 	power  fencing.PowerState
+	system redfishdoc.System
 	serial string
 	asked  time.Time
 	done   time.Time
@@ -86,7 +88,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, _ bool) (fenci
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	a, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		a.asked = d.front.Now()
-		err := d.readSystem(ctx, s, a)
+		err := d.readSystem(ctx, s, m, a)
 		a.trusted = s.x.certificateExpiry()
 		return err
 	})
@@ -131,7 +133,7 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 func (d *driver) send(ctx context.Context, m providers.Machine, c command) error {
 	_, err := d.call(ctx, m, func(ctx context.Context, s *session, a *result) error {
 		// An unknown power state does not block the command if the system itself was read.
-		if err := d.readSystem(ctx, s, a); err != nil && a.word == "" && a.serial == "" {
+		if err := d.readSystem(ctx, s, m, a); err != nil && a.system.Path == "" {
 			return err
 		}
 		switch match, why := m.Expected.Match(fencing.Identity{Serial: a.serial}); {
@@ -152,11 +154,10 @@ func (d *driver) send(ctx context.Context, m providers.Machine, c command) error
 }
 
 // readSystem reads the power state and the serial number from the same document.
-func (d *driver) readSystem(ctx context.Context, s *session, a *result) error {
-	s.x.forgetSystem()
+func (d *driver) readSystem(ctx context.Context, s *session, m providers.Machine, a *result) error {
 	err := s.power(ctx, a)
 	if d.opts.Inventory != "never" {
-		a.serial = s.x.systemSerial()
+		a.serial = s.redact(a.system.IdentityFor(m.Expected).Serial)
 	}
 	return err
 }

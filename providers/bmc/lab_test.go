@@ -337,6 +337,7 @@ func TestMisconfiguredMachines(t *testing.T) {
 		"a path":      func(m *providers.Machine) { m.Address += "/redfish/v1" },
 		"http":        func(m *providers.Machine) { m.Address = "http://" + m.Address },
 		"a user":      func(m *providers.Machine) { m.Address = "user@" + m.Address },
+		"a password":  func(m *providers.Machine) { m.Address = "https://user:cAnArY@" + m.Address },
 		"port 0":      func(m *providers.Machine) { m.Address = "127.0.0.1:0" },
 		"no password": func(m *providers.Machine) { m.Credentials.Password = "" },
 		"no user":     func(m *providers.Machine) { m.Credentials.Username = "" },

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
@@ -48,9 +49,12 @@ type proxy struct {
 	got    int
 	failed error // the first failure of a request
 	closed bool
-	// systems has the serial number of each system read, by path. etag is the last system's ETag.
-	systems map[string]string
-	etag    string
+	// systems are the valid systems that were read, and systemErr is why the last other document
+	// was not one.
+	systems   []redfishdoc.System
+	systemErr error
+	// loginStatus is the status of the response to the login, or 0.
+	loginStatus int
 	// trustedUntil is the certificate's expiry, if that is verified.
 	trustedUntil time.Time
 }
@@ -60,7 +64,7 @@ type proxy struct {
 func newProxy(ctx context.Context, address string, cfg *tls.Config, d *driver) *proxy {
 	base := "https://" + address
 	return &proxy{
-		ctx: ctx, base: base, http: d.manners.HTTP(base, cfg, 0, d.front.Now), pipes: map[net.Conn]bool{}, systems: map[string]string{},
+		ctx: ctx, base: base, http: d.manners.HTTP(base, cfg, 0, d.front.Now), pipes: map[net.Conn]bool{},
 	}
 }
 
@@ -159,6 +163,10 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		a.Header.Set("Location", redfishapi.SessionPath(path, a.Header, a.Body))
 	}
 	a.Body = redfishapi.Readable(a.Body)
+	isDocument := req.Method == http.MethodGet && a.Status == http.StatusOK && strings.HasPrefix(path, "/redfish/")
+	if isDocument && redfishdoc.IsSystemsCollection(path) {
+		a.Body, err = x.onlySystem(ctx, header, a.Body)
+	}
 	x.mu.Lock()
 	defer x.mu.Unlock()
 	x.trustedUntil = a.TrustedUntil
@@ -172,10 +180,14 @@ func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error
 		}
 		return providers.Answer{}, err
 	}
-	if req.Method == http.MethodGet && a.Status == http.StatusOK && strings.HasPrefix(req.URL.Path, "/redfish/") && !isObject(a.Body) {
+	switch {
+	case isDocument && !isObject(a.Body):
 		a.Status, a.Body = http.StatusBadGateway, noObject(req.URL.Path)
+	case isDocument:
+		a.Body = x.recordSystem(path, a.Body)
+	case req.Method == http.MethodPost && x.loginStatus == 0:
+		x.loginStatus = a.Status
 	}
-	x.recordSystem(path, a)
 	return a, nil
 }
 
@@ -187,28 +199,12 @@ func (x *proxy) toggleIfMatch(status int, header http.Header) bool {
 	switch {
 	case status == http.StatusPreconditionFailed && header.Get("If-Match") != "":
 		header.Del("If-Match")
-	case status == http.StatusPreconditionRequired && header.Get("If-Match") == "" && x.etag != "":
-		header.Set("If-Match", x.etag)
+	case status == http.StatusPreconditionRequired && header.Get("If-Match") == "" && len(x.systems) > 0 && x.systems[len(x.systems)-1].ETag != "":
+		header.Set("If-Match", x.systems[len(x.systems)-1].ETag)
 	default:
 		return false
 	}
 	return true
-}
-
-// recordSystem records the serial number and ETag of a ComputerSystem. bmclib returns the serial
-// number only in an inventory, which reads the whole machine.
-func (x *proxy) recordSystem(path string, a providers.Answer) {
-	var system struct {
-		Type         string `json:"@odata.type"`
-		ETag         string `json:"@odata.etag"`
-		SerialNumber any
-	}
-	if a.Status != http.StatusOK || json.Unmarshal(a.Body, &system) != nil || !strings.HasPrefix(system.Type, "#ComputerSystem.") {
-		return
-	}
-	serial, _ := system.SerialNumber.(string)
-	x.systems[path] = strings.TrimSpace(serial)
-	x.etag = system.ETag
 }
 
 func isObject(body []byte) bool { return bytes.HasPrefix(bytes.TrimSpace(body), []byte("{")) }
@@ -247,25 +243,11 @@ func (x *proxy) failure() error {
 	return x.failed
 }
 
-// forgetSystem discards the systems read so far.
-func (x *proxy) forgetSystem() {
+// lacksSessions reports whether the response to the login means that the BMC has no sessions.
+func (x *proxy) lacksSessions() (status int, lacks bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	clear(x.systems)
-	x.etag = ""
-}
-
-// systemSerial returns the serial number of the system that was read, or "" if there were several.
-func (x *proxy) systemSerial() string {
-	x.mu.Lock()
-	defer x.mu.Unlock()
-	if len(x.systems) != 1 {
-		return ""
-	}
-	for _, serial := range x.systems {
-		return serial
-	}
-	return ""
+	return x.loginStatus, redfishdoc.LacksSessions(x.loginStatus)
 }
 
 func (x *proxy) certificateExpiry() time.Time {

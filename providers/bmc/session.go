@@ -1,6 +1,7 @@
 package bmc
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -8,6 +9,7 @@ import (
 	"io"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	lib "github.com/bmc-toolbox/bmclib/v2/bmc"
@@ -57,9 +59,22 @@ func (s *session) run(ctx context.Context, left int, f func(context.Context) err
 		if errors.Is(err, liberrors.ErrIncompatibleProvider) || isWrongVendor(s.name, err) {
 			return &wrongVendorError{text: s.redact(err.Error())}
 		}
-		return s.explain(ctx, "log in", err)
+		return s.explainLogIn(ctx, err)
 	}
 	return f(ctx)
+}
+
+// explainLogIn classifies a failed login. gofish has no exported error for a service root without a
+// Sessions link.
+func (s *session) explainLogIn(ctx context.Context, err error) error {
+	kind, _ := s.classify(ctx, err)
+	if status, lacks := s.x.lacksSessions(); lacks && (kind == fencing.NotFound || kind == fencing.Failed) {
+		return problemf(kind, "login: HTTP %d: %s", status, redfishdoc.NoSessions)
+	}
+	if strings.HasSuffix(err.Error(), "no target provided") {
+		return problemf(fencing.NotFound, "login: the service root has no Sessions link: %s", redfishdoc.NoSessions)
+	}
+	return s.explain(ctx, "log in", err)
 }
 
 // isWrongVendor recognizes the openbmc driver's error, which has no exported value.
@@ -80,20 +95,28 @@ func (s *session) close() {
 	_ = closer.Close(ctx)
 }
 
-// power reads the power state into a.
+// power reads the system into a. bmclib's power state counts only if the strict parser agrees.
 func (s *session) power(ctx context.Context, a *result) error {
 	getter, ok := s.driver.(lib.PowerStateGetter)
 	if !ok {
 		return problemf(fencing.Failed, "bmclib's driver %s cannot read the power state", s.name)
 	}
+	s.x.forgetSystem()
 	word, err := getter.PowerStateGet(ctx)
 	a.done = s.now()
+	system, invalid := s.x.system()
+	a.system = system
 	if err != nil {
 		return s.explain(ctx, "read the power state", err)
 	}
 	a.word, a.power = word, redfishapi.PowerState(word)
-	if a.power == fencing.Unknown {
-		return problemf(fencing.Malformed, "the power state %q is not recognized", providers.CleanRaw(word))
+	switch {
+	case a.power == fencing.Unknown:
+		return problemf(fencing.Malformed, "the power state %q is not recognized", s.redact(word))
+	case invalid != nil:
+		return problemf(providers.KindOf(invalid), "%s", s.redact(invalid.Error()))
+	case system.Power != a.power:
+		return problemf(fencing.Malformed, "bmclib reports %s, but %s", a.power, s.redact(cmp.Or(system.PowerError, "PowerState is "+system.Power.String())))
 	}
 	return nil
 }
@@ -103,6 +126,9 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 	setter, ok := s.driver.(lib.PowerSetter)
 	if !ok {
 		return problemf(fencing.Failed, "bmclib's driver %s cannot %s", s.name, c.op)
+	}
+	if err := a.system.CheckReset(); err != nil && !slices.Contains(c.states, a.system.Power) {
+		return problemf(providers.KindOf(err), "nothing was sent: %s", s.redact(err.Error()))
 	}
 	done, err := setter.PowerSet(ctx, c.word)
 	if err == nil && done {
@@ -144,6 +170,8 @@ func (s *session) classify(ctx context.Context, err error) (fencing.FailureKind,
 		return fencing.TimedOut, ctx.Err().Error()
 	case errors.Is(lost, errTooMuchData):
 		return fencing.Malformed, lost.Error()
+	case errors.Is(lost, errSeveralSystems):
+		return fencing.Failed, lost.Error()
 	case lost != nil:
 		return providers.ExplainHTTP(lost)
 	case errors.As(err, &status):

@@ -14,14 +14,16 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
+	"github.com/nodefence/nodefence/providers/redfishapi"
 )
 
 // publicProperties describe a machine without identifying its owner. The strings of all other
 // properties are omitted, because vendors add many of their own.
 var publicProperties = []string{
-	"@odata.id", "@odata.type", "@odata.etag", "@Redfish.ActionInfo", "ResetType@Redfish.AllowableValues", "AllowableValues", "target",
+	"@odata.id", "@odata.type", "@odata.etag", "@Redfish.ActionInfo", "ResetType@Redfish.AllowableValues", "ResetType@DMTF.AllowableValues", "AllowableValues", "target", "Target",
 	"Id", "UUID", "SerialNumber", "Manufacturer", "Model", "Vendor", "Product", "RedfishVersion", "FirmwareVersion", "BiosVersion",
-	"PowerState", "LastState", "LastResetTime", "DateTime", "PowerRestorePolicy", "State", "Health", "ChassisType", "SystemType", "ManagerType",
+	"PowerState", "Power", "LastState", "LastResetTime", "DateTime", "PowerRestorePolicy", "State", "Health", "ChassisType", "SystemType", "ManagerType",
 	"MessageId", "code", "Members@odata.nextLink",
 }
 
@@ -78,7 +80,10 @@ func (a *anonymizer) serial(number string) {
 
 // learn registers the serial numbers in a document. They can also appear elsewhere: Cisco uses them
 // in paths.
-func (a *anonymizer) learn(body []byte) {
+func (a *anonymizer) learn(path string, body []byte) {
+	if s, err := redfishdoc.ParseSystem(path, body); err == nil {
+		a.serial(s.ServiceTag)
+	}
 	var document any
 	if json.Unmarshal(body, &document) == nil {
 		a.walk("", document, func(name, text string) string {
@@ -99,7 +104,9 @@ func (a *anonymizer) document(body []byte) json.RawMessage {
 		return nil
 	}
 	out, err := json.Marshal(a.walk("", document, func(name, text string) string {
-		if !slices.Contains(publicProperties, name) {
+		// A link can be a plain string, and a Dell's SKU is a serial number.
+		_, isLink := redfishapi.LocalPath(text)
+		if isTag := name == "SKU" && a.known[strings.TrimSpace(text)] != ""; !slices.Contains(publicProperties, name) && !isLink && !isTag {
 			return "(left out)"
 		}
 		if strings.HasSuffix(name, "Version") {

@@ -1,9 +1,12 @@
 package capture_test
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -78,6 +81,47 @@ func TestTake(t *testing.T) {
 		}
 	}
 }
+
+// TestTakeKeepsVendorSpellings records a replayed BMC, and checks that the anonymized capture still
+// proves the machine without revealing its serial numbers.
+func TestTakeKeepsVendorSpellings(t *testing.T) {
+	for _, name := range []string{"service-tag-in-sku", "system-type-of-the-vendor", "links-in-lower-case"} {
+		c, err := capture.Load("../redfish/testdata/captures/" + name + ".json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		c.Expected.UUID, c.Right = "", nil
+		r := &recorder{}
+		before, err := capture.Play(t.Context(), c, providers.Registry{"redfish": func(s providers.Settings) (providers.Driver, error) {
+			d, err := redfish.New(s)
+			r.Driver = d
+			return r, err
+		}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text, _ := json.Marshal(r.taken); strings.Contains(string(text), "NF0") {
+			t.Errorf("%s: a serial number is in %s", name, text)
+		}
+		after, err := capture.Play(t.Context(), r.taken, drivers)
+		if err != nil || after.Match != fencing.IdentityProved || after.Reading.Power != fencing.Off || !slices.Equal(after.Asked, before.Asked) {
+			t.Errorf("%s: %v, %v, %s; requests %q, were %q", name, err, after.Reading.Power, after.MatchWhy, after.Asked, before.Asked)
+		}
+	}
+}
+
+// recorder is a driver that captures its reading.
+type recorder struct {
+	providers.Driver
+	taken *capture.Capture
+}
+
+func (r *recorder) Read(ctx context.Context, m providers.Machine) (reading fencing.Reading) {
+	r.taken, reading = capture.Take(ctx, r.Driver, m, nil)
+	return reading
+}
+
+func (r *recorder) Close() error { return r.Driver.(io.Closer).Close() }
 
 // TestProtocolWords: an account that is called as the protocol is leaves the file readable.
 func TestProtocolWords(t *testing.T) {

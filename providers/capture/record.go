@@ -9,6 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
 )
 
 // Take reads a machine and returns an anonymized capture of the reading. d must be newly created
@@ -27,7 +28,7 @@ func Take(ctx context.Context, d providers.Driver, m providers.Machine, options 
 	c := &Capture{Driver: driver, Answers: map[string]Answer{}}
 	a := newAnonymizer(m)
 	for _, e := range exchanges {
-		a.learn(e.Body)
+		a.learn(strings.TrimPrefix(e.Question, "GET "), e.Body)
 	}
 	for _, e := range exchanges {
 		c.Answers[a.text(e.Question)] = a.answer(e)
@@ -57,10 +58,10 @@ func (c *Capture) recordModel(body []byte) {
 		seen = *c.Seen
 	}
 	switch {
-	case strings.HasPrefix(doc.Type, "#ComputerSystem.") && doc.Manufacturer != "":
+	case redfishdoc.IsType(doc.Type, "ComputerSystem") && doc.Manufacturer != "":
 		seen.Vendor = doc.Manufacturer
 		seen.Model = doc.Model
-	case strings.HasPrefix(doc.Type, "#Manager."):
+	case redfishdoc.IsType(doc.Type, "Manager"):
 		seen.Firmware = doc.FirmwareVersion
 	}
 	if seen != (Seen{}) {

@@ -108,7 +108,7 @@ func (c *conn) uptime(ctx context.Context, s system) time.Duration {
 
 // alwaysOnVendors have chassis that report On while their system is off: Cisco's UCS C-series, and
 // the emulator of OpenStack's sushy-tools.
-var alwaysOnVendors = []string{"Cisco Systems Inc", "Cisco Systems Inc.", "Sushy Emulator"}
+var alwaysOnVendors = []string{"Cisco Systems", "Cisco Systems Inc", "Cisco Systems Inc.", "Sushy Emulator"}
 
 // OpenBMC did the same until 2019 (openbmc/bmcweb#27). It reports the hardware vendor's name, so it
 // is recognized by its Manager's path and the Chassis schema that it used until the end of that year.

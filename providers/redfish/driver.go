@@ -41,14 +41,13 @@ type driver struct {
 	ignoreChassisSet bool
 
 	// mu guards the following maps, which are keyed by the endpoint's base URL unless noted.
-	mu    sync.Mutex
-	roots map[string]serviceRoot
+	mu      sync.Mutex
+	roots   map[string]serviceRoot
+	members map[string]memberList
 	// leaks has the time of the last login that opened a session without revealing its path.
 	leaks map[string]time.Time
 	// accounts has the path of the account, by base URL and username.
 	accounts map[[2]string]string
-	// strangers is the set of systems that were last read as another machine than the expected one.
-	strangers map[stranger]bool
 	// offCounts counts consecutive Off readings for each system path.
 	offCounts map[string]map[string]int
 }
@@ -70,7 +69,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	d := &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, opts: o, tls: s.TLS,
 		roots: map[string]serviceRoot{}, leaks: map[string]time.Time{}, accounts: map[[2]string]string{},
-		strangers: map[stranger]bool{}, offCounts: map[string]map[string]int{},
+		members: map[string]memberList{}, offCounts: map[string]map[string]int{},
 	}
 	if given, err := redfishdoc.Parse(s.Options); err == nil {
 		_, d.ignoreChassisSet = given["ignoreChassis"]
@@ -89,9 +88,12 @@ func (d *driver) readThen(ctx context.Context, m providers.Machine, then func(co
 	r := fencing.Reading{Provider: d.front.Provider, Driver: name, Address: d.front.Shown(m), AskedAt: d.front.Now()}
 	var unknown error // an unknown power state fails the reading, but not the session
 	err := d.withSession(ctx, m, func(ctx context.Context, c *conn) error {
-		s, err := d.locate(ctx, c, m)
+		s, err := d.locate(ctx, c, m, false)
 		if err != nil {
 			return err
+		}
+		if s.omitted != "" {
+			s.Raw = s.omitted + "; " + s.Raw
 		}
 		r.AskedAt, r.AnsweredAt = s.askedAt, s.answeredAt
 		r.Identity = fencing.Identity{UUID: c.redact(s.Identity.UUID), Serial: c.redact(s.Identity.Serial)}

@@ -13,8 +13,7 @@ import (
 )
 
 const (
-	// maxMembers and maxPages limit a collection.
-	maxMembers, maxPages = 32, 8
+	maxPages = 8
 	// cachedPathTTL is how long the driver trusts that no other system has the machine's identity.
 	// It is no longer than the shortest default proof window (S1).
 	cachedPathTTL = 10 * time.Second
@@ -24,6 +23,8 @@ const (
 type system struct {
 	redfishdoc.System
 	askedAt, answeredAt time.Time
+	// omitted explains why Identity lacks an identifier that the system reported, or is "".
+	omitted string
 	// chassis are those that the cross-check has read.
 	chassis []redfishdoc.Chassis
 }
@@ -35,8 +36,8 @@ type cachedPath struct {
 }
 
 // locate reads the machine's ComputerSystem at the configured path, at the cached path, or by
-// searching.
-func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine) (system, error) {
+// searching. The result has the identity to report for m. refresh bypasses the caches.
+func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine, refresh bool) (system, error) {
 	path := d.opts.System
 	if m.System != "" {
 		var err error
@@ -46,18 +47,23 @@ func (d *driver) locate(ctx context.Context, c *conn, m providers.Machine) (syst
 		c.shared = true // otherwise there is no need to set it per machine
 	}
 	if path != "" {
-		return c.system(ctx, path)
+		s, err := c.system(ctx, path)
+		if alone := identify(m, s, nil); err != nil || !proves(m, alone) {
+			return alone, err
+		}
+		return identify(m, s, d.siblings(ctx, c, s, refresh)), nil
 	}
-	if c.now().Before(c.proved.until) {
+	if !refresh && c.now().Before(c.proved.until) {
 		s, err := c.system(ctx, c.proved.path)
-		if err == nil && proves(m, s) {
+		if s = identify(m, s, d.lastMembers(c)); err == nil && proves(m, s) {
 			return s, nil
 		}
-		c.proved = cachedPath{}
 		if kind := providers.KindOf(err); c.broken && err != nil || kind == fencing.Unauthorized || kind == fencing.Busy {
+			c.proved = cachedPath{}
 			return system{}, err // a search would fail too
 		}
 	}
+	c.proved = cachedPath{}
 	s, err := d.search(ctx, c, m)
 	if err == nil && proves(m, s) {
 		c.proved = cachedPath{s.Path, c.now().Add(cachedPathTTL)}
@@ -81,19 +87,31 @@ func (d *driver) search(ctx context.Context, c *conn, m providers.Machine) (syst
 	if !ok {
 		return system{}, providers.Problemf(fencing.NotFound, "GET %s: the service root has no Systems link; set `system` to the path of the ComputerSystem", redfishapi.Root)
 	}
-	members, err := c.members(ctx, path)
+	paths, err := c.members(ctx, path)
+	if err != nil {
+		return system{}, err
+	}
+	members := d.knownMembers(c, paths)
+	if len(members) == 1 && members[0].path != "" {
+		d.storeMembers(c, []member{{path: members[0].path}})
+		s, err := c.system(ctx, members[0].path)
+		return identify(m, s, nil), err
+	}
+	members, err = d.readMembers(ctx, c, members, nil)
 	switch {
 	case err != nil:
 		return system{}, err
 	case len(members) == 0:
 		return system{}, providers.Problemf(fencing.NotFound, "GET %s: no systems are listed; the BMC may still be building its inventory", path)
-	case len(members) == 1 && members[0] == "":
+	case len(members) > 1:
+		c.shared = true
+		return choose(m, members)
+	case members[0].path == "":
 		return system{}, providers.Problemf(fencing.Malformed, "GET %s: the only member is not a link to a system; set `system` to the path of the ComputerSystem", path)
-	case len(members) == 1:
-		return c.system(ctx, members[0])
+	case members[0].err != nil:
+		return system{}, members[0].err
 	}
-	c.shared = true
-	return d.choose(ctx, c, m, members)
+	return identify(m, *members[0].last, nil), nil
 }
 
 // members returns the paths in a collection. An invalid link is kept as "", because it may stand
@@ -113,8 +131,8 @@ func (c *conn) members(ctx context.Context, path string) ([]string, error) {
 		all = append(all, page.Members...)
 		count = max(count, page.Count)
 		switch {
-		case len(all) > maxMembers:
-			return nil, providers.Problemf(fencing.Ambiguous, "GET %s: more than %d systems; set `system` to the path of the machine's ComputerSystem", path, maxMembers)
+		case len(all) > redfishdoc.MaxMembers:
+			return nil, providers.Problemf(fencing.Ambiguous, "GET %s: more than %d systems; set `system` to the path of the machine's ComputerSystem", path, redfishdoc.MaxMembers)
 		case page.Next == "" && count > len(all):
 			return nil, providers.Problemf(fencing.Malformed, "GET %s: the collection lists %d systems, but its count is %d", path, len(all), count)
 		case page.Next == "":
@@ -125,13 +143,18 @@ func (c *conn) members(ctx context.Context, path string) ([]string, error) {
 	return nil, providers.Problemf(fencing.Malformed, "GET %s: the collection has too many pages", path)
 }
 
-// system reads one ComputerSystem. The error for another resource in its place wraps
-// redfishdoc.ErrWrongResource.
+// system reads one ComputerSystem.
 func (c *conn) system(ctx context.Context, path string) (system, error) {
 	a, err := c.get(ctx, path)
 	if err != nil {
 		return system{}, err
 	}
+	return c.parseSystem(path, a)
+}
+
+// parseSystem parses the response to a GET of path. The error for another resource in the system's
+// place wraps redfishdoc.ErrWrongResource.
+func (c *conn) parseSystem(path string, a providers.Answer) (system, error) {
 	s, err := redfishdoc.ParseSystem(path, a.Body)
 	if err == nil {
 		s.ETag = cmp.Or(a.Header.Get("Etag"), s.ETag)

@@ -3,6 +3,8 @@ package redfish
 import (
 	"cmp"
 	"context"
+	"fmt"
+	"net/http"
 	"time"
 
 	"github.com/stmcginnis/gofish/common"
@@ -64,17 +66,29 @@ func (d *driver) logIn(ctx context.Context, c *conn) error {
 		return providers.Refusedf(fencing.Misconfigured, "login skipped: an earlier login opened a session that cannot be closed, and more logins would exhaust the BMC's sessions; set basicAuth")
 	}
 	root, err := d.root(ctx, c)
+	if statusOf(err) == http.StatusUnauthorized {
+		return providers.Refusedf(fencing.Unauthorized, "GET %s: HTTP 401 before any login: the BMC requires credentials even for its service root; set basicAuth", redfishapi.Root)
+	}
 	if err != nil {
 		return err
 	}
-	sessions, _ := redfishapi.LocalPath(root.Links.Sessions.String())
+	sessions, listed := redfishapi.LocalPath(root.Links.Sessions.String())
 	err = c.logIn(ctx, cmp.Or(sessions, redfishapi.Root+"SessionService/Sessions"))
-	if err != nil && providers.ProblemOf(err).Code == leakedSession {
+	if err == nil {
+		return nil
+	}
+	p := providers.ProblemOf(err)
+	switch status := statusOf(err); {
+	case p.Code == leakedSession:
 		d.mu.Lock()
 		defer d.mu.Unlock()
 		d.leaks[c.base] = c.now()
+	case redfishdoc.LacksSessions(status) && p.Kind != fencing.Busy && p.Kind != fencing.Unauthorized:
+		p.Text = fmt.Sprintf("login: HTTP %d: %s", status, redfishdoc.NoSessions)
+	case status != 0 && p.Kind != fencing.Busy && !listed:
+		p.Text = "the service root lists no sessions, so set basicAuth if the BMC has none; " + p.Text
 	}
-	return err
+	return p
 }
 
 // logIn sends one login to path. If ctx ends first, the BMC may still open the session, so a

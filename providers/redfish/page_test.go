@@ -14,5 +14,5 @@ func TestPage(t *testing.T) {
 		t.Fatal(err)
 	}
 	providertest.Page(t, name, defaults)
-	providertest.States(t, name, redfish.OnPowerState, redfish.OffPowerState, redfish.PausedPowerState, redfish.PoweringOnPowerState, redfish.PoweringOffPowerState)
+	providertest.States(t, name, redfish.OnPowerState, redfish.OffPowerState, redfish.PausedPowerState, redfish.PoweringOnPowerState, redfish.PoweringOffPowerState, "Sleeping", "Hibernating")
 }

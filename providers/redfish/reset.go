@@ -1,6 +1,7 @@
 package redfish
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -26,18 +27,17 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 }
 
 // switchPower verifies the identity and sends the Reset action in one session. The document that
-// proves the identity also supplies the action's target (S3, S5). The cached path is not used.
+// proves the identity also supplies the action's target (S3, S5). Nothing cached is used.
 func (d *driver) switchPower(ctx context.Context, m providers.Machine, op string, t redfish.ResetType, done ...fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		return d.withSessionNow(ctx, m, func(ctx context.Context, c *conn) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-				c.proved = cachedPath{}
-				s, err := d.locate(ctx, c, m)
+				s, err := d.locate(ctx, c, m, true)
 				if err != nil {
 					return providers.Target{}, err
 				}
 				return providers.Target{
-					Name: s.Path, Identity: s.Identity, Proof: "configure the machine's serial number, or set identity.allowUnproved for the group",
+					Name: s.Path, Identity: s.Identity, Proof: cmp.Or(s.omitted, "configure the machine's serial number, or set identity.allowUnproved for the group"),
 					Against: c.checkReset(ctx, s, t), Done: slices.Contains(done, s.Power), Repeat: true, // it may be in a power cycle
 					Send: func(ctx context.Context) error { return c.reset(ctx, s, t) },
 				}, nil

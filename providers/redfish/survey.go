@@ -35,7 +35,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		}
 		a.TrustedUntil = c.trustedUntil
 		a.Foreseen = providers.CleanRaw(c.redact(d.chassisWarning(s)))
-		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangerPaths(c, m)
+		a.OfChassis, a.Strangers = a.Foreseen != "", d.strangerPaths(c, m, s)
 	})
 	return r, a
 }

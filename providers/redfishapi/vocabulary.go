@@ -24,6 +24,8 @@ var powerStates = map[redfish.PowerState]fencing.PowerState{
 	redfish.PoweringOnPowerState:  fencing.PoweringOn,
 	redfish.PoweringOffPowerState: fencing.PoweringOff, // the operating system may still be running
 	redfish.PausedPowerState:      fencing.Suspended,   // resumes with its old memory
+	"Sleeping":                    fencing.Suspended,   // newer than gofish's schema, like the next
+	"Hibernating":                 fencing.Suspended,
 }
 
 // PowerState returns the meaning of a PowerState value. It matches exactly, because looser matching

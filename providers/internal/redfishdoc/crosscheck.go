@@ -29,7 +29,7 @@ func ParseChassis(path string, body []byte) (Chassis, error) {
 	}
 	c := Chassis{
 		Path: path, PowerText: fencing.Truncate(o.text("PowerState"), 20), Type: o.text("@odata.type"),
-		Managers: o.links("ManagedBy"), systems: o.object("Links").paths("ComputerSystems"),
+		Managers: o.links("ManagedBy"), systems: o.linksObject().paths("ComputerSystems"),
 	}
 	c.Power, _ = parsePower(o["PowerState"])
 	return c, nil

@@ -4,6 +4,7 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"fmt"
+	"net/http"
 	"net/url"
 	"strings"
 
@@ -40,6 +41,14 @@ func ParseError(status int, body []byte) (fencing.FailureKind, string) {
 	}
 	add(e.text("code"), e.text("message"))
 	return redfishapi.Refusal(status, ids), description
+}
+
+// NoSessions is the advice for a service without sessions.
+const NoSessions = "the BMC does not support sessions; set basicAuth"
+
+// LacksSessions reports whether the status of a login means that the service has no sessions.
+func LacksSessions(status int) bool {
+	return status == http.StatusNotFound || status == http.StatusMethodNotAllowed || status == http.StatusNotImplemented
 }
 
 // Redact removes the password and the session token from text, in every encoding in which a BMC

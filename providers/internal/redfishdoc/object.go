@@ -7,10 +7,12 @@ package redfishdoc
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -91,9 +93,24 @@ func parseResource(path string, body []byte, kind string) (Object, error) {
 	return o, nil
 }
 
-// IsType reports whether an @odata.type names a version of kind, such as "ComputerSystem".
-func IsType(odataType, kind string) bool {
-	return strings.HasPrefix(odataType, "#"+kind+".") && strings.HasSuffix(odataType, "."+kind)
+// odataType matches the known spellings of a type: #Kind.v1_2_0.Kind, #Kind.Kind, iLO 4's
+// Kind.1.0.1.Kind with or without the #, and Cisco IMC 3.0's #Cisco_Kind.
+var odataType = regexp.MustCompile(`^#?(?:[A-Za-z]+_)?([A-Za-z]+)(?:\.v?[0-9][0-9._]*?)?(?:\.([A-Za-z]+))?$`)
+
+// IsType reports whether the @odata.type t names a version of kind, such as "ComputerSystem".
+func IsType(t, kind string) bool {
+	m := odataType.FindStringSubmatch(t)
+	return m != nil && m[1] == kind && (m[2] == "" || m[2] == kind)
+}
+
+// first returns the value of the first of a property's spellings that is present.
+func (o Object) first(names ...string) json.RawMessage {
+	for _, name := range names {
+		if raw, ok := o[name]; ok {
+			return raw
+		}
+	}
+	return nil
 }
 
 func (o Object) text(name string) string { return text(o[name]) }
@@ -115,10 +132,10 @@ func (o Object) texts(name string) (texts []string) {
 }
 
 // paths returns the targets of an array of links, with "" for each that is not a resource of this
-// endpoint.
+// endpoint. iLO 4 can put a target in href, and Cisco IMC 3.0 uses plain strings.
 func (o Object) paths(name string) (paths []string) {
 	for _, raw := range o.list(name) {
-		p, ok := redfishapi.LocalPath(object(raw).text("@odata.id"))
+		p, ok := redfishapi.LocalPath(escapeSpaces(cmp.Or(text(object(raw).first("@odata.id", "href")), text(raw))))
 		if !ok || p == redfishapi.Root {
 			p = ""
 		}
@@ -127,9 +144,16 @@ func (o Object) paths(name string) (paths []string) {
 	return paths
 }
 
+// escapeSpaces makes a path valid that older firmware has built from a name such as "Default string".
+func escapeSpaces(path string) string { return strings.ReplaceAll(path, " ", "%20") }
+
+// linksObject returns the Links property, which iLO 4 spells in lower case for clients that send no
+// OData-Version header.
+func (o Object) linksObject() Object { return object(o.first("Links", "links")) }
+
 // links returns the valid targets of an array in the Links property.
 func (o Object) links(name string) []string {
-	return slices.DeleteFunc(o.object("Links").paths(name), func(p string) bool { return p == "" })
+	return slices.DeleteFunc(o.linksObject().paths(name), func(p string) bool { return p == "" })
 }
 
 // time returns a timestamp, or the zero time. A date before the first Redfish release in 2015 comes

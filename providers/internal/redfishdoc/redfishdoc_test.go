@@ -315,3 +315,45 @@ func FuzzParsePower(f *testing.F) {
 		}
 	})
 }
+
+func TestIsType(t *testing.T) {
+	for odataType, want := range map[string]bool{
+		"#ComputerSystem.v1_20_0.ComputerSystem": true, "#ComputerSystem.ComputerSystem": true, "#ComputerSystem.1.0.1.ComputerSystem": true,
+		"ComputerSystem.1.0.0.ComputerSystem": true, "#ComputerSystem.1.0.0": true, "#Cisco_ComputerSystem": true,
+
+		"": false, "#": false, "#Cisco_ComputerSystemCollection": false, "#ComputerSystemCollection.ComputerSystemCollection": false,
+		"#ComputerSystem.v1_0_0.Boot": false, "#HpComputerSystemExt.1.1.2.HpComputerSystemExt": false, "#Cisco_Chassis": false,
+		"#Chassis.v1_0_0.ComputerSystem": false, "#computersystem.v1_0_0.computersystem": false,
+	} {
+		if IsType(odataType, "ComputerSystem") != want {
+			t.Errorf("%q: want %t", odataType, want)
+		}
+	}
+}
+
+// TestIdentityFor covers the choice between a Dell's two serial numbers.
+func TestIdentityFor(t *testing.T) {
+	const board, tag = "CN0001", "TAG0001"
+	for _, c := range []struct {
+		vendor              []string
+		configured, learned string
+		want                string
+	}{
+		{[]string{"Manufacturer", `"Dell Inc."`}, "", "", board},
+		{[]string{"Manufacturer", `"Dell Inc."`}, board, board, board},
+		{[]string{"Manufacturer", `"Dell Inc."`}, " tag0001", "", tag},
+		{[]string{"Manufacturer", `"DELL"`}, "", tag, tag},
+		{[]string{"Oem", `{"Dell":{}}`}, tag, tag, tag},
+		{[]string{"Manufacturer", `"Dell Inc."`}, tag, board, ""},
+		{[]string{"Manufacturer", `"Dell Inc."`}, board, tag, ""},
+		{[]string{"Manufacturer", `"Dell Inc."`}, "OTHER", "", board},
+		{[]string{"Manufacturer", `"HPE"`}, tag, "", board},
+		{[]string{"Manufacturer", `"Dellwood"`}, tag, "", board},
+	} {
+		s, err := ParseSystem(testPath, document(append(c.vendor, "SerialNumber", `"`+board+`"`, "SKU", `"`+tag+`"`)...))
+		e := fencing.Expectation{Identity: fencing.Identity{Serial: c.configured}, Learned: fencing.Identity{Serial: c.learned}}
+		if got := s.IdentityFor(e).Serial; err != nil || got != c.want {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}

@@ -19,8 +19,10 @@ type System struct {
 	Path  string
 	Power fencing.PowerState
 	// PowerError is the reason why Power is Unknown.
-	PowerError   string
-	Identity     fencing.Identity
+	PowerError string
+	Identity   fencing.Identity
+	// ServiceTag is the second serial number of a Dell system.
+	ServiceTag   string
 	Manufacturer string
 	Hints        fencing.Hints
 	// Raw quotes the properties that the result depends on.
@@ -56,6 +58,7 @@ func ParseSystem(path string, body []byte) (System, error) {
 	s := System{
 		Path:         path,
 		Identity:     fencing.Identity{UUID: providers.OwnUUID(o.text("UUID")), Serial: o.text("SerialNumber")},
+		ServiceTag:   serviceTag(o),
 		Manufacturer: o.text("Manufacturer"),
 		Hints: fencing.Hints{
 			LastReset:     o.time("LastResetTime"),
@@ -69,6 +72,9 @@ func ParseSystem(path string, body []byte) (System, error) {
 		ETag:     o.text("@odata.etag"),
 	}
 	s.Power, s.PowerError = parsePower(o["PowerState"])
+	if old := o.text("Power"); s.Power == fencing.Off && old != "" && old != "Off" { // iLO 4's former name for PowerState
+		s.Power, s.PowerError = fencing.Unknown, fmt.Sprintf("PowerState is Off, but Power is %q", fencing.Truncate(old, 40))
+	}
 	for _, name := range []string{"PowerState", "UUID", "SerialNumber", "LastResetTime", "PowerRestorePolicy"} {
 		if v, ok := o[name]; ok {
 			s.Raw += " " + name + "=" + fencing.Truncate(string(v), 64)
@@ -98,10 +104,14 @@ func parsePower(raw json.RawMessage) (fencing.PowerState, string) {
 }
 
 // parseReset returns the Reset action. If its target is a URL (DSP0266, Actions property), only the
-// path is kept, so that the command goes to the configured host.
+// path is kept, so that the command goes to the configured host. Cisco IMC 3.0 spells the action
+// System.Reset and its target Target, and drafts of Redfish 1.0 annotate it with @DMTF.
 func parseReset(actions Object) Reset {
-	action := actions.object("#ComputerSystem.Reset")
-	r := Reset{Target: action.text("target"), Allowed: action.texts("ResetType@Redfish.AllowableValues")}
+	action := object(actions.first("#ComputerSystem.Reset", "#System.Reset"))
+	r := Reset{Target: escapeSpaces(text(action.first("target", "Target"))), Allowed: action.texts("ResetType@Redfish.AllowableValues")}
+	if r.Allowed == nil {
+		r.Allowed = action.texts("ResetType@DMTF.AllowableValues")
+	}
 	if u, err := url.Parse(r.Target); err == nil && u.Scheme == "https" && u.RawQuery == "" {
 		r.Target = u.EscapedPath()
 	}

@@ -1,0 +1,87 @@
+package bmc
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"net/http"
+	"slices"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/redfishdoc"
+	"github.com/nodefence/nodefence/providers/redfishapi"
+)
+
+// errSeveralSystems fails a call at an address with more than one system. bmclib would pick any one
+// that has no Name.
+var errSeveralSystems = errors.New("the BMC may have several systems, which bmclib cannot distinguish; use the redfish driver")
+
+// onlySystem returns the Systems collection without the members that are certainly not systems, on
+// which bmclib would fail. It reads the members only if there are several.
+func (x *proxy) onlySystem(ctx context.Context, header http.Header, body []byte) ([]byte, error) {
+	page, err := redfishdoc.ParsePage(body)
+	switch {
+	case err != nil:
+		return body, nil //nolint:nilerr // bmclib may understand it, and the driver counts the systems that it reads
+	case page.Next != "", page.Count > len(page.Members), len(page.Members) > redfishdoc.MaxMembers, len(page.Members) > 1 && slices.Contains(page.Members, ""):
+		return nil, errSeveralSystems
+	case len(page.Members) <= 1:
+		return body, nil
+	}
+	systems := []map[string]string{}
+	for _, path := range page.Members {
+		if len(systems) == 1 && redfishapi.SamePath(path, systems[0]["@odata.id"]) {
+			continue
+		}
+		memberCtx, cancel := page.Members.Context(ctx, path)
+		a, _ := x.http.Do(memberCtx, providers.Request{Method: http.MethodGet, URL: x.base + path, Header: header}) // without a body, the path decides
+		cancel()
+		if page.Members.IsOtherResource(path, redfishapi.Readable(a.Body)) {
+			continue
+		}
+		if systems = append(systems, map[string]string{"@odata.id": path}); len(systems) > 1 {
+			return nil, errSeveralSystems
+		}
+	}
+	return json.Marshal(map[string][]map[string]string{"Members": systems})
+}
+
+// recordSystem records body if it is a valid ComputerSystem, because bmclib does not verify that
+// and returns the serial number only in a full inventory. It returns the document with only the
+// verified Reset action, in the one spelling that bmclib knows. The caller must hold x.mu.
+func (x *proxy) recordSystem(path string, body []byte) []byte {
+	s, err := redfishdoc.ParseSystem(path, body)
+	if err != nil {
+		x.systemErr = err
+		return body
+	}
+	x.systems = append(x.systems, s)
+	doc, _ := redfishdoc.Parse(body) // ParseSystem has accepted it
+	delete(doc, "Actions")
+	if s.CheckReset() == nil {
+		doc["Actions"] = s.Reset.Actions()
+	}
+	body, _ = json.Marshal(doc) // decoded JSON always encodes
+	return body
+}
+
+// forgetSystem discards the systems read so far.
+func (x *proxy) forgetSystem() {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.systems, x.systemErr = nil, errors.New("is not a ComputerSystem")
+}
+
+// system returns the only system that was read since forgetSystem.
+func (x *proxy) system() (redfishdoc.System, error) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	switch len(x.systems) {
+	case 0:
+		return redfishdoc.System{}, problemf(fencing.Malformed, "the system's document %v; %s", x.systemErr, advice[fencing.Malformed])
+	case 1:
+		return x.systems[0], nil
+	}
+	return redfishdoc.System{}, errSeveralSystems
+}

@@ -1,0 +1,49 @@
+package redfish_test
+
+import (
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers/providertest"
+)
+
+// TestSiblingsOfAConfiguredSystem checks that the siblings are read once per 10 seconds and before
+// every command, and that a twin is not forgotten while it is unreadable.
+func TestSiblingsOfAConfiguredSystem(t *testing.T) {
+	h, elapsed := newHandmade(t), time.Duration(0)
+	h.driver = keeping(t, "1m", func() time.Time { return time.Now().Add(elapsed) })
+	h.m.System, h.pages["/redfish/v1/Systems"], h.pages[second] = first, both, document(second, another, "On")
+	read := func(want fencing.IdentityMatch, requests string) {
+		t.Helper()
+		h.gets = nil
+		r := h.read()
+		wantPower(t, r, fencing.On)
+		if got := strings.Join(h.gets, " "); match(h.bench, r) != want || got != requests {
+			t.Errorf("got %v after %q, want %v after %q", match(h.bench, r), got, want, requests)
+		}
+		if strings.Contains(r.Raw, second+" shares") != (want == fencing.IdentityUnproved) {
+			t.Errorf("the record does not explain the identity: %s", r.Raw)
+		}
+	}
+	read(fencing.IdentityProved, "1 Systems 2")
+	read(fencing.IdentityProved, "1")
+
+	h.pages[second] = document(second, uuid, "On")
+	elapsed += 11 * time.Second
+	read(fencing.IdentityUnproved, "1 Systems 2")
+
+	delete(h.pages, second)
+	elapsed += 11 * time.Second
+	read(fencing.IdentityUnproved, "1 Systems 2")
+
+	h.pages["/redfish/v1/Systems"] = onlyFirst
+	elapsed += 11 * time.Second
+	read(fencing.IdentityProved, "1 Systems")
+
+	h.pages["/redfish/v1/Systems"], h.pages[second] = both, document(second, uuid, "On")
+	if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+		t.Errorf("power-off: %v, sent %q", err, h.actions)
+	}
+}
