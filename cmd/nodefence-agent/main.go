@@ -92,7 +92,7 @@ func run(args []string, out io.Writer) error {
 	defer stop()
 	signal.Ignore(syscall.SIGPIPE) // who reads the log may end, as a container runtime that is upgraded
 	o.Machine = &o.machine
-	o.Log = slog.New(slog.NewJSONHandler(impatient(out), nil)).With("node", o.Node)
+	o.Log = slog.New(slog.NewJSONHandler(newNonBlockingWriter(out), nil)).With("node", o.Node)
 	o.API, err = agent.NewAPI(o.server, o.account)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func run(args []string, out io.Writer) error {
 	if err != nil {
 		return fmt.Errorf("%w: choose another --port", err)
 	}
-	if err := errors.Join(stayInMemory(), goFirst()); err != nil {
+	if err := errors.Join(lockMemory(), setRealtimePriority()); err != nil {
 		o.Log.Warn("a healthy machine may be reset under heavy load", "error", err)
 	}
 	o.Log.Info("starting", "version", version, "device", o.machine.Device)

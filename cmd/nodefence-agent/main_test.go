@@ -32,7 +32,7 @@ func TestDefaults(t *testing.T) {
 func TestALogThatNobodyReadsStopsNothing(t *testing.T) {
 	r, w := io.Pipe()
 	defer r.Close()
-	log := impatient(w)
+	log := newNonBlockingWriter(w)
 	for range 1000 {
 		if _, err := io.WriteString(log, "line\n"); err != nil {
 			t.Fatal(err)

@@ -14,8 +14,8 @@ import (
 
 // An agent that does not get its turn has its machine reset. That is safe, and nobody wants it.
 
-// stayInMemory keeps the process small, and all of it from being paged out.
-func stayInMemory() error {
+// lockMemory keeps the process small, and all of it from being paged out.
+func lockMemory() error {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(50)
 	// Huge pages would round each part of the heap up to 2 MB.
@@ -27,9 +27,9 @@ func stayInMemory() error {
 	return nil
 }
 
-// goFirst gives each thread the lowest real-time priority, which is above all ordinary work. New threads inherit it; the
+// setRealtimePriority gives each thread the lowest real-time priority, which is above all ordinary work. New threads inherit it; the
 // second pass is for one that was made during the first.
-func goFirst() error {
+func setRealtimePriority() error {
 	for range 2 {
 		threads, err := os.ReadDir("/proc/self/task")
 		if err != nil {
@@ -46,10 +46,10 @@ func goFirst() error {
 }
 
 // lines is a log that drops what nobody reads: a full pipe must not stop the feeding.
-type lines chan []byte
+type nonBlockingWriter chan []byte
 
-func impatient(out io.Writer) io.Writer {
-	l := make(lines, 64)
+func newNonBlockingWriter(out io.Writer) io.Writer {
+	l := make(nonBlockingWriter, 64)
 	go func() {
 		for line := range l {
 			_, _ = out.Write(line) // there is nowhere else to say so
@@ -58,7 +58,7 @@ func impatient(out io.Writer) io.Writer {
 	return l
 }
 
-func (l lines) Write(line []byte) (int, error) {
+func (l nonBlockingWriter) Write(line []byte) (int, error) {
 	select {
 	case l <- bytes.Clone(line):
 	default:

@@ -29,22 +29,22 @@ func setArgs(root *cobra.Command, args []string) {
 	root.SetArgs(args)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
 		if output := cmd.Flags().Lookup("output"); output != nil {
-			alone := pflag.NewFlagSet("", pflag.ContinueOnError)
-			alone.ParseErrorsAllowlist.UnknownFlags = true
-			alone.SetOutput(io.Discard)
-			alone.AddFlag(output)
-			_ = alone.Parse(args) // the first error is told
+			outputOnly := pflag.NewFlagSet("", pflag.ContinueOnError)
+			outputOnly.ParseErrorsAllowlist.UnknownFlags = true
+			outputOnly.SetOutput(io.Discard)
+			outputOnly.AddFlag(output)
+			_ = outputOnly.Parse(args) // the first error is told
 		}
 		return err
 	})
 }
 
 // writeJSONError gives an error as JSON where that was asked for and nothing was printed: a command that ends with an exit status
-// alone has printed its result.
+// outputOnly has printed its result.
 func writeJSONError(ran *cobra.Command, err error) {
 	format := ran.Flags().Lookup("output")
-	_, silent := err.(cli.ExitStatus) //nolint:errorlint // one that is wrapped has a message, which was not printed
-	if err == nil || silent || format == nil || format.Value.String() != "json" {
+	_, printed := err.(cli.ExitStatus) //nolint:errorlint // one that is wrapped has a message, which was not printed
+	if err == nil || printed || format == nil || format.Value.String() != "json" {
 		return
 	}
 	f := jsonError{Error: cli.PrintableLines(err.Error())}

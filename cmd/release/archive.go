@@ -25,7 +25,7 @@ type entry struct {
 }
 
 // below gives the files of a directory, in the order of their names.
-func below(dir, as string) (all []entry, err error) {
+func filesIn(dir, as string) (all []entry, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
 			return err
@@ -45,7 +45,7 @@ func writeTar(out io.Writer, at time.Time, files []entry) error {
 		if err := makeDirectories(archive, at, filepath.Dir(f.name), made); err != nil {
 			return err
 		}
-		if err := add(archive, at, f); err != nil {
+		if err := addFile(archive, at, f); err != nil {
 			return err
 		}
 	}
@@ -63,7 +63,7 @@ func makeDirectories(archive *tar.Writer, at time.Time, dir string, made map[str
 	return archive.WriteHeader(&tar.Header{Typeflag: tar.TypeDir, Name: dir + "/", Mode: 0o755, ModTime: at, Format: tar.FormatPAX})
 }
 
-func add(archive *tar.Writer, at time.Time, f entry) error {
+func addFile(archive *tar.Writer, at time.Time, f entry) error {
 	in, err := os.Open(f.from)
 	if err != nil {
 		return err
@@ -90,7 +90,7 @@ func create(path string, write func(io.Writer) error) error {
 }
 
 // zipped compresses what is written. Its header has no time.
-func zipped(out io.Writer, write func(io.Writer) error) error {
+func writeGzip(out io.Writer, write func(io.Writer) error) error {
 	z, err := gzip.NewWriterLevel(out, gzip.BestCompression)
 	if err != nil {
 		return err
@@ -100,14 +100,14 @@ func zipped(out io.Writer, write func(io.Writer) error) error {
 
 // archives packs each program with its licences.
 func (r *release) archives(_ context.Context, work string) error {
-	texts, err := below(filepath.Join(work, "licenses"), "licenses")
+	texts, err := filesIn(filepath.Join(work, "licenses"), "licenses")
 	if err != nil {
 		return err
 	}
 	for _, arch := range r.architectures {
-		files := append([]entry{{"LICENSE", filepath.Join(r.root, "LICENSE"), 0o644}, {"nodefence", program(work, arch), 0o755}}, texts...)
+		files := append([]entry{{"LICENSE", filepath.Join(r.root, "LICENSE"), 0o644}, {"nodefence", binaryPath(work, arch), 0o755}}, texts...)
 		err := create(r.file(r.name(arch)+".tar.gz"), func(out io.Writer) error {
-			return zipped(out, func(out io.Writer) error { return writeTar(out, r.at, files) })
+			return writeGzip(out, func(out io.Writer) error { return writeTar(out, r.at, files) })
 		})
 		if err != nil {
 			return err
@@ -124,7 +124,7 @@ func (r *release) checksums(context.Context, string) error {
 	}
 	var lines strings.Builder
 	for _, f := range files {
-		sum, err := sumOf(r.file(f.Name()))
+		sum, err := fileSHA256(r.file(f.Name()))
 		if err != nil {
 			return err
 		}
@@ -133,7 +133,7 @@ func (r *release) checksums(context.Context, string) error {
 	return os.WriteFile(r.file("SHA256SUMS"), []byte(lines.String()), 0o644)
 }
 
-func sumOf(path string) (string, error) {
+func fileSHA256(path string) (string, error) {
 	f, err := os.Open(path)
 	if err != nil {
 		return "", err

@@ -8,7 +8,7 @@ import (
 )
 
 // program is where the program for an architecture is while the release is made.
-func program(work, arch string) string { return filepath.Join(work, arch, "nodefence") }
+func binaryPath(work, arch string) string { return filepath.Join(work, arch, "nodefence") }
 
 // make runs one of the Makefile's targets, which know how the program is built.
 func (r *release) make(ctx context.Context, env []string, args ...string) error {
@@ -21,7 +21,7 @@ func (r *release) make(ctx context.Context, env []string, args ...string) error 
 
 func (r *release) compile(ctx context.Context, work string) error {
 	for _, arch := range r.architectures {
-		if err := r.make(ctx, []string{"GOOS=linux", "GOARCH=" + arch}, "build", "BIN="+program(work, arch)); err != nil {
+		if err := r.make(ctx, []string{"GOOS=linux", "GOARCH=" + arch}, "build", "BIN="+binaryPath(work, arch)); err != nil {
 			return err
 		}
 	}
@@ -34,9 +34,9 @@ func (r *release) licences(ctx context.Context, work string) error {
 }
 
 // materials lists what is linked into each program, as CycloneDX has it.
-func (r *release) materials(ctx context.Context, work string) error {
+func (r *release) sbom(ctx context.Context, work string) error {
 	for _, arch := range r.architectures {
-		if err := r.make(ctx, nil, "bom", "BIN="+program(work, arch), "BOM="+r.file(r.name(arch)+".cdx.json")); err != nil {
+		if err := r.make(ctx, nil, "bom", "BIN="+binaryPath(work, arch), "BOM="+r.file(r.name(arch)+".cdx.json")); err != nil {
 			return err
 		}
 	}

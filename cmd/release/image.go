@@ -22,13 +22,13 @@ const roots = "etc/ssl/certs/ca-certificates.crt"
 // image writes the image of all architectures as an archive of an OCI layout: what the Dockerfile builds as slim, but
 // without a container engine.
 func (r *release) image(_ context.Context, work string) error {
-	rest, err := r.restOfImage(work)
+	rest, err := r.commonFiles(work)
 	if err != nil {
 		return err
 	}
 	all := v1.ImageIndex(empty.Index)
 	for _, arch := range r.architectures {
-		one, err := r.imageFor(arch, rest, []entry{{"nodefence", program(work, arch), 0o755}, {"nodefence-agent", program(work, arch) + "-agent", 0o755}})
+		one, err := r.imageFor(arch, rest, []entry{{"nodefence", binaryPath(work, arch), 0o755}, {"nodefence-agent", binaryPath(work, arch) + "-agent", 0o755}})
 		if err != nil {
 			return err
 		}
@@ -40,11 +40,11 @@ func (r *release) image(_ context.Context, work string) error {
 		return err
 	}
 	// By the first name skopeo and podman find it, by the second docker and containerd do.
-	names := map[string]string{"org.opencontainers.image.ref.name": r.version, "io.containerd.image.name": published + ":" + r.version}
+	names := map[string]string{"org.opencontainers.image.ref.name": r.version, "io.containerd.image.name": imageRepository + ":" + r.version}
 	if err := written.AppendIndex(all, layout.WithAnnotations(names)); err != nil {
 		return err
 	}
-	files, err := below(dir, "")
+	files, err := filesIn(dir, "")
 	if err != nil {
 		return err
 	}
@@ -52,7 +52,7 @@ func (r *release) image(_ context.Context, work string) error {
 }
 
 // restOfImage gives what is the same for all architectures.
-func (r *release) restOfImage(work string) ([]entry, error) {
+func (r *release) commonFiles(work string) ([]entry, error) {
 	path := filepath.Join(work, "roots.pem")
 	err := create(path, func(out io.Writer) error {
 		for root := range bundle.Roots() {
@@ -68,7 +68,7 @@ func (r *release) restOfImage(work string) ([]entry, error) {
 	if err != nil {
 		return nil, err
 	}
-	texts, err := below(filepath.Join(work, "licenses"), "licenses")
+	texts, err := filesIn(filepath.Join(work, "licenses"), "licenses")
 	return append([]entry{{roots, path, 0o644}}, texts...), err
 }
 

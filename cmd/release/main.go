@@ -16,7 +16,7 @@ import (
 )
 
 // published is where the image is published.
-const published = "ghcr.io/nodefence/nodefence"
+const imageRepository = "ghcr.io/nodefence/nodefence"
 
 // source is where the project is hosted.
 const source = "https://github.com/nodefence/nodefence"
@@ -82,7 +82,7 @@ func (r *release) check(at string) (err error) {
 
 // build makes all parts. Each is written where it belongs at once: a release that fails has no checksums.
 func (r *release) build(ctx context.Context) error {
-	if err := r.empty(); err != nil {
+	if err := r.cleanOutput(); err != nil {
 		return err
 	}
 	work, err := os.MkdirTemp("", "release-")
@@ -94,7 +94,7 @@ func (r *release) build(ctx context.Context) error {
 		what string
 		do   func(context.Context, string) error
 	}{
-		{"the binaries", r.compile}, {"the third-party licence texts", r.licences}, {"the software bill of materials", r.materials},
+		{"the binaries", r.compile}, {"the third-party licence texts", r.licences}, {"the software bill of materials", r.sbom},
 		{"the archives", r.archives}, {"the image", r.image}, {"the chart", r.chart}, {"the manifests", r.manifests}, {"the kubectl plugin manifest", r.plugin},
 		{"the checksums", r.checksums},
 	} {
@@ -107,7 +107,7 @@ func (r *release) build(ctx context.Context) error {
 }
 
 // empty makes the directory for the files, and removes those of an earlier release. It touches nothing else.
-func (r *release) empty() error {
+func (r *release) cleanOutput() error {
 	old, err := os.ReadDir(r.out)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err

@@ -21,7 +21,7 @@ func (r *release) manifests(_ context.Context, work string) error {
 	if err != nil {
 		return err
 	}
-	overlay := fmt.Sprintf("resources: [%s]\nimages: [{name: %s, newTag: %s}]\n", base, published, r.version)
+	overlay := fmt.Sprintf("resources: [%s]\nimages: [{name: %s, newTag: %s}]\n", base, imageRepository, r.version)
 	if err := os.Mkdir(dir, 0o755); err != nil {
 		return err
 	}

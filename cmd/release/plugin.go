@@ -46,7 +46,7 @@ fencing for a node. Requires nodefence to be running in the cluster.
 	}
 	for _, arch := range r.architectures {
 		name := r.name(arch) + ".tar.gz"
-		sum, err := sumOf(r.file(name))
+		sum, err := fileSHA256(r.file(name))
 		if err != nil {
 			return err
 		}

@@ -85,7 +85,7 @@ func TestRelease(t *testing.T) {
 	t.Run("image", func(t *testing.T) { checkImage(t, first) })
 	t.Run("chart", func(t *testing.T) { checkChart(t, first) })
 	t.Run("manifests", func(t *testing.T) {
-		if text := read(t, first, "nodefence_"+version+"_manifests.yaml"); !strings.Contains(text, "image: "+published+":"+version+"\n") || !strings.Contains(text, "kind: CustomResourceDefinition") {
+		if text := read(t, first, "nodefence_"+version+"_manifests.yaml"); !strings.Contains(text, "image: "+imageRepository+":"+version+"\n") || !strings.Contains(text, "kind: CustomResourceDefinition") {
 			t.Error("they lack the image of this version, or the resources")
 		}
 	})

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"os"
 	"slices"
 	"strings"
 
@@ -26,8 +25,8 @@ import (
 
 type captureFlags struct {
 	cli.Access
-	config, provider, file, namespace string
-	accounts                          []string
+	provider, file string
+	configFlags
 }
 
 func NewCaptureCommand() *cobra.Command {
@@ -56,9 +55,8 @@ Exit status: 0 if the file was written, regardless of the machine's responses; 1
 		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	f.addConfigFlags(cmd)
 	f.Access.AddClusterFlags(fl)
-	fl.StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
 	fl.StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "with --account: namespace of the Secrets")
 	fl.StringVar(&f.provider, "provider", "", "provider to query, if the machine has several (default: the first)")
 	fl.StringVarP(&f.file, "file", "f", "capture.json", "output file; must not exist yet")
@@ -66,14 +64,7 @@ Exit status: 0 if the file was written, regardless of the machine's responses; 1
 }
 
 func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.Writer) error {
-	if err := cli.ValidateNamespace(f.namespace); err != nil {
-		return err
-	}
-	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
-	if err != nil {
-		return err
-	}
-	cfg, err := cli.LoadConfig(f.config, errs)
+	cfg, given, err := f.load(ctx, errs)
 	if err != nil {
 		return err
 	}
@@ -159,12 +150,10 @@ func writeCapture(name string, c *capture.Capture) error {
 	if err := enc.Encode(c); err != nil {
 		return err
 	}
-	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
+	if err := cli.CreateFile(name, text.Bytes(), 0o600); err != nil {
 		return fmt.Errorf("--file: %w", err)
 	}
-	_, err = file.Write(text.Bytes())
-	return errors.Join(err, file.Close())
+	return nil
 }
 
 // CaptureResult is what nodefence concludes from a capture.

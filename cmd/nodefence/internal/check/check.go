@@ -21,14 +21,39 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
+// configFlags select the configuration and the accounts that stand in for its Secrets.
+type configFlags struct {
+	config, namespace string
+	accounts          []string
+}
+
+// addConfigFlags registers --config and --account. Each command describes --namespace differently.
+func (f *configFlags) addConfigFlags(cmd *cobra.Command) {
+	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	cmd.Flags().StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
+}
+
+// load reads the configuration and the accounts. The caller must close the configuration.
+func (f *configFlags) load(ctx context.Context, errs io.Writer) (*config.Configuration, cli.Accounts, error) {
+	if err := cli.ValidateNamespace(f.namespace); err != nil {
+		return nil, cli.Accounts{}, err
+	}
+	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
+	if err != nil {
+		return nil, given, err
+	}
+	cfg, err := cli.LoadConfig(f.config, errs)
+	return cfg, given, err
+}
+
 type checkFlags struct {
 	cli.Access
-	config, output     string
-	account, namespace string
-	accounts           []string
-	capture            string
-	fileOnly, cluster  bool
-	parallel           int
+	output  string
+	account string
+	configFlags
+	capture           string
+	fileOnly, cluster bool
+	parallel          int
 }
 
 func NewCommand() *cobra.Command {
@@ -88,14 +113,13 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 		},
 	}
 	fl := cmd.Flags()
-	fl.StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	f.addConfigFlags(cmd)
 	f.Access.AddClusterFlags(fl) // --as has a different meaning here
 	fl.BoolVar(&f.fileOnly, "file-only", false, "only validate the file; do not contact the cluster or any machine")
 	fl.BoolVar(&f.cluster, "cluster", false, "only check that the cluster has what nodefence needs; do not contact any machine")
 	fl.StringVar(&f.capture, "capture", "", "only evaluate this file, written by nodefence capture")
 	fl.StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "with --cluster or --account: namespace in which nodefence runs")
 	fl.StringVar(&f.account, "as", "", "with --cluster: user name of the controller, whose permissions are checked (default: the service account in nodefence's manifests)")
-	fl.StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
 	cli.AddOutputFlag(cmd, &f.output, cli.TableFormats)
 	fl.IntVar(&f.parallel, "parallel", 16, "number of machines to query concurrently")
 	cmd.MarkFlagsMutuallyExclusive("file-only", "cluster", "capture")
@@ -103,21 +127,14 @@ Warnings, and findings that --cluster marks as weak, do not affect the status.`,
 }
 
 func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
-	if err := cli.ValidateNamespace(f.namespace); err != nil {
-		return err
-	}
-	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
-	if err != nil {
-		return err
-	}
-	cfg, err := cli.LoadConfig(f.config, errs)
+	cfg, given, err := f.load(ctx, errs)
 	if err != nil {
 		return err
 	}
 	defer cfg.Close()
 	fmt.Fprintf(errs, "configuration %s is valid\n", f.config)
-	for _, doubt := range cfg.AddressDoubts() {
-		cli.PrintWrapped(errs, "warning: %s", doubt)
+	for _, warning := range cfg.AddressDoubts() {
+		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
 	cli.WarnAboutCredentialFiles(ctx, cfg, errs)
 	if f.fileOnly && cli.IsStructured(f.output) {
@@ -137,8 +154,8 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 		fmt.Fprintln(errs, err)
 		return cli.Reported{Err: err}
 	}
-	if doubt := taintGateWarning(ctx, cl, cfg); doubt != "" {
-		cli.PrintWrapped(errs, "warning: %s", doubt)
+	if warning := taintGateWarning(ctx, cl, cfg); warning != "" {
+		cli.PrintWrapped(errs, "warning: %s", warning)
 	}
 	reachable := checkChannels(ctx, cfg, cl, errs)
 	results, err := checkMachines(ctx, f, cfg, cl, given, errs)

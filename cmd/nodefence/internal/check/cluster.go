@@ -47,7 +47,7 @@ func checkCluster(ctx context.Context, f checkFlags, cfg *config.Configuration, 
 	}
 	findings = append(findings, found...)
 	findings = append(findings, secretFindings(ctx, cfg, cl)...)
-	findings = append(findings, nodesFinding(ctx, cl), leaderFinding(ctx, cl, f, time.Now()))
+	findings = append(findings, nodesFinding(ctx, cl), leaderFinding(ctx, cl, f.configFlags, time.Now()))
 	if err := printFindings(out, f.output, findings); err != nil {
 		return err
 	}
@@ -139,7 +139,7 @@ func unknownFinding(what string, err error) installation.Finding {
 }
 
 // leaderFinding looks whether a controller leads.
-func leaderFinding(ctx context.Context, cl *cli.Cluster, flags checkFlags, now time.Time) installation.Finding {
+func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now time.Time) installation.Finding {
 	name := election.DefaultSettings().Name
 	namespace := flags.namespace
 	f := installation.Finding{Status: installation.OK, What: fmt.Sprintf("leader Lease %s in %s", name, namespace)}

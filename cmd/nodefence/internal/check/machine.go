@@ -109,7 +109,7 @@ func printResults(out io.Writer, format string, results []Result) error {
 // resultsPage has a line for each machine, and below it what is to be said of some.
 func resultsPage(results []Result) inspect.Page {
 	all := inspect.Part{Head: []string{"node", "group", "mode", "provider", "address", "identity", "power", "time", "fenceable"}}
-	doubts := inspect.Part{Title: "Problems and warnings", Head: []string{"node", "provider", "reason", "message"}}
+	problems := inspect.Part{Title: "Problems and warnings", Head: []string{"node", "provider", "reason", "message"}}
 	for i := range results {
 		r := &results[i]
 		row := inspect.Row{Cells: []string{r.Node, r.Group, r.Mode, cli.OrDash(r.Provider), cli.OrDash(r.Address), cli.OrDash(r.Identity), cli.OrDash(r.Power), fmt.Sprintf("%d ms", r.Milliseconds), cli.YesNo(r.Fenceable)}}
@@ -118,14 +118,14 @@ func resultsPage(results []Result) inspect.Page {
 		}
 		all.Rows = append(all.Rows, row)
 		if !r.Fenceable || r.Reason != "" {
-			doubts.Rows = append(doubts.Rows, inspect.Row{Cells: []string{r.Node, cli.OrDash(r.Provider), cli.OrDash(r.Reason), r.Message}})
+			problems.Rows = append(problems.Rows, inspect.Row{Cells: []string{r.Node, cli.OrDash(r.Provider), cli.OrDash(r.Reason), r.Message}})
 		}
 	}
 	if len(results) == 0 {
 		return inspect.Page{{Text: []string{"No machine was queried, because no group selects a node."}}}
 	}
-	if len(doubts.Rows) == 0 {
+	if len(problems.Rows) == 0 {
 		return inspect.Page{all}
 	}
-	return inspect.Page{all, doubts}
+	return inspect.Page{all, problems}
 }

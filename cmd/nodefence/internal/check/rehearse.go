@@ -21,9 +21,8 @@ import (
 
 type rehearseFlags struct {
 	cli.ViewFlags
-	config, namespace string
-	accounts          []string
-	grace             time.Duration
+	configFlags
+	grace time.Duration
 }
 
 func NewRehearseCommand() *cobra.Command {
@@ -59,9 +58,8 @@ hang; 2 if the case would be held (blocked); 1 if the node could not be rehearse
 		ValidArgsFunction: cli.Complete(&f.Access, cli.NodeNames),
 	}
 	f.AddFlags(cmd, slices.Concat(cli.TableFormats, []string{"scenario"})...)
-	cmd.Flags().StringVar(&f.config, "config", "/etc/nodefence/config.yaml", "configuration file")
+	f.addConfigFlags(cmd)
 	cmd.Flags().StringVarP(&f.namespace, "namespace", "n", cli.DefaultNamespace(), "namespace in which nodefence runs")
-	cmd.Flags().StringArrayVar(&f.accounts, "account", nil, cli.AccountUsage)
 	cmd.Flags().DurationVar(&f.grace, "grace-period", 0, "kube-controller-manager's --node-monitor-grace-period (default: detected from the cluster, if possible)")
 	return cmd
 }
@@ -70,17 +68,10 @@ func (f *rehearseFlags) run(ctx context.Context, node string, out, errs io.Write
 	if err := f.Validate(); err != nil {
 		return err
 	}
-	if err := cli.ValidateNamespace(f.namespace); err != nil {
-		return err
-	}
 	if f.grace < 0 {
 		return fmt.Errorf("--grace-period: must not be negative, but is %s; use a duration such as 50s", f.grace)
 	}
-	given, err := cli.ReadAccounts(ctx, f.accounts, f.namespace, errs)
-	if err != nil {
-		return err
-	}
-	cfg, err := cli.LoadConfig(f.config, errs)
+	cfg, given, err := f.load(ctx, errs)
 	if err != nil {
 		return err
 	}
@@ -144,11 +135,11 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 
 // warnings say why nodefence, or Kubernetes, would not do what was played.
 func (f *rehearseFlags) warnings(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) (all []string) {
-	if leader := leaderFinding(ctx, cl, checkFlags{config: f.config, namespace: f.namespace}, time.Now()); leader.Status == installation.Weak {
+	if leader := leaderFinding(ctx, cl, f.configFlags, time.Now()); leader.Status == installation.Weak {
 		all = append(all, fmt.Sprintf("None of this would happen now: in namespace %s, %s. Run nodefence check --cluster to see what is missing.", f.namespace, leader.Message))
 	}
-	if doubt := taintGateWarning(ctx, cl, cfg); doubt != "" {
-		all = append(all, doubt)
+	if warning := taintGateWarning(ctx, cl, cfg); warning != "" {
+		all = append(all, warning)
 	}
 	return all
 }

@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -67,25 +68,14 @@ func Connect(ctx context.Context, a *Access) (*Cluster, error) {
 	typed.ContentType = runtime.ContentTypeProtobuf
 	typed.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
 	c := &Cluster{Config: cfg}
-	for _, build := range []func() error{
-		func() (err error) { c.API.core, err = typedcorev1.NewForConfigAndClient(typed, client); return err },
-		func() (err error) {
-			c.API.coordination, err = typedcoordinationv1.NewForConfigAndClient(typed, client)
-			return err
-		},
-		func() (err error) {
-			c.API.storage, err = typedstoragev1.NewForConfigAndClient(typed, client)
-			return err
-		},
-		func() (err error) {
-			c.API.policy, err = typedpolicyv1.NewForConfigAndClient(typed, client)
-			return err
-		},
-		func() (err error) { c.Dynamic, err = dynamic.NewForConfigAndClient(cfg, client); return err },
-	} {
-		if err := build(); err != nil {
-			return nil, fmt.Errorf("cluster: %w", err)
-		}
+	var errs [5]error
+	c.API.core, errs[0] = typedcorev1.NewForConfigAndClient(typed, client)
+	c.API.coordination, errs[1] = typedcoordinationv1.NewForConfigAndClient(typed, client)
+	c.API.storage, errs[2] = typedstoragev1.NewForConfigAndClient(typed, client)
+	c.API.policy, errs[3] = typedpolicyv1.NewForConfigAndClient(typed, client)
+	c.Dynamic, errs[4] = dynamic.NewForConfigAndClient(cfg, client)
+	if err := cmp.Or(errs[:]...); err != nil {
+		return nil, fmt.Errorf("cluster: %w", err)
 	}
 	c.Server, err = serverVersion(ctx, c.API.core)
 	if err != nil {

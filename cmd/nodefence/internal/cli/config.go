@@ -11,13 +11,13 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// MaxMode is the mode of the group that may do most.
+// MaxMode is the mode of the group that may do highest.
 func MaxMode(c *config.Configuration) fencing.Mode {
-	most := fencing.Observe
+	highest := fencing.Observe
 	for i := range c.Groups {
-		most = max(most, c.Groups[i].Policy().Mode)
+		highest = max(highest, c.Groups[i].Policy().Mode)
 	}
-	return most
+	return highest
 }
 
 // LoadConfig reads a configuration, and says what is wrong with it.
@@ -38,11 +38,11 @@ func LoadConfig(file string, errs io.Writer) (*config.Configuration, error) {
 }
 
 // WarnAboutTemplates tells of templates that fail for some notices.
-func WarnAboutTemplates(cfg *config.Configuration, tell func(string)) {
+func WarnAboutTemplates(cfg *config.Configuration, warn func(string)) {
 	for i := range cfg.Notifications {
 		ch := &cfg.Notifications[i]
 		if err := ch.Doubt(); err != nil {
-			tell(fmt.Sprintf("the template of channel %s %v; the default message is sent in that case", ch.Name, err))
+			warn(fmt.Sprintf("the template of channel %s %v; the default message is sent in that case", ch.Name, err))
 		}
 	}
 }

@@ -6,10 +6,10 @@ import "fmt"
 type Reported struct{ Err error }
 
 // Error returns the message of the cause.
-func (t Reported) Error() string { return t.Err.Error() }
+func (r Reported) Error() string { return r.Err.Error() }
 
 // Unwrap gives the exit status, and the cause.
-func (t Reported) Unwrap() []error { return []error{ExitStatus(ExitFindings), t.Err} }
+func (r Reported) Unwrap() []error { return []error{ExitStatus(ExitFindings), r.Err} }
 
 // Exit statuses, as the help of each command documents them.
 const (

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"slices"
 	"strings"
 
@@ -26,19 +27,19 @@ const ViewExitHelp = `
 
 Exit status: 0 on success; 1 if the cluster could not be queried.`
 
-func (f *ViewFlags) AddFlags(cmd *cobra.Command, forms ...string) {
+func (f *ViewFlags) AddFlags(cmd *cobra.Command, formats ...string) {
 	f.Access.AddFlags(cmd.Flags())
-	f.formats = forms
-	AddOutputFlag(cmd, &f.Output, forms)
+	f.formats = formats
+	AddOutputFlag(cmd, &f.Output, formats)
 }
 
 // AddOutputFlag registers --output. The first format is the default.
-func AddOutputFlag(cmd *cobra.Command, output *string, forms []string) {
-	cmd.Flags().StringVarP(output, "output", "o", forms[0], "output format: "+strings.Join(forms, ", "))
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(forms, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+func AddOutputFlag(cmd *cobra.Command, output *string, formats []string) {
+	cmd.Flags().StringVarP(output, "output", "o", formats[0], "output format: "+strings.Join(formats, ", "))
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
 }
 
-// TableFormats are the forms of a view that is a table for people.
+// TableFormats are the formats of a view that is a table for people.
 var TableFormats = []string{"table", "json", "yaml"}
 
 // TextFormats are the formats of a command whose default output is plain text.
@@ -46,9 +47,9 @@ var TextFormats = []string{"text", "json", "yaml"}
 
 func (f *ViewFlags) Validate() error { return ValidateOutput(f.Output, f.formats) }
 
-func ValidateOutput(output string, forms []string) error {
-	if !slices.Contains(forms, output) {
-		return fmt.Errorf("--output: unknown format %q; use one of %s", output, strings.Join(forms, ", "))
+func ValidateOutput(output string, formats []string) error {
+	if !slices.Contains(formats, output) {
+		return fmt.Errorf("--output: unknown format %q; use one of %s", output, strings.Join(formats, ", "))
 	}
 	return nil
 }
@@ -73,27 +74,29 @@ func WriteData(out io.Writer, output string, data any) error {
 
 // Show writes a view in the form that was asked for.
 func (f *ViewFlags) Show(out io.Writer, page inspect.Page, data any) error {
-	var text []byte
-	var err error
+	var text string
 	switch f.Output {
-	case "json":
-		text, err = json.MarshalIndent(data, "", "  ")
-		text = append(text, '\n')
-	case "yaml":
-		text, err = yaml.Marshal(data)
+	case "json", "yaml":
+		return WriteData(out, f.Output, data)
 	case "markdown":
-		text = []byte(page.Markdown())
+		text = page.Markdown()
 	case "svg":
-		text = []byte(page.SVG())
-		if len(text) == 0 {
-			err = errors.New("cannot draw the timeline: the case has no start time")
+		if text = page.SVG(); text == "" {
+			return errors.New("cannot draw the timeline: the case has no start time")
 		}
 	default:
-		text = []byte(page.Text(StyleOf(out)))
+		text = page.Text(StyleOf(out))
 	}
+	_, err := io.WriteString(out, text)
+	return err
+}
+
+// CreateFile writes data to a new file. It fails if the file exists.
+func CreateFile(name string, data []byte, mode os.FileMode) error {
+	file, err := os.OpenFile(name, os.O_WRONLY|os.O_CREATE|os.O_EXCL, mode)
 	if err != nil {
 		return err
 	}
-	_, err = out.Write(text)
-	return err
+	_, err = file.Write(data)
+	return errors.Join(err, file.Close())
 }

@@ -10,10 +10,10 @@ import (
 
 // JoinNames lists names, as many as a line holds.
 func JoinNames(names []string) string {
-	const most = 20
+	const maxNames = 20
 	sort.Strings(names)
-	if len(names) > most {
-		return fmt.Sprintf("%s and %d more", strings.Join(names[:most], ", "), len(names)-most)
+	if len(names) > maxNames {
+		return fmt.Sprintf("%s and %d more", strings.Join(names[:maxNames], ", "), len(names)-maxNames)
 	}
 	return strings.Join(names, ", ")
 }

@@ -136,8 +136,8 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
-	recording, enough := context.WithCancel(ctx)
-	defer enough()
+	recording, stopRecording := context.WithCancel(ctx)
+	defer stopRecording()
 	events := newRecorders(recording, sink)
 
 	store := config.NewStore(cfg)
@@ -172,7 +172,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
-	return serveAndRun(ctx, f, log, c, dumps, sites, reloader{path: f.config, store: store, notifier: notifier, m: m, log: log, events: events, namespace: f.namespace, watcher: config.Watcher{Path: f.config, Registry: registry, Current: cfg, Accept: accept}})
+	return serveAndRun(ctx, f, log, c, dumps, sites, reloader{store: store, notifier: notifier, m: m, log: log, events: events, namespace: f.namespace, watcher: config.Watcher{Path: f.config, Registry: registry, Current: cfg, Accept: accept}})
 }
 
 func newRegistry() (*prometheus.Registry, *metrics.Metrics, error) {

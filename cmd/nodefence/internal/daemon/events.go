@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/kubernetes/scheme"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -19,12 +20,6 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
-
-// eventText keeps a message within what an Event may have (1024 bytes).
-func eventText(s string) string {
-	const most = 1000
-	return strings.ToValidUTF8(s[:min(len(s), most)], "")
-}
 
 const (
 	// eventsPerSecond is how many Events are written. They have a limit of their own: in an outage
@@ -97,4 +92,10 @@ func (r recorders) Eventf(about runtime.Object, kind, reason, format string, arg
 // AnnotatedEventf is Eventf with annotations.
 func (r recorders) AnnotatedEventf(about runtime.Object, annotations map[string]string, kind, reason, format string, args ...any) {
 	r.recorderFor(about).AnnotatedEventf(about, annotations, kind, reason, format, args...)
+}
+
+// recordInNamespace records an Event about nodefence's namespace. An Event's message may have at most 1,024 bytes.
+func recordInNamespace(events record.EventRecorder, namespace, kind, reason, message string) {
+	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: namespace, Namespace: metav1.NamespaceDefault}
+	events.Event(ref, kind, reason, fencing.Truncate(message, 1000))
 }

@@ -13,6 +13,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/client-go/tools/record"
 )
 
 // slowEvents is an API server in an outage.
@@ -54,16 +55,20 @@ func TestEventsOfAnOutageComeWholeAndInOrder(t *testing.T) {
 	})
 }
 
-// TestEventText: an Event's message has at most 1024 bytes, and is cut between two
-// letters.
+// TestEventText checks that a message has at most 1,024 bytes, and is cut between two characters.
 func TestEventText(t *testing.T) {
+	recorded := func(message string) string {
+		events := record.NewFakeRecorder(1)
+		recordInNamespace(events, "nodefence", corev1.EventTypeNormal, "Test", message)
+		return strings.TrimPrefix(<-events.Events, "Normal Test ")
+	}
 	for pad := range 4 {
 		long := strings.Repeat("x", pad) + strings.Repeat("é", 1000)
-		if got := eventText(long); !utf8.ValidString(got) || len(got) > 1024 || !strings.HasPrefix(long, got) || len(got) < 900 {
+		if got := recorded(long); !utf8.ValidString(got) || len(got) > 1024 || !strings.HasPrefix(long, strings.TrimSuffix(got, "…")) || len(got) < 900 {
 			t.Errorf("%d bytes, cut badly: %q", len(got), got)
 		}
 	}
-	if got := eventText("short"); got != "short" {
+	if got := recorded("short"); got != "short" {
 		t.Errorf("got %q", got)
 	}
 }

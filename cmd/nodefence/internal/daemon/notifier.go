@@ -10,7 +10,6 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/record"
 
@@ -29,16 +28,15 @@ func newNotifier(store *config.Store, cl *cli.Cluster, reg prometheus.Registerer
 		return nil, fmt.Errorf("metrics: %w", err)
 	}
 	notify.BoundDefaultClient()
-	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: namespace, Namespace: metav1.NamespaceDefault}
 	return notify.New(notify.Settings{
 		Channels: func() []config.Channel { return store.Load().Notifications },
 		Secrets:  kube.SecretReader{Client: cl.API}, Metrics: m, Log: controller.Repeated(log), Installation: installationID(cl.Config),
 		Trouble: func(works bool, text string) {
 			if works {
-				events.Event(ref, corev1.EventTypeNormal, "NotificationsWork", eventText(text))
+				recordInNamespace(events, namespace, corev1.EventTypeNormal, "NotificationsWork", text)
 				return
 			}
-			events.Event(ref, corev1.EventTypeWarning, "NotificationsFail", eventText(text))
+			recordInNamespace(events, namespace, corev1.EventTypeWarning, "NotificationsFail", text)
 		},
 	}), nil
 }

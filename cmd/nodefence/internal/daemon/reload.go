@@ -5,7 +5,6 @@ import (
 
 	"go.uber.org/zap"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/tools/record"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
@@ -16,7 +15,6 @@ import (
 
 // reloader puts changes of the configuration file into force.
 type reloader struct {
-	path      string
 	store     *config.Store
 	notifier  *notify.Notifier
 	watcher   config.Watcher
@@ -27,18 +25,17 @@ type reloader struct {
 }
 
 func (r *reloader) run(ctx context.Context, changed func()) {
-	ref := &corev1.ObjectReference{APIVersion: "v1", Kind: "Namespace", Name: r.namespace, Namespace: metav1.NamespaceDefault}
 	r.watcher.Run(ctx, func(c *config.Configuration) {
 		r.store.Set(c)
 		r.m.Reloaded(nil)
 		cli.WarnAboutTemplates(c, func(text string) { r.log.Warn(text) })
-		r.log.Info("configuration changed", zap.String("file", r.path), zap.String("digest", c.Digest()))
-		r.events.Event(ref, corev1.EventTypeNormal, "ConfigurationChanged", "the configuration "+r.path+" was reloaded")
+		r.log.Info("configuration changed", zap.String("file", r.watcher.Path), zap.String("digest", c.Digest()))
+		recordInNamespace(r.events, r.namespace, corev1.EventTypeNormal, "ConfigurationChanged", "the configuration "+r.watcher.Path+" was reloaded")
 		changed()
 	}, func(err error) {
 		r.m.Reloaded(err)
-		r.log.Error("configuration rejected; the previous one stays in effect", zap.String("file", r.path), zap.Error(err))
-		message := "the configuration " + r.path + " was rejected; the previous one stays in effect until you fix the file: " + err.Error()
-		r.events.Event(ref, corev1.EventTypeWarning, "ConfigurationRefused", eventText(message))
+		r.log.Error("configuration rejected; the previous one stays in effect", zap.String("file", r.watcher.Path), zap.Error(err))
+		message := "the configuration " + r.watcher.Path + " was rejected; the previous one stays in effect until you fix the file: " + err.Error()
+		recordInNamespace(r.events, r.namespace, corev1.EventTypeWarning, "ConfigurationRefused", message)
 	})
 }

@@ -32,7 +32,7 @@ func TestReload(t *testing.T) {
 		t.Fatal(err)
 	}
 	events := record.NewFakeRecorder(10)
-	r := reloader{path: path, store: config.NewStore(cfg), m: m, log: zap.NewNop(), events: events, namespace: "nodefence",
+	r := reloader{store: config.NewStore(cfg), m: m, log: zap.NewNop(), events: events, namespace: "nodefence",
 		watcher: config.Watcher{Path: path, Registry: all.Registry(), Current: cfg, Quiet: time.Millisecond, Every: time.Millisecond}}
 	requeued := make(chan struct{}, 10)
 	ctx, cancel := context.WithCancel(t.Context())

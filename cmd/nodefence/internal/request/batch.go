@@ -19,7 +19,7 @@ import (
 const (
 	// maxConcurrentRequests bounds how many requests are being made.
 	maxConcurrentRequests = 16
-	// pollInterval is how often the answers to all requests are read, with one list.
+	// pollInterval is how often the responses to all requests are read, with one list.
 	pollInterval = time.Second
 )
 
@@ -29,14 +29,14 @@ type confirmation struct {
 	// request is its FencingRequest's name; empty when none was made.
 	request string
 	// err says why not; nil when it was not tried.
-	err      error
-	answered bool
+	err       error
+	responded bool
 }
 
 // tally counts what became of them.
 type tally struct{ granted, refused, pending, notSubmitted int }
 
-// String gives the sum in words.
+// String gives the sum in confirmations.
 func (n tally) String() string {
 	parts := []string{fmt.Sprintf("%d granted", n.granted)}
 	for _, p := range []struct {
@@ -53,19 +53,19 @@ func (n tally) String() string {
 // submitConfirmations makes a request for each node, as the person saw it: who reads the Lease anew would vouch
 // for a kubelet that has spoken since.
 func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, nodes []candidate, errs io.Writer) ([]confirmation, error) {
-	asking, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
+	lookup, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
-	self, err := c.WhoAmI(asking)
+	self, err := c.WhoAmI(lookup)
 	if err != nil {
 		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
 	}
 	fmt.Fprintf(errs, "submitting requests as %s; waiting for nodefence ...\n", self)
 	defer cli.ShowWaiting(errs, "submitting the requests")()
-	words := make([]confirmation, len(nodes))
+	confirmations := make([]confirmation, len(nodes))
 	slots := make(chan struct{}, maxConcurrentRequests)
 	var wg sync.WaitGroup
 	for i, n := range nodes {
-		words[i].node = n.name
+		confirmations[i].node = n.name
 		slots <- struct{}{}
 		if ctx.Err() != nil {
 			<-slots
@@ -82,14 +82,14 @@ func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, no
 			spec.LeaseRenewedAt = n.renewed
 			spec.RequestedBy = self
 			if r, err := createRequest(ctx, c, spec); err != nil {
-				words[i].err = explainUnknownOutcome(err)
+				confirmations[i].err = explainUnknownOutcome(err)
 			} else {
-				words[i].request = r.Name
+				confirmations[i].request = r.Name
 			}
 		})
 	}
 	wg.Wait()
-	return words, nil
+	return confirmations, nil
 }
 
 // explainUnknownOutcome adds to an error what to do when the API server did not say that it has made nothing.
@@ -102,8 +102,8 @@ func explainUnknownOutcome(err error) error {
 }
 
 // awaitResponses prints each answer as it comes, and then what has none.
-func awaitResponses(ctx context.Context, c *cli.Cluster, words []confirmation, timeout time.Duration, out io.Writer) (n tally) {
-	for _, w := range words {
+func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirmation, timeout time.Duration, out io.Writer) (n tally) {
+	for _, w := range confirmations {
 		if w.request != "" {
 			n.pending++
 			continue
@@ -123,7 +123,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, words []confirmation, t
 		if ctx.Err() == nil {
 			last = err
 		}
-		n.record(requests, words, out)
+		n.record(requests, confirmations, out)
 		if n.pending == 0 {
 			break
 		}
@@ -132,8 +132,8 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, words []confirmation, t
 		case <-tick.C:
 		}
 	}
-	for _, w := range words {
-		if w.request != "" && !w.answered {
+	for _, w := range confirmations {
+		if w.request != "" && !w.responded {
 			fmt.Fprintf(out, "%s: no response: request %s is still pending, and can be granted for 15 minutes\n", w.node, w.request)
 		}
 	}
@@ -143,19 +143,19 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, words []confirmation, t
 	return n
 }
 
-// record prints the answers that are new.
-func (n *tally) record(requests []*v1alpha1.FencingRequest, words []confirmation, out io.Writer) {
-	answers := map[string]v1alpha1.FencingRequestStatus{}
+// record prints the responses that are new.
+func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []confirmation, out io.Writer) {
+	responses := map[string]v1alpha1.FencingRequestStatus{}
 	for _, r := range requests {
-		answers[r.Name] = r.Status
+		responses[r.Name] = r.Status
 	}
-	for i := range words {
-		w := &words[i]
-		a := answers[w.request]
-		if w.answered || a.Answer == "" {
+	for i := range confirmations {
+		w := &confirmations[i]
+		a := responses[w.request]
+		if w.responded || a.Answer == "" {
 			continue
 		}
-		w.answered = true
+		w.responded = true
 		n.pending--
 		fmt.Fprintf(out, "%s: %s: %s\n", w.node, strings.ToLower(a.Answer), cli.Printable(a.Message))
 		if a.Answer == v1alpha1.RequestGranted {

@@ -119,15 +119,15 @@ func confirmMany(ctx context.Context, f confirmFlags, which nodeSelection, in io
 			return err
 		}
 	}
-	words, err := submitConfirmations(ctx, cl, f, found.eligible, errs)
+	confirmations, err := submitConfirmations(ctx, cl, f, found.eligible, errs)
 	if err != nil {
 		return err
 	}
-	n := awaitResponses(ctx, cl, words, f.timeout, out)
+	n := awaitResponses(ctx, cl, confirmations, f.timeout, out)
 	fmt.Fprintln(out, n)
-	namedButLeft := which.selector == nil && len(found.skipped) > 0
+	namedButSkipped := which.selector == nil && len(found.skipped) > 0
 	switch {
-	case n.notSubmitted > 0, n.pending > 0, namedButLeft:
+	case n.notSubmitted > 0, n.pending > 0, namedButSkipped:
 		return cli.ExitStatus(cli.ExitFailure)
 	case n.refused > 0:
 		return cli.ExitStatus(cli.ExitFindings)

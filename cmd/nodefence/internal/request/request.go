@@ -136,7 +136,11 @@ func submitForNode(ctx context.Context, f requestFlags, spec v1alpha1.FencingReq
 
 // submitAndWait makes the request, and waits for its answer.
 func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec, timeout time.Duration, out, errs io.Writer) error {
-	r, err := createRequestAsSelf(ctx, c, spec)
+	var err error
+	if spec.RequestedBy, err = c.WhoAmI(ctx); err != nil {
+		return fmt.Errorf("look up your user name on the API server: %w", err)
+	}
+	r, err := createRequest(ctx, c, spec)
 	if err != nil {
 		return err
 	}
@@ -150,16 +154,6 @@ func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingReq
 		return cli.ExitStatus(cli.ExitFindings)
 	}
 	return nil
-}
-
-// createRequestAsSelf makes the object, with the name by which the API server knows us.
-func createRequestAsSelf(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec) (*v1alpha1.FencingRequest, error) {
-	var err error
-	spec.RequestedBy, err = c.WhoAmI(ctx)
-	if err != nil {
-		return nil, fmt.Errorf("look up your user name on the API server: %w", err)
-	}
-	return createRequest(ctx, c, spec)
 }
 
 // createRequest makes the object for one whose name is known.

@@ -2,10 +2,8 @@ package simulate
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io"
-	"os"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -152,10 +150,5 @@ func saveScenario(path string, fc *v1alpha1.FencingCase, decisions []journal.Dec
 		}
 		b.WriteString(text)
 	}
-	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = file.WriteString(b.String())
-	return errors.Join(err, file.Close())
+	return cli.CreateFile(path, []byte(b.String()), 0o600)
 }

@@ -28,8 +28,8 @@ With --namespace, the output covers only the workloads in that namespace. If you
 in the namespace but have no cluster-wide access, use --server to query nodefence instead of the
 API server.`
 
-func (f *namespaceFlags) add(cmd *cobra.Command, forms ...string) {
-	f.ViewFlags.AddFlags(cmd, forms...)
+func (f *namespaceFlags) add(cmd *cobra.Command, formats ...string) {
+	f.ViewFlags.AddFlags(cmd, formats...)
 	fl := cmd.Flags()
 	fl.StringVarP(&f.namespace, "namespace", "n", "", "show only workloads in this namespace (default with --server: the namespace of the kubeconfig context)")
 	fl.StringVar(&f.page.address, "server", "", "URL of nodefence's web page, to query instead of the API server, such as https://nodefence.example.com")

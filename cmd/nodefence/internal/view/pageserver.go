@@ -21,7 +21,7 @@ import (
 )
 
 const (
-	// maxResponseBytes bounds what is read of an answer, in bytes: one has some kB.
+	// maxResponseBytes bounds what is read of an response, in bytes: one has some kB.
 	maxResponseBytes = 16 << 20
 	// pageTimeout is for one try; the page itself waits 10 s for the API server, and 5 s for who may ask.
 	pageTimeout = 20 * time.Second
@@ -59,8 +59,8 @@ func (s pageServer) client(a *cli.Access, at *url.URL, local bool) (*http.Client
 		return nil, fmt.Errorf("--server %s: %w", s.address, err)
 	}
 	// Nobody else gets the token: not even who is named by the one who was to get it.
-	elsewhere := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
-	return &http.Client{Transport: transport, Timeout: pageTimeout, CheckRedirect: elsewhere}, nil
+	refuseRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
+	return &http.Client{Transport: transport, Timeout: pageTimeout, CheckRedirect: refuseRedirect}, nil
 }
 
 // withToken adds the token of the kubeconfig, wherever that has it from.
@@ -90,28 +90,28 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 	if err != nil {
 		return o, err
 	}
-	tries := retryablehttp.NewClient()
-	tries.HTTPClient = client
-	tries.Logger = nil
-	tries.RetryMax = 4
-	tries.CheckRetry = retryIfUnavailable
-	tries.ErrorHandler = retryablehttp.PassthroughErrorHandler
+	retrying := retryablehttp.NewClient()
+	retrying.HTTPClient = client
+	retrying.Logger = nil
+	retrying.RetryMax = 4
+	retrying.CheckRetry = retryIfUnavailable
+	retrying.ErrorHandler = retryablehttp.PassthroughErrorHandler
 	request, err := retryablehttp.NewRequestWithContext(ctx, http.MethodGet, at.JoinPath(page.Namespaces, namespace, "outages").String(), nil)
 	if err != nil {
 		return o, err
 	}
-	answer, err := tries.Do(request)
+	response, err := retrying.Do(request)
 	if err != nil {
 		return o, fmt.Errorf("query nodefence's web page: %w", err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return o, fmt.Errorf("query nodefence's web page at %s about namespace %s: %s", s.address, namespace, explainStatus(answer))
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return o, fmt.Errorf("query nodefence's web page at %s about namespace %s: %s", s.address, namespace, explainStatus(response))
 	}
-	if !strings.HasPrefix(answer.Header.Get("Content-Type"), "application/json") {
+	if !strings.HasPrefix(response.Header.Get("Content-Type"), "application/json") {
 		return o, fmt.Errorf("query nodefence's web page at %s: the response is not JSON, so another service may be at that address", s.address)
 	}
-	err = json.NewDecoder(io.LimitReader(answer.Body, maxResponseBytes)).Decode(&o)
+	err = json.NewDecoder(io.LimitReader(response.Body, maxResponseBytes)).Decode(&o)
 	if err == nil && o.Namespace != namespace {
 		err = errors.New("the response is for a different namespace")
 	}
@@ -122,13 +122,13 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 }
 
 // retryIfUnavailable has who comes among many others ask again in a moment.
-func retryIfUnavailable(ctx context.Context, answer *http.Response, err error) (bool, error) {
-	return err == nil && answer.StatusCode == http.StatusServiceUnavailable, ctx.Err()
+func retryIfUnavailable(ctx context.Context, response *http.Response, err error) (bool, error) {
+	return err == nil && response.StatusCode == http.StatusServiceUnavailable, ctx.Err()
 }
 
 // explainStatus says what a status means, and what to do.
-func explainStatus(answer *http.Response) string {
-	switch answer.StatusCode {
+func explainStatus(response *http.Response) string {
+	switch response.StatusCode {
 	case http.StatusUnauthorized:
 		return "your token was rejected; check that the kubeconfig is for this cluster"
 	case http.StatusForbidden:
@@ -138,8 +138,8 @@ func explainStatus(answer *http.Response) string {
 	case http.StatusBadGateway, http.StatusServiceUnavailable:
 		return "nodefence cannot reach the API server right now; try again"
 	}
-	if answer.StatusCode/100 == 3 {
+	if response.StatusCode/100 == 3 {
 		return "the server sent a redirect, which is not followed to protect your token; pass the final URL to --server"
 	}
-	return "unexpected status " + answer.Status
+	return "unexpected status " + response.Status
 }

@@ -28,7 +28,7 @@ type snapshot struct {
 	cases    []*v1alpha1.FencingCase
 	machines []*v1alpha1.FencingMachine
 	requests []*v1alpha1.FencingRequest
-	// outages are the channels that do not reach people, and blind says why they are not known, if so.
+	// outages are the channels that do not reach people, and problem says why they are not known, if so.
 	outages      []message.Outage
 	outagesError string
 	// unreadable says of those of the last three that cannot be read why not.
@@ -104,7 +104,7 @@ func listNodes(ctx context.Context, c *cli.Cluster) (all []*corev1.Node, err err
 
 // readChannelOutages reads which channels do not reach people, or says why that is not known: the rest is worth to be seen without
 // it.
-func readChannelOutages(ctx context.Context, c *cli.Cluster) (all []message.Outage, blind string) {
+func readChannelOutages(ctx context.Context, c *cli.Cluster) (all []message.Outage, problem string) {
 	all, err := cli.ChannelOutages(ctx, c.API.CoordinationV1(), "")
 	switch {
 	case apierrors.IsForbidden(err):

@@ -49,7 +49,7 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 		return err
 	}
 	controller := readController(ctx, cl.API.CoordinationV1())
-	_, drawn := cli.Terminal(out)
+	_, interactive := cli.Terminal(out)
 	tick := time.NewTicker(redrawInterval)
 	defer tick.Stop()
 	for {
@@ -57,12 +57,12 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 		case <-ctx.Done():
 			return nil
 		case <-changed:
-			sleep(ctx, debounceDelay)
+			time.Sleep(debounceDelay)
 		case <-tick.C:
 			before, was := last.outages, controller
 			controller = readController(ctx, cl.API.CoordinationV1())
 			last.outages, last.outagesError = readChannelOutages(ctx, cl)
-			if !drawn && controller == was && slices.EqualFunc(before, last.outages, sameOutage) {
+			if !interactive && controller == was && slices.EqualFunc(before, last.outages, sameOutage) {
 				continue
 			}
 		}
@@ -71,7 +71,7 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 		seen.outagesError = last.outagesError
 		c := seen.view(time.Now())
 		switch {
-		case drawn && f.Output == "table":
+		case interactive && f.Output == "table":
 			_, _ = io.WriteString(out, clearScreen)
 		case f.Output == "table":
 			_, _ = fmt.Fprintf(out, "--- %s\n", c.Now.UTC().Format(time.RFC3339))
@@ -87,13 +87,6 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 // sameOutage tells whether nothing is new but that it lasts.
 func sameOutage(a, b message.Outage) bool {
 	return a.Channel == b.Channel && a.Since.Equal(b.Since) && a.Answer == b.Answer
-}
-
-func sleep(ctx context.Context, d time.Duration) {
-	select {
-	case <-ctx.Done():
-	case <-time.After(d):
-	}
 }
 
 // watchSnapshot watches what a snapshot has, and tells of each change.
@@ -117,7 +110,7 @@ func startInformer(ctx context.Context, c *cli.Cluster, of schema.GroupVersionRe
 		ListWithContextFunc:  withFieldSelector(fields, func(ctx context.Context, opts metav1.ListOptions) (runtime.Object, error) { return r.List(ctx, opts) }),
 		WatchFuncWithContext: withFieldSelector(fields, r.Watch),
 	}, &unstructured.Unstructured{}, 0, cache.Indexers{})
-	tell := func() {
+	notify := func() {
 		select {
 		case changed <- struct{}{}:
 		default:
@@ -125,17 +118,17 @@ func startInformer(ctx context.Context, c *cli.Cluster, of schema.GroupVersionRe
 	}
 	// It fails only once the informer runs.
 	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
-		AddFunc: func(any) { tell() }, UpdateFunc: func(_, _ any) { tell() }, DeleteFunc: func(any) { tell() },
+		AddFunc: func(any) { notify() }, UpdateFunc: func(_, _ any) { notify() }, DeleteFunc: func(any) { notify() },
 	})
 	go informer.RunWithContext(ctx)
 	return informer
 }
 
-func withFieldSelector[T any](fields string, ask func(context.Context, metav1.ListOptions) (T, error)) func(context.Context, metav1.ListOptions) (T, error) {
+func withFieldSelector[T any](fields string, call func(context.Context, metav1.ListOptions) (T, error)) func(context.Context, metav1.ListOptions) (T, error) {
 	return func(ctx context.Context, opts metav1.ListOptions) (T, error) {
 		return kube.Narrowed(fields, func(fields string) (T, error) {
 			opts.FieldSelector = fields
-			return ask(ctx, opts)
+			return call(ctx, opts)
 		})
 	}
 }
