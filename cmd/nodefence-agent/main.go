@@ -1,5 +1,6 @@
-// Command nodefence-agent feeds a node's hardware watchdog for as long as the node is part of its cluster, so that its
-// silence proves that it has ended (docs/providers/watchdog.md).
+// Command nodefence-agent feeds a node's hardware watchdog while the node is part of its cluster.
+// If the agent stops responding, that proves that the machine was reset or is off
+// (docs/providers/watchdog.md).
 package main
 
 import (
@@ -21,7 +22,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/host"
 )
 
-// version is set by the build.
+// version is set by the linker.
 var version = "dev"
 
 func main() {
@@ -90,7 +91,7 @@ func run(args []string, out io.Writer) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	signal.Ignore(syscall.SIGPIPE) // who reads the log may end, as a container runtime that is upgraded
+	signal.Ignore(syscall.SIGPIPE) // the log reader may exit, as in a container runtime upgrade
 	o.Machine = &o.machine
 	o.Log = slog.New(slog.NewJSONHandler(newNonBlockingWriter(out), nil)).With("node", o.Node)
 	o.API, err = agent.NewAPI(o.server, o.account)

@@ -12,23 +12,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// An agent that does not get its turn has its machine reset. That is safe, and nobody wants it.
+// This file keeps the agent from stalling. A stalled agent gets its machine reset, which is safe
+// but disruptive.
 
-// lockMemory keeps the process small, and all of it from being paged out.
+// lockMemory keeps the process small and prevents it from being paged out.
 func lockMemory() error {
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(50)
 	// Huge pages would round each part of the heap up to 2 MB.
 	_ = unix.Prctl(unix.PR_SET_THP_DISABLE, 1, 0, 0, 0)
-	// On fault: Go maps far more than it ever touches.
+	// Lock on fault, because Go maps far more memory than it uses.
 	if err := unix.Mlockall(unix.MCL_CURRENT | unix.MCL_FUTURE | unix.MCL_ONFAULT); err != nil {
 		return fmt.Errorf("lock the memory: %w", err)
 	}
 	return nil
 }
 
-// setRealtimePriority gives each thread the lowest real-time priority, which is above all ordinary work. New threads inherit it; the
-// second pass is for one that was made during the first.
+// setRealtimePriority gives each thread the lowest real-time priority, which is above all normal
+// processes. New threads inherit it. The second pass covers threads that were created during the
+// first.
 func setRealtimePriority() error {
 	for range 2 {
 		threads, err := os.ReadDir("/proc/self/task")
@@ -45,14 +47,15 @@ func setRealtimePriority() error {
 	return nil
 }
 
-// lines is a log that drops what nobody reads: a full pipe must not stop the feeding.
+// nonBlockingWriter drops log lines when its buffer is full, because a blocked pipe must not stop
+// the watchdog feed.
 type nonBlockingWriter chan []byte
 
 func newNonBlockingWriter(out io.Writer) io.Writer {
 	l := make(nonBlockingWriter, 64)
 	go func() {
 		for line := range l {
-			_, _ = out.Write(line) // there is nowhere else to say so
+			_, _ = out.Write(line) // there is nowhere to report the error
 		}
 	}()
 	return l

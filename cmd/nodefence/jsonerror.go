@@ -11,10 +11,11 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// jsonError is what -o json gives in the place of a result. Its form is stable: fields are added, never renamed.
+// jsonError is the output of -o json when a command fails. Its fields are stable: add new ones, but
+// never rename any.
 type jsonError struct {
 	Error string `json:"error"`
-	// Problems are those of a configuration that is not valid.
+	// Problems is set for an invalid configuration.
 	Problems []configProblem `json:"problems,omitempty"`
 }
 
@@ -24,7 +25,8 @@ type configProblem struct {
 	Message string `json:"message"`
 }
 
-// setArgs hands the command line over. Its flags are read up to the first wrong one, and --output counts behind that, too.
+// setArgs sets the command line. Parsing stops at the first invalid flag, so the error handler
+// looks for --output again.
 func setArgs(root *cobra.Command, args []string) {
 	root.SetArgs(args)
 	root.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
@@ -33,17 +35,17 @@ func setArgs(root *cobra.Command, args []string) {
 			outputOnly.ParseErrorsAllowlist.UnknownFlags = true
 			outputOnly.SetOutput(io.Discard)
 			outputOnly.AddFlag(output)
-			_ = outputOnly.Parse(args) // the first error is told
+			_ = outputOnly.Parse(args) // only the first error is reported
 		}
 		return err
 	})
 }
 
-// writeJSONError gives an error as JSON where that was asked for and nothing was printed: a command that ends with an exit status
-// outputOnly has printed its result.
+// writeJSONError writes err as JSON if -o json was given. It skips a bare exit status, because that
+// command has already printed its result.
 func writeJSONError(ran *cobra.Command, err error) {
 	format := ran.Flags().Lookup("output")
-	_, printed := err.(cli.ExitStatus) //nolint:errorlint // one that is wrapped has a message, which was not printed
+	_, printed := err.(cli.ExitStatus) //nolint:errorlint // a wrapped status has a message that is not in the JSON output yet
 	if err == nil || printed || format == nil || format.Value.String() != "json" {
 		return
 	}
@@ -54,5 +56,5 @@ func writeJSONError(ran *cobra.Command, err error) {
 			f.Problems = append(f.Problems, configProblem{Line: p.Line, Path: p.Path, Message: p.Message})
 		}
 	}
-	_ = cli.WriteData(ran.OutOrStdout(), "json", f) // the exit status tells, too
+	_ = cli.WriteData(ran.OutOrStdout(), "json", f) // the exit status still reports the failure
 }

@@ -41,7 +41,7 @@ func execute() int {
 	return runRoot(ctx, root)
 }
 
-// runRoot does what the command line says, and gives the exit status.
+// runRoot executes the command and returns the exit status.
 func runRoot(ctx context.Context, root *cobra.Command) int {
 	ran, err := root.ExecuteContextC(ctx)
 	writeJSONError(ran, err)

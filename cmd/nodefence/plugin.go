@@ -10,8 +10,8 @@ import (
 // pluginName is the file name by which kubectl finds the program.
 const pluginName = "kubectl-nodefence"
 
-// usePluginName has the help speak of the program as it was called: kubectl runs it as a plugin
-// under another name.
+// usePluginName changes the help to say "kubectl nodefence" if the program runs as a kubectl
+// plugin.
 func usePluginName(root *cobra.Command, program string) {
 	if strings.TrimSuffix(filepath.Base(program), ".exe") != pluginName {
 		return

@@ -13,14 +13,13 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-// The linker sets these for `make build` and for the image. Go's own record of the
-// commit is used where they are empty: it is missing in an image's build, which sees
-// no repository.
+// These are set by the linker in `make build` and in the image build. If they are empty, Go's build
+// information is used. The image build cannot rely on that, because it has no Git repository.
 var version, commit, commitDate string
 
 func init() { cli.Build = thisBuild() }
 
-// thisBuild says what this program was built from.
+// thisBuild returns the version and commit of this program.
 func thisBuild() metrics.Build {
 	info, ok := debug.ReadBuildInfo()
 	if !ok {
@@ -32,7 +31,7 @@ func thisBuild() metrics.Build {
 func buildFrom(version, commit, commitDate string, info *debug.BuildInfo) metrics.Build {
 	b := metrics.Build{Version: version, Commit: commit, CommitDate: commitDate, GoVersion: runtime.Version(), Platform: runtime.GOOS + "/" + runtime.GOARCH}
 	if b.Version == "" {
-		b.Version = info.Main.Version // what `go install MODULE@VERSION` was asked for
+		b.Version = info.Main.Version // set by `go install MODULE@VERSION`
 	}
 	if b.Version == "" || b.Version == "(devel)" {
 		b.Version = "dev"

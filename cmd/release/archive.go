@@ -17,14 +17,14 @@ import (
 	"time"
 )
 
-// entry is a file of an archive.
+// entry is a file in an archive.
 type entry struct {
-	// name is its path there, and from where it is now.
+	// name is the path in the archive, and from is the path on disk.
 	name, from string
 	mode       int64
 }
 
-// below gives the files of a directory, in the order of their names.
+// filesIn returns the files below dir in lexical order, with as in place of dir in their names.
 func filesIn(dir, as string) (all []entry, err error) {
 	err = filepath.WalkDir(dir, func(path string, d fs.DirEntry, err error) error {
 		if err != nil || d.IsDir() {
@@ -37,7 +37,7 @@ func filesIn(dir, as string) (all []entry, err error) {
 	return all, err
 }
 
-// writeTar writes files with nothing in it that differs from one machine to another: no owner, and one time for all.
+// writeTar writes a reproducible archive: the files have no owner, and all have the same time.
 func writeTar(out io.Writer, at time.Time, files []entry) error {
 	archive := tar.NewWriter(out)
 	made := map[string]bool{".": true}
@@ -80,7 +80,7 @@ func addFile(archive *tar.Writer, at time.Time, f entry) error {
 	return err
 }
 
-// create writes a file, and makes sure that it is whole.
+// create writes a file, and returns the errors from both writing and closing it.
 func create(path string, write func(io.Writer) error) error {
 	f, err := os.Create(path)
 	if err != nil {
@@ -89,7 +89,7 @@ func create(path string, write func(io.Writer) error) error {
 	return errors.Join(write(f), f.Close())
 }
 
-// zipped compresses what is written. Its header has no time.
+// writeGzip compresses the output of write. The header has no timestamp.
 func writeGzip(out io.Writer, write func(io.Writer) error) error {
 	z, err := gzip.NewWriterLevel(out, gzip.BestCompression)
 	if err != nil {
@@ -98,7 +98,7 @@ func writeGzip(out io.Writer, write func(io.Writer) error) error {
 	return errors.Join(write(z), z.Close())
 }
 
-// archives packs each program with its licences.
+// archives packs each binary with the licence texts.
 func (r *release) archives(_ context.Context, work string) error {
 	texts, err := filesIn(filepath.Join(work, "licenses"), "licenses")
 	if err != nil {
@@ -116,7 +116,7 @@ func (r *release) archives(_ context.Context, work string) error {
 	return nil
 }
 
-// checksums are as sha256sum writes them: `sha256sum --check SHA256SUMS`.
+// checksums writes SHA256SUMS for `sha256sum --check`.
 func (r *release) checksums(context.Context, string) error {
 	files, err := os.ReadDir(r.out)
 	if err != nil {
@@ -146,7 +146,7 @@ func fileSHA256(path string) (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// sorted puts files into the order of their names.
+// sorted returns the files sorted by name.
 func sorted(files []entry) []entry {
 	return slices.SortedFunc(slices.Values(files), func(a, b entry) int { return strings.Compare(a.name, b.name) })
 }

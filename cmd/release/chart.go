@@ -11,9 +11,9 @@ import (
 	chartutil "helm.sh/helm/v4/pkg/chart/v2/util"
 )
 
-// chart packs the chart as `helm package` does, but with one time for all files.
+// chart packs the chart like `helm package`, but with the same time for all files.
 func (r *release) chart(context.Context, string) error {
-	slog.SetLogLoggerLevel(slog.LevelWarn) // it tells of each link that it follows
+	slog.SetLogLoggerLevel(slog.LevelWarn) // Helm logs each symbolic link that it follows
 	c, err := loader.LoadDir(filepath.Join(r.root, "config", "chart"))
 	if err != nil {
 		return err

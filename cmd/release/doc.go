@@ -1,8 +1,7 @@
-// Command release builds all that a release consists of, the same bytes for everybody who builds the same commit:
-// `make release` runs it.
+// Command release builds the files of a release reproducibly: the same commit yields the same
+// bytes. `make release` runs it. It only packages: the Makefile compiles the binaries, and config/
+// defines the installation.
 //
-// It is a module of its own, so that who uses nodefence as a library does not get what images, charts and plugins take.
-//
-// What lives here: how each part is packed, one file each. What must not: how the program is compiled, which the Makefile
-// knows, and what is installed, which config/ has.
+// It is a separate module, so that users of nodefence as a library do not depend on the image,
+// chart and plugin tooling.
 package main

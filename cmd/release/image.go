@@ -16,11 +16,11 @@ import (
 	"golang.org/x/crypto/x509roots/fallback/bundle"
 )
 
-// roots is where Go's programs look for the certificates of the authorities that they trust.
+// roots is where Go programs look for trusted CA certificates.
 const roots = "etc/ssl/certs/ca-certificates.crt"
 
-// image writes the image of all architectures as an archive of an OCI layout: what the Dockerfile builds as slim, but
-// without a container engine.
+// image writes a multi-architecture image as an OCI layout archive. It matches the Dockerfile's
+// slim target, but needs no container engine.
 func (r *release) image(_ context.Context, work string) error {
 	rest, err := r.commonFiles(work)
 	if err != nil {
@@ -39,7 +39,7 @@ func (r *release) image(_ context.Context, work string) error {
 	if err != nil {
 		return err
 	}
-	// By the first name skopeo and podman find it, by the second docker and containerd do.
+	// skopeo and podman use the first annotation; docker and containerd use the second.
 	names := map[string]string{"org.opencontainers.image.ref.name": r.version, "io.containerd.image.name": imageRepository + ":" + r.version}
 	if err := written.AppendIndex(all, layout.WithAnnotations(names)); err != nil {
 		return err
@@ -51,13 +51,13 @@ func (r *release) image(_ context.Context, work string) error {
 	return create(r.file("nodefence_"+r.version+"_image.tar"), func(out io.Writer) error { return writeTar(out, r.at, sorted(files)) })
 }
 
-// restOfImage gives what is the same for all architectures.
+// commonFiles returns the files of the image that are the same for all architectures.
 func (r *release) commonFiles(work string) ([]entry, error) {
 	path := filepath.Join(work, "roots.pem")
 	err := create(path, func(out io.Writer) error {
 		for root := range bundle.Roots() {
 			if root.Constraint != nil {
-				continue // it is trusted for old certificates only, which a file cannot say
+				continue // a PEM file cannot limit trust to older certificates
 			}
 			if err := pem.Encode(out, &pem.Block{Type: "CERTIFICATE", Bytes: root.Certificate}); err != nil {
 				return err

@@ -15,21 +15,20 @@ import (
 	"time"
 )
 
-// published is where the image is published.
 const imageRepository = "ghcr.io/nodefence/nodefence"
 
-// source is where the project is hosted.
+// source is the URL of the project's repository.
 const source = "https://github.com/nodefence/nodefence"
 
-// release is what is built.
+// release describes the release to build.
 type release struct {
-	// root is the repository, and out the directory for the files.
+	// root is the repository, and out is the output directory.
 	root, out string
-	// version is as tags have it: v1.2.3.
+	// version has the form of a tag, such as v1.2.3.
 	version, commit string
-	// architectures are those of the machines that nodefence is to run on, under Linux.
+	// architectures are GOARCH values. The operating system is always Linux.
 	architectures []string
-	// at is the time of the commit, which all files bear.
+	// at is the commit time, which is used as the time of every file.
 	at time.Time
 }
 
@@ -62,7 +61,7 @@ func run(ctx context.Context, args []string) error {
 	return r.build(ctx)
 }
 
-// semver is a version as Go, Helm and krew all take it.
+// semver matches the versions that Go, Helm and krew all accept.
 var semver = regexp.MustCompile(`^v(0|[1-9]\d*)\.(0|[1-9]\d*)\.(0|[1-9]\d*)(-[0-9A-Za-z.-]+)?$`)
 
 func (r *release) check(at string) (err error) {
@@ -80,7 +79,8 @@ func (r *release) check(at string) (err error) {
 	return err
 }
 
-// build makes all parts. Each is written where it belongs at once: a release that fails has no checksums.
+// build writes each part directly to the output directory. The checksums come last, so a failed
+// release has none.
 func (r *release) build(ctx context.Context) error {
 	if err := r.cleanOutput(); err != nil {
 		return err
@@ -89,7 +89,7 @@ func (r *release) build(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	defer func() { _ = os.RemoveAll(work) }() // it is in the system's place for that
+	defer func() { _ = os.RemoveAll(work) }() // leftovers in the temporary directory are harmless
 	for _, step := range []struct {
 		what string
 		do   func(context.Context, string) error
@@ -106,7 +106,8 @@ func (r *release) build(ctx context.Context) error {
 	return nil
 }
 
-// empty makes the directory for the files, and removes those of an earlier release. It touches nothing else.
+// cleanOutput creates the output directory and deletes an earlier release from it. It fails if
+// there are other files.
 func (r *release) cleanOutput() error {
 	old, err := os.ReadDir(r.out)
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
@@ -126,5 +127,5 @@ func (r *release) cleanOutput() error {
 	return os.MkdirAll(r.out, 0o755)
 }
 
-// file gives the path of a file of the release.
+// file returns the path of a file in the output directory.
 func (r *release) file(name string) string { return filepath.Join(r.out, name) }

@@ -12,7 +12,7 @@ import (
 
 // manifests writes what `kubectl apply -k config/deploy` applies, with the image of this version.
 func (r *release) manifests(_ context.Context, work string) error {
-	dir, err := filepath.EvalSymlinks(work) // as kustomize sees it
+	dir, err := filepath.EvalSymlinks(work) // kustomize resolves symbolic links too
 	if err != nil {
 		return err
 	}

@@ -7,8 +7,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// manifest is krew's form of a plugin (https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest). Its own types come with
-// a Kubernetes client of 2019, which nothing else here could be built with.
+// manifest is a krew plugin manifest
+// (https://krew.sigs.k8s.io/docs/developer-guide/plugin-manifest). krew's own types depend on a
+// Kubernetes client from 2019, which conflicts with the other dependencies.
 type manifest struct {
 	APIVersion string            `json:"apiVersion"`
 	Kind       string            `json:"kind"`
@@ -32,7 +33,7 @@ type platform struct {
 	Files    []map[string]string          `json:"files"`
 }
 
-// plugin writes the manifest by which krew installs the program as `kubectl nodefence`.
+// plugin writes the manifest with which krew installs `kubectl nodefence`.
 func (r *release) plugin(context.Context, string) error {
 	p := manifest{
 		APIVersion: "krew.googlecontainertools.github.com/v1alpha2", Kind: "Plugin", Metadata: map[string]string{"name": "nodefence"},

@@ -29,6 +29,7 @@ type captureFlags struct {
 	configFlags
 }
 
+// NewCaptureCommand returns the capture command.
 func NewCaptureCommand() *cobra.Command {
 	f := captureFlags{}
 	cmd := &cobra.Command{
@@ -108,7 +109,8 @@ func runCapture(ctx context.Context, f captureFlags, node string, out, errs io.W
 	return nil
 }
 
-// managementPath finds how a node's machine is to be asked.
+// managementPath returns the node's path through the named provider, or its first path if provider
+// is empty.
 func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error) {
 	switch {
 	case a.Problem != "":
@@ -128,7 +130,7 @@ func managementPath(a fleet.Assignment, node, provider string) (fleet.Way, error
 	return fleet.Way{}, fmt.Errorf("--provider: node %s does not use provider %q", node, provider)
 }
 
-// captureOptions gives a provider's options, if what its driver asks can be written down.
+// captureOptions returns a provider's options, or an error if its driver does not support capture.
 func captureOptions(cfg *config.Configuration, provider string) (json.RawMessage, error) {
 	for i := range cfg.Providers {
 		switch p := &cfg.Providers[i]; {
@@ -156,21 +158,21 @@ func writeCapture(name string, c *capture.Capture) error {
 	return nil
 }
 
-// CaptureResult is what nodefence concludes from a capture.
+// CaptureResult is the output of check --capture.
 type CaptureResult struct {
 	Power    string `json:"power"`
 	Identity string `json:"identity"`
-	// Why says how the identity compares.
+	// Why explains the result of the identity comparison.
 	Why      string `json:"why,omitempty"`
 	Failure  string `json:"failure,omitempty"`
 	Message  string `json:"message,omitempty"`
 	Conflict string `json:"conflict,omitempty"`
 	Raw      string `json:"raw,omitempty"`
-	// Wrong is what differs from what the capture says is right.
+	// Wrong lists the differences from the capture's expected result.
 	Wrong []string `json:"wrong"`
 }
 
-// checkCapture reads a capture as if it were the machine.
+// checkCapture evaluates a capture as if it were the machine.
 func checkCapture(ctx context.Context, f checkFlags, out io.Writer) error {
 	c, err := capture.Load(f.capture)
 	if err != nil {
@@ -199,7 +201,7 @@ func checkCapture(ctx context.Context, f checkFlags, out io.Writer) error {
 	return err
 }
 
-// print is for people; judged is set where the capture says what is right.
+// print writes the result as text. judged is true if the capture has an expected result.
 func (c *CaptureResult) print(out io.Writer, judged bool) {
 	fmt.Fprintf(out, "power     %s\nidentity  %s: %s\n", c.Power, c.Identity, c.Why)
 	for _, line := range []struct{ name, text string }{{"failure", strings.TrimSpace(c.Failure + " " + c.Message)}, {"conflict", c.Conflict}, {"raw", c.Raw}} {

@@ -56,6 +56,7 @@ type checkFlags struct {
 	parallel          int
 }
 
+// NewCommand returns the check command.
 func NewCommand() *cobra.Command {
 	f := checkFlags{}
 	cmd := &cobra.Command{
@@ -174,7 +175,8 @@ func runCheck(ctx context.Context, f checkFlags, out, errs io.Writer) error {
 	return nil
 }
 
-// checkMachines asks the machines of all nodes, and says what else is strange about these.
+// checkMachines queries the machines of all nodes, and warns about empty groups and unmanaged
+// nodes.
 func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration, cl *cli.Cluster, given cli.Accounts, errs io.Writer) ([]Result, error) {
 	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -199,7 +201,7 @@ func checkMachines(ctx context.Context, f checkFlags, cfg *config.Configuration,
 	return results, nil
 }
 
-// checkNodes asks every managed node's machine once.
+// checkNodes queries the machine of each managed node once through each of its providers.
 func checkNodes(ctx context.Context, f checkFlags, fleet fleet.Fleet, learned machines.Learned, nodes []corev1.Node, progress io.Writer) (results []Result, unmanaged []string) {
 	shared := map[string]int{}
 	claimed := map[string]int{}

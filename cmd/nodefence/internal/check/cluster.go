@@ -28,17 +28,17 @@ import (
 
 var crdResource = schema.GroupVersionResource{Group: "apiextensions.k8s.io", Version: "v1", Resource: "customresourcedefinitions"}
 
-// checkCluster looks whether the cluster has what nodefence needs, and asks no machine.
+// checkCluster checks that the cluster has what nodefence needs. It queries no machine.
 func checkCluster(ctx context.Context, f checkFlags, cfg *config.Configuration, cl *cli.Cluster, out io.Writer) error {
 	findings := []installation.Finding{serverFinding(ctx, cl, cfg)}
 	self, err := cl.WhoAmI(ctx)
 	if err != nil {
-		self = "" // before Kubernetes 1.28: then others are asked about the account
+		self = "" // before Kubernetes 1.28; the account is then checked as another user
 	}
 	c := installation.Cluster{Client: cl.Dynamic, Namespace: f.namespace, Self: self, Account: f.account}
 	wanted := manifests.Requirements(cfg)
 	_, err = cl.Dynamic.Resource(crdResource).Get(ctx, v1alpha1.FencingRemediations.GroupResource().String(), metav1.GetOptions{})
-	wanted.Features["detectors"] = err == nil // who has begun to install them needs all of it
+	wanted.Features["detectors"] = err == nil // a partial installation must be completed
 	_, err = cl.Dynamic.Resource(crdResource).Get(ctx, "prometheusrules."+installation.Monitoring, metav1.GetOptions{})
 	wanted.Features[installation.Monitoring] = err == nil
 	found, err := installation.Look(ctx, c, config.Manifests, wanted)
@@ -73,8 +73,9 @@ func serverFinding(ctx context.Context, cl *cli.Cluster, cfg *config.Configurati
 	return f
 }
 
-// taintGateWarning says why workloads may not leave a tainted node, as far as the API server tells; it
-// is asked only where the feature gate can be off, and the configuration does not say that it is on.
+// taintGateWarning returns a warning if the API server's metrics show that the out-of-service
+// feature gate is disabled. It queries them only if this version allows that, and the configuration
+// does not declare the gate enabled.
 func taintGateWarning(ctx context.Context, c *cli.Cluster, cfg *config.Configuration) string {
 	if cli.MaxMode(cfg) == fencing.Observe || cfg.Kubernetes.OutOfServiceTaint || !kube.GateMayBeOff(c.Server) {
 		return ""
@@ -83,7 +84,7 @@ func taintGateWarning(ctx context.Context, c *cli.Cluster, cfg *config.Configura
 	defer cancel()
 	metrics, err := c.API.CoreV1().RESTClient().Get().AbsPath("/metrics").Stream(ctx)
 	if err != nil {
-		return "" // few may read them, and the gate is on by default
+		return "" // few users may read metrics, and the gate is enabled by default
 	}
 	defer metrics.Close()
 	off, err := kube.GateSaidOff(metrics)
@@ -93,8 +94,7 @@ func taintGateWarning(ctx context.Context, c *cli.Cluster, cfg *config.Configura
 	return "the API server runs with the feature gate " + kube.TaintGate + " disabled; if it is also disabled on kube-controller-manager, workloads do not fail over from a tainted node"
 }
 
-// secretFindings looks whether the Secrets hold what they must, with the reader's own
-// permissions.
+// secretFindings checks the contents of the Secrets, using the caller's permissions.
 func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster) (findings []installation.Finding) {
 	secrets := kube.SecretReader{Client: cl.API}
 	look := func(s *config.SecretReference, user, keys string, read func() error) {
@@ -106,7 +106,7 @@ func secretFindings(ctx context.Context, cfg *config.Configuration, cl *cli.Clus
 		case apierrors.IsForbidden(err):
 			f = unknownFinding(f.What, err)
 		case err != nil:
-			// It may be there without a key, so it is applied and not created.
+			// Use apply rather than create, because the Secret may exist and only lack a key.
 			f.Status, f.Message = installation.Missing, err.Error()
 			f.Remedy = fmt.Sprintf("kubectl create secret generic %s --namespace %s %s --dry-run=client -o yaml | kubectl apply -f -", s.Name, s.Namespace, keys)
 		}
@@ -138,7 +138,7 @@ func unknownFinding(what string, err error) installation.Finding {
 	return installation.Finding{Status: installation.Unknown, What: what, Message: providers.CleanRaw(err.Error()), Remedy: "run the check again as a user who is allowed to read it"}
 }
 
-// leaderFinding looks whether a controller leads.
+// leaderFinding checks that a controller is the leader.
 func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now time.Time) installation.Finding {
 	name := election.DefaultSettings().Name
 	namespace := flags.namespace
@@ -161,7 +161,8 @@ func leaderFinding(ctx context.Context, cl *cli.Cluster, flags configFlags, now 
 	return f
 }
 
-// nodesFinding looks whether every node has a Lease: nodefence taints none without (S4).
+// nodesFinding checks that every node has a Lease, because nodefence never taints a node without
+// one (S4).
 func nodesFinding(ctx context.Context, cl *cli.Cluster) installation.Finding {
 	f := installation.Finding{Status: installation.OK, What: "Leases of the nodes in " + corev1.NamespaceNodeLease}
 	nodes, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
@@ -207,7 +208,7 @@ func printFindings(out io.Writer, format string, findings []installation.Finding
 	}
 	text := inspect.Page{table}.Text(cli.StyleOf(out))
 	if len(remedies) > 0 {
-		text += "\nHow to fix:\n" // each on one line, however long: it is to be copied
+		text += "\nHow to fix:\n" // not wrapped, so that the commands can be copied
 	}
 	for _, r := range remedies {
 		text += "  " + cli.Printable(r) + "\n"

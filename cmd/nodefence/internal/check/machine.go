@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Result is the row of one way to a node's machine.
+// Result is the outcome of querying one node's machine through one provider.
 type Result struct {
 	Node     string `json:"node"`
 	Group    string `json:"group,omitempty"`
@@ -24,33 +24,31 @@ type Result struct {
 	Provider string `json:"provider,omitempty"`
 	Driver   string `json:"driver,omitempty"`
 	Address  string `json:"address,omitempty"`
-	// Fenceable: reachable, the right machine, a power state that is known, and an
-	// account that may do what the group's mode needs.
+	// Fenceable requires a reachable machine with the right identity and a known power state, and
+	// an account with the permissions that the group's mode needs.
 	Fenceable bool `json:"fenceable"`
-	// Reason is why not, or why not for long.
+	// Reason explains why the machine is not fenceable, or soon will not be.
 	Reason    string `json:"reason,omitempty"`
 	Reachable bool   `json:"reachable"`
 	Identity  string `json:"identity,omitempty"`
 	Power     string `json:"power,omitempty"`
 	// RestorePolicy is what the machine does when mains power returns.
 	RestorePolicy string `json:"restorePolicy,omitempty"`
-	// PowerOff is whether the account may power the machine off, where that is needed
-	// and known.
+	// PowerOff is the account's permission to power off, if that is needed and known.
 	PowerOff string `json:"powerOff,omitempty"`
-	// TrustedUntil is when the provider's certificate expires, if its date counts.
+	// TrustedUntil is when the provider's certificate expires, if expiry is enforced.
 	TrustedUntil *time.Time `json:"trustedUntil,omitempty"`
-	// Milliseconds is how long the reading took; at least 1 where there was one.
+	// Milliseconds is the duration of the reading. It is at least 1 if there was a reading.
 	Milliseconds int64  `json:"milliseconds,omitempty"`
 	Failure      string `json:"failure,omitempty"`
 	Message      string `json:"message,omitempty"`
-	// Weaknesses are ways in which others could get at the machine. None of them keeps
-	// it from being fenced.
+	// Weaknesses could give others access to the machine. They do not prevent fencing.
 	Weaknesses []providers.Weakness `json:"weaknesses,omitempty"`
-	// Unaudited is why not all of them could be looked for.
+	// Unaudited explains why the search for weaknesses is incomplete.
 	Unaudited string `json:"unaudited,omitempty"`
 }
 
-// checkNode asks a node's machine once, by one provider.
+// checkNode queries a node's machine once through one provider.
 func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way) Result {
 	r := Result{Node: n.Name, Group: p.Group, Mode: p.Mode.String(), Provider: w.Provider}
 	if w.Unaddressed != "" {
@@ -71,7 +69,7 @@ func checkNode(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Wa
 	return r
 }
 
-// read fills in what one reading of the machine tells.
+// read takes one reading and records it in r.
 func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w fleet.Way, m providers.Machine) {
 	begin := time.Now()
 	reading, access := providers.Survey(ctx, w.Driver, m, w.NeedsPowerOff(p))
@@ -82,7 +80,7 @@ func (r *Result) read(ctx context.Context, n *corev1.Node, p fencing.Policy, w f
 	}
 	judged := fencing.JudgeReadiness(p, w.Source, reading, access)
 	if judged.Reason == fencing.ReasonOffWhileReady && !kube.IsReady(n) {
-		judged = fencing.Readiness{} // as it should be
+		judged = fencing.Readiness{} // Off is plausible for a node that is not Ready
 	}
 	r.Fenceable, r.Reason = judged.Ready(), string(judged.Reason)
 	if reading.Failed() {
@@ -106,7 +104,7 @@ func printResults(out io.Writer, format string, results []Result) error {
 	return err
 }
 
-// resultsPage has a line for each machine, and below it what is to be said of some.
+// resultsPage returns a table of all machines, followed by their problems and warnings.
 func resultsPage(results []Result) inspect.Page {
 	all := inspect.Part{Head: []string{"node", "group", "mode", "provider", "address", "identity", "power", "time", "fenceable"}}
 	problems := inspect.Part{Title: "Problems and warnings", Head: []string{"node", "provider", "reason", "message"}}

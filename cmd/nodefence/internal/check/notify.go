@@ -17,6 +17,7 @@ import (
 	"github.com/nodefence/nodefence/controller/notify"
 )
 
+// NewNotifyCommand returns the notify command.
 func NewNotifyCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:     "notify",
@@ -94,7 +95,7 @@ func testChannels(ctx context.Context, file string, a *cli.Access, ring time.Dur
 	return nil
 }
 
-// selectChannels gives the channels of these names, or all.
+// selectChannels returns the named channels, or all channels if names is empty.
 func selectChannels(all []config.Channel, names []string) ([]config.Channel, error) {
 	if len(all) == 0 {
 		return nil, errors.New("the configuration has no notifications; see docs/notifications.md to add a channel")
@@ -119,7 +120,7 @@ func selectChannels(all []config.Channel, names []string) ([]config.Channel, err
 	return some, nil
 }
 
-// checkChannels says which channels lack their secrets, and tells whether all have them.
+// checkChannels reports whether all channels have their secrets, and prints those that do not.
 func checkChannels(ctx context.Context, cfg *config.Configuration, cl *cli.Cluster, errs io.Writer) bool {
 	good := true
 	for i := range cfg.Notifications {

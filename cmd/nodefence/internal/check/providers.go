@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
+// NewProvidersCommand returns the providers command.
 func NewProvidersCommand() *cobra.Command {
 	output := "table"
 	cmd := &cobra.Command{
@@ -55,6 +56,7 @@ func printDrivers(out io.Writer, format string, drivers map[string]providers.Abo
 	return err
 }
 
+// Abilities returns the names of a driver's capabilities.
 func Abilities(a providers.About) (can []string) {
 	for _, ability := range []struct {
 		has  bool

@@ -25,6 +25,7 @@ type rehearseFlags struct {
 	grace time.Duration
 }
 
+// NewRehearseCommand returns the rehearse command.
 func NewRehearseCommand() *cobra.Command {
 	f := rehearseFlags{}
 	cmd := &cobra.Command{
@@ -133,7 +134,7 @@ func (f *rehearseFlags) rehearse(ctx context.Context, node string, cfg *config.C
 	return r, r.Cost(s)
 }
 
-// warnings say why nodefence, or Kubernetes, would not do what was played.
+// warnings returns the reasons why a real failure would not go as rehearsed.
 func (f *rehearseFlags) warnings(ctx context.Context, cl *cli.Cluster, cfg *config.Configuration) (all []string) {
 	if leader := leaderFinding(ctx, cl, f.configFlags, time.Now()); leader.Status == installation.Weak {
 		all = append(all, fmt.Sprintf("None of this would happen now: in namespace %s, %s. Run nodefence check --cluster to see what is missing.", f.namespace, leader.Message))

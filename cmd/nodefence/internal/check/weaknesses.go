@@ -11,8 +11,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// findWeaknesses looks how others could get at the machine. It runs after the reading
-// and changes nothing of what that found.
+// findWeaknesses audits the machine's access controls. It runs after the reading, and does not
+// change its result.
 func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.Way, m providers.Machine) {
 	if r.Failure == fencing.Unreachable.String() {
 		return
@@ -27,7 +27,7 @@ func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.W
 	if r.Failure != "" || w.NeedsPowerOff(p) {
 		return
 	}
-	// Here the controller never asks what the account may do beyond reading.
+	// In this mode, the controller never checks whether the account can do more than read.
 	if _, access := providers.Survey(ctx, w.Driver, m, true); access.PowerOff == fencing.Permitted {
 		r.Weaknesses = append(r.Weaknesses, providers.Weakness{
 			Name:    "MoreThanNeeded",
@@ -37,7 +37,7 @@ func (r *Result) findWeaknesses(ctx context.Context, p fencing.Policy, w fleet.W
 	}
 }
 
-// printWeaknesses tells each weakness once, with all nodes that have it.
+// printWeaknesses prints each weakness once, with all affected nodes.
 func printWeaknesses(out io.Writer, results []Result) {
 	nodes := map[providers.Weakness][]string{}
 	order := []providers.Weakness{}

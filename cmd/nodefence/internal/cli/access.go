@@ -8,16 +8,16 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// Access says which cluster is meant, and as whom: as kubectl's own flags do.
+// Access selects a cluster and a user, as kubectl's flags do.
 type Access struct {
 	Kubeconfig string
 	overrides  clientcmd.ConfigOverrides
-	// QPS and burst limit the calls to the API server that are not urgent; zero for what suits
-	// a command.
+	// QPS and Burst limit API requests that are not urgent. Zero selects defaults that suit a
+	// command.
 	QPS   float32
 	Burst int
-	// DisableCompression has the API server answer as it is: in its own cluster that costs both ends
-	// less than to compress hundreds of events a second.
+	// DisableCompression requests uncompressed responses. Inside a cluster, that is cheaper for
+	// both ends than compressing hundreds of events per second.
 	DisableCompression bool
 }
 
@@ -41,10 +41,11 @@ func (a *Access) AddClusterFlags(fl *pflag.FlagSet) {
 	fl.StringVar(&a.overrides.CurrentContext, "context", "", "kubeconfig context to use")
 }
 
-// ClientConfig finds the cluster: the flag, KUBECONFIG, ~/.kube/config, or the service account of
-// the pod.
+// ClientConfig returns the configuration from --kubeconfig, KUBECONFIG, ~/.kube/config or the pod's
+// service account.
 func (a *Access) ClientConfig() (*rest.Config, error) { return a.Loader().ClientConfig() }
 
+// Loader returns the kubeconfig loader, with the flags applied.
 func (a *Access) Loader() clientcmd.ClientConfig {
 	rules := clientcmd.NewDefaultClientConfigLoadingRules()
 	rules.ExplicitPath = a.Kubeconfig
@@ -56,6 +57,7 @@ func (a *Access) Impersonates() bool {
 	return a.overrides.AuthInfo.Impersonate != "" || len(a.overrides.AuthInfo.ImpersonateGroups) > 0
 }
 
+// DefaultNamespace returns the pod's namespace, or "nodefence" outside a pod.
 func DefaultNamespace() string {
 	b, err := os.ReadFile("/var/run/secrets/kubernetes.io/serviceaccount/namespace")
 	if err == nil && len(b) > 0 {

@@ -16,19 +16,21 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// account is one --account.
+// account is the value of one --account flag.
 type account struct{ Name, File string }
 
+// ParseAccount parses NAME=FILE or NAME.
 func ParseAccount(text string) (account, error) {
 	name, file, named := strings.Cut(text, "=")
 	if problems := validation.IsDNS1123Label(name); len(problems) > 0 || named && file == "" {
-		// Not repeated: other tools take USER:PASSWORD there.
+		// Do not echo the value: other tools take USER:PASSWORD here.
 		return account{}, errors.New("--account: expected NAME=FILE, such as bmc=bmc.yaml; NAME consists of lowercase letters, digits and hyphens, and FILE contains username and password")
 	}
 	return account{name, file}, nil
 }
 
-// Read gives the account in the file, or else in the cluster's Secret of that name; only that needs the cluster.
+// Read returns the credentials from the account's file or, without a file, from the Secret of that
+// name. cl may be nil if the account has a file.
 func (a account) Read(ctx context.Context, cl *Cluster, namespace string) (providers.Credentials, error) {
 	p := config.Provider{Name: a.Name, From: config.CredentialSource{File: a.File}}
 	var secrets config.SecretGetter
@@ -43,14 +45,15 @@ func (a account) Read(ctx context.Context, cl *Cluster, namespace string) (provi
 	return c, nil
 }
 
-// WarnAboutCredentials says why an account may not be what was meant.
+// WarnAboutCredentials prints a warning if the credentials may have been misread.
 func WarnAboutCredentials(errs io.Writer, c providers.Credentials) {
 	if c.Doubt != "" {
 		PrintWrapped(errs, "warning: %s", c.Doubt)
 	}
 }
 
-// WarnAboutCredentialFiles looks at the accounts that a configuration has in files. These may be in the controller's pod alone.
+// WarnAboutCredentialFiles checks the providers' credential files. It ignores a missing file, which
+// may exist only in the controller's pod.
 func WarnAboutCredentialFiles(ctx context.Context, cfg *config.Configuration, errs io.Writer) {
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
@@ -65,7 +68,7 @@ func WarnAboutCredentialFiles(ctx context.Context, cfg *config.Configuration, er
 	}
 }
 
-// Accounts take the place of Secrets that are yet to be made.
+// Accounts stand in for Secrets that do not exist yet.
 type Accounts struct {
 	ByName   map[types.NamespacedName]providers.Credentials
 	fallback config.SecretGetter
@@ -95,13 +98,13 @@ func ReadAccounts(ctx context.Context, flags []string, namespace string, errs io
 	return given, nil
 }
 
-// WithFallback asks next for the Secrets that were not given.
+// WithFallback returns a getter that reads all other Secrets from next.
 func (a Accounts) WithFallback(next config.SecretGetter) config.SecretGetter {
 	a.fallback = next
 	return a
 }
 
-// Secret gives an account as the Secret that it will be.
+// Secret returns an account as the data of a Secret.
 func (a Accounts) Secret(ctx context.Context, namespace, name string) (map[string][]byte, error) {
 	if c, given := a.ByName[types.NamespacedName{Namespace: namespace, Name: name}]; given {
 		return map[string][]byte{"username": []byte(c.Username), "password": []byte(c.Password)}, nil

@@ -14,8 +14,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// ChannelOutages gives the channels that do not reach people, as the leader has written it down. Without a namespace it is found
-// wherever nodefence runs: by its name, which is all that a viewer may list.
+// ChannelOutages returns the failing notification channels, as recorded by the leader. An empty
+// namespace searches all namespaces. The Lease is selected by name, because viewers may list no
+// others.
 func ChannelOutages(ctx context.Context, leases typedcoordinationv1.LeasesGetter, namespace string) ([]message.Outage, error) {
 	named := fields.OneTermEqualSelector(metav1.ObjectNameField, kube.StormLease).String()
 	found, err := leases.Leases(namespace).List(ctx, metav1.ListOptions{FieldSelector: named})

@@ -21,7 +21,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// Cluster is what the commands speak to.
+// Cluster holds the clients for one API server.
 type Cluster struct {
 	API     APIGroups
 	Dynamic dynamic.Interface
@@ -29,8 +29,7 @@ type Cluster struct {
 	Config  *rest.Config
 }
 
-// APIGroups are the parts of the API that are used; together they are a
-// controller.API.
+// APIGroups holds the typed clients that nodefence uses. It implements controller.API.
 type APIGroups struct {
 	core         *typedcorev1.CoreV1Client
 	coordination *typedcoordinationv1.CoordinationV1Client
@@ -38,21 +37,21 @@ type APIGroups struct {
 	policy       *typedpolicyv1.PolicyV1Client
 }
 
-// CoreV1 gives nodes, pods, Secrets, Events and persistent volumes.
+// CoreV1 returns the client for Nodes, Pods, Secrets, Events and PersistentVolumes.
 func (g APIGroups) CoreV1() typedcorev1.CoreV1Interface { return g.core }
 
-// CoordinationV1 gives Leases.
+// CoordinationV1 returns the client for Leases.
 func (g APIGroups) CoordinationV1() typedcoordinationv1.CoordinationV1Interface {
 	return g.coordination
 }
 
-// StorageV1 gives volume attachments.
+// StorageV1 returns the client for VolumeAttachments.
 func (g APIGroups) StorageV1() typedstoragev1.StorageV1Interface { return g.storage }
 
-// PolicyV1 gives pod disruption budgets.
+// PolicyV1 returns the client for PodDisruptionBudgets.
 func (g APIGroups) PolicyV1() typedpolicyv1.PolicyV1Interface { return g.policy }
 
-// Connect finds the cluster and queries its version.
+// Connect creates the clients and queries the API server's version.
 func Connect(ctx context.Context, a *Access) (*Cluster, error) {
 	cfg, err := RESTConfig(a)
 	if err != nil {
@@ -62,8 +61,7 @@ func Connect(ctx context.Context, a *Access) (*Cluster, error) {
 	if err != nil {
 		return nil, fmt.Errorf("cluster: %w", err)
 	}
-	// Smaller than JSON and cheaper to read. Custom resources have no such form,
-	// and the dynamic client does not ask for it.
+	// Protobuf is smaller than JSON and cheaper to decode. Custom resources do not support it.
 	typed := rest.CopyConfig(cfg)
 	typed.ContentType = runtime.ContentTypeProtobuf
 	typed.AcceptContentTypes = runtime.ContentTypeProtobuf + "," + runtime.ContentTypeJSON
@@ -96,6 +94,7 @@ func serverVersion(ctx context.Context, core *typedcorev1.CoreV1Client) (*apiver
 	return info, nil
 }
 
+// RESTConfig returns the client configuration with nodefence's user agent and rate limit.
 func RESTConfig(a *Access) (*rest.Config, error) {
 	cfg, err := a.ClientConfig()
 	if err != nil {
@@ -107,7 +106,8 @@ func RESTConfig(a *Access) (*rest.Config, error) {
 	return cfg, nil
 }
 
-// ExplainNotInstalled says what a cluster lacks that does not know nodefence's resources.
+// ExplainNotInstalled adds installation advice to a NotFound error for one of nodefence's
+// resources.
 func ExplainNotInstalled(err error) error {
 	if apierrors.IsNotFound(err) {
 		return fmt.Errorf("nodefence is not installed in this cluster (nodefence manifests --all prints the installation): %w", err)
@@ -115,14 +115,13 @@ func ExplainNotInstalled(err error) error {
 	return err
 }
 
-// ReadTimeout bounds what a command that looks waits for: the API server may be what is ill.
+// ReadTimeout bounds all reads of one command, because the API server itself may be unhealthy.
 const ReadTimeout = time.Minute
 
 // RequestTimeout bounds one request to the API server.
 const RequestTimeout = 15 * time.Second
 
-// WhoAmI is the name by which the API server knows us (SelfSubjectReview, since
-// Kubernetes 1.28).
+// WhoAmI returns the caller's user name, from a SelfSubjectReview (Kubernetes 1.28 or later).
 func (c *Cluster) WhoAmI(ctx context.Context) (string, error) {
 	body, err := c.API.CoreV1().RESTClient().Post().AbsPath("/apis/authentication.k8s.io/v1/selfsubjectreviews").
 		SetHeader("Content-Type", runtime.ContentTypeJSON).SetHeader("Accept", runtime.ContentTypeJSON).

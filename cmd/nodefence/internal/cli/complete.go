@@ -11,13 +11,13 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// completionTimeout bounds what somebody waits for who has pressed the tab key.
+// completionTimeout bounds the wait after the tab key is pressed.
 const completionTimeout = 3 * time.Second
 
-// NameLister lists what an argument can be.
+// NameLister returns the possible values of an argument.
 type NameLister func(context.Context, *Cluster) ([]string, error)
 
-// Complete offers names for the first argument.
+// Complete returns a function that completes the first argument.
 func Complete(a *Access, list NameLister) cobra.CompletionFunc {
 	return func(cmd *cobra.Command, args []string, _ string) ([]cobra.Completion, cobra.ShellCompDirective) {
 		if len(args) > 0 {
@@ -37,7 +37,8 @@ func Complete(a *Access, list NameLister) cobra.CompletionFunc {
 	}
 }
 
-// CompleteEach offers names for each argument, and none twice.
+// CompleteEach returns a function that completes every argument, omitting names that were already
+// given.
 func CompleteEach(a *Access, list NameLister) cobra.CompletionFunc {
 	first := Complete(a, list)
 	return func(cmd *cobra.Command, args []string, word string) ([]cobra.Completion, cobra.ShellCompDirective) {
@@ -46,6 +47,7 @@ func CompleteEach(a *Access, list NameLister) cobra.CompletionFunc {
 	}
 }
 
+// NodeNames returns the names of all Nodes.
 func NodeNames(ctx context.Context, cl *Cluster) ([]string, error) {
 	all, err := cl.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -58,6 +60,7 @@ func NodeNames(ctx context.Context, cl *Cluster) ([]string, error) {
 	return found, nil
 }
 
+// CaseAndNodeNames returns the names of all cases, then those of all Nodes.
 func CaseAndNodeNames(ctx context.Context, cl *Cluster) ([]string, error) {
 	cases, err := CaseNames(ctx, cl)
 	if err != nil {
@@ -67,6 +70,7 @@ func CaseAndNodeNames(ctx context.Context, cl *Cluster) ([]string, error) {
 	return append(cases, nodes...), err
 }
 
+// CaseNames returns the names of all cases, each with its node as the description.
 func CaseNames(ctx context.Context, cl *Cluster) ([]string, error) {
 	all, err := cl.Dynamic.Resource(v1alpha1.FencingCases).List(ctx, metav1.ListOptions{})
 	if err != nil {

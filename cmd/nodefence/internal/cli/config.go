@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// MaxMode is the mode of the group that may do highest.
+// MaxMode returns the most permissive mode of any group.
 func MaxMode(c *config.Configuration) fencing.Mode {
 	highest := fencing.Observe
 	for i := range c.Groups {
@@ -20,7 +20,7 @@ func MaxMode(c *config.Configuration) fencing.Mode {
 	return highest
 }
 
-// LoadConfig reads a configuration, and says what is wrong with it.
+// LoadConfig reads a configuration, and prints its problems and warnings to errs.
 func LoadConfig(file string, errs io.Writer) (*config.Configuration, error) {
 	cfg, err := config.Load(file, all.Registry())
 	if errors.Is(err, fs.ErrNotExist) {
@@ -37,7 +37,7 @@ func LoadConfig(file string, errs io.Writer) (*config.Configuration, error) {
 	return cfg, err
 }
 
-// WarnAboutTemplates tells of templates that fail for some notices.
+// WarnAboutTemplates calls warn for each template that fails for some notifications.
 func WarnAboutTemplates(cfg *config.Configuration, warn func(string)) {
 	for i := range cfg.Notifications {
 		ch := &cfg.Notifications[i]

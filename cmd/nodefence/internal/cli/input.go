@@ -9,14 +9,14 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// Bounds of what commands read, in bytes. An API server stores no object of more than 1.5 MB; as YAML it has more
-// white space.
+// Size limits for input files. The API server stores objects of at most 1.5 MB, and their YAML has
+// more white space.
 const (
 	MaxCaseBytes     = 4 << 20
 	MaxScenarioBytes = 16 << 20
 )
 
-// ReadText gives the text of a file; - is the standard input.
+// ReadText returns the text of a file, or of in if name is "-".
 func ReadText(name string, in io.Reader, limit int64) ([]byte, error) {
 	if name == "-" {
 		return textfile.ReadFrom(in, limit)
@@ -24,19 +24,20 @@ func ReadText(name string, in io.Reader, limit int64) ([]byte, error) {
 	return textfile.Read(name, limit)
 }
 
-// ReadBytes gives the same as it is: a workbook is no text.
+// ReadBytes is like ReadText, but does not decode the data, which may be a workbook.
 func ReadBytes(name string, in io.Reader, limit int64) ([]byte, error) {
 	if name != "-" {
 		return textfile.Bytes(name, limit)
 	}
-	data, err := io.ReadAll(io.LimitReader(in, limit+1)) // who gets more than the limit refuses it
+	data, err := io.ReadAll(io.LimitReader(in, limit+1)) // the caller rejects data above the limit
 	if err != nil {
 		return nil, fmt.Errorf("read standard input: %w", err)
 	}
 	return data, nil
 }
 
-// Interruptible waits for work that heeds no context, until ctx ends: the process ends then, and the work with it.
+// Interruptible runs work, which takes no context, and returns early if ctx is done. The work
+// continues until the process exits.
 func Interruptible(ctx context.Context, work func() error) error {
 	done := make(chan error, 1)
 	go func() { done <- work() }()

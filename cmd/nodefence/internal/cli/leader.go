@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The values of controllerStatus.State.
+// The values of ControllerStatus.State.
 const (
 	ControllerRunning    = "Running"
 	ControllerNotRunning = "NotRunning"

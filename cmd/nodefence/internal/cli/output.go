@@ -15,18 +15,19 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// ViewFlags are those of all commands that show something of the cluster.
+// ViewFlags are the flags of the commands that show the state of a cluster.
 type ViewFlags struct {
 	Access
 	Output  string
 	formats []string
 }
 
-// ViewExitHelp is the end of the help of those commands.
+// ViewExitHelp ends the help of the commands that show the state of a cluster.
 const ViewExitHelp = `
 
 Exit status: 0 on success; 1 if the cluster could not be queried.`
 
+// AddFlags registers the access flags and --output.
 func (f *ViewFlags) AddFlags(cmd *cobra.Command, formats ...string) {
 	f.Access.AddFlags(cmd.Flags())
 	f.formats = formats
@@ -36,17 +37,19 @@ func (f *ViewFlags) AddFlags(cmd *cobra.Command, formats ...string) {
 // AddOutputFlag registers --output. The first format is the default.
 func AddOutputFlag(cmd *cobra.Command, output *string, formats []string) {
 	cmd.Flags().StringVarP(output, "output", "o", formats[0], "output format: "+strings.Join(formats, ", "))
-	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // the flag is there
+	_ = cmd.RegisterFlagCompletionFunc("output", cobra.FixedCompletions(formats, cobra.ShellCompDirectiveNoFileComp)) // cannot fail: the flag exists
 }
 
-// TableFormats are the formats of a view that is a table for people.
+// TableFormats are the formats of a command whose default output is a table.
 var TableFormats = []string{"table", "json", "yaml"}
 
 // TextFormats are the formats of a command whose default output is plain text.
 var TextFormats = []string{"text", "json", "yaml"}
 
+// Validate checks the value of --output.
 func (f *ViewFlags) Validate() error { return ValidateOutput(f.Output, f.formats) }
 
+// ValidateOutput returns an error if output is not one of the formats.
 func ValidateOutput(output string, formats []string) error {
 	if !slices.Contains(formats, output) {
 		return fmt.Errorf("--output: unknown format %q; use one of %s", output, strings.Join(formats, ", "))
@@ -72,7 +75,7 @@ func WriteData(out io.Writer, output string, data any) error {
 	return enc.Encode(data)
 }
 
-// Show writes a view in the form that was asked for.
+// Show writes data if the output format is structured, and page otherwise.
 func (f *ViewFlags) Show(out io.Writer, page inspect.Page, data any) error {
 	var text string
 	switch f.Output {

@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// TerminalInput gives what somebody at a terminal types, or nil: what a program writes there may be
-// meant for another question.
+// TerminalInput returns in if it is a terminal, and nil otherwise. Piped input may be meant for a
+// different prompt.
 func TerminalInput(in io.Reader) io.Reader {
 	if f, ok := in.(*os.File); ok {
 		if _, is := Terminal(f); is {
@@ -24,14 +24,14 @@ func TerminalInput(in io.Reader) io.Reader {
 	return nil
 }
 
-// Columns that are used where there is no terminal, and on one that is very wide or narrow.
+// Output widths: the bounds for a terminal, and the default without one.
 const (
 	minColumns     = 60
 	DefaultColumns = 100
 	maxColumns     = 160
 )
 
-// Terminal gives the descriptor of a terminal.
+// Terminal returns the file descriptor of w, and reports whether w is a terminal.
 func Terminal(w io.Writer) (int, bool) {
 	f, ok := w.(*os.File)
 	if !ok || !term.IsTerminal(int(f.Fd())) {
@@ -40,7 +40,8 @@ func Terminal(w io.Writer) (int, bool) {
 	return int(f.Fd()), true
 }
 
-// StyleOf has colours only on a terminal, and not where NO_COLOR is set (no-color.org).
+// StyleOf returns the width and colour setting for out. Only a terminal gets colours, unless
+// NO_COLOR is set (no-color.org).
 func StyleOf(out io.Writer) inspect.Style {
 	fd, is := Terminal(out)
 	if !is {
@@ -53,8 +54,8 @@ func StyleOf(out io.Writer) inspect.Style {
 	return s
 }
 
-// PrintWrapped writes a message that is no wider than the tables; its further lines are indented. Words stay whole, so that
-// paths and fingerprints can be copied.
+// PrintWrapped prints a message at the width of the tables, and indents continuation lines. It
+// never splits a word, so that paths and fingerprints can be copied.
 func PrintWrapped(out io.Writer, format string, args ...any) {
 	text := Printable(fmt.Sprintf(format, args...))
 	indent := text[:len(text)-len(strings.TrimLeft(text, " "))] + "    "
@@ -70,8 +71,7 @@ func PrintWrapped(out io.Writer, format string, args ...any) {
 	fmt.Fprintln(out, line)
 }
 
-// ShowWaiting tells a person at a terminal what is waited for, once that takes a second. What
-// it gives ends it.
+// ShowWaiting shows a timer on a terminal, starting after one second. Call end to remove it.
 func ShowWaiting(errs io.Writer, what string) (end func()) {
 	if _, is := Terminal(errs); !is {
 		return func() {}

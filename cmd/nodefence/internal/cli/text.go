@@ -8,7 +8,7 @@ import (
 	"unicode"
 )
 
-// JoinNames lists names, as many as a line holds.
+// JoinNames sorts names in place and joins the first 20, followed by a count of the rest.
 func JoinNames(names []string) string {
 	const maxNames = 20
 	sort.Strings(names)
@@ -18,6 +18,7 @@ func JoinNames(names []string) string {
 	return strings.Join(names, ", ")
 }
 
+// OrDash returns s, or "-" if s is empty.
 func OrDash(s string) string {
 	if s == "" {
 		return "-"
@@ -25,6 +26,7 @@ func OrDash(s string) string {
 	return s
 }
 
+// YesNo returns "yes" or "no".
 func YesNo(b bool) string {
 	if b {
 		return "yes"
@@ -32,7 +34,7 @@ func YesNo(b bool) string {
 	return "no"
 }
 
-// PrintableLines is printable for a text of several lines.
+// PrintableLines is like Printable, but keeps line breaks.
 func PrintableLines(s string) string {
 	lines := strings.Split(s, "\n")
 	for i := range lines {
@@ -41,7 +43,7 @@ func PrintableLines(s string) string {
 	return strings.Join(lines, "\n")
 }
 
-// Printable writes what does not show as Go would, such as \n and \x1b.
+// Printable replaces unprintable characters with Go escapes, such as \n and \x1b.
 func Printable(s string) string {
 	var b strings.Builder
 	for _, r := range s {

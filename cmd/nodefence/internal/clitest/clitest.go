@@ -15,9 +15,10 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
-// Canary is a password; wherever it shows, something is wrong (S13).
+// Canary is a password that must not appear in any output (S13).
 const Canary = "CANARY-Pa55word"
 
+// Config is a configuration with three groups. Replace SECRET with the name of a Secret.
 const Config = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
@@ -41,25 +42,27 @@ groups:
   machine: {annotation: example.com/bmc}
 `
 
+// Kubeconfig writes a kubeconfig for server and returns its path.
 func Kubeconfig(t *testing.T, server string) string {
 	t.Helper()
 	return File(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], users: [{name: u, user: {}}], clusters: [{name: c, cluster: {server: "`+server+`"}}]}`)
 }
 
-// serverVersion is what the tests' API servers call themselves.
 const serverVersion = "v1.37.2"
 
+// ServeVersion responds to a request for /version, and reports whether r was one.
 func ServeVersion(w http.ResponseWriter, r *http.Request) bool {
 	if r.URL.Path != "/version" {
 		return false
 	}
-	_, _ = fmt.Fprintf(w, `{"major":"1","minor":"37","gitVersion":%q}`, serverVersion) // a client that is gone asks no more
+	_, _ = fmt.Fprintf(w, `{"major":"1","minor":"37","gitVersion":%q}`, serverVersion) // fails only if the client is gone
 	return true
 }
 
 // PowerLost is the scenario of a machine that has lost power together with its BMC.
 const PowerLost = "bmc fails=Unreachable\nmachine loses-power\nrun 5m"
 
+// Refusal returns the status code and body of an API error.
 func Refusal(code int, reason metav1.StatusReason) (int, any) {
 	return code, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: int32(code), Reason: reason, Message: string(reason)}
 }
@@ -76,7 +79,7 @@ func Run(t *testing.T, root *cobra.Command, args ...string) (out, errs string, e
 	return o.String(), e.String(), err
 }
 
-// ExitStatus is the exit status that main makes of a command's error.
+// ExitStatus returns the exit status that main derives from a command's error.
 func ExitStatus(err error) int {
 	var s cli.ExitStatus
 	switch {
@@ -88,7 +91,7 @@ func ExitStatus(err error) int {
 	return cli.ExitFailure
 }
 
-// File writes a file for a test.
+// File writes a temporary file and returns its path.
 func File(t *testing.T, name, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), name)

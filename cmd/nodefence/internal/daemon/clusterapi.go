@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/controller/detectors"
 )
 
-// clusterAPIFlags say where Cluster API keeps this cluster's Machines.
+// clusterAPIFlags locate this cluster's Machines in Cluster API.
 type clusterAPIFlags struct{ cluster, kubeconfig string }
 
 func (f *clusterAPIFlags) add(fl *pflag.FlagSet) {
@@ -21,7 +21,8 @@ func (f *clusterAPIFlags) add(fl *pflag.FlagSet) {
 	fl.StringVar(&f.kubeconfig, "management-kubeconfig", "", "with --cluster-api: kubeconfig file of the management cluster (default: this cluster manages itself)")
 }
 
-// management gives nil where Cluster API is not heard. own is the way to the cluster that nodefence looks after.
+// management returns the management cluster, or nil without --cluster-api. own is the cluster that
+// nodefence manages.
 func (f clusterAPIFlags) management(own *rest.Config) (*detectors.Management, error) {
 	namespace, name, _ := strings.Cut(f.cluster, "/")
 	switch {
@@ -34,7 +35,7 @@ func (f clusterAPIFlags) management(own *rest.Config) (*detectors.Management, er
 	case f.kubeconfig == "":
 		return detectors.NewManagement(own, namespace, name)
 	}
-	// Not as --kubeconfig is read, which takes the pod's own cluster where the file is empty.
+	// Unlike --kubeconfig, an empty file must not fall back to the pod's own cluster.
 	file, err := (&clientcmd.ClientConfigLoadingRules{ExplicitPath: f.kubeconfig}).Load()
 	if err != nil {
 		return nil, fmt.Errorf("--management-kubeconfig: %w", err)

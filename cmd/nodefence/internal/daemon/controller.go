@@ -38,6 +38,7 @@ type controllerFlags struct {
 	clusterAPI                                          clusterAPIFlags
 }
 
+// NewCommand returns the controller command.
 func NewCommand() *cobra.Command {
 	f := controllerFlags{election: election.DefaultSettings()}
 	cmd := &cobra.Command{
@@ -83,13 +84,14 @@ func (f controllerFlags) accessWithLimit(qps float32, burst int) *cli.Access {
 	return &a
 }
 
-// runController loads everything, and starts nothing before all of it is valid.
+// runController validates the flags and the configuration, then runs the controller until ctx is
+// done.
 func runController(ctx context.Context, f controllerFlags) error {
 	log, err := newLogger(f.logFormat, f.logLevel)
 	if err := errors.Join(err, cli.ValidateNamespace(f.namespace), cli.ValidateNodeName(f.node)); err != nil {
 		return err
 	}
-	defer func() { _ = log.Sync() }() // stderr cannot be synced everywhere
+	defer func() { _ = log.Sync() }() // fails where stderr cannot be synced
 	klog.SetLogger(zapr.NewLogger(controller.Repeated(log.Named("client-go")).WithOptions(zap.IncreaseLevel(zap.WarnLevel))))
 	if f.identity == "" {
 		host, err := os.Hostname()
@@ -185,8 +187,8 @@ func newRegistry() (*prometheus.Registry, *metrics.Metrics, error) {
 	return reg, m, err
 }
 
-// validateActionTimeouts refuses a configuration with actions that would never begin, because
-// no leader's lease lasts as long as they may take (S8).
+// validateActionTimeouts rejects timeouts that exceed the leader's lease, because such actions
+// would never start (S8).
 func validateActionTimeouts(c *config.Configuration, e election.Settings) error {
 	for i := range c.Groups {
 		if longest, asked := e.LongestAction(), c.Groups[i].Policy().PowerOffTimeout; asked > longest {
@@ -197,7 +199,8 @@ func validateActionTimeouts(c *config.Configuration, e election.Settings) error 
 	return nil
 }
 
-// serveAndRun runs the parts until one of them ends.
+// serveAndRun runs the controller, its listeners and the reloader until the controller stops or one
+// of them fails.
 func serveAndRun(ctx context.Context, f controllerFlags, log *zap.Logger, c *controller.Runner, dumps *machines.Dumps, sites []*web.Site, r reloader) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
@@ -222,7 +225,7 @@ func serveAndRun(ctx context.Context, f controllerFlags, log *zap.Logger, c *con
 		return nil
 	})
 	g.Go(func() error {
-		defer cancel() // without the controller nothing else is of use
+		defer cancel() // the other parts stop with the controller
 		return c.Run(ctx)
 	})
 	if err := g.Wait(); err != nil && !errors.Is(err, context.Canceled) {

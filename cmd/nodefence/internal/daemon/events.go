@@ -22,17 +22,19 @@ import (
 )
 
 const (
-	// eventsPerSecond is how many Events are written. They have a limit of their own: in an outage
-	// there are more of them than of all else, and nothing may wait for them.
+	// eventsPerSecond is a separate rate limit, because Events outnumber all other requests in an
+	// outage and must not delay them.
 	eventsPerSecond = 50
-	// eventRecorders is how many are under way. One recorder of client-go waits for each answer, and drops what is more than
-	// 1,000 behind: where answers take 250 ms, as in an outage, it writes four a second.
+	// eventRecorders is the number of concurrent writers. A client-go recorder waits for each
+	// response and queues at most 1,000 Events. With the 250 ms responses of an outage, one
+	// recorder writes only four per second.
 	eventRecorders = 4
-	// eventCacheSize is how many are known again when they repeat: client-go's default, for all recorders together.
+	// eventCacheSize is the deduplication cache of all recorders together. It equals client-go's
+	// default.
 	eventCacheSize = 4096
 )
 
-// newEventClient gives the client that writes Events.
+// newEventClient returns a client for Events with its own rate limit.
 func newEventClient(c *cli.Cluster) (typedcorev1.EventInterface, error) {
 	cfg := rest.CopyConfig(c.Config)
 	cfg.RateLimiter = kube.NewRateLimiter(eventsPerSecond, 4*eventsPerSecond)
@@ -43,10 +45,10 @@ func newEventClient(c *cli.Cluster) (typedcorev1.EventInterface, error) {
 	return client.Events(""), nil
 }
 
-// recorders write Events side by side, and those of one object in their order.
+// recorders write Events concurrently, and keep the Events of each object in order.
 type recorders [eventRecorders]record.EventRecorder
 
-// newRecorders makes some that write until ctx ends.
+// newRecorders starts recorders that write until ctx is done.
 func newRecorders(ctx context.Context, to typedcorev1.EventInterface) (all recorders) {
 	for i := range all {
 		b := record.NewBroadcaster(record.WithContext(ctx), record.WithCorrelatorOptions(record.CorrelatorOptions{LRUCacheSize: eventCacheSize / eventRecorders, SpamKeyFunc: spamKeys()}))
@@ -79,7 +81,7 @@ func (r recorders) recorderFor(about runtime.Object) record.EventRecorder {
 	return r[crc32.ChecksumIEEE([]byte(ref.Name))%eventRecorders]
 }
 
-// Event records one, and does not wait until it is written.
+// Event queues an Event without waiting for it to be written.
 func (r recorders) Event(about runtime.Object, kind, reason, message string) {
 	r.recorderFor(about).Event(about, kind, reason, message)
 }

@@ -18,8 +18,9 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-// impactWatcher has the leader work out which workloads would not survive the loss of one node, where the configuration asks for
-// it. Each time it asks with a client of its own, whose limit leaves the others alone.
+// impactWatcher returns the leader's periodic analysis (impact.every) of workloads that would not
+// survive the loss of one node. Each run uses a new client, so that it does not consume the
+// controller's rate limit.
 func impactWatcher(f controllerFlags, store *config.Store, cl *cli.Cluster, m *metrics.Metrics, log *zap.Logger) func(context.Context) {
 	return losses.Watch{
 		Every: func() time.Duration { return store.Load().Impact.Every.Duration },
@@ -34,7 +35,8 @@ func impactWatcher(f controllerFlags, store *config.Store, cl *cli.Cluster, m *m
 	}.Run
 }
 
-// fragileReader gives the pages what the leader has found.
+// fragileReader returns a function that reads the leader's latest impact analysis for the web
+// pages.
 func fragileReader(store *config.Store, leases typedcoordinationv1.LeasesGetter, namespace string) func(context.Context) (impact.Fragile, error) {
 	return func(ctx context.Context) (impact.Fragile, error) {
 		if store.Load().Impact.Every.Duration == 0 {

@@ -39,16 +39,16 @@ func zapRFC3339(t time.Time, enc zapcore.PrimitiveArrayEncoder) {
 	enc.AppendString(t.UTC().Format("2006-01-02T15:04:05.000Z"))
 }
 
-// consoleCore keeps each message in its line. Messages repeat what people have written into annotations and
-// requests, and a terminal would obey it.
+// consoleCore escapes control characters in log messages. Messages quote annotations and requests,
+// which could otherwise forge lines or control a terminal.
 type consoleCore struct{ zapcore.Core }
 
-// With adds fields to all that is written.
+// With returns a core with additional fields.
 func (c consoleCore) With(fields []zapcore.Field) zapcore.Core {
 	return consoleCore{c.Core.With(fields)}
 }
 
-// Check has the entry written by this core where its level is.
+// Check adds this core to the entry if its level is enabled.
 func (c consoleCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapcore.CheckedEntry {
 	if c.Enabled(e.Level) {
 		return checked.AddCore(e, c)
@@ -56,7 +56,7 @@ func (c consoleCore) Check(e zapcore.Entry, checked *zapcore.CheckedEntry) *zapc
 	return checked
 }
 
-// Write writes the entry; its fields are JSON in any case.
+// Write escapes the message and writes the entry. Fields are already escaped as JSON.
 func (c consoleCore) Write(e zapcore.Entry, fields []zapcore.Field) error {
 	e.Message = cli.Printable(e.Message)
 	return c.Core.Write(e, fields)

@@ -20,8 +20,8 @@ import (
 	"github.com/nodefence/nodefence/controller/notify"
 )
 
-// newNotifier tells people by the channels of the configuration in force. A channel that fails
-// is said in an Event of our namespace.
+// newNotifier returns a notifier for the channels of the current configuration. It reports failing
+// channels in Events about nodefence's namespace.
 func newNotifier(store *config.Store, cl *cli.Cluster, reg prometheus.Registerer, log *zap.Logger, events record.EventRecorder, namespace string) (*notify.Notifier, error) {
 	m, err := notify.NewMetrics(reg)
 	if err != nil {
@@ -41,8 +41,8 @@ func newNotifier(store *config.Store, cl *cli.Cluster, reg prometheus.Registerer
 	}), nil
 }
 
-// installationID gives what tells this installation from those of other clusters: the UID of the account that we are
-// at the API server, as our token names it. It is no secret. Outside a cluster there is none.
+// installationID returns the service account UID from the controller's token, or "" outside a
+// cluster. The UID is not secret, and distinguishes this installation from those in other clusters.
 func installationID(c *rest.Config) string {
 	token, err := os.ReadFile(c.BearerTokenFile)
 	parts := strings.Split(string(token), ".")

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/controller/notify"
 )
 
-// reloader puts changes of the configuration file into force.
+// reloader applies changes to the configuration file.
 type reloader struct {
 	store     *config.Store
 	notifier  *notify.Notifier

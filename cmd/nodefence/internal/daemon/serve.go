@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// pageNodes gives the Nodes as the pages show them.
+// pageNodes returns a function that lists the controller's nodes for the web pages.
 func pageNodes(c *controller.Runner) func() []page.Node {
 	return func() []page.Node {
 		var nodes []page.Node
@@ -29,7 +29,7 @@ func pageNodes(c *controller.Runner) func() []page.Node {
 	}
 }
 
-// serveFlags say where the controller's pages are, and for whom.
+// serveFlags configure the web server and its access control.
 type serveFlags struct {
 	listen, certFile, keyFile, profiles string
 	anonymousMetrics, page              bool
@@ -45,7 +45,7 @@ func (f *serveFlags) add(cmd *cobra.Command) {
 	fl.StringVar(&f.profiles, "pprof", "", "loopback address for Go pprof profiles, such as 127.0.0.1:9470 (default: disabled)")
 }
 
-// withFleetPages adds the pages for people to the others, where they are asked for.
+// withFleetPages adds the web pages to the handler if --page is set.
 func (f *serveFlags) withFleetPages(pages http.Handler, nodes func() []page.Node, cluster *rest.Config, namespace string, store *config.Store, log *zap.Logger) (http.Handler, error) {
 	if !f.page {
 		return pages, nil
@@ -67,7 +67,7 @@ func (f *serveFlags) withFleetPages(pages http.Handler, nodes func() []page.Node
 	return mux, nil
 }
 
-// openSites listens on all addresses that are asked for; each site still has to be served.
+// openSites listens on the configured addresses. The caller must serve each site.
 func (f *serveFlags) openSites(ctx context.Context, pages http.Handler, cluster *rest.Config, log *zap.Logger) ([]*web.Site, error) {
 	var sites []*web.Site
 	if f.listen != "" {
@@ -92,7 +92,8 @@ func (f *serveFlags) openSites(ctx context.Context, pages http.Handler, cluster 
 	return sites, nil
 }
 
-// pageLeaseClient gives a client with a limit of its own: who looks at pages uses up none of the calls by which nodes are fenced.
+// pageLeaseClient returns a client with its own rate limit, so that page views cannot delay
+// fencing.
 func pageLeaseClient(cluster *rest.Config) (typedcoordinationv1.LeasesGetter, error) {
 	cfg := rest.CopyConfig(cluster)
 	cfg.QPS = 5

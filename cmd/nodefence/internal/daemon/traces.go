@@ -17,18 +17,18 @@ import (
 	"github.com/nodefence/nodefence/controller/tracing"
 )
 
-// traceFlushTimeout is how long the collector has at our end.
+// traceFlushTimeout bounds the export of the remaining spans at shutdown.
 const traceFlushTimeout = time.Second
 
-// openTraces sends traces to an OTLP endpoint; without one there are none. What else the
-// exporter needs, such as headers, it takes from the variables that OpenTelemetry defines
+// openTraces returns a tracer that exports to an OTLP endpoint, or nil if endpoint is empty. Other
+// settings, such as headers, come from OpenTelemetry's environment variables
 // (https://opentelemetry.io/docs/specs/otel/protocol/exporter/).
 func openTraces(ctx context.Context, endpoint string, log *zap.Logger) (t *tracing.Tracer, closeAll func(), err error) {
 	if endpoint == "" {
 		return nil, func() {}, nil
 	}
 	if u, err := url.Parse(endpoint); err != nil || u.Scheme != "http" && u.Scheme != "https" || u.Host == "" {
-		return nil, nil, errors.New("--traces: not a URL such as http://collector:4318/v1/traces") // it may hold a password
+		return nil, nil, errors.New("--traces: not a URL such as http://collector:4318/v1/traces") // do not echo it: it may contain a password
 	}
 	exporter, err := otlptracehttp.New(ctx, otlptracehttp.WithEndpointURL(endpoint), otlptracehttp.WithTimeout(10*time.Second))
 	if err != nil {

@@ -17,26 +17,25 @@ import (
 )
 
 const (
-	// maxConcurrentRequests bounds how many requests are being made.
 	maxConcurrentRequests = 16
-	// pollInterval is how often the responses to all requests are read, with one list.
+	// pollInterval is how often all requests are listed to read their responses.
 	pollInterval = time.Second
 )
 
-// confirmation is what a person says of one node's machine.
+// confirmation tracks the manual confirmation for one node.
 type confirmation struct {
 	node string
-	// request is its FencingRequest's name; empty when none was made.
+	// request is the name of the FencingRequest, or empty if none was created.
 	request string
-	// err says why not; nil when it was not tried.
+	// err is why the request was not created. It is nil if there was no attempt.
 	err       error
 	responded bool
 }
 
-// tally counts what became of them.
+// tally counts confirmations by outcome.
 type tally struct{ granted, refused, pending, notSubmitted int }
 
-// String gives the sum in confirmations.
+// String returns a summary, such as "2 granted, 1 refused".
 func (n tally) String() string {
 	parts := []string{fmt.Sprintf("%d granted", n.granted)}
 	for _, p := range []struct {
@@ -50,8 +49,9 @@ func (n tally) String() string {
 	return strings.Join(parts, ", ")
 }
 
-// submitConfirmations makes a request for each node, as the person saw it: who reads the Lease anew would vouch
-// for a kubelet that has spoken since.
+// submitConfirmations creates a request for each node, with the Lease renewal that the user was
+// shown. Reading the Lease again would extend the confirmation to a kubelet that has sent a
+// heartbeat since.
 func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, nodes []candidate, errs io.Writer) ([]confirmation, error) {
 	lookup, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()
@@ -73,8 +73,8 @@ func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, no
 		}
 		wg.Go(func() {
 			defer func() { <-slots }()
-			// A request that is under way when the person stops is seen through: it would not be
-			// known whether it was made.
+			// Finish the request even after an interrupt. Otherwise it would be unknown whether it
+			// was created.
 			ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), cli.RequestTimeout)
 			defer cancel()
 			spec := f.spec(n.name)
@@ -92,7 +92,7 @@ func submitConfirmations(ctx context.Context, c *cli.Cluster, f confirmFlags, no
 	return confirmations, nil
 }
 
-// explainUnknownOutcome adds to an error what to do when the API server did not say that it has made nothing.
+// explainUnknownOutcome adds advice to an error that leaves open whether the request was created.
 func explainUnknownOutcome(err error) error {
 	switch apierrors.ReasonForError(err) {
 	case metav1.StatusReasonUnknown, metav1.StatusReasonTimeout:
@@ -101,7 +101,7 @@ func explainUnknownOutcome(err error) error {
 	return err
 }
 
-// awaitResponses prints each answer as it comes, and then what has none.
+// awaitResponses prints each response as it arrives, then the requests that are still pending.
 func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirmation, timeout time.Duration, out io.Writer) (n tally) {
 	for _, w := range confirmations {
 		if w.request != "" {
@@ -109,7 +109,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirm
 			continue
 		}
 		n.notSubmitted++
-		if w.err != nil { // without one the person has stopped it, and knows
+		if w.err != nil { // nil if the user interrupted the command
 			fmt.Fprintf(out, "%s: not submitted: %v\n", w.node, w.err)
 		}
 	}
@@ -143,7 +143,7 @@ func awaitResponses(ctx context.Context, c *cli.Cluster, confirmations []confirm
 	return n
 }
 
-// record prints the responses that are new.
+// record prints and counts the new responses.
 func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []confirmation, out io.Writer) {
 	responses := map[string]v1alpha1.FencingRequestStatus{}
 	for _, r := range requests {
@@ -166,7 +166,8 @@ func (n *tally) record(requests []*v1alpha1.FencingRequest, confirmations []conf
 	}
 }
 
-// listConfirmations reads all requests of this kind: one list however many nodes there are.
+// listConfirmations returns all ConfirmOff requests with one list call, regardless of the number of
+// nodes.
 func listConfirmations(ctx context.Context, c *cli.Cluster) ([]*v1alpha1.FencingRequest, error) {
 	ctx, cancel := context.WithTimeout(ctx, cli.RequestTimeout)
 	defer cancel()

@@ -20,31 +20,30 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// nodeSelection are those of a selector, or those that are named.
+// nodeSelection selects nodes either by label or by name.
 type nodeSelection struct {
 	selector labels.Selector
 	names    []string
 }
 
-// candidate is a node that a person can vouch for, as they see it.
+// candidate is a node that can be confirmed off, as shown to the user.
 type candidate struct {
 	name, uid string
-	// renewed is the newest renewal of its Lease.
+	// renewed is the latest renewal of the node's Lease.
 	renewed *metav1.MicroTime
-	// since is when it fell silent, and says what its machine last said.
+	// since is when the case was opened.
 	since, lastReading string
 }
 
-// candidates is what a person is shown before they vouch.
+// candidates is the list that the user sees before confirming.
 type candidates struct {
 	eligible []candidate
-	// skipped are the names of all others, by the reason.
+	// skipped has the names of the other nodes, keyed by reason.
 	skipped map[string][]string
-	// leasesForbidden is set when the person may not list Leases.
+	// leasesForbidden is true if the user may not list Leases.
 	leasesForbidden bool
 }
 
-// countSkipped counts the others.
 func (l candidates) countSkipped() (n int) {
 	for _, names := range l.skipped {
 		n += len(names)
@@ -52,8 +51,8 @@ func (l candidates) countSkipped() (n int) {
 	return n
 }
 
-// findCandidates finds the silent nodes among those that are meant. Each kind is read with one
-// list: there may be thousands of nodes.
+// findCandidates returns the selected nodes that can be confirmed off. It lists each resource once,
+// because there may be thousands of nodes.
 func findCandidates(ctx context.Context, c *cli.Cluster, which nodeSelection) (candidates, error) {
 	found := candidates{skipped: map[string][]string{}}
 	opts := metav1.ListOptions{}
@@ -75,7 +74,7 @@ func findCandidates(ctx context.Context, c *cli.Cluster, which nodeSelection) (c
 			cases[fc.Spec.NodeName] = fc
 		}
 	}
-	// The Leases come last: a renewal that the cases do not know of yet is seen.
+	// Read the Leases last, to catch renewals that the cases do not reflect yet.
 	leases, err := leasesByNode(ctx, c)
 	found.leasesForbidden = apierrors.IsForbidden(err)
 	if err != nil && !found.leasesForbidden {
@@ -117,9 +116,9 @@ func leasesByNode(ctx context.Context, c *cli.Cluster) (map[string]*coordination
 	return leases, nil
 }
 
-// skipReason says why a node is left out; nothing when a person can vouch for it. The clocks of this
-// computer, the kubelets and the API server differ, so the age of a renewal says nothing here. But a
-// Lease that is as it was when the case was opened has not been renewed since.
+// skipReason returns why a node cannot be confirmed off, or "" if it can. The age of a renewal is
+// meaningless here, because the local clock may differ from the cluster's clocks. Instead, the
+// Lease must be unchanged since the case was opened.
 func skipReason(n *corev1.Node, fc *v1alpha1.FencingCase, leases map[string]*coordinationv1.Lease, leasesRead bool) string {
 	if kube.IsReady(n) {
 		return "The node is Ready."
@@ -143,8 +142,8 @@ func skipReason(n *corev1.Node, fc *v1alpha1.FencingCase, leases map[string]*coo
 	return ""
 }
 
-// reportsNotOff tells whether a provider speaks against the person. That all that is known is a
-// supply says nothing of the machine.
+// reportsNotOff reports whether the verdict contradicts a confirmation. A live power supply alone
+// does not, because it says nothing about the machine.
 func reportsNotOff(v *v1alpha1.Verdict) bool {
 	switch v.Kind {
 	case fencing.Running.String(), fencing.Rebooting.String(), fencing.VerdictSuspended.String():
@@ -153,8 +152,8 @@ func reportsNotOff(v *v1alpha1.Verdict) bool {
 	return v.Kind == fencing.Contradicted.String()
 }
 
-// newCandidate keeps what the person sees. The renewal is the case's: it is the Lease's, too, and
-// known to those who may not read Leases.
+// newCandidate takes the renewal from the case. It equals the Lease's, and is available to users
+// who may not read Leases.
 func newCandidate(n *corev1.Node, fc *v1alpha1.FencingCase) candidate {
 	s := candidate{name: n.Name, uid: string(n.UID), renewed: fc.Status.LeaseRenewedAt, since: "-", lastReading: "-"}
 	if at := fc.Status.OpenedAt; at != nil {
@@ -166,14 +165,14 @@ func newCandidate(n *corev1.Node, fc *v1alpha1.FencingCase) candidate {
 	return s
 }
 
-// reasonSentence gives a reason's words, or the reason itself where another version of nodefence has
-// written one that this one does not know.
+// reasonSentence returns the description of a reason, or its name if only another version of
+// nodefence knows it.
 func reasonSentence(r fencing.Reason) string {
 	words, _ := r.Text()
 	return cmp.Or(words.Sentence, string(r), "-")
 }
 
-// page shows what was found.
+// page returns the tables of eligible and skipped nodes.
 func (l candidates) page() inspect.Page {
 	var page inspect.Page
 	if len(l.eligible) > 0 {

@@ -15,7 +15,6 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// confirmFlags are those of confirm-off.
 type confirmFlags struct {
 	requestFlags
 	selector string
@@ -82,7 +81,7 @@ func (f confirmFlags) spec(node string) v1alpha1.FencingRequestSpec {
 	return v1alpha1.FencingRequestSpec{Action: confirmOff, NodeName: node, Reason: f.reason, Force: f.force}
 }
 
-// parseSelection reads which nodes are meant.
+// parseSelection validates the node names or the selector. selects is true if --selector was given.
 func parseSelection(names []string, selector string, selects bool) (nodeSelection, error) {
 	if !selects && len(names) == 0 {
 		return nodeSelection{}, errors.New("missing argument NODE: specify node names, or select nodes by label with -l")
@@ -97,14 +96,14 @@ func parseSelection(names []string, selector string, selects bool) (nodeSelectio
 	switch {
 	case err != nil:
 		return nodeSelection{}, fmt.Errorf("--selector: %q is not a label selector such as rack=r12: %w", selector, err)
-	case s.Empty(): // a variable of a script may have no value
+	case s.Empty(): // for example, from an unset shell variable
 		return nodeSelection{}, errors.New("--selector: is empty, which would select every node")
 	}
 	return nodeSelection{selector: s}, nil
 }
 
-// confirmMany vouches for all silent nodes among those that are meant. in is where a person
-// answers; nil where there is none.
+// confirmMany confirms all selected nodes that are unresponsive. in is the terminal for the prompt,
+// or nil.
 func confirmMany(ctx context.Context, f confirmFlags, which nodeSelection, in io.Reader, out, errs io.Writer) error {
 	cl, found, err := connectAndFindCandidates(ctx, f, which, errs)
 	if err != nil {
@@ -147,7 +146,7 @@ func connectAndFindCandidates(ctx context.Context, f confirmFlags, which nodeSel
 	return cl, found, err
 }
 
-// promptOff asks whether the machines are off. Anything but yes is an error.
+// promptOff asks the user whether the machines are off. Any answer but "yes" is an error.
 func promptOff(ctx context.Context, n int, in io.Reader, errs io.Writer) error {
 	if in == nil {
 		return errors.New("cannot prompt without a terminal; no request was submitted. Only if the machines of all these unresponsive nodes are off, run the command again with --yes")
@@ -159,7 +158,7 @@ func promptOff(ctx context.Context, n int, in io.Reader, errs io.Writer) error {
 	fmt.Fprintf(errs, "If a machine is still running, two copies of its workloads can write to the same volume. %s [yes/no] ", question)
 	typed := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // a closed terminal has said nothing
+		line, _ := bufio.NewReader(in).ReadString('\n') // a read error leaves no answer
 		typed <- line
 	}()
 	select {

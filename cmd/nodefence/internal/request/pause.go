@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/controller/requests"
 )
 
-// scopeFlags say which nodes are meant: one, a group, or all.
+// scopeFlags select a group or all nodes, instead of one node.
 type scopeFlags struct {
 	group string
 	all   bool
@@ -98,15 +98,15 @@ func pause(ctx context.Context, f requestFlags, spec v1alpha1.FencingRequestSpec
 	return submitAndWait(ctx, cl, spec, f.timeout, out, errs)
 }
 
-// expiredPauseRetention is how long a pause stays after its end, for those who wonder what was so.
+// expiredPauseRetention is how long an expired pause is kept for later review.
 const expiredPauseRetention = 24 * time.Hour
 
-// deleteExpiredPauses deletes the person's own pauses of the past. nodefence itself has no right to:
-// who has stolen its token could end those that are in force.
+// deleteExpiredPauses deletes the user's own expired pauses. The controller lacks that permission,
+// because a stolen token could otherwise end active pauses.
 func deleteExpiredPauses(ctx context.Context, c *cli.Cluster, errs io.Writer) {
 	self, err := c.WhoAmI(ctx)
 	if err != nil {
-		return // nor can they ask for a pause, and are told so
+		return // creating the pause fails too, and reports the error
 	}
 	all, err := requests.Pauses(ctx, c.Dynamic)
 	for _, r := range all {
@@ -114,7 +114,7 @@ func deleteExpiredPauses(ctx context.Context, c *cli.Cluster, errs io.Writer) {
 			err = errors.Join(err, kube.NewRequestClient(c.Dynamic).Delete(ctx, r.Name, r.UID))
 		}
 	}
-	if err != nil && !apierrors.IsForbidden(err) { // who may only make them leaves them
+	if err != nil && !apierrors.IsForbidden(err) { // users without the permission to delete keep theirs
 		fmt.Fprintf(errs, "warning: could not delete your expired pauses: %v\n", err)
 	}
 }

@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// requestFlags are those of all commands by which a person asks for something.
+// requestFlags are the flags of every command that creates a FencingRequest.
 type requestFlags struct {
 	cli.Access
 	reason  string
@@ -30,7 +30,7 @@ func (f *requestFlags) add(cmd *cobra.Command) {
 	fl := cmd.Flags()
 	f.Access.AddFlags(fl)
 	fl.StringVar(&f.reason, "reason", "", "reason for the request, recorded for later review (required)")
-	_ = cmd.MarkFlagRequired("reason") // it exists: the line above
+	_ = cmd.MarkFlagRequired("reason") // cannot fail: the flag exists
 	fl.DurationVar(&f.timeout, "timeout", 30*time.Second, "how long to wait for nodefence to respond")
 }
 
@@ -53,7 +53,7 @@ const requestExitHelp = `
 Exit status: 0 if the request was granted; 2 if it was refused; 1 if it could not be submitted,
 or nodefence did not respond in time.`
 
-// newNodeCommand is a command that asks for something about one node.
+// newNodeCommand returns a command that requests an action for one node.
 func newNodeCommand(action, use, short, long, example, forceUsage string) *cobra.Command {
 	f := requestFlags{}
 	cmd := &cobra.Command{
@@ -115,7 +115,7 @@ the machine is still running. The controller needs the permissions in config/rba
 	}
 }
 
-// submitForNode says which node is meant, as the person sees it now.
+// submitForNode binds a request to the node's current UID and Lease renewal, and submits it.
 func submitForNode(ctx context.Context, f requestFlags, spec v1alpha1.FencingRequestSpec, out, errs io.Writer) error {
 	cl, err := cli.Connect(ctx, &f.Access)
 	if err != nil {
@@ -126,15 +126,14 @@ func submitForNode(ctx context.Context, f requestFlags, spec v1alpha1.FencingReq
 		return fmt.Errorf("read node %s: %w", spec.NodeName, err)
 	}
 	spec.NodeUID = string(node.UID)
-	// What the person sees is what is so now: a later renewal voids their word. Who may not
-	// read Leases asks without it.
+	// A later renewal invalidates the request. Users who may not read Leases submit it without one.
 	if l, err := cl.API.CoordinationV1().Leases(corev1.NamespaceNodeLease).Get(ctx, spec.NodeName, metav1.GetOptions{}); err == nil {
 		spec.LeaseRenewedAt = l.Spec.RenewTime
 	}
 	return submitAndWait(ctx, cl, spec, f.timeout, out, errs)
 }
 
-// submitAndWait makes the request, and waits for its answer.
+// submitAndWait creates the request in the caller's name and prints the response.
 func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec, timeout time.Duration, out, errs io.Writer) error {
 	var err error
 	if spec.RequestedBy, err = c.WhoAmI(ctx); err != nil {
@@ -156,7 +155,7 @@ func submitAndWait(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingReq
 	return nil
 }
 
-// createRequest makes the object for one whose name is known.
+// createRequest creates a FencingRequest. spec.RequestedBy must be set.
 func createRequest(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingRequestSpec) (*v1alpha1.FencingRequest, error) {
 	r := &v1alpha1.FencingRequest{ObjectMeta: metav1.ObjectMeta{GenerateName: strings.ToLower(spec.Action) + "-"}, Spec: spec}
 	made, err := kube.NewRequestClient(c.Dynamic).Create(ctx, r)
@@ -169,7 +168,6 @@ func createRequest(ctx context.Context, c *cli.Cluster, spec v1alpha1.FencingReq
 	return made, nil
 }
 
-// errNoResponse is the cause when no controller has answered.
 var errNoResponse = errors.New("nodefence did not respond")
 
 func awaitResponse(ctx context.Context, c *cli.Cluster, name string, timeout time.Duration) (v1alpha1.FencingRequestStatus, error) {

@@ -25,6 +25,7 @@ type replayFlags struct {
 	decision     int
 }
 
+// NewReplayCommand returns the replay command.
 func NewReplayCommand() *cobra.Command {
 	f := replayFlags{}
 	cmd := &cobra.Command{
@@ -109,7 +110,7 @@ func (f *replayFlags) run(ctx context.Context, name string, in io.Reader, out, e
 	return replayStatus(replayed)
 }
 
-// read takes the case from a file or from the cluster.
+// read returns the case from a file or from the cluster.
 func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs io.Writer) (*v1alpha1.FencingCase, error) {
 	if name != "-" && !slices.Contains([]string{".yaml", ".yml", ".json"}, strings.ToLower(filepath.Ext(name))) {
 		defer cli.ShowWaiting(errs, "reading the case")()
@@ -137,7 +138,7 @@ func (f *replayFlags) read(ctx context.Context, name string, in io.Reader, errs 
 	return fc, nil
 }
 
-// saveScenario writes decisions as a scenario file. It overwrites none.
+// saveScenario writes decisions to a new scenario file.
 func saveScenario(path string, fc *v1alpha1.FencingCase, decisions []journal.Decision) error {
 	var b strings.Builder
 	for i, d := range decisions {

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// policies are those that decide in a replay, by group; nil for those that decided then.
+// policies maps groups to the policies for a replay. A nil map keeps the recorded policies.
 type policies map[string]fencing.Policy
 
 func (f *replayFlags) policies() (policies, error) {
@@ -35,7 +35,8 @@ func (f *replayFlags) policies() (policies, error) {
 	return p, nil
 }
 
-// apply puts decisions under these policies, unless a group has none.
+// apply replaces the recorded policies. It returns an error for a group that the configuration
+// lacks.
 func (p policies) apply(decisions []journal.Decision) error {
 	for i := range decisions {
 		group := decisions[i].Policy.Group
@@ -50,7 +51,7 @@ func (p policies) apply(decisions []journal.Decision) error {
 	return nil
 }
 
-// runAll makes the decisions of all cases again that are kept.
+// runAll replays all retained cases.
 func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	if f.save != "" || f.decision != 0 {
 		return errors.New("missing argument CASE: --save and --decision apply to a single case")
@@ -88,7 +89,7 @@ func (f *replayFlags) runAll(ctx context.Context, out, errs io.Writer) error {
 	return replayStatus(replayed)
 }
 
-// replayStatus gives the exit status.
+// replayStatus returns exit status 2 if any decision differs.
 func replayStatus(replayed []inspect.Replayed) error {
 	if slices.ContainsFunc(replayed, func(r inspect.Replayed) bool { return !r.Same }) {
 		return cli.ExitStatus(cli.ExitFindings)

@@ -13,6 +13,7 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
+// NewSimulateCommand returns the simulate command.
 func NewSimulateCommand() *cobra.Command {
 	verify := false
 	seed := uint64(0)
@@ -66,7 +67,7 @@ generated scenario failed the check; 1 if a file could not be read or contains a
 	return cmd
 }
 
-// runSeed plays the story of a seed.
+// runSeed generates a scenario from a seed and runs it.
 func runSeed(seed uint64, files []string, out, errs io.Writer) error {
 	if len(files) > 0 {
 		return errors.New("--seed generates its own scenario and cannot be used with files")
@@ -87,7 +88,7 @@ func runSeed(seed uint64, files []string, out, errs io.Writer) error {
 	return nil
 }
 
-// runFile plays one file and tells whether it went as recorded.
+// runFile runs one scenario file and reports whether the result matches its transcript.
 func runFile(name string, stdin io.Reader, out, errs io.Writer) (bool, error) {
 	body, err := cli.ReadText(name, stdin, cli.MaxScenarioBytes)
 	if err != nil {

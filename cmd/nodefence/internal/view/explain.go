@@ -6,6 +6,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
 
+// NewExplainCommand returns the explain command.
 func NewExplainCommand() *cobra.Command {
 	f := cli.ViewFlags{}
 	cmd := &cobra.Command{

@@ -10,6 +10,7 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
+// NewHistoryCommand returns the history command.
 func NewHistoryCommand() *cobra.Command {
 	f := namespaceFlags{}
 	filter := inspect.Filter{}
@@ -58,6 +59,6 @@ section of the configuration sets how long cases are retained.` + namespaceHelp 
 	cmd.MarkFlagsMutuallyExclusive("group", "namespace")
 	cmd.MarkFlagsMutuallyExclusive("group", "server")
 	cmd.MarkFlagsMutuallyExclusive("group", "workload")
-	_ = cmd.RegisterFlagCompletionFunc("node", cli.Complete(&f.Access, cli.NodeNames)) // the flag is there
+	_ = cmd.RegisterFlagCompletionFunc("node", cli.Complete(&f.Access, cli.NodeNames)) // cannot fail: the flag exists
 	return cmd
 }

@@ -18,13 +18,13 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// impactFlags say which loss is meant, and for whom.
 type impactFlags struct {
 	cli.ViewFlags
 	selector, namespace string
 	each                bool
 }
 
+// NewImpactCommand returns the impact command.
 func NewImpactCommand() *cobra.Command {
 	f := impactFlags{}
 	cmd := &cobra.Command{
@@ -89,7 +89,7 @@ func (f *impactFlags) run(ctx context.Context, names []string, out, errs io.Writ
 	return f.Show(out, inspect.EachPage(losses), losses)
 }
 
-// nodeSelector checks the flags, and gives the selector of the nodes.
+// nodeSelector validates the flags and returns the parsed --selector.
 func (f *impactFlags) nodeSelector(names []string) (labels.Selector, error) {
 	if err := f.Validate(); err != nil {
 		return nil, err
@@ -114,7 +114,7 @@ func (f *impactFlags) inNamespace(l impact.Loss) impact.Loss {
 	return l.In(f.namespace)
 }
 
-// snapshot reads the cluster, and how long nodefence takes there.
+// snapshot reads the cluster, and adds the expected failover time of each node.
 func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Snapshot, error) {
 	defer cli.ShowWaiting(errs, "reading the cluster")()
 	ctx, cancel := context.WithTimeout(ctx, cli.ReadTimeout)
@@ -129,7 +129,7 @@ func (f *impactFlags) snapshot(ctx context.Context, errs io.Writer) (*impact.Sna
 	}
 	known, err := readAll(ctx, cl)
 	switch {
-	case apierrors.IsNotFound(err): // nodefence is not installed, and lets nothing go
+	case apierrors.IsNotFound(err): // nodefence is not installed, so no node would be tainted
 	case apierrors.IsForbidden(err):
 		fmt.Fprintf(errs, "warning: cannot determine what nodefence would do, so the times assume Kubernetes alone: %v\n", err)
 	case err != nil:

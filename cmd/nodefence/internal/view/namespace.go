@@ -15,7 +15,8 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// namespaceFlags are those of the commands that also answer the owners of workloads: for one namespace.
+// namespaceFlags are the flags of the commands that can limit their output to one namespace, for
+// workload owners.
 type namespaceFlags struct {
 	cli.ViewFlags
 	namespace string
@@ -36,10 +37,10 @@ func (f *namespaceFlags) add(cmd *cobra.Command, formats ...string) {
 	fl.StringVar(&f.page.caFile, "server-ca", "", "CA file for the certificate of --server (default: the system's CAs)")
 }
 
-// namespaced tells whether the answer is to be for one namespace.
+// namespaced reports whether the output is limited to one namespace.
 func (f *namespaceFlags) namespaced() bool { return f.namespace != "" || f.page.address != "" }
 
-// outages gives what losses of nodes did in the namespace.
+// outages returns the outages that node failures caused in the namespace.
 func (f *namespaceFlags) outages(ctx context.Context, errs io.Writer) (inspect.Outages, error) {
 	if err := f.Validate(); err != nil {
 		return inspect.Outages{}, err
@@ -64,7 +65,7 @@ func (f *namespaceFlags) outages(ctx context.Context, errs io.Writer) (inspect.O
 	return o, suggestServer(err)
 }
 
-// readOutages asks the API server itself.
+// readOutages reads the outages from the API server instead of the web page.
 func (f *namespaceFlags) readOutages(ctx context.Context) (inspect.Outages, error) {
 	cfg, err := cli.RESTConfig(&f.Access)
 	if err != nil {
@@ -95,11 +96,10 @@ func (f *namespaceFlags) readOutages(ctx context.Context) (inspect.Outages, erro
 	return o, nil
 }
 
-// errNoClusterAccess is the cause when somebody without rights in the cluster looks at it.
 var errNoClusterAccess = errors.New("without cluster-wide access, you can query nodefence's web page about a namespace in which you can list pods: " +
 	"nodefence status --namespace NAMESPACE --server https://ADDRESS. Ask your cluster administrator for the address")
 
-// suggestServer names the way that is left to who may not ask the API server.
+// suggestServer adds advice about --server to a Forbidden error.
 func suggestServer(err error) error {
 	if apierrors.IsForbidden(err) {
 		return fmt.Errorf("%w\n%w", err, errNoClusterAccess)

@@ -21,19 +21,20 @@ import (
 )
 
 const (
-	// maxResponseBytes bounds what is read of an response, in bytes: one has some kB.
+	// maxResponseBytes bounds a response, which normally has a few kB.
 	maxResponseBytes = 16 << 20
-	// pageTimeout is for one try; the page itself waits 10 s for the API server, and 5 s for who may ask.
+	// pageTimeout bounds one attempt. The server waits up to 10 s for the API server, and 5 s for
+	// authorization.
 	pageTimeout = 20 * time.Second
 )
 
-// pageServer is the address of nodefence's page, as a person has named it.
+// pageServer holds --server and --server-ca, which locate nodefence's web page.
 type pageServer struct{ address, caFile string }
 
-// errAddress is the cause when an address cannot be asked.
 var errAddress = errors.New("--server must be a URL such as https://nodefence.example.com")
 
-// parse gives the address, and tells whether it is a loopback address, to which kubectl port-forward leads.
+// parse returns the URL, and reports whether it is a loopback address, as used by kubectl
+// port-forward.
 func (s pageServer) parse() (at *url.URL, local bool, err error) {
 	at, err = url.Parse(s.address)
 	if err != nil || at.Host == "" || at.User != nil || at.RawQuery != "" || at.Fragment != "" {
@@ -47,9 +48,11 @@ func (s pageServer) parse() (at *url.URL, local bool, err error) {
 	return at, local, nil
 }
 
-// client gives one that shows the token of the kubeconfig to the named address, and nothing else of it.
+// client returns a client that sends the kubeconfig's token, but none of its other credentials, to
+// that URL.
 func (s pageServer) client(a *cli.Access, at *url.URL, local bool) (*http.Client, error) {
-	// Nobody can verify the certificate that a pod makes itself. The way to it is kubectl's own.
+	// A pod's self-signed certificate cannot be verified. On loopback, kubectl has secured the
+	// connection.
 	insecure := local && s.caFile == ""
 	transport, err := rest.TransportFor(&rest.Config{Host: at.Host, TLSClientConfig: rest.TLSClientConfig{CAFile: s.caFile, Insecure: insecure}})
 	if err == nil && at.Scheme == "https" {
@@ -58,12 +61,12 @@ func (s pageServer) client(a *cli.Access, at *url.URL, local bool) (*http.Client
 	if err != nil {
 		return nil, fmt.Errorf("--server %s: %w", s.address, err)
 	}
-	// Nobody else gets the token: not even who is named by the one who was to get it.
+	// Following a redirect could send the token to another server.
 	refuseRedirect := func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	return &http.Client{Transport: transport, Timeout: pageTimeout, CheckRedirect: refuseRedirect}, nil
 }
 
-// withToken adds the token of the kubeconfig, wherever that has it from.
+// withToken wraps transport to send the kubeconfig's token, whatever its source.
 func withToken(a *cli.Access, transport http.RoundTripper) (http.RoundTripper, error) {
 	own, err := a.ClientConfig()
 	if err != nil {
@@ -77,7 +80,7 @@ func withToken(a *cli.Access, transport http.RoundTripper) (http.RoundTripper, e
 	return rest.HTTPWrappersForConfig(own, transport)
 }
 
-// outages asks the page what happened in a namespace.
+// outages returns a namespace's outages from the web page.
 func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string) (o inspect.Outages, err error) {
 	if a.Impersonates() {
 		return o, errors.New("--as and --as-group cannot be used with --server, which always responds for the owner of the token")
@@ -121,12 +124,13 @@ func (s pageServer) outages(ctx context.Context, a *cli.Access, namespace string
 	return o, nil
 }
 
-// retryIfUnavailable has who comes among many others ask again in a moment.
+// retryIfUnavailable retries after status 503, which the server returns when it has too many
+// requests.
 func retryIfUnavailable(ctx context.Context, response *http.Response, err error) (bool, error) {
 	return err == nil && response.StatusCode == http.StatusServiceUnavailable, ctx.Err()
 }
 
-// explainStatus says what a status means, and what to do.
+// explainStatus returns the meaning of an HTTP error status, and what to do about it.
 func explainStatus(response *http.Response) string {
 	switch response.StatusCode {
 	case http.StatusUnauthorized:

@@ -104,6 +104,7 @@ func resolveCaseName(o inspect.Outages, name string) string {
 	return found
 }
 
+// NewReportCommand returns the report command.
 func NewReportCommand() *cobra.Command {
 	f := namespaceFlags{}
 	cmd := &cobra.Command{

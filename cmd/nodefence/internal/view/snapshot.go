@@ -22,32 +22,33 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// snapshot is what the API server has, as the views need it.
+// snapshot holds the objects that the views are built from.
 type snapshot struct {
 	nodes    []*corev1.Node
 	cases    []*v1alpha1.FencingCase
 	machines []*v1alpha1.FencingMachine
 	requests []*v1alpha1.FencingRequest
-	// outages are the channels that do not reach people, and problem says why they are not known, if so.
+	// outages are the failing notification channels. outagesError is set if they could not be read.
 	outages      []message.Outage
 	outagesError string
-	// unreadable says of those of the last three that cannot be read why not.
+	// unreadable has an error for each case, machine or request that could not be decoded.
 	unreadable []error
 }
 
-// openCases selects the cases that have not come to their end: few, among those of years.
+// openCases is the field selector for open cases, which are few among years of closed ones.
 const openCases = "status.state!=Closed"
 
-// readAll takes a snapshot.
+// readAll returns a snapshot with all cases.
 func readAll(ctx context.Context, c *cli.Cluster) (snapshot, error) { return readSnapshot(ctx, c, "") }
 
-// readOpen takes one that may lack the closed cases.
+// readOpen returns a snapshot that may omit the closed cases.
 func readOpen(ctx context.Context, c *cli.Cluster) (snapshot, error) {
 	return readSnapshot(ctx, c, openCases)
 }
 
-// readSnapshot takes one with the cases that a field selector chooses. All is asked for at once: of a large cluster each part
-// takes its time. Of several errors it gives that of the first part, whichever came first.
+// readSnapshot returns a snapshot with the cases that match a field selector. It lists the
+// resources concurrently, because each is slow in a large cluster. Which of several errors it
+// returns does not depend on timing.
 func readSnapshot(ctx context.Context, c *cli.Cluster, caseFields string) (s snapshot, err error) {
 	reader, err := cases.NewReader(c.Config)
 	if err != nil {
@@ -75,7 +76,7 @@ func readSnapshot(ctx context.Context, c *cli.Cluster, caseFields string) (s sna
 	return s, cli.ExplainNotInstalled(cmp.Or(failed[:]...))
 }
 
-// readHistory takes one with no more than a history needs.
+// readHistory returns a snapshot with only the outlines of the cases.
 func readHistory(ctx context.Context, c *cli.Cluster) (s snapshot, err error) {
 	reader, err := cases.NewReader(c.Config)
 	if err != nil {
@@ -102,8 +103,8 @@ func listNodes(ctx context.Context, c *cli.Cluster) (all []*corev1.Node, err err
 	}
 }
 
-// readChannelOutages reads which channels do not reach people, or says why that is not known: the rest is worth to be seen without
-// it.
+// readChannelOutages returns the failing channels, or why they are unknown. That is not an error,
+// because the rest of the view is still useful.
 func readChannelOutages(ctx context.Context, c *cli.Cluster) (all []message.Outage, problem string) {
 	all, err := cli.ChannelOutages(ctx, c.API.CoordinationV1(), "")
 	switch {
@@ -115,7 +116,7 @@ func readChannelOutages(ctx context.Context, c *cli.Cluster) (all []message.Outa
 	return all, ""
 }
 
-// view gives what the pages are made from.
+// view converts the snapshot for package inspect.
 func (s snapshot) view(now time.Time) inspect.Cluster {
 	c := inspect.Cluster{Now: now, Cases: s.cases, Machines: s.machines, Outages: s.outages, NoOutages: s.outagesError}
 	groups := map[string]string{}
@@ -134,7 +135,7 @@ func (s snapshot) view(now time.Time) inspect.Cluster {
 	return c
 }
 
-// loadCluster takes a snapshot of the cluster, or of a part of it.
+// loadCluster validates the flags, connects, and takes a snapshot with read.
 func loadCluster(ctx context.Context, f *cli.ViewFlags, errs io.Writer, read func(context.Context, *cli.Cluster) (snapshot, error)) (inspect.Cluster, error) {
 	if err := f.Validate(); err != nil {
 		return inspect.Cluster{}, err

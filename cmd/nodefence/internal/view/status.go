@@ -112,6 +112,7 @@ func (f *namespaceFlags) controllerWarning(ctx context.Context) inspect.Page {
 	return noControllerWarning(readController(ctx, cl.API.CoordinationV1()))
 }
 
+// NewStatusCommand returns the status command.
 func NewStatusCommand() *cobra.Command {
 	f := namespaceFlags{}
 	watch := false

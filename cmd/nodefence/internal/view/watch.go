@@ -22,15 +22,15 @@ import (
 )
 
 const (
-	// debounceDelay is how long is waited for what belongs to one change.
+	// debounceDelay is the wait for further events that belong to the same change.
 	debounceDelay = 300 * time.Millisecond
-	// redrawInterval is how often the ages are written anew on a terminal.
+	// redrawInterval is how often the ages are refreshed on a terminal.
 	redrawInterval = 10 * time.Second
-	// clearScreen moves to the top of a terminal and empties it.
+	// clearScreen moves the cursor to the top and clears the terminal.
 	clearScreen = "\x1b[H\x1b[2J"
 )
 
-// watchStatus shows the status whenever the API server tells of a change, until ctx ends.
+// watchStatus prints the status after every change, until ctx is done.
 func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 	if err := f.Validate(); err != nil {
 		return err
@@ -40,7 +40,7 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 		return err
 	}
 	last, err := readOpen(ctx, cl)
-	if err != nil { // a watch that may not be would be tried for ever
+	if err != nil { // fail now, because informers retry a forbidden watch forever
 		return err
 	}
 	changed := make(chan struct{}, 1)
@@ -84,12 +84,13 @@ func watchStatus(ctx context.Context, f *cli.ViewFlags, out io.Writer) error {
 	}
 }
 
-// sameOutage tells whether nothing is new but that it lasts.
+// sameOutage reports whether two outages have the same channel, start and response.
 func sameOutage(a, b message.Outage) bool {
 	return a.Channel == b.Channel && a.Since.Equal(b.Since) && a.Answer == b.Answer
 }
 
-// watchSnapshot watches what a snapshot has, and tells of each change.
+// watchSnapshot returns a function that builds a snapshot from informer caches. It signals each
+// change on changed.
 func watchSnapshot(ctx context.Context, c *cli.Cluster, changed chan<- struct{}) (func() snapshot, error) {
 	nodes := startInformer(ctx, c, corev1.SchemeGroupVersion.WithResource("nodes"), "", changed)
 	cases := startInformer(ctx, c, v1alpha1.FencingCases, openCases, changed)
@@ -103,7 +104,7 @@ func watchSnapshot(ctx context.Context, c *cli.Cluster, changed chan<- struct{})
 	}, nil
 }
 
-// startInformer keeps the objects of a resource as the API server has them: at least those that a field selector chooses.
+// startInformer starts an informer that caches at least the objects that match a field selector.
 func startInformer(ctx context.Context, c *cli.Cluster, of schema.GroupVersionResource, fields string, changed chan<- struct{}) cache.SharedIndexInformer {
 	r := c.Dynamic.Resource(of)
 	informer := cache.NewSharedIndexInformer(&cache.ListWatch{
@@ -116,7 +117,7 @@ func startInformer(ctx context.Context, c *cli.Cluster, of schema.GroupVersionRe
 		default:
 		}
 	}
-	// It fails only once the informer runs.
+	// This cannot fail before the informer runs.
 	_, _ = informer.AddEventHandler(cache.ResourceEventHandlerFuncs{
 		AddFunc: func(any) { notify() }, UpdateFunc: func(_, _ any) { notify() }, DeleteFunc: func(any) { notify() },
 	})
@@ -133,7 +134,7 @@ func withFieldSelector[T any](fields string, call func(context.Context, metav1.L
 	}
 }
 
-// cachedObjects gives the objects, sorted as a list has them. One that cannot be read is left out.
+// cachedObjects returns the cached objects in list order. It omits those that cannot be decoded.
 func cachedObjects[T any](informer cache.SharedIndexInformer) []*T {
 	keys := informer.GetStore().ListKeys()
 	slices.Sort(keys)

@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// agentStatus is what one agent says.
+// agentStatus is one agent's entry in the output of watchdog status.
 type agentStatus struct {
 	Node         string             `json:"node"`
 	BoundSeconds float64            `json:"boundSeconds,omitempty"`

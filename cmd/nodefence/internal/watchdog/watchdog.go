@@ -16,6 +16,7 @@ import (
 	"github.com/nodefence/nodefence/controller/trial"
 )
 
+// NewCommand returns the watchdog command.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "watchdog", Short: "Install, test and inspect the watchdog agents", Args: cobra.NoArgs,
 		Example: `  nodefence watchdog manifests | kubectl apply -f -
