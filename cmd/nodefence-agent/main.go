@@ -1,5 +1,5 @@
-// Command nodefence-agent feeds a node's hardware watchdog while the node is part of its cluster.
-// If the agent stops responding, that proves that the machine was reset or is off
+// Command nodefence-agent feeds a node's hardware watchdog only while the node is part of its
+// cluster. That lets nodefence prove that an unresponsive node has stopped running
 // (docs/providers/watchdog.md).
 package main
 

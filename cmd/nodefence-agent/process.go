@@ -28,9 +28,8 @@ func lockMemory() error {
 	return nil
 }
 
-// setRealtimePriority gives each thread the lowest real-time priority, which is above all normal
-// processes. New threads inherit it. The second pass covers threads that were created during the
-// first.
+// setRealtimePriority sets each thread to the lowest real-time priority, which is above all normal
+// processes. New threads inherit it. The second pass covers threads created during the first.
 func setRealtimePriority() error {
 	for range 2 {
 		threads, err := os.ReadDir("/proc/self/task")

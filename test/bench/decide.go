@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// measureDecide measures a decision that comes often in an outage: another Off reading of a case
-// that waits for its place in the budget, alone and beside a thousand others.
+// measureDecide measures a common decision in an outage: another Off reading for a case that is
+// waiting for the budget, alone and with 1,000 others.
 func measureDecide(context.Context, options) (r result, err error) {
 	var alone testing.BenchmarkResult
 	var aloneTook time.Duration
@@ -20,7 +20,7 @@ func measureDecide(context.Context, options) (r result, err error) {
 		if d := fencing.Decide(p, kase, o); d.Case.Verdict.Kind != fencing.VerdictOff {
 			return r, errors.New("the case is not proved off: " + d.Case.Verdict.Message)
 		}
-		var took time.Duration // of the processor, which others may be using, too
+		var took time.Duration // CPU time, because the host may be busy
 		b := testing.Benchmark(func(b *testing.B) {
 			b.ReportAllocs()
 			before := used()
@@ -45,7 +45,7 @@ func measureDecide(context.Context, options) (r result, err error) {
 	return r, nil
 }
 
-// heldCase is a case with all the readings that a case keeps, and an observation with another.
+// heldCase returns a case with a full history of readings, and an observation with one more.
 func heldCase(others int) (fencing.Policy, fencing.Case, fencing.Observation) {
 	const uuid = "4c4c4544-0035-3410-8050-c6c04f314733"
 	start := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)

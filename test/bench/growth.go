@@ -13,7 +13,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// measureGrowth measures idle controllers side by side, each in a played cluster of another size.
+// measureGrowth measures idle controllers concurrently, each in a simulated cluster of a different
+// size.
 func measureGrowth(ctx context.Context, o options) (result, error) {
 	var sizes []int
 	for size := range strings.SplitSeq(o.Sizes, ",") {

@@ -12,11 +12,11 @@ import (
 
 const (
 	listTries = 7
-	// listsWithin bounds all tries together.
+	// listsWithin bounds all attempts together.
 	listsWithin = 10 * time.Minute
 )
 
-// measureLists measures commands and pages in the large cluster, with a long record of cases.
+// measureLists measures commands and web pages in the large cluster, with many retained cases.
 func measureLists(ctx context.Context, o options) (r result, err error) {
 	w, err := story.New(ctx, story.Options{Timing: story.Defaults(), Out: io.Discard, Progress: os.Stderr, Large: true, Flags: o.controllerFlags()})
 	if err != nil {
@@ -43,7 +43,7 @@ func measureLists(ctx context.Context, o options) (r result, err error) {
 	return r, err
 }
 
-// fillRecord makes the cluster one in which nodefence has run for years.
+// fillRecord creates the nodes and cases of a cluster in which nodefence has run for years.
 func fillRecord(ctx context.Context, w *story.World, o options) error {
 	if err := story.LongRecord(ctx, w, story.RecordCases, story.RecordWhole); err != nil {
 		return err

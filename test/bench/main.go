@@ -1,10 +1,9 @@
-// Command bench is `make bench`: it measures how fast nodefence is and how large a cluster it
-// holds, prints one table, and writes docs/performance.md. Parts can be run alone:
+// Command bench implements `make bench`. It measures nodefence's speed and resource use, prints a
+// table, and updates docs/performance.md. To run only some parts:
 //
 //	go run ./test/bench -run reading,decide
 //
-// What lives here: the measuring and the tables. What must not: anything that passes or fails;
-// a busy machine must not break a build.
+// A missed target is not an error, because a busy host must not break a build.
 package main
 
 import (
@@ -19,7 +18,7 @@ import (
 	"time"
 )
 
-// part is one thing that is measured.
+// part is one benchmark.
 type part struct {
 	name, title string
 	measure     func(context.Context, options) (result, error)
@@ -36,18 +35,19 @@ func parts() []part {
 	}
 }
 
-// options are what the flags say.
+// options holds the flags.
 type options struct {
-	// Times is how often the quick things are done; Losses is how many machines lose their power
-	// in each setting.
+	// Times is the number of repetitions of each reading. Losses is the number of power losses per
+	// setting.
 	Times, Losses int
 	Settings      string
-	// Nodes, Pods, Domains and Failures are the size of the large cluster, and Smaller are the
-	// nodes of another one; 0 for none.
+	// Nodes, Pods, Domains and Failures size the large cluster. Smaller is the node count of a
+	// second cluster, or 0.
 	Nodes, Pods, Domains, Failures, Smaller int
 	Watched, Aged                           time.Duration
 	Profile, Flags                          string
-	// Sizes are the nodes of the played clusters, with commas between, and Program is what runs there.
+	// Sizes lists the node counts of the simulated clusters, and Program is the binary that runs in
+	// them.
 	Sizes, Program string
 }
 

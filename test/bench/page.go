@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// writePage puts the tables of the parts that were measured into the page, and their plots beside
-// it. The words around them are written by hand.
+// writePage replaces the tables of the measured parts, and writes their plots. It leaves the other
+// text unchanged.
 func writePage(path string, results []result, machine string) error {
 	body, err := os.ReadFile(path)
 	if err != nil {
@@ -34,7 +34,7 @@ func writePage(path string, results []result, machine string) error {
 
 func plotFile(r result) string { return filepath.Join("images", "performance-"+r.part.name+".svg") }
 
-// replace puts text between a part's marks.
+// replace returns the page with text between a part's markers.
 func replace(page []byte, name, text string) ([]byte, error) {
 	begin := "<!-- measured: " + name + " -->\n"
 	end := "<!-- end of " + name + " -->"
@@ -59,7 +59,7 @@ func markdown(r result, machine string) string {
 	return b.String()
 }
 
-// machine says what was measured on, and how busy it was with other things.
+// machine describes the host and its load.
 func machine() string {
 	model := "an unknown CPU"
 	if info, err := os.ReadFile("/proc/cpuinfo"); err == nil {

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// bar is one line of a plot: stages, one after the other.
+// bar is one line of a plot, made of consecutive stages.
 type bar struct {
 	label string
 	parts []stage
@@ -21,7 +21,7 @@ type stage struct {
 
 var colours = []string{"#4e79a7", "#f28e2b", "#e15759", "#76b7b2", "#59a14f", "#b07aa1", "#edc948"}
 
-// plot draws bars as an SVG that can be read on a light and on a dark page.
+// plot returns an SVG that is legible on light and dark backgrounds.
 func plot(title string, bars []bar) string {
 	const left, width, line, top = 400, 520, 26, 64
 	var longest time.Duration

@@ -20,27 +20,26 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// The account of the simulators, which hold nothing worth stealing.
+// The simulators' account. It is not a secret.
 const user, password = "admin", "adminpass"
 
-// contender is one way to read a machine.
+// contender is one client that reads a machine.
 type contender struct {
 	name string
-	// peer tells whether it is another's program, a process for each reading.
+	// peer is true for a third-party program, which starts a process for each reading.
 	peer bool
 	read func(context.Context) (cpu time.Duration, err error)
 	took []time.Duration
 	cpu  []time.Duration
-	// target is the longest median that is aimed at; zero for none.
+	// target is the highest acceptable median, or zero.
 	target time.Duration
 }
 
-// oneGET is what one request may take beside the time in which the machine answers, which the
-// simulator does at once.
+// oneGET is the target for one request. The simulator itself responds immediately.
 const oneGET = 5 * time.Millisecond
 
-// measureReading reads the same machines by nodefence's drivers and by the usual programs, taking
-// turns, so that other work on the computer hits all alike.
+// measureReading reads the same machines with nodefence's drivers and with common tools. The
+// clients alternate, so that other load on the host affects them equally.
 func measureReading(ctx context.Context, o options) (r result, err error) {
 	s, stop, err := startSimulators(ctx)
 	if err != nil {
@@ -86,7 +85,7 @@ func compare(ctx context.Context, group []contender, times int) error {
 	return nil
 }
 
-// compared adds a group whose first contender is ours.
+// compared adds the rows of a group, whose first contender is nodefence.
 func (r *result) compared(group []contender) {
 	if len(group) == 0 {
 		return
@@ -123,7 +122,7 @@ func ratio(a, b time.Duration) string {
 	return fmt.Sprintf("%.1f", a.Seconds()/b.Seconds())
 }
 
-// driverRead reads by one of our drivers, in this process.
+// driverRead returns a function that reads with one of nodefence's drivers, in this process.
 func driverRead(factory providers.Factory, opts string, m providers.Machine) (func(context.Context) (time.Duration, error), error) {
 	d, err := factory(providers.Settings{Name: "measured", Options: json.RawMessage(opts), Now: time.Now})
 	if err != nil {
@@ -139,14 +138,14 @@ func driverRead(factory providers.Factory, opts string, m providers.Machine) (fu
 	}, nil
 }
 
-// used is the processor time of this process so far.
+// used returns the CPU time of this process so far.
 func used() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for a wrong first argument
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }
 
-// program reads by another's program. What it says must contain a word.
+// program returns a function that runs a third-party tool, whose output must contain word.
 func program(word, input string, env []string, path string, args ...string) func(context.Context) (time.Duration, error) {
 	return func(ctx context.Context) (time.Duration, error) {
 		cmd := exec.CommandContext(ctx, path, args...)
@@ -155,7 +154,7 @@ func program(word, input string, env []string, path string, args ...string) func
 		if err != nil || !strings.Contains(string(out), word) {
 			return 0, fmt.Errorf("%w: %s", err, out)
 		}
-		// With that of the programs that it has started and waited for.
+		// This includes the child processes that the tool has waited for.
 		return cmd.ProcessState.UserTime() + cmd.ProcessState.SystemTime(), nil
 	}
 }

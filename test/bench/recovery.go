@@ -14,12 +14,12 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// setting is one way to run a cluster and nodefence.
+// setting is one configuration of the cluster and nodefence.
 type setting struct {
 	name   string
 	kind   story.Kind
 	timing func(*story.Timing)
-	// byScript: no nodefence, but the script that people write first.
+	// byScript runs the baseline script instead of nodefence.
 	byScript bool
 	target   time.Duration
 }
@@ -64,8 +64,8 @@ func settings() []setting {
 	}
 }
 
-// measureRecovery takes the power from machines in each setting, on a real control plane with
-// Kubernetes' defaults where nothing else is said.
+// measureRecovery cuts the power of machines in each setting. The control plane is real, and uses
+// Kubernetes' defaults unless the setting changes them.
 func measureRecovery(ctx context.Context, o options) (r result, err error) {
 	var latencies []time.Duration
 	var first time.Duration
@@ -78,7 +78,7 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 		if ctx.Err() != nil {
 			return r, ctx.Err()
 		}
-		if err != nil { // the others are worth to be known all the same
+		if err != nil { // still measure the other settings
 			fmt.Fprintf(os.Stderr, "bench: %s: %v\n", s.name, err)
 			r.add(row{what: s.name, value: "not measured"})
 			continue
@@ -120,7 +120,8 @@ func each(all []story.Moments, f func(story.Moments) time.Duration) (out []time.
 	return out
 }
 
-// measure takes the power from some machines. A world has one QEMU machine, so each of these gets its own.
+// measure cuts the power of several machines. A world has only one QEMU machine, so each QEMU loss
+// needs a new world.
 func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, err error) {
 	if s.kind != story.Libvirt {
 		return s.inOneWorld(ctx, losses, 0)
@@ -135,14 +136,15 @@ func (s setting) measure(ctx context.Context, losses int) (all []story.Moments, 
 	return all, nil
 }
 
-// inOneWorld takes the power from some machines, a few seconds apart. earlier is how many were measured before.
+// inOneWorld cuts the power of several machines, a few seconds apart. earlier is the number of
+// losses already measured.
 func (s setting) inOneWorld(ctx context.Context, losses, earlier int) ([]story.Moments, error) {
 	t := story.Defaults()
 	if s.timing != nil {
 		s.timing(&t)
 	}
 	nodes := map[string]story.Kind{}
-	for i := range 2*losses + 1 { // more than half stay well
+	for i := range 2*losses + 1 { // more than half stay healthy
 		kind := s.kind
 		if kind == story.Libvirt && i > 0 {
 			kind = story.IPMI
@@ -168,7 +170,7 @@ func (s setting) inOneWorld(ctx context.Context, losses, earlier int) ([]story.M
 			return nil, err
 		}
 	}
-	// The leader is elected, and the power watch has seen each machine On.
+	// Wait until the leader is elected and the power watch has seen each machine On.
 	if err := wait(ctx, 10*time.Second); err != nil {
 		return nil, err
 	}
@@ -176,7 +178,7 @@ func (s setting) inOneWorld(ctx context.Context, losses, earlier int) ([]story.M
 	g, ctx := errgroup.WithContext(ctx)
 	for i := range all {
 		g.Go(func() (err error) {
-			if err := wait(ctx, time.Duration(earlier+i)*3700*time.Millisecond); err != nil { // at another moment of each period
+			if err := wait(ctx, time.Duration(earlier+i)*3700*time.Millisecond); err != nil { // vary the phase of the periodic timers
 				return err
 			}
 			all[i], err = w.Measure(ctx, w.Nodes[fmt.Sprintf("node-%d", i)], fmt.Sprintf("app%d", i))
@@ -186,10 +188,10 @@ func (s setting) inOneWorld(ctx context.Context, losses, earlier int) ([]story.M
 	return all, g.Wait()
 }
 
-// String gives a stage as a person reads it.
+// String returns the stage's name and duration.
 func (s stage) String() string { return s.name + " " + short(s.took) }
 
-// stages says what each step of a recovery took, in the order in which they are waited for.
+// stages returns the duration of each step of a failover, in order.
 func stages(m story.Moments) []stage {
 	last := m.Failed
 	var out []stage

@@ -10,22 +10,21 @@ import (
 	"time"
 )
 
-// result is what a part has measured.
+// result holds the measurements of one part.
 type result struct {
 	part part
 	rows []row
-	// bars are drawn where there are any.
+	// bars is empty if the part has no plot.
 	bars []bar
 }
 
-// row is a line of the table.
 type row struct {
 	what, value string
-	// ratio is against the first row of its kind, measured in the same run.
+	// ratio compares with the first row of the same kind in this run.
 	ratio string
-	// more is what else was measured in the same go.
+	// more is the Details column.
 	more string
-	// target is what is aimed at; empty for none.
+	// target is empty if there is none.
 	target string
 	met    bool
 }
@@ -51,10 +50,10 @@ func printTable(out io.Writer, results []result) {
 			fmt.Fprintln(t, strings.Join(w.cells(), "\t"))
 		}
 	}
-	_ = t.Flush() // the terminal's trouble
+	_ = t.Flush() // there is nowhere to report the error
 }
 
-// at gives the value below which a part of a sorted list lies.
+// at returns the given quantile of a sorted list.
 func at(sorted []time.Duration, part float64) time.Duration {
 	return sorted[max(0, int(math.Ceil(part*float64(len(sorted))))-1)]
 }
@@ -64,7 +63,7 @@ func median(d []time.Duration) time.Duration {
 	return at(d, .5)
 }
 
-// short writes a time with three digits or so.
+// short formats a duration with about three digits.
 func short(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:

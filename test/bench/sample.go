@@ -18,14 +18,14 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// sample is what the controller used and counted until a moment.
+// sample holds the controller's resource use and metrics at one time.
 type sample struct {
 	at      time.Time
 	use     story.Footprint
 	metrics string
-	// server are the API server's own metrics.
+	// server holds the API server's metrics.
 	server string
-	// spent is the processor time of each program, by name, and idle that of nobody.
+	// spent is the CPU time of each program, by name. idle is the host's idle time.
 	spent map[string]time.Duration
 	idle  time.Duration
 }
@@ -33,7 +33,7 @@ type sample struct {
 func take(ctx context.Context, w *story.World) (s sample, err error) {
 	body, err := get(ctx, w.MetricsURL())
 	if err != nil {
-		_, ended := w.Footprint() // with its last words
+		_, ended := w.Footprint() // includes the end of its log
 		return s, cmp.Or(ended, err)
 	}
 	s.at, s.metrics = time.Now(), string(body)
@@ -55,7 +55,7 @@ func take(ctx context.Context, w *story.World) (s sample, err error) {
 	return s, err
 }
 
-// unused is the time that test host CPU have not been used, all together (proc(5)).
+// unused returns the idle time of all CPUs together (proc(5)).
 func unused() (time.Duration, error) {
 	const path = "/proc/stat"
 	stat, err := os.ReadFile(path)
@@ -69,7 +69,7 @@ func unused() (time.Duration, error) {
 	return time.Duration(idle+waiting) * 10 * time.Millisecond, nil
 }
 
-// processors says how busy the machine was since before, and with what.
+// processors returns the host's CPU use since before, in total and by program.
 func (s sample) processors(before sample) (busy, by string) {
 	took := s.at.Sub(before.at)
 	share := func(d time.Duration) float64 { return 100 * d.Seconds() / took.Seconds() }
@@ -84,8 +84,7 @@ func (s sample) processors(before sample) (busy, by string) {
 	return fmt.Sprintf("%.0f %% busy", 100-share(s.idle-before.idle)/float64(runtime.NumCPU())), "in % of a core: " + strings.Join(parts, ", ")
 }
 
-// asked tells what the API server was asked for most, apart from the renewal of Leases: the calls
-// of each kind since before, for who wants to know where they come from.
+// asked lists the most frequent kinds of API request since before.
 func (s sample) asked(before sample) string {
 	calls := before.calls()
 	type kind struct {
@@ -129,14 +128,14 @@ func (s sample) calls() map[string]float64 {
 	return calls
 }
 
-// sum adds up all series of one of the controller's metrics.
+// sum returns the sum of all series of one controller metric.
 func (s sample) sum(name string) float64 { return sumOf(s.metrics, name) }
 
-// longest is the longest time there is.
+// longest stands for a duration above every histogram bucket.
 const longest time.Duration = math.MaxInt64
 
-// atMost is below which bound the given part of what a histogram has counted since before lies; longest where
-// that is above the last bound.
+// atMost returns the bucket bound that contains the given quantile of the observations since
+// before, or longest.
 func (s sample) atMost(before sample, histogram string, part float64) time.Duration {
 	all := s.sum(histogram+"_count") - before.sum(histogram+"_count")
 	for line := range strings.Lines(s.metrics) {
@@ -150,8 +149,8 @@ func (s sample) atMost(before sample, histogram string, part float64) time.Durat
 	return longest
 }
 
-// queued is how long the controller's calls have waited since before in the API server's own
-// queues (priority and fairness), in the mean.
+// queued returns the mean time that the controller's requests have waited in the API server's
+// priority and fairness queues since before.
 func (s sample) queued(before sample) time.Duration {
 	const metric = "apiserver_flowcontrol_request_wait_duration_seconds"
 	since := func(of string) float64 {
@@ -160,7 +159,7 @@ func (s sample) queued(before sample) time.Duration {
 	return time.Duration(since("_sum") / max(1, since("_count")) * 1e9)
 }
 
-// ofNodefence are the metrics of the calls in the flow schemas of config/rbac/flow.yaml.
+// ofNodefence returns the metrics for the flow schemas in config/rbac/flow.yaml.
 func ofNodefence(metrics string) string {
 	var own strings.Builder
 	for line := range strings.Lines(metrics) {
@@ -171,7 +170,7 @@ func ofNodefence(metrics string) string {
 	return own.String()
 }
 
-// sumOf adds up all series of a metric.
+// sumOf returns the sum of all series of a metric.
 func sumOf(metrics, name string) (sum float64) {
 	for line := range strings.Lines(metrics) {
 		rest, ok := strings.CutPrefix(line, name)

@@ -21,15 +21,14 @@ import (
 const (
 	fastest, slowest = 20 * time.Millisecond, 30 * time.Second
 	profiled         = "127.0.0.1:19470"
-	// settled is when the caches are filled, the leader is elected, and all nodes were decided about once.
+	// settled is the time to fill the caches, elect a leader and reconcile every node once.
 	settled = 45 * time.Second
-	// What 5,000 idle nodes may cost, in bytes and in % of a core.
+	// Targets for 5,000 idle nodes, in bytes and in % of a core.
 	idleMemory, idleCore = 100e6, 2
 )
 
-// measureScale measures the controller in a cluster of the size that is asked for, and in a smaller
-// one, of which as large a part fails: where one machine carries all, its API server may be what is
-// slow in the first.
+// measureScale measures the controller in the large cluster, then in a smaller one with the same
+// share of failures. On a single host, the large cluster's API server may be the bottleneck.
 func measureScale(ctx context.Context, o options) (r result, err error) {
 	sizes := []options{o}
 	if o.Smaller > 0 {
@@ -49,7 +48,7 @@ func measureScale(ctx context.Context, o options) (r result, err error) {
 	return r, nil
 }
 
-// measureCluster measures the controller beside a fleet: idle, and while many machines fail.
+// measureCluster measures the controller while it is idle, and while many machines fail.
 func measureCluster(ctx context.Context, o options) (result, error) {
 	timing := story.Defaults()
 	so := story.Options{Timing: timing, Out: io.Discard, Progress: os.Stderr, Large: true, AtOnce: o.Nodes, Flags: o.controllerFlags()}
@@ -89,7 +88,7 @@ func (o options) controllerFlags() []string {
 	return append(strings.Fields(o.Flags), "--pprof", profiled)
 }
 
-// flaps measures what the controller uses while some nodes are flapping whose machines run.
+// flaps measures the controller while some nodes flap and their machines keep running.
 func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	if err := wait(ctx, w.Timing.GracePeriod+15*time.Second); err != nil { // until the first have come back
 		return err
@@ -110,14 +109,14 @@ func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	return w.GroundTruth()
 }
 
-// idle measures what the controller uses when nothing happens: in its first minutes, in which it writes down the
-// machines, and when it knows them all.
+// idle measures an idle controller twice: while it records the machines, and after it has recorded
+// them all.
 func idle(ctx context.Context, w *story.World, o options, r *result) error {
 	aged := time.Now().Add(o.Aged)
 	if err := idleAfter(ctx, w, o, settled, "just installed", r); err != nil || o.Aged == 0 {
 		return err
 	}
-	o.Watched *= 3 // the collector runs so seldom then that a minute may have none of it
+	o.Watched *= 3 // one minute may contain no garbage collection
 	return idleAfter(ctx, w, o, time.Until(aged), "idle", r)
 }
 
@@ -143,7 +142,7 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	core := 100 * (after.use.CPU - before.use.CPU).Seconds() / o.Watched.Seconds()
 	requests := (after.sum("rest_client_requests_total") - before.sum("rest_client_requests_total")) / o.Watched.Seconds()
 	surveyed := (after.sum("nodefence_readings_total") - before.sum("nodefence_readings_total")) / o.Watched.Seconds()
-	// A new cluster's machines are all read for the first time within a quarter of an hour.
+	// In a new cluster, every machine is recorded within the first 15 minutes.
 	first := 0.0
 	for _, call := range []string{"POST fencingmachines", "PUT fencingmachines status"} {
 		first += (after.calls()[call] - before.calls()[call]) / o.Watched.Seconds()
@@ -154,7 +153,7 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	return nil
 }
 
-// outage measures how long proved machines wait for their taint when many fail.
+// outage measures the time from proof to taint when many machines fail.
 func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, r *result) error {
 	before, err := take(ctx, w)
 	if err != nil {
@@ -280,7 +279,7 @@ func wait(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// profile keeps a CPU profile of the controller, if one is wanted; the result waits for it.
+// profile saves a CPU profile of the controller if -profile is set. done waits for it.
 func profile(ctx context.Context, o options, name string, length time.Duration) (done func()) {
 	if o.Profile == "" {
 		return func() {}
@@ -299,7 +298,7 @@ func profile(ctx context.Context, o options, name string, length time.Duration) 
 	return func() { <-finished }
 }
 
-// bounded says below what something lies; longest for above all bounds.
+// bounded formats a result of atMost.
 func bounded(d time.Duration) string {
 	if d == longest {
 		return "above the largest histogram bucket"

@@ -14,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// naive is what people write first, and nodefence is compared with. It is no example: one answer
-// "off" is no proof, and a machine that restarts gives it, too.
+// naive is the baseline script. Do not copy it: one Off reading is no proof, because a restarting
+// machine can also report it.
 //
 //go:embed naive.sh
 var naive string
@@ -42,6 +42,6 @@ func startScript(ctx context.Context, w *story.World) (stop func(), err error) {
 	}
 	return func() {
 		_ = cmd.Cancel() // it may have ended
-		_ = cmd.Wait()   // it was ended
+		_ = cmd.Wait()   // it was terminated
 	}, nil
 }

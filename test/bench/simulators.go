@@ -14,12 +14,12 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// The simulators run in a process of their own, so that their time is nobody's who reads.
+// The simulators run in a separate process, so that their CPU time is not attributed to a client.
 
 // serveArgument makes this program serve the simulators until its input ends.
 const serveArgument = "serve-simulators"
 
-// simulators are where they listen.
+// simulators holds the addresses and identity of the simulators.
 type simulators struct {
 	// IPMI is empty without OpenIPMI's ipmi_sim.
 	IPMI, Redfish, Fingerprint, UUID string
@@ -79,7 +79,7 @@ func startSimulators(ctx context.Context) (s simulators, stop func(), err error)
 	}
 	stop = func() {
 		_ = in.Close()
-		_ = cmd.Wait() // its own words are on our stderr
+		_ = cmd.Wait() // it reports errors on the shared stderr
 	}
 	line, err := bufio.NewReader(out).ReadBytes('\n')
 	if err == nil {
