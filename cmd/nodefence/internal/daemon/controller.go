@@ -126,11 +126,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	if err != nil {
 		return err
 	}
-	renewals, err := newLeaseClient(cl)
-	if err != nil {
-		return err
-	}
-	learned, err := newMachineClient(cl)
+	renewals, err := newLeaseClient(cl.Config)
 	if err != nil {
 		return err
 	}
@@ -157,7 +153,7 @@ func runController(ctx context.Context, f controllerFlags) error {
 	defer closeTraces()
 	c, err := controller.NewRunner(controller.Settings{
 		Tracer: tracer, Management: management,
-		Client: cl.API, Renewals: renewals, Machines: learned, Dynamic: cl.Dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
+		Client: cl.API, Renewals: renewals, Dynamic: cl.Dynamic, Events: events, OwnerEvents: sink, Metrics: m, Log: log, Workers: f.workers, MaxReadings: f.maxReadings, MaxPerNetwork: f.maxPerNetwork, Election: f.election, Dumps: dumps, Node: f.node, Notifier: notifier,
 		TaintGateMayBeOff: kube.GateMayBeOff(cl.Server),
 		Illness:           fleet.Configured{Store: store}.Illness,
 		Beside:            impactWatcher(f, store, cl, m, log),
@@ -205,7 +201,7 @@ func serveAndRun(ctx context.Context, f controllerFlags, log *zap.Logger, c *con
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	g, ctx := errgroup.WithContext(ctx)
-	g.Go(func() error { beThrifty(ctx, log); return nil })
+	reduceMemory(log)
 	for _, site := range sites {
 		g.Go(func() error { return site.Serve(ctx) })
 	}

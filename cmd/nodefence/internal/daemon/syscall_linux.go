@@ -9,10 +9,8 @@ import (
 	"syscall"
 )
 
-// What is asked of Linux so that an idle controller costs little. Nothing else hangs on it.
-
-// wakeAt has a socket called readable once so many bytes have come (socket(7), SO_RCVLOWAT).
-func wakeAt(conn net.Conn, bytes int) error {
+// setLowWater sets how many bytes must arrive before a socket is readable (socket(7), SO_RCVLOWAT).
+func setLowWater(conn net.Conn, bytes int) error {
 	socket, ok := conn.(syscall.Conn)
 	if !ok {
 		return errors.ErrUnsupported
@@ -21,16 +19,15 @@ func wakeAt(conn net.Conn, bytes int) error {
 	if err != nil {
 		return err
 	}
-	var refused error
+	var setErr error
 	err = raw.Control(func(fd uintptr) {
-		refused = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, bytes)
+		setErr = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_RCVLOWAT, bytes)
 	})
-	return errors.Join(err, refused)
+	return errors.Join(err, setErr)
 }
 
-// dropProgramPages lets go of the pages of the program file. The start touches most of them, as each cloud's library
-// registers its types, and few are needed again. These come back from the page cache; the others are the first that
-// the kernel takes when memory is short.
+// dropProgramPages unmaps the resident pages of the executable. Startup touches most of them, because each cloud SDK
+// registers its types, but few are needed again. Those come back from the page cache, and the kernel can reclaim the rest.
 func dropProgramPages() error {
 	program, err := os.Executable()
 	if err != nil {
@@ -40,7 +37,7 @@ func dropProgramPages() error {
 	if err != nil {
 		return err
 	}
-	for _, m := range untouched(string(maps), program) {
+	for _, m := range cleanMappings(string(maps), program) {
 		_, _, errno := syscall.Syscall(syscall.SYS_MADVISE, m.from, m.to-m.from, syscall.MADV_DONTNEED)
 		if errno != 0 {
 			return fmt.Errorf("madvise: %w", errno)
@@ -52,9 +49,9 @@ func dropProgramPages() error {
 // mapping is a range of addresses.
 type mapping struct{ from, to uintptr }
 
-// untouched finds the mappings of a file that cannot be written, and have no page of their own, in memory or in swap
-// (proc_pid_smaps(5)). What a loader has relocated or a debugger has changed would be lost.
-func untouched(smaps, file string) (found []mapping) {
+// cleanMappings returns the read-only mappings of a file that have no private pages, in memory or in swap
+// (proc_pid_smaps(5)). Dropping a private page would lose a loader's relocations or a debugger's changes.
+func cleanMappings(smaps, file string) (found []mapping) {
 	var m mapping
 	readOnly := false
 	same := false

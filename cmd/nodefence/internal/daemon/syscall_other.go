@@ -7,6 +7,6 @@ import (
 	"net"
 )
 
-func wakeAt(net.Conn, int) error { return errors.ErrUnsupported }
+func setLowWater(net.Conn, int) error { return errors.ErrUnsupported }
 
 func dropProgramPages() error { return errors.ErrUnsupported }

@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// TestUntouched: only what the file can give back is dropped.
-func TestUntouched(t *testing.T) {
+// TestCleanMappings: only what the file can give back is dropped.
+func TestCleanMappings(t *testing.T) {
 	smaps := ""
 	for i, m := range []struct {
 		access, file    string
@@ -22,7 +22,7 @@ func TestUntouched(t *testing.T) {
 	} {
 		smaps += fmt.Sprintf("%x000-%x000 %s 00000000 fe:00 17   %s\nAnonymous:   %d kB\nAnonHugePages: 0 kB\nSwap:   %d kB\nSwapPss: 0 kB\n", i+10, i+11, m.access, m.file, m.anonymous, m.swap)
 	}
-	if got := untouched(smaps, "/nodefence"); !slices.Equal(got, []mapping{{0xa000, 0xb000}, {0xb000, 0xc000}}) {
+	if got := cleanMappings(smaps, "/nodefence"); !slices.Equal(got, []mapping{{0xa000, 0xb000}, {0xb000, 0xc000}}) {
 		t.Errorf("%x", got)
 	}
 }
@@ -47,8 +47,8 @@ func TestProgramPagesAreDropped(t *testing.T) {
 	}
 }
 
-// TestOneByteIsHeardAfterARest: the leader's own renewal must not wait for others that never come.
-func TestOneByteIsHeardAfterARest(t *testing.T) {
+// TestOneByteIsReadAfterAPause: the leader's own renewal must not wait for others that never come.
+func TestOneByteIsReadAfterAPause(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
@@ -64,12 +64,12 @@ func TestOneByteIsHeardAfterARest(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer server.Close()
-	if err := wakeAt(conn, 1); err != nil {
+	if err := setLowWater(conn, 1); err != nil {
 		t.Fatal(err)
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(20 * time.Second))
-	g := gathering{Conn: conn}
-	for _, after := range []time.Duration{0, gatherFor / 2, 2 * gatherFor} {
+	g := batchingConn{Conn: conn}
+	for _, after := range []time.Duration{0, batchDelay / 2, 2 * batchDelay} {
 		time.AfterFunc(after, func() { _, _ = server.Write([]byte{1}) })
 		if n, err := g.Read(make([]byte, 10)); n != 1 || err != nil {
 			t.Fatalf("sent after %s: %d bytes, %v", after, n, err)
