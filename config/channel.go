@@ -93,7 +93,7 @@ const (
 	maxGroupWait         = 5 * time.Minute
 )
 
-func validateChannel(c *Configuration, ch *Channel, p *problems) {
+func validateChannel(c *Configuration, ch *Channel, groups map[string]string, p *problems) {
 	at := func(field string) string { return join(ch.path, field) }
 	if ch.Kind == "" {
 		p.add(at("kind"), "is missing; it must be one of Alertmanager, Webhook, Shoutrrr")
@@ -120,7 +120,7 @@ func validateChannel(c *Configuration, ch *Channel, p *problems) {
 		}
 	}
 	for i, g := range ch.Groups {
-		if !slices.ContainsFunc(c.Groups, func(known Group) bool { return known.Name == g }) {
+		if _, known := groups[g]; !known {
 			p.add(index(at("groups"), i), "is %q, which is not a group in this file", clip(g))
 		}
 	}

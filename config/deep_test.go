@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-// TestDeepNesting: a file as large as a ConfigMap may be, and as deep as YAML has it, is refused for little memory.
+// TestDeepNesting: a file that is large, and as deep as YAML has it, is refused for little memory.
 func TestDeepNesting(t *testing.T) {
 	const head = "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\nproviders:\n- name: a\n  driver: redfish\n  options:\n"
 	for name, line := range map[string]string{

@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestLargeFiles: as large as a file may be, and wrong throughout, it is refused in seconds, for some hundred megabytes.
+// TestLargeFiles: as large as a file may be, and wrong throughout, it is refused in seconds, for memory in proportion to its size.
 func TestLargeFiles(t *testing.T) {
 	const (
 		head   = "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\n"
@@ -28,7 +28,8 @@ func TestLargeFiles(t *testing.T) {
 	for name, file := range map[string]string{
 		"options that no driver knows": head + "providers:\n" + lines(room, "- {name: a%d, driver: redfish, options: {x: 1}}\n") + groups,
 		"providers that there are not": head + "providers:\n" + lines(room/2, "- {name: a%d, driver: x}\n") + "groups:\n" + lines(room/2, "- {name: g%d, selector: {}, provider: b}\n"),
-		"names of half a megabyte":     head + "providers:\n- {name: " + long + ", driver: redfish}\ngroups:\n- {name: g, provider: " + long + "b, selector: {}}\n",
+		"names of half the size":       head + "providers:\n- {name: " + long + ", driver: redfish}\ngroups:\n- {name: g, provider: " + long + "b, selector: {}}\n",
+		"nodes that are all wrong":     head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {adress: a}\n"),
 		"fields that there are not":    head + groups + lines(room, "f%d: 1\n"),
 	} {
 		if len(file) > MaxSize || len(file) < MaxSize*9/10 {
@@ -40,7 +41,7 @@ func TestLargeFiles(t *testing.T) {
 		_, err := Parse([]byte(file), all.Registry())
 		took := time.Since(begin)
 		runtime.ReadMemStats(&after)
-		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > 20*time.Second || memory > 400<<20 {
+		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > 20*time.Second || memory > 400*MaxSize {
 			t.Errorf("%s: %s and %d bytes of memory: %.100v", name, took, memory, err)
 		}
 	}

@@ -120,7 +120,7 @@ func digest(data []byte, files []string) string {
 	fmt.Fprintf(h, "%d\n%s", len(data), data) //nolint:errcheck // writing to a hash cannot fail
 	for _, name := range slices.Sorted(slices.Values(files)) {
 		// A file that has become unreadable is also a change. Parse reports the cause.
-		content, err := readFile(name, MaxSize)
+		content, err := readFile(name, textfile.MaxPEM)
 		fmt.Fprintf(h, "%q %t %d\n%s", name, err == nil, len(content), content) //nolint:errcheck // writing to a hash cannot fail
 	}
 	return fmt.Sprintf("%x", h.Sum(nil))

@@ -56,10 +56,11 @@ func (e *Error) Error() string {
 
 // problems collects errors, and maps each path to its line.
 type problems struct {
-	lines  map[string]int
-	found  []Problem
-	seen   map[Problem]bool
-	broken map[string]bool
+	lines map[string]int
+	found []Problem
+	seen  map[Problem]bool
+	// broken are the paths that failed to decode, and brokenBelow their ancestors.
+	broken, brokenBelow map[string]bool
 }
 
 func newProblems() *problems {
@@ -69,22 +70,20 @@ func newProblems() *problems {
 // finishDecoding suppresses further problems at the paths that failed to decode, because they have
 // no value to validate.
 func (p *problems) finishDecoding() {
-	p.broken = map[string]bool{}
+	p.broken, p.brokenBelow = map[string]bool{}, map[string]bool{}
 	for _, problem := range p.found {
 		p.broken[problem.Path] = true
+		for at := range ancestors(problem.Path) {
+			if at != problem.Path {
+				p.brokenBelow[at] = true
+			}
+		}
 	}
 }
 
 // brokenWithin reports whether anything below path failed to decode. If so, it is unknown which
 // fields are missing.
-func (p *problems) brokenWithin(path string) bool {
-	for at := range p.broken {
-		if strings.HasPrefix(at, path+".") || strings.HasPrefix(at, path+"[") {
-			return true
-		}
-	}
-	return false
-}
+func (p *problems) brokenWithin(path string) bool { return p.brokenBelow[path] }
 
 // at returns the line of path or, if the file omits it, of its nearest ancestor.
 func (p *problems) at(path string) int {

@@ -40,7 +40,8 @@ type Configuration struct {
 	digest  string   // See Digest.
 	caFiles []string // The CA files that the file names.
 
-	providerNames []string
+	providerNames  []string
+	providerByName map[string]*Provider
 }
 
 // Provider is a driver with its settings.

@@ -1,6 +1,7 @@
 package config
 
 import (
+	"cmp"
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
@@ -30,6 +31,7 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 		p.add("groups", "is missing or empty; at least one group is required")
 	}
 	names := map[string]string{}
+	c.providerByName = map[string]*Provider{}
 	for i := range c.Providers {
 		v := &c.Providers[i]
 		v.path = index("providers", i)
@@ -37,6 +39,7 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 		validateProvider(c, v, registry, p)
 		if v.Name != "" {
 			c.providerNames = append(c.providerNames, v.Name)
+			c.providerByName[v.Name] = cmp.Or(c.providerByName[v.Name], v)
 		}
 	}
 	validateBudget(c.Budget, p)
@@ -50,11 +53,11 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 		p.add("records.keepFor", "is %s, but must be at least 1h", d)
 	}
 	validateImpact(c.Impact, p)
-	names = map[string]string{}
+	groups := map[string]string{}
 	for i := range c.Groups {
 		g := &c.Groups[i]
 		g.path = index("groups", i)
-		validateName(g.Name, g.path, names, p)
+		validateName(g.Name, g.path, groups, p)
 		validateGroup(c, g, p)
 	}
 	validateDistinct(c, p)
@@ -63,7 +66,7 @@ func validate(c *Configuration, registry providers.Registry, p *problems) {
 		ch := &c.Notifications[i]
 		ch.path = index("notifications", i)
 		validateName(ch.Name, ch.path, names, p)
-		validateChannel(c, ch, p)
+		validateChannel(c, ch, groups, p)
 	}
 }
 
@@ -247,7 +250,7 @@ func readCA(name string) ([]byte, error) {
 	if !absolute(name) {
 		return nil, errors.New("must be an absolute path")
 	}
-	data, err := readFile(name, MaxSize)
+	data, err := readFile(name, textfile.MaxPEM)
 	if err == nil {
 		data, err = textfile.Decode(data)
 	}

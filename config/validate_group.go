@@ -40,7 +40,7 @@ func validateGroup(c *Configuration, g *Group, p *problems) {
 // validateManagementPath resolves the path's provider and compiles its templates.
 func validateManagementPath(c *Configuration, w *Way, p *problems) {
 	at := join(w.path, "provider")
-	switch w.provider = c.Provider(w.name); {
+	switch w.provider = c.providerByName[w.name]; {
 	case w.name == "":
 		w.provider = nil
 		p.add(at, "is missing")

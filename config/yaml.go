@@ -12,17 +12,16 @@ import (
 	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
-
-	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// MaxSize is the size limit of a configuration file, in bytes. It is the limit of a ConfigMap.
-const MaxSize = 1 << 20
+// MaxSize is the size limit of a configuration file, in bytes, after decompression. It allows
+// about 400 bytes for each of 10,000 nodes.
+const MaxSize = 4 << 20
 
 // parseDocument returns the root of the only YAML document in data, or nil. It rejects anchors,
 // aliases, merge keys and tags, so that a file cannot expand and every value has one location.
 func parseDocument(data []byte, p *problems) *yaml.Node {
-	text, err := textfile.Decode(data)
+	text, err := decodeText(data)
 	if err != nil {
 		p.add("", "%v", err)
 		return nil
