@@ -201,6 +201,9 @@ spec:
 ---
 # A new leader trusts the readings and machine identities that the previous leader recorded. Writing these records
 # therefore requires the verb record, in addition to ordinary write access.
+#
+# The exception is an update that only removes finalizers or owners. The garbage collector needs that to complete a
+# deletion with --cascade=foreground or --cascade=orphan. Adding either could delay or cause a deletion.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -217,8 +220,16 @@ spec:
       apiVersions: ["*"]
       resources: [fencingcases/status, fencingmachines/status, fencingrequests, fencingrequests/status]
       operations: [UPDATE]
+  variables:
+  - name: onlyDetaches
+    expression: >-
+      request.operation == 'UPDATE' && request.?subResource.orValue('') == '' &&
+      object.?spec == oldObject.?spec && object.?status == oldObject.?status &&
+      object.metadata.?labels == oldObject.metadata.?labels && object.metadata.?annotations == oldObject.metadata.?annotations &&
+      object.metadata.?finalizers.orValue([]).all(f, f in oldObject.metadata.?finalizers.orValue([])) &&
+      object.metadata.?ownerReferences.orValue([]).all(o, o in oldObject.metadata.?ownerReferences.orValue([]))
   validations:
-  - expression: authorizer.group('nodefence.io').resource(request.resource.resource).check('record').allowed()
+  - expression: authorizer.group('nodefence.io').resource(request.resource.resource).check('record').allowed() || variables.onlyDetaches
     messageExpression: "request.userInfo.username + ' needs the verb record on ' + request.resource.resource + '.nodefence.io: only nodefence may write these records'"
     reason: Forbidden
 ---

@@ -21,6 +21,7 @@ const (
 	kubelet    = "system:node:node-1"
 	operator   = "jane"
 	maintainer = "otto"
+	collector  = "system:serviceaccount:kube-system:generic-garbage-collector"
 	stranger   = "mallory"
 )
 
@@ -59,7 +60,7 @@ func (r request) attributes() admission.Attributes {
 func TestPolicies(t *testing.T) {
 	all := kustomized(t, "testdata/everything")
 	judge := admit(t, all)
-	for _, group := range [][]request{onNodes(), onPods(), byKubelets(), onRecords(t), onRequests(t)} {
+	for _, group := range [][]request{onNodes(), onPods(), byKubelets(), onRecords(t), onDeletedRecords(t), onRequests(t)} {
 		for _, r := range group {
 			t.Run(r.who+" "+r.what, func(t *testing.T) {
 				err := judge(r.attributes())
@@ -192,6 +193,54 @@ func onRecords(t *testing.T) (all []request) {
 	return append(all,
 		request{what: "answers", who: nodefence, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r},
 		request{what: "answers itself", who: stranger, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r, refused: "mallory needs the verb record"})
+}
+
+// onDeletedRecords checks the exception for the garbage collector: it allows removing finalizers and
+// owners, and no other change can be combined with that.
+func onDeletedRecords(t *testing.T) (all []request) {
+	t.Helper()
+	type object = *unstructured.Unstructured
+	set := func(path ...string) func(object) {
+		return func(u object) {
+			if err := unstructured.SetNestedField(u.Object, "forged", path...); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	drop := func(path ...string) func(object) {
+		return func(u object) { unstructured.RemoveNestedField(u.Object, path...) }
+	}
+	node := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: "node-1", UID: "1"}
+	other := metav1.OwnerReference{APIVersion: "v1", Kind: "Node", Name: "node-1", UID: "2"}
+	const denied = "needs the verb record"
+	for resource, kind := range map[string]string{"fencingcases": "FencingCase", "fencingmachines": "FencingMachine", "fencingrequests": "FencingRequest"} {
+		for shape, fields := range map[string]string{"full": "spec: {nodeName: node-1}\nstatus: {group: a}", "empty": ""} {
+			old := custom(t, kind, fields)
+			old.SetFinalizers([]string{metav1.FinalizerDeleteDependents, "example.com/other"})
+			old.SetOwnerReferences([]metav1.OwnerReference{node})
+			update := func(what, subresource, refused string, change func(object)) {
+				changed := old.DeepCopy()
+				changed.SetFinalizers([]string{"example.com/other"})
+				change(changed)
+				all = append(all, request{what: what + " of " + shape + " " + resource, who: collector, operation: admission.Update,
+					resource: resource, subresource: subresource, old: old, object: changed, refused: refused})
+			}
+			update("removes one finalizer", "", "", func(object) {})
+			update("removes all finalizers", "", "", drop("metadata", "finalizers"))
+			update("removes the owner", "", "", drop("metadata", "ownerReferences"))
+			update("uses the status subresource", "status", denied, func(object) {})
+			update("changes the spec", "", denied, set("spec", "nodeName"))
+			update("changes the status", "", denied, set("status", "group"))
+			update("adds a label", "", denied, set("metadata", "labels", "a"))
+			update("adds an annotation", "", denied, set("metadata", "annotations", "a"))
+			update("replaces a finalizer", "", denied, func(u object) { u.SetFinalizers([]string{"example.com/new"}) })
+			update("replaces the owner", "", denied, func(u object) { u.SetOwnerReferences([]metav1.OwnerReference{other}) })
+			if fields != "" {
+				update("removes the status", "", denied, drop("status"))
+			}
+		}
+	}
+	return all
 }
 
 func onRequests(t *testing.T) []request {
