@@ -8,12 +8,8 @@ import (
 	"io"
 	"io/fs"
 	"path"
-	"slices"
-	"strings"
 
 	"github.com/spf13/cobra"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/yaml"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
@@ -39,15 +35,18 @@ available files from config/crd, config/rbac and config/alerts. With FILE, it pr
 
 With --all or --config, it prints the complete installation: the CRDs, the permissions that your
 configuration needs, the Deployment, and a ConfigMap. The ConfigMap contains your configuration,
-or the minimal sample if you omit --config.
+or the minimal sample if you omit --config. A configuration above about 250 KiB is stored
+compressed, and one that still exceeds that size needs kubectl apply --server-side.
 
 With --account, the output also contains Secrets with your passwords. Pipe it directly to
 kubectl, and do not save it.`,
 		Example: `  # Install nodefence with your configuration and BMC account
-  nodefence manifests --all --config nodefence.yaml --account bmc=bmc.yaml | kubectl apply -f -
+  nodefence manifests --all --config nodefence.yaml --account bmc=bmc.yaml \
+    --image registry.example.com/nodefence:mine | kubectl apply --server-side --force-conflicts -f -
 
   # Update the installation, and keep the existing Secrets
-  nodefence manifests --config nodefence.yaml | kubectl apply -f -
+  nodefence manifests --config nodefence.yaml \
+    --image registry.example.com/nodefence:mine | kubectl apply --server-side --force-conflicts -f -
 
   # List the manifests, then apply one
   nodefence manifests
@@ -59,6 +58,9 @@ kubectl, and do not save it.`,
 			case f.all && len(names) > 0:
 				return fmt.Errorf("--all prints the complete installation; omit %s", names[0])
 			case f.all, f.config != "" && len(names) == 0:
+				if err := CheckImage(cmd); err != nil {
+					return err
+				}
 				return f.printAll(cmd.Context(), out, cmd.ErrOrStderr(), cmd.InOrStdin())
 			case len(f.accounts) > 0:
 				return errors.New("--account needs --all or --config, and no FILE argument")
@@ -84,15 +86,6 @@ kubectl, and do not save it.`,
 	return cmd
 }
 
-// Image returns the default image for a version. Development builds share the tag dev.
-func Image(version string) string {
-	const repository = "ghcr.io/nodefence/nodefence"
-	if !strings.HasPrefix(version, "v") {
-		version = "dev"
-	}
-	return repository + ":" + version
-}
-
 func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
 	for _, name := range names {
 		body, err := fs.ReadFile(from, name)
@@ -109,9 +102,15 @@ func (f manifestFlags) print(out io.Writer, from fs.FS, names []string) error {
 
 // printAll prints the objects of config/deploy. The Namespace comes first, because it contains the
 // others.
+//
+// Every check precedes the first output, so that kubectl creates nothing if one fails.
 func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.Reader) error {
 	const namespace = "rbac/namespace.yaml"
 	text, cfg, err := f.configuration(in)
+	if err != nil {
+		return err
+	}
+	configMap, err := f.configMap(text, errs)
 	if err != nil {
 		return err
 	}
@@ -139,12 +138,7 @@ func (f manifestFlags) printAll(ctx context.Context, out, errs io.Writer, in io.
 	if err := f.print(secretNamesWriter{out, f.secretNames(wanted.Secrets)}, config.Manifests, append(names, optional...)); err != nil {
 		return err
 	}
-	objects := slices.Concat(secrets, []any{corev1.ConfigMap{
-		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "ConfigMap"},
-		ObjectMeta: metav1.ObjectMeta{Name: "nodefence", Namespace: f.namespace},
-		Data:       map[string]string{"config.yaml": string(text)},
-	}})
-	for _, o := range objects {
+	for _, o := range append(secrets, configMap) {
 		body, err := yaml.Marshal(o)
 		if err != nil {
 			return err
