@@ -1,4 +1,5 @@
 # The configuration as a string: --set-file config=nodefence.yaml
+# Compress a file above 1 MiB first (docs/install.md).
 # If empty, the chart uses config/samples/observe.yaml, which taints no node and powers off no machine.
 config: ""
 # Additional files to mount in /etc/nodefence, such as the CA bundle for your BMCs:
@@ -9,6 +10,7 @@ files: {}
 secrets: [bmc]
 
 image:
+  # Published only for releases. Otherwise, set the image that you built.
   repository: ghcr.io/nodefence/nodefence
   # Defaults to the chart's appVersion.
   tag: ""
@@ -61,6 +63,10 @@ nodeSelector: {}
 tolerations:
 # Allow control-plane nodes, which usually survive a failure of the workers.
 - key: node-role.kubernetes.io/control-plane
+  operator: Exists
+  effect: NoSchedule
+# OpenShift, and kubeadm before 1.25, use this taint for them.
+- key: node-role.kubernetes.io/master
   operator: Exists
   effect: NoSchedule
 # Replace a replica on an unresponsive node after 30 seconds instead of 5 minutes. Never tolerate

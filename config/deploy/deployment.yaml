@@ -47,6 +47,10 @@ spec:
       - key: node-role.kubernetes.io/control-plane
         operator: Exists
         effect: NoSchedule
+      # OpenShift, and kubeadm before 1.25, use this taint for them.
+      - key: node-role.kubernetes.io/master
+        operator: Exists
+        effect: NoSchedule
       # Replace a replica on an unresponsive node after 30 seconds instead of 5 minutes. Never tolerate the
       # out-of-service taint: it must also remove this pod.
       - key: node.kubernetes.io/not-ready
@@ -77,6 +81,15 @@ spec:
         ports:
         - name: metrics
           containerPort: 9469
+        # Allows 10 minutes to start on a slow or overloaded node, before the liveness probe applies.
+        startupProbe:
+          httpGet:
+            path: /healthz
+            port: metrics
+            scheme: HTTPS
+          periodSeconds: 5
+          timeoutSeconds: 5
+          failureThreshold: 120
         livenessProbe:
           httpGet:
             path: /healthz

@@ -1,5 +1,5 @@
-# Everything that nodefence needs in a cluster: kubectl apply -k config/deploy
-# See docs/install.md to add your own configuration and for other options.
+# A base with everything that nodefence needs in a cluster. Its image is not published, so you must override it.
+# See docs/install.md to set your own image and configuration, and for other options.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -142,6 +142,31 @@ func TestWhileNodesFail(t *testing.T) {
 	}
 }
 
+// TestControlPlaneIsTolerated covers the taints of kubeadm and OpenShift. TestSameObjects extends this
+// test and the next to the chart.
+func TestControlPlaneIsTolerated(t *testing.T) {
+	pod := find[appsv1.Deployment](t, kustomized(t, kustomization)).Spec.Template.Spec
+	for _, key := range []string{"node-role.kubernetes.io/control-plane", "node-role.kubernetes.io/master"} {
+		if !slices.Contains(pod.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoSchedule}) {
+			t.Errorf("%s is not tolerated", key)
+		}
+	}
+}
+
+// TestSlowStartIsTolerated checks that no liveness probe can kill a container in its first 5 minutes.
+func TestSlowStartIsTolerated(t *testing.T) {
+	for _, c := range find[appsv1.Deployment](t, kustomized(t, kustomization)).Spec.Template.Spec.Containers {
+		p := c.StartupProbe
+		if p == nil || p.PeriodSeconds*p.FailureThreshold < 300 {
+			t.Fatalf("%s has the startup probe %v", c.Name, p)
+		}
+		// Readiness depends on the API server, whose outage must not restart the pod.
+		if p.HTTPGet.String() != c.LivenessProbe.HTTPGet.String() {
+			t.Errorf("%s is probed at %v while it starts, and at %v later", c.Name, p.HTTPGet, c.LivenessProbe.HTTPGet)
+		}
+	}
+}
+
 // TestOtherNamespace: a release in another namespace has nothing in ours. Events about Nodes
 // and the Leases of others are where they are, wherever it is.
 func TestOtherNamespace(t *testing.T) {

@@ -94,3 +94,32 @@ func TestValuesAreRefused(t *testing.T) {
 		}
 	}
 }
+
+// TestUnpublishedImage checks that the notes warn unless the image is a release or the operator's own.
+func TestUnpublishedImage(t *testing.T) {
+	for values, warns := range map[string]bool{
+		"": true, "image: {tag: mine}": true, "image: {tag: v0.0.0-mine}": true, "image: {tag: v1.2.3-5-gc2ee4c6}": true,
+		"image: {tag: v1.2.3}": false, "image: {repository: registry.example.com/nodefence}": false,
+	} {
+		if _, notes, err := helmed(t, "nodefence", values); err != nil || strings.Contains(notes, "is not published") != warns {
+			t.Errorf("%s: %v\n%s", values, err, notes)
+		}
+	}
+}
+
+// TestSizeLimits checks that rendering fails for what the API server would reject halfway through an
+// installation.
+func TestSizeLimits(t *testing.T) {
+	text := func(n int) string { return strings.Repeat("a", n) }
+	for values, want := range map[string]string{
+		"config: " + text(1<<20):   "",
+		"config: " + text(1<<20+1): "gzip",
+		"config: " + text(1<<19) + "\nfiles: {a: " + text(1<<19+1) + "}": "at most 1048576",
+		"config: H4sI" + text(459_996):                                   "",
+		"config: H4sI" + text(459_997):                                   "nodefence manifests",
+	} {
+		if _, _, err := helmed(t, "nodefence", values); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+			t.Errorf("%d bytes of values: %v, want %q", len(values), err, want)
+		}
+	}
+}

@@ -90,6 +90,14 @@ spec:
           containerPort: {{ .Values.kdump.port }}
           hostPort: {{ .Values.kdump.port }}
         {{- end }}
+        startupProbe:
+          httpGet:
+            path: /healthz
+            port: metrics
+            scheme: HTTPS
+          periodSeconds: 5
+          timeoutSeconds: 5
+          failureThreshold: 120
         livenessProbe:
           httpGet:
             path: /healthz
