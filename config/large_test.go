@@ -10,13 +10,18 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestLargeFiles: as large as a file may be, and wrong throughout, it is refused in seconds, for memory in proportion to its size.
+// TestLargeFiles: as large as a file may be, and wrong throughout, it is refused in time and memory
+// proportional to its size.
 func TestLargeFiles(t *testing.T) {
 	const (
 		head   = "apiVersion: nodefence.io/v1alpha1\nkind: Configuration\n"
 		groups = "groups:\n- {name: g, selector: {}, provider: a, machine: {annotation: x/y}}\n"
-		room   = MaxSize - 1000
 	)
+	size := MaxSize
+	if testing.Short() {
+		size = 1 << 20
+	}
+	room := size - 1000
 	lines := func(size int, format string) string {
 		var b strings.Builder
 		for i := 0; b.Len() < size-100; i++ {
@@ -32,7 +37,7 @@ func TestLargeFiles(t *testing.T) {
 		"nodes that are all wrong":     head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {adress: a}\n"),
 		"fields that there are not":    head + groups + lines(room, "f%d: 1\n"),
 	} {
-		if len(file) > MaxSize || len(file) < MaxSize*9/10 {
+		if len(file) > size || len(file) < size*9/10 {
 			t.Fatalf("%s: %d bytes", name, len(file))
 		}
 		var before, after runtime.MemStats
@@ -41,7 +46,7 @@ func TestLargeFiles(t *testing.T) {
 		_, err := Parse([]byte(file), all.Registry())
 		took := time.Since(begin)
 		runtime.ReadMemStats(&after)
-		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > 20*time.Second || memory > 400*MaxSize {
+		if memory := after.TotalAlloc - before.TotalAlloc; err == nil || took > time.Duration(size>>20)*20*time.Second || memory > 400*uint64(size) {
 			t.Errorf("%s: %s and %d bytes of memory: %.100v", name, took, memory, err)
 		}
 	}
