@@ -75,11 +75,11 @@ func (n *Network) carry(node net.Conn) {
 		return
 	}
 	var both sync.WaitGroup
-	for _, way := range [][2]net.Conn{{node, server}, {server, node}} {
+	for _, direction := range [][2]net.Conn{{node, server}, {server, node}} {
 		both.Go(func() {
-			_, _ = io.Copy(way[0], way[1]) // however it ends, the connection is over
-			_ = way[0].Close()
-			_ = way[1].Close()
+			_, _ = io.Copy(direction[0], direction[1]) // however it ends, the connection is over
+			_ = direction[0].Close()
+			_ = direction[1].Close()
 		})
 	}
 	both.Wait()

@@ -102,10 +102,10 @@ func (n *NodeAgent) Freeze() error { return n.process.Signal(syscall.SIGSTOP) }
 func (n *NodeAgent) Thaw() error { return n.process.Signal(syscall.SIGCONT) }
 
 // ShutDown asks the operating system for an orderly shutdown.
-func (n *NodeAgent) ShutDown() error { return n.process.tell(syscall.SIGTERM) }
+func (n *NodeAgent) ShutDown() error { return n.process.signalLeader(syscall.SIGTERM) }
 
 // BreakRuntime has its container runtime fail, or work again.
-func (n *NodeAgent) BreakRuntime() error { return n.process.tell(syscall.SIGUSR1) }
+func (n *NodeAgent) BreakRuntime() error { return n.process.signalLeader(syscall.SIGUSR1) }
 
 // Exited tells whether it has ended.
 func (n *NodeAgent) Exited() bool { return n.process.Exited() }

@@ -87,7 +87,7 @@ func (p *Process) Signal(s syscall.Signal) error {
 }
 
 // tell sends a signal to the child alone, which acts upon it.
-func (p *Process) tell(s syscall.Signal) error { return syscall.Kill(p.Pid(), s) }
+func (p *Process) signalLeader(s syscall.Signal) error { return syscall.Kill(p.Pid(), s) }
 
 // Kill ends the child at once and waits until it is gone.
 func (p *Process) Kill() {
