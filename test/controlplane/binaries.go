@@ -17,9 +17,9 @@ import (
 	"time"
 )
 
-// KubernetesVersion is what the nested module binaries builds, OlderVersion what older does, and
-// OldestVersion what oldest does. With Older in the environment the tests run on that one's API
-// server, controller manager and scheduler.
+// The versions that the nested modules binaries, older and oldest build. If the environment
+// variable Older is set, tests use the API server, controller manager and scheduler of
+// OlderVersion.
 const (
 	KubernetesVersion = "v1.37.2"
 	OlderVersion      = "v1.34.4"
@@ -34,11 +34,11 @@ type Binaries struct {
 	Kubectl, CSIAttacher, LabCSI, HollowNode      string
 }
 
-// recipe is one of the nested modules, and what is built from it.
+// recipe is a nested module and the programs that it builds.
 type recipe struct {
 	module, kubernetes string
 	packages           []program
-	// toolchain is the Go that builds them; empty for the one that runs.
+	// toolchain is the Go version to build with, or empty for the current one.
 	toolchain string
 }
 
@@ -58,7 +58,7 @@ var (
 		program{"lab-csi", "./cmd/lab-csi"},
 	)}
 	older = recipe{module: "older", kubernetes: OlderVersion, packages: controlPlane}
-	// Its dependencies are older than what today's Go accepts of them.
+	// Its dependencies do not compile with current Go.
 	oldest = recipe{module: "oldest", kubernetes: OldestVersion, packages: controlPlane[:2], toolchain: "go1.20.14"}
 )
 
@@ -70,8 +70,8 @@ func in(dir string) Binaries {
 	}
 }
 
-// CacheDir is where built programs are kept: $NODEFENCE_CACHE, or nodefence in
-// the user's cache directory.
+// CacheDir returns the directory for built programs: $NODEFENCE_CACHE, or nodefence in the user's
+// cache directory.
 func CacheDir() (string, error) {
 	if dir := os.Getenv("NODEFENCE_CACHE"); dir != "" {
 		return dir, nil
@@ -83,8 +83,7 @@ func CacheDir() (string, error) {
 	return filepath.Join(dir, "nodefence"), nil
 }
 
-// EnsureBinaries builds what is not in the cache yet, and tells progress of it.
-// The cache's key is everything that the programs are made from.
+// EnsureBinaries builds the programs unless they are cached. The cache key covers all build inputs.
 func EnsureBinaries(ctx context.Context, progress io.Writer) (Binaries, error) {
 	dir, err := newest.ensure(ctx, progress)
 	if err != nil || os.Getenv(Older) == "" {
@@ -99,8 +98,8 @@ func EnsureBinaries(ctx context.Context, progress io.Writer) (Binaries, error) {
 	return b, err
 }
 
-// OldestBinaries are the same with the API server and the controller manager of OldestVersion, and
-// without a scheduler.
+// OldestBinaries is like EnsureBinaries, with the API server and controller manager of
+// OldestVersion and no scheduler.
 func OldestBinaries(ctx context.Context, progress io.Writer) (Binaries, error) {
 	dir, err := newest.ensure(ctx, progress)
 	if err != nil {
@@ -114,7 +113,7 @@ func OldestBinaries(ctx context.Context, progress io.Writer) (Binaries, error) {
 	return b, err
 }
 
-// ensure gives the directory that holds the recipe's programs.
+// ensure builds the recipe if necessary, and returns its directory.
 func (r recipe) ensure(ctx context.Context, progress io.Writer) (string, error) {
 	root, err := Root()
 	if err != nil {
@@ -142,7 +141,7 @@ func (r recipe) ensure(ctx context.Context, progress io.Writer) (string, error) 
 	}
 	defer unlock()
 	if r.complete(dir) {
-		return dir, nil // another builder was first
+		return dir, nil // Another process built it meanwhile.
 	}
 	return dir, r.build(ctx, module, dir, progress)
 }
@@ -156,8 +155,8 @@ func (r recipe) complete(dir string) bool {
 	return true
 }
 
-// build makes all programs in a directory beside dir and moves it there when all
-// is done, so that a build that was cut off leaves nothing half made.
+// build builds in a temporary directory and renames it to dir, so that an interrupted build leaves
+// no partial result.
 func (r recipe) build(ctx context.Context, module, dir string, progress io.Writer) error {
 	work, err := os.MkdirTemp(filepath.Dir(dir), ".building-")
 	if err != nil {
@@ -184,11 +183,11 @@ func (r recipe) build(ctx context.Context, module, dir string, progress io.Write
 	return nil
 }
 
-// goBuild builds all with one command: one by one, a single core would work while each is fetched and linked.
+// goBuild builds all programs with one command, so that downloading and linking run in parallel.
 func (r recipe) goBuild(ctx context.Context, module, out, work string, begin time.Time, progress io.Writer) error {
 	version := strings.Split(strings.TrimPrefix(r.kubernetes, "v"), ".")
 	flags := "-s -w"
-	// The second is what old API servers tell of themselves.
+	// Old API servers report the version in the second package.
 	for _, of := range []string{"k8s.io/component-base/version", "k8s.io/client-go/pkg/version"} {
 		flags += fmt.Sprintf(" -X %s.gitVersion=%s -X %s.gitMajor=%s -X %s.gitMinor=%s", of, r.kubernetes, of, version[0], of, version[1])
 	}
@@ -228,7 +227,7 @@ func (r recipe) goBuild(ctx context.Context, module, out, work string, begin tim
 	}
 }
 
-// Root is the top of the source tree around the working directory.
+// Root returns the root of the source tree that contains the working directory.
 func Root() (string, error) {
 	dir, err := os.Getwd()
 	if err != nil {
@@ -270,7 +269,7 @@ func (r recipe) cacheKey(module string) (string, error) {
 	return fmt.Sprintf("%s-%x", r.kubernetes, h.Sum(nil)[:6]), nil
 }
 
-// lock waits until no other builder works on the same key.
+// lock waits for an exclusive lock on path.
 func lock(ctx context.Context, path, what string, progress io.Writer) (unlock func(), err error) {
 	f, err := os.OpenFile(path, os.O_CREATE|os.O_RDWR, 0o644)
 	if err != nil {
@@ -280,7 +279,7 @@ func lock(ctx context.Context, path, what string, progress io.Writer) (unlock fu
 	for {
 		err := syscall.Flock(int(f.Fd()), syscall.LOCK_EX|syscall.LOCK_NB)
 		if err == nil {
-			return func() { _ = f.Close() }, nil // closing gives the lock back
+			return func() { _ = f.Close() }, nil // Closing releases the lock.
 		}
 		if !errors.Is(err, syscall.EWOULDBLOCK) {
 			_ = f.Close()

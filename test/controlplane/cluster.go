@@ -20,24 +20,23 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// Options say how a cluster is to be.
+// Options configure a cluster.
 type Options struct {
 	Binaries Binaries
-	// NodeMonitorGracePeriod is how long a node may be silent before it is not
-	// Ready; zero for Kubernetes' default of 50 s.
+	// NodeMonitorGracePeriod is how long a node may miss heartbeats before it is NotReady. Zero
+	// means Kubernetes' default of 50 s.
 	NodeMonitorGracePeriod time.Duration
-	// NodeMonitorPeriod is how often that is looked at; zero for the default of 5 s.
+	// NodeMonitorPeriod is the interval of that check. Zero means the default of 5 s.
 	NodeMonitorPeriod time.Duration
-	// Large: the cluster has thousands of nodes, and its controllers may ask as much of the
-	// API server as those of such clusters do.
+	// Large raises the controllers' rate limits, as in clusters with thousands of nodes.
 	Large bool
-	// FeatureGates are those of the controller manager, as its flag takes them.
+	// FeatureGates is the controller manager's --feature-gates.
 	FeatureGates string
-	// NoStorage leaves out the disks.
+	// NoStorage omits the CSI driver and attacher.
 	NoStorage bool
-	// APIServerOnly leaves out the controllers, the scheduler and storage.
+	// APIServerOnly omits the controllers, the scheduler and storage.
 	APIServerOnly bool
-	// Users are further accounts: their names by their tokens. They may do what RBAC says.
+	// Users maps tokens to the names of additional users, who are subject to RBAC.
 	Users map[string]string
 }
 
@@ -62,9 +61,9 @@ type Cluster struct {
 	stopped   bool
 }
 
-// Start brings a cluster up, or leaves nothing behind.
+// Start starts a cluster. If it fails, it cleans up.
 func Start(ctx context.Context, o Options) (*Cluster, error) {
-	// Short, because unix sockets lie below it and their paths are limited.
+	// The path must be short, because it contains Unix sockets.
 	dir, err := os.MkdirTemp("", "nf-")
 	if err != nil {
 		return nil, err
@@ -119,7 +118,7 @@ func (c *Cluster) prepare(context.Context) error {
 	return WriteKubeconfig(c.config, c.kubeconfig)
 }
 
-// ProcessorTimes is what each of the control plane's programs has used so far, by name.
+// ProcessorTimes returns the CPU time of each control plane program, by name.
 func (c *Cluster) ProcessorTimes() (map[string]time.Duration, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -134,7 +133,7 @@ func (c *Cluster) ProcessorTimes() (map[string]time.Duration, error) {
 	return used, nil
 }
 
-// environment is that of Kubernetes' programs. Memory is cheaper here than processor time.
+// environment returns the environment of Kubernetes' programs. It trades memory for CPU time.
 func environment(tmp string) []string { return []string{"TMPDIR=" + tmp, "GOGC=400"} }
 
 func (c *Cluster) start(name, path string, args ...string) (*Process, error) {
@@ -168,7 +167,7 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--allow-privileged", "--cert-dir", filepath.Join(c.Dir, "pki"),
 		"--service-account-key-file", key, "--service-account-signing-key-file", key, "--service-account-issuer", "https://kubernetes.default.svc",
 		"--token-auth-file", filepath.Join(c.Dir, "tokens.csv"), "--authorization-mode", "Node,RBAC",
-		"--enable-admission-plugins", "NodeRestriction,OwnerReferencesPermissionEnforcement", // the second is on in OpenShift
+		"--enable-admission-plugins", "NodeRestriction,OwnerReferencesPermissionEnforcement", // OpenShift enables the second.
 		"--service-cluster-ip-range", "10.0.0.0/24", "--endpoint-reconciler-type", "none")
 	if err != nil {
 		return err
@@ -189,7 +188,7 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 	})
 }
 
-// StopAPIServer takes the API server away, as an outage does.
+// StopAPIServer simulates an outage of the API server.
 func (c *Cluster) StopAPIServer() { c.apiServer.Stop(10 * time.Second) }
 
 func (c *Cluster) startControllers(ctx context.Context) error {
@@ -244,16 +243,16 @@ func (c *Cluster) startStorage(ctx context.Context) error {
 	return err
 }
 
-// RESTConfig is the administrator's.
+// RESTConfig returns the administrator's client configuration.
 func (c *Cluster) RESTConfig() *rest.Config { return rest.CopyConfig(c.config) }
 
-// Kubeconfig is the path of the administrator's kubeconfig.
+// Kubeconfig returns the path of the administrator's kubeconfig.
 func (c *Cluster) Kubeconfig() string { return c.kubeconfig }
 
-// Binaries are the programs that the cluster runs.
+// Binaries returns the programs that the cluster runs.
 func (c *Cluster) Binaries() Binaries { return c.options.Binaries }
 
-// Stop ends everything and removes the directory. It may be called twice.
+// Stop stops all processes and removes the directory. It is idempotent.
 func (c *Cluster) Stop() {
 	c.mu.Lock()
 	if c.stopped {
@@ -266,14 +265,14 @@ func (c *Cluster) Stop() {
 	for _, n := range c.agents() {
 		n.Kill()
 	}
-	// The other way round than they were started; etcd goes last.
+	// Stop in reverse order, so that etcd is last.
 	for i := len(processes) - 1; i >= 0; i-- {
 		processes[i].Stop(5 * time.Second)
 	}
-	_ = os.RemoveAll(c.Dir) // below the temporary directory, and of no use to anybody
+	_ = os.RemoveAll(c.Dir) // A leftover temporary directory is harmless.
 }
 
-// Check tells whether a part of the control plane has ended by itself.
+// Check returns an error if a control plane process has exited unexpectedly.
 func (c *Cluster) Check() error {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,13 +11,14 @@ import (
 
 var clusterAPI = recipe{module: "clusterapi", kubernetes: KubernetesVersion, packages: []program{{"machinehealthcheck", "./cmd/machinehealthcheck"}}}
 
-// ClusterAPI is what tests take from Cluster API's published Go module.
+// ClusterAPI locates the parts of Cluster API's Go module that tests use.
 type ClusterAPI struct {
-	// HealthCheck is the path of its MachineHealthCheck controller, Config the folder of its definitions and roles.
+	// HealthCheck is the path of its MachineHealthCheck controller, and Config the directory of its
+	// CRDs and roles.
 	HealthCheck, Config string
 }
 
-// EnsureClusterAPI builds the controller, unless the cache has it.
+// EnsureClusterAPI builds the controller unless it is cached.
 func EnsureClusterAPI(ctx context.Context, progress io.Writer) (ClusterAPI, error) {
 	dir, err := clusterAPI.ensure(ctx, progress)
 	if err != nil {

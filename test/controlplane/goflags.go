@@ -9,7 +9,7 @@ import (
 //go:embed goflags
 var goFlags string
 
-// GoFlags are the flags with which all is compiled that the tests need, each quoted as GOFLAGS wants it.
+// GoFlags returns the compiler flags for everything that tests build, quoted for GOFLAGS.
 func GoFlags() []string {
 	return slices.DeleteFunc(strings.Split(goFlags, "\n"), func(line string) bool { return line == "" || line[0] == '#' })
 }

@@ -8,8 +8,8 @@ import (
 	"sync"
 )
 
-// Network carries what some nodes say to the API server and back, until it is cut. Their machines, and all that runs on
-// them, notice nothing else.
+// Network is a proxy between some nodes and the API server. Cutting it simulates a network
+// partition.
 type Network struct {
 	listener net.Listener
 	server   string
@@ -20,7 +20,7 @@ type Network struct {
 	done  sync.WaitGroup
 }
 
-// NewNetwork makes one on loopback.
+// NewNetwork starts a Network on loopback.
 func (c *Cluster) NewNetwork() (*Network, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not block
 	if err != nil {
@@ -31,10 +31,10 @@ func (c *Cluster) NewNetwork() (*Network, error) {
 	return n, nil
 }
 
-// URL is where the API server answers by this way.
+// URL returns the API server's URL through the proxy.
 func (n *Network) URL() string { return "https://" + n.listener.Addr().String() }
 
-// Cut ends every connection, and lets none come about until it is mended.
+// Cut(true) closes all connections and refuses new ones, until Cut(false).
 func (n *Network) Cut(on bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -46,7 +46,7 @@ func (n *Network) Cut(on bool) {
 	}
 }
 
-// Close ends it for good.
+// Close stops the proxy.
 func (n *Network) Close() {
 	_ = n.listener.Close()
 	n.Cut(true)
@@ -77,7 +77,7 @@ func (n *Network) carry(node net.Conn) {
 	var both sync.WaitGroup
 	for _, direction := range [][2]net.Conn{{node, server}, {server, node}} {
 		both.Go(func() {
-			_, _ = io.Copy(direction[0], direction[1]) // however it ends, the connection is over
+			_, _ = io.Copy(direction[0], direction[1]) // Any result ends the connection.
 			_ = direction[0].Close()
 			_ = direction[1].Close()
 		})
@@ -89,7 +89,7 @@ func (n *Network) carry(node net.Conn) {
 	delete(n.conns, server)
 }
 
-// keep remembers connections, or ends them where the network is cut.
+// keep tracks the connections, or closes them if the network is cut.
 func (n *Network) keep(conns ...net.Conn) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// NodeOptions say what a node's operating system knows of its machine.
+// NodeOptions configure a node's kubelet and the identity of its machine.
 type NodeOptions struct {
 	Name       string
 	SystemUUID string
@@ -19,26 +19,25 @@ type NodeOptions struct {
 	ProviderID string
 	// Labels are set by the kubelet when it registers: k=v,k=v.
 	Labels string
-	// LeaseDuration is the node's lease duration, of which the kubelet renews every
-	// quarter; zero for the kubelet's default of 40 s.
+	// LeaseDuration is the duration of the node's Lease, which the kubelet renews four times as
+	// often. Zero means the default of 40 s.
 	LeaseDuration time.Duration
-	// StatusEvery is how often the kubelet looks at the node's own state, and tells of changes:
-	// nodeStatusUpdateFrequency of its configuration; zero for its default of 10 s.
+	// StatusEvery is the kubelet's nodeStatusUpdateFrequency. Zero means the default of 10 s.
 	StatusEvery time.Duration
-	// ShutdownGrace is the kubelet's shutdownGracePeriod; zero for its default: it does not notice an orderly shutdown.
+	// ShutdownGrace is the kubelet's shutdownGracePeriod. Zero disables graceful shutdown.
 	ShutdownGrace time.Duration
-	// Network is what lies between the node and the API server; nil for nothing.
+	// Network, if set, is the proxy through which the node reaches the API server.
 	Network *Network
 }
 
-// NodeAgent is the running operating system of a machine: a kubelet process.
+// NodeAgent is a kubelet process, which stands for a machine's operating system.
 type NodeAgent struct {
 	cluster *Cluster
 	process *Process
 	name    string
 }
 
-// StartNode boots a node. The node of a name runs once at a time.
+// StartNode boots a node. Only one node with a given name can run at a time.
 func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -48,8 +47,7 @@ func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error
 	if n := c.nodes[o.Name]; n != nil && !n.process.Exited() {
 		return nil, fmt.Errorf("node %s is already running", o.Name)
 	}
-	// Short: the kubelet's sockets lie below it. What the last boot left there is
-	// the machine's disk.
+	// The path must be short, because it contains Unix sockets. Like a disk, it survives a reboot.
 	root := filepath.Join(c.Dir, "n", o.Name)
 	if err := os.MkdirAll(root, 0o755); err != nil {
 		return nil, err
@@ -74,8 +72,8 @@ func (c *Cluster) StartNode(_ context.Context, o NodeOptions) (*NodeAgent, error
 	return n, nil
 }
 
-// KubeletConfig is what a node's kubelet speaks to the API server with: it has the rights
-// of one, and the restrictions.
+// KubeletConfig returns a client configuration with the permissions and restrictions of the node's
+// kubelet.
 func (c *Cluster) KubeletConfig(node string) *rest.Config {
 	cfg := c.RESTConfig()
 	cfg.Impersonate = rest.ImpersonationConfig{UserName: "system:node:" + node, Groups: []string{"system:nodes", "system:authenticated"}}
@@ -92,20 +90,20 @@ func (c *Cluster) agents() []*NodeAgent {
 	return all
 }
 
-// Kill takes the power away.
+// Kill simulates a power loss.
 func (n *NodeAgent) Kill() { n.process.Kill() }
 
-// Freeze hangs the operating system: it keeps its memory and does nothing.
+// Freeze simulates a hung operating system.
 func (n *NodeAgent) Freeze() error { return n.process.Signal(syscall.SIGSTOP) }
 
-// Thaw lets a frozen operating system go on.
+// Thaw resumes a frozen node.
 func (n *NodeAgent) Thaw() error { return n.process.Signal(syscall.SIGCONT) }
 
-// ShutDown asks the operating system for an orderly shutdown.
+// ShutDown starts a graceful shutdown.
 func (n *NodeAgent) ShutDown() error { return n.process.signalLeader(syscall.SIGTERM) }
 
-// BreakRuntime has its container runtime fail, or work again.
+// BreakRuntime toggles a failure of the container runtime.
 func (n *NodeAgent) BreakRuntime() error { return n.process.signalLeader(syscall.SIGUSR1) }
 
-// Exited tells whether it has ended.
+// Exited reports whether the kubelet has exited.
 func (n *NodeAgent) Exited() bool { return n.process.Exited() }

@@ -12,13 +12,15 @@ import (
 	"time"
 )
 
-// Built is the variable in which `make test` gives its tests the path of the program that it has just built.
+// Built is the environment variable in which `make test` passes the path of the binary that it
+// built.
 const Built = "NODEFENCE_TEST_BUILT"
 
-// BuildNodefence puts the program, as the tree has it now, into dir, and gives its path.
+// BuildNodefence builds nodefence from the current tree into dir, and returns its path.
 //
-// Linking takes ten seconds, and a dozen tests want it. So it is built in the cache, where go build leaves alone what is
-// up to date, and each caller gets a copy, which a build from another tree cannot replace.
+// Linking takes ten seconds and a dozen tests need the binary, so it is built in the cache, where
+// go build skips it if it is current. Each caller gets a copy, which a build from another tree
+// cannot replace.
 func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string, error) {
 	if built := os.Getenv(Built); built != "" {
 		return copyInto(ctx, dir, built)
@@ -40,7 +42,7 @@ func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string
 		return "", err
 	}
 	defer unlock()
-	// It is moved away meanwhile, so that a build that is killed leaves no half program that passes for a whole one.
+	// Build under another name, so that a killed build leaves no truncated binary.
 	building := latest + ".building"
 	if err := os.RemoveAll(building); err != nil {
 		return "", err
@@ -50,7 +52,7 @@ func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string
 	}
 	cmd := exec.CommandContext(ctx, "go", "build", "-buildvcs=false", "-ldflags=-s -w", "-o", building, "./cmd/nodefence")
 	cmd.Dir = root
-	// An interrupted build leaves its work folder: it lies in the caller's.
+	// An interrupted build leaves its work directory, so put that in the caller's.
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+dir)
 	OwnGroup(cmd)
 	if out, err := cmd.CombinedOutput(); err != nil {
@@ -64,14 +66,15 @@ func BuildNodefence(ctx context.Context, dir string, progress io.Writer) (string
 
 func copyInto(ctx context.Context, dir, built string) (string, error) {
 	binary := filepath.Join(dir, "nodefence")
-	// Not by this process: a child that it starts meanwhile would hold the file open for writing, and nobody could run it.
+	// Copy in another process. A child forked during the copy would inherit the open file, and
+	// running it would fail with ETXTBSY.
 	if out, err := exec.CommandContext(ctx, "cp", built, binary).CombinedOutput(); err != nil {
 		return "", fmt.Errorf("copy nodefence: %w\n%s", err, out)
 	}
 	return binary, nil
 }
 
-// OwnGroup has all that a command starts end with it.
+// OwnGroup makes cancelling the command also interrupt its children.
 func OwnGroup(cmd *exec.Cmd) {
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }

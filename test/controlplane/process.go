@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Process is a child that ends with us, whatever becomes of us.
+// Process is a child process that cannot outlive its parent.
 type Process struct {
 	Name string
 	Log  string
@@ -35,9 +35,8 @@ var spawn = func() chan func() {
 	return work
 }()
 
-// StartProcess starts a child in a process group of its own, so that a Ctrl-C at
-// the terminal reaches only us and the order of the end stays ours. Its output is
-// appended to dir/name.log.
+// StartProcess starts a child in its own process group, so that Ctrl-C reaches only the parent,
+// which stops its children in order. Output is appended to dir/name.log.
 func StartProcess(dir, name string, env []string, path string, args ...string) (*Process, error) {
 	p := &Process{Name: name, Log: filepath.Join(dir, name+".log"), done: make(chan struct{})}
 	log, err := os.OpenFile(p.Log, os.O_CREATE|os.O_APPEND|os.O_WRONLY, 0o644)
@@ -53,7 +52,7 @@ func StartProcess(dir, name string, env []string, path string, args ...string) (
 	started := make(chan error)
 	spawn <- func() { started <- p.cmd.Start() }
 	err = <-started
-	_ = log.Close() // the child has its own
+	_ = log.Close() // The child has its own descriptor.
 	if err != nil {
 		return nil, fmt.Errorf("start %s: %w", name, err)
 	}
@@ -61,10 +60,10 @@ func StartProcess(dir, name string, env []string, path string, args ...string) (
 	return p, nil
 }
 
-// Pid is the child's process ID.
+// Pid returns the child's process ID.
 func (p *Process) Pid() int { return p.cmd.Process.Pid }
 
-// Exited tells whether the child has ended.
+// Exited reports whether the child has exited.
 func (p *Process) Exited() bool {
 	select {
 	case <-p.done:
@@ -74,7 +73,7 @@ func (p *Process) Exited() bool {
 	}
 }
 
-// Done is closed when the child has ended.
+// Done returns a channel that is closed when the child exits.
 func (p *Process) Done() <-chan struct{} { return p.done }
 
 // Signal sends a signal to the child's whole group.
@@ -86,21 +85,21 @@ func (p *Process) Signal(s syscall.Signal) error {
 	return err
 }
 
-// tell sends a signal to the child alone, which acts upon it.
+// signalLeader sends a signal to the child, but not to the rest of its group.
 func (p *Process) signalLeader(s syscall.Signal) error { return syscall.Kill(p.Pid(), s) }
 
-// Kill ends the child at once and waits until it is gone.
+// Kill kills the child and waits for it to exit.
 func (p *Process) Kill() {
-	_ = p.Signal(syscall.SIGKILL) // it may be gone already
+	_ = p.Signal(syscall.SIGKILL) // It may have exited already.
 	<-p.done
 }
 
-// Stop asks the child to end, and ends it when it has not after grace.
+// Stop sends SIGTERM, and kills the child if it has not exited after grace.
 func (p *Process) Stop(grace time.Duration) {
 	if p.Exited() {
 		return
 	}
-	_ = p.Signal(syscall.SIGCONT) // a stopped process would not hear
+	_ = p.Signal(syscall.SIGCONT) // A stopped process would not handle SIGTERM.
 	_ = p.Signal(syscall.SIGTERM)
 	select {
 	case <-p.done:
@@ -109,7 +108,7 @@ func (p *Process) Stop(grace time.Duration) {
 	}
 }
 
-// Failure says how a child that should run has ended, with its last words.
+// Failure returns an error for an unexpected exit, with the end of the child's log.
 func (p *Process) Failure() error {
 	body, err := os.ReadFile(p.Log)
 	if err != nil {
@@ -118,15 +117,15 @@ func (p *Process) Failure() error {
 	return fmt.Errorf("%s exited (%w); its log ends with:\n%s", p.Name, p.err, tail(string(body), 12))
 }
 
-// ProcessorTime is what the process has used so far (proc(5)).
+// ProcessorTime returns the CPU time that the process has used (proc(5)).
 func (p *Process) ProcessorTime() (used time.Duration, err error) {
 	path := fmt.Sprintf("/proc/%d/stat", p.Pid())
 	stat, err := os.ReadFile(path)
 	if err != nil {
 		return 0, err
 	}
-	// The name in parentheses may hold blanks; user and system time are the 12th
-	// and 13th fields after it, in hundredths of a second.
+	// The name in parentheses may contain spaces. User and system time are the 12th and 13th fields
+	// after it, in hundredths of a second.
 	fields := bytes.Fields(stat[bytes.LastIndexByte(stat, ')')+1:])
 	if len(fields) < 13 {
 		return 0, fmt.Errorf("%s has %d fields after the name", path, len(fields))

@@ -15,8 +15,7 @@ import (
 	"time"
 )
 
-// poll tries until it works or ctx ends; then it says what was waited for and
-// why it did not come.
+// poll retries try until it succeeds or ctx ends. The error names what, and the last failure.
 func poll(ctx context.Context, what string, try func(context.Context) error) error {
 	for {
 		err := try(ctx)
@@ -31,7 +30,7 @@ func poll(ctx context.Context, what string, try func(context.Context) error) err
 	}
 }
 
-// waitFor polls while the process lives.
+// waitFor is like poll, but fails if the process exits.
 func (p *Process) waitFor(ctx context.Context, try func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -76,7 +75,7 @@ func (p *Process) waitFile(ctx context.Context, path string) error {
 	})
 }
 
-// freePorts finds ports of the loopback interface that nobody uses now.
+// freePorts returns n loopback ports that are currently unused.
 func freePorts(n int) ([]int, error) {
 	var ports []int
 	for range n {
@@ -84,7 +83,7 @@ func freePorts(n int) ([]int, error) {
 		if err != nil {
 			return nil, fmt.Errorf("find a free port: %w", err)
 		}
-		defer l.Close() // only when all are found, so that all differ
+		defer l.Close() // Keep it open until all are found, so that they differ.
 		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
 	}
 	return ports, nil

@@ -22,7 +22,7 @@ import (
 // DiskDriver is the lab's CSI driver.
 const DiskDriver = "disk.lab.nodefence.io"
 
-// LedgerEvent is one attach or detach as the disks saw it.
+// LedgerEvent is one attach or detach, as the CSI driver recorded it.
 type LedgerEvent struct {
 	At     time.Time `json:"at"`
 	Op     string    `json:"op"`
@@ -33,7 +33,7 @@ type LedgerEvent struct {
 
 func (c *Cluster) ledgerFile() string { return filepath.Join(c.Dir, "ledger.jsonl") }
 
-// Ledger gives what the disks saw so far.
+// Ledger returns the CSI driver's events so far.
 func (c *Cluster) Ledger() ([]LedgerEvent, error) {
 	f, err := os.Open(c.ledgerFile())
 	if err != nil {
@@ -52,8 +52,8 @@ func (c *Cluster) Ledger() ([]LedgerEvent, error) {
 	return events, s.Err()
 }
 
-// CreateStatefulSet makes a StatefulSet of one replica with a disk of its own,
-// which runs on the node prefer while it can.
+// CreateStatefulSet creates a StatefulSet with one replica and its own disk, which prefers the node
+// prefer.
 func (c *Cluster) CreateStatefulSet(ctx context.Context, namespace, name, prefer string, tolerates ...corev1.Toleration) error {
 	claim := "data-" + name + "-0"
 	_, err := c.Admin.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{
@@ -80,8 +80,8 @@ func (c *Cluster) CreateStatefulSet(ctx context.Context, namespace, name, prefer
 					Affinity:                     preferNode(prefer),
 					Tolerations:                  tolerates,
 					AutomountServiceAccountToken: ptr.To(false),
-					// The hollow node's volume manager takes its time; the grace period
-					// of a pod is not what is shown here.
+					// The hollow node's volume manager is slow, and no test is about the grace
+					// period.
 					TerminationGracePeriodSeconds: ptr.To[int64](1),
 					Containers:                    []corev1.Container{{Name: "db", Image: "lab/db", VolumeMounts: []corev1.VolumeMount{{Name: "data", MountPath: "/data"}}}},
 				},
@@ -112,8 +112,8 @@ func preferNode(name string) *corev1.Affinity {
 	}}}}
 }
 
-// WaitRunning waits until the pod runs, on another node than not, with its disk
-// attached there, and gives the node.
+// WaitRunning waits until the pod runs with its disk on a node other than not, and returns that
+// node.
 func (c *Cluster) WaitRunning(ctx context.Context, namespace, pod, not string) (node string, err error) {
 	err = poll(ctx, "pod "+namespace+"/"+pod+" to run", func(ctx context.Context) error {
 		p, err := c.Admin.CoreV1().Pods(namespace).Get(ctx, pod, metav1.GetOptions{})
@@ -143,7 +143,7 @@ func (c *Cluster) WaitNode(ctx context.Context, name, what string, ok func(*core
 	})
 }
 
-// Ready is the status of the node's Ready condition.
+// Ready returns the status of the node's Ready condition.
 func Ready(n *corev1.Node) corev1.ConditionStatus {
 	for i := range n.Status.Conditions {
 		if n.Status.Conditions[i].Type == corev1.NodeReady {
@@ -168,8 +168,7 @@ func (c *Cluster) Attachments(ctx context.Context, node string) ([]storagev1.Vol
 	return of, nil
 }
 
-// ServiceAccountConfig gives a client configuration for a service account, with
-// a token as a pod of it would have.
+// ServiceAccountConfig returns a client configuration with a token for the service account.
 func (c *Cluster) ServiceAccountConfig(ctx context.Context, namespace, name string) (*rest.Config, error) {
 	token, err := c.Admin.CoreV1().ServiceAccounts(namespace).CreateToken(ctx, name, &authenticationv1.TokenRequest{
 		Spec: authenticationv1.TokenRequestSpec{ExpirationSeconds: ptr.To[int64](4 * 3600)},
