@@ -1,46 +1,10 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
-	"time"
-)
-
-// Recovery is the downtime of a workload that can run elsewhere after its node loses power.
-type Recovery struct {
-	// Seconds counts from the power loss. It is absent if an operator must confirm that the machine
-	// is off.
-	Seconds int `json:"seconds,omitempty"`
-	// Basis is the source of the estimate.
-	Basis Basis `json:"basis"`
-	// Cases is the number of cases measured.
-	Cases int `json:"cases,omitempty"`
-}
-
-// Basis is the source of a downtime estimate. Its values are stable.
-type Basis string
-
-// The sources of an estimate.
-const (
-	// Measured uses earlier cases, from the node's last heartbeat until its workloads ran
-	// elsewhere.
-	Measured Basis = "Measured"
-	// Policy uses the durations of the group's policy.
-	Policy Basis = "Policy"
-	// Documented uses the figure in docs/performance.md for the default settings.
-	Documented Basis = "Documented"
-	// Kubernetes means that nodefence would not taint the node, so Kubernetes' timeouts apply.
-	Kubernetes Basis = "Kubernetes"
-	// Person means that nodefence would not taint the node, and Kubernetes waits for an operator.
-	Person Basis = "Person"
-)
-
-// Kubernetes' own timeouts (docs/safety.md, S16): a node is NotReady after 50 s, its pods are
-// deleted 300 s later, and their volumes are detached after another 360 s.
-const (
-	evictedAfter  = 350 * time.Second
-	detachedAfter = evictedAfter + 360*time.Second
 )
 
 // affected is a workload that loses pods.
@@ -49,6 +13,7 @@ type affected struct {
 	// lost includes preempted pods, onLostNodes does not, and stuck counts those that find no other
 	// node.
 	lost, onLostNodes, stuck int
+	unjudged                 int
 	down                     *Recovery
 	reasons                  []Reason
 }
@@ -63,23 +28,14 @@ func (all affectedSet) of(p *pod) *affected {
 }
 
 // addLost counts a pod on a lost node.
-func (a *affected) addLost(s *Snapshot, p *pod) {
+func (a *affected) addLost(sim *simulation, p *pod) {
 	a.lost++
 	a.onLostNodes++
 	if p.immovable != "" {
 		a.addStuck(&Reason{Cause: p.immovable})
 		return
 	}
-	down, released := s.released[s.nodes[p.node].object.Name]
-	switch {
-	case released:
-	case !generatesPodNames(a.Owner):
-		down = Recovery{Basis: Person}
-	case len(p.claims) > 0:
-		down = Recovery{Seconds: int(detachedAfter.Seconds()), Basis: Kubernetes}
-	default:
-		down = Recovery{Seconds: int(evictedAfter.Seconds()), Basis: Kubernetes}
-	}
+	down := sim.downtime(p)
 	if a.down == nil || down.Basis == Person || a.down.Basis != Person && down.Seconds > a.down.Seconds {
 		a.down = &down
 	}
@@ -100,6 +56,17 @@ func (a *affected) addStuck(why *Reason) {
 	a.addReason(why)
 }
 
+// addUnjudged counts a pod that found a node, if the model lacks something that it depends on.
+func (a *affected) addUnjudged(s *Snapshot, p *pod) {
+	reasons := s.unjudged(p)
+	if len(reasons) > 0 {
+		a.unjudged++
+	}
+	for i := range reasons {
+		a.addReason(&reasons[i])
+	}
+}
+
 func (a *affected) addReason(why *Reason) {
 	i := slices.IndexFunc(a.reasons, func(r Reason) bool { return r.Cause == why.Cause })
 	if i < 0 {
@@ -114,7 +81,7 @@ func (a *affected) addReason(why *Reason) {
 func (a *affected) result() (Workload, bool) {
 	namespace, name, _ := strings.Cut(a.Name, "/")
 	pods := len(a.pods)
-	w := Workload{Kind: a.Kind, Namespace: namespace, Name: name, Pods: pods, Lost: a.lost, Stuck: a.stuck}
+	w := Workload{Kind: cmp.Or(a.shownKind, a.Kind), Namespace: namespace, Name: name, Pods: pods, Lost: a.lost, Stuck: a.stuck, Unjudged: a.unjudged}
 	switch {
 	case a.stuck == pods:
 		w.Outcome = Gone

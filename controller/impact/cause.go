@@ -7,7 +7,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	"k8s.io/klog/v2"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -29,6 +29,9 @@ const (
 	BarePod         Cause = "BarePod"
 	StaticPod       Cause = "StaticPod"
 	StaysOnNode     Cause = "StaysOnNode"
+	attachLimit     Cause = "AttachLimit"
+	noRestart       Cause = "RunStrategy"
+	bareInstance    Cause = "BareInstance"
 )
 
 // Causes that apply even if the pods are rescheduled.
@@ -39,7 +42,16 @@ const (
 	Displaced   Cause = "Displaced"
 )
 
-// daemon marks a DaemonSet pod, which serves only its node and is not reported.
+// Causes that the model cannot evaluate. See Workload.Unjudged.
+const (
+	unknownDevices     Cause = "UnknownDevices"
+	unknownAttachLimit Cause = "UnknownAttachLimit"
+	unknownScheduler   Cause = "UnknownScheduler"
+	unknownRestart     Cause = "UnknownRunStrategy"
+	unknownController  Cause = "UnknownController"
+)
+
+// daemon marks a pod that serves only its node or another pod, and is not reported.
 const daemon Cause = "DaemonSet"
 
 // evictable reports whether the pod is deleted from a lost node, so that it no longer counts for
@@ -60,10 +72,19 @@ var texts = map[Cause]struct{ means, remedy string }{
 	BarePod:         {"no controller recreates it%s", "Manage the pod with a Deployment, StatefulSet or Job."},
 	StaticPod:       {"it is a static pod of the failed node%s", "Run another instance on a different node."},
 	StaysOnNode:     {"it tolerates the out-of-service taint, so it is not evicted%s", "Tolerate only the taints that it needs, instead of all taints."},
+	attachLimit:     {"every other eligible node has reached its limit of attached volumes%s", "Add a node, or use nodes that can attach more volumes."},
+	noRestart:       {"its runStrategy does not restart it, so it stays down even after power is restored%s", "Set spec.runStrategy of the VirtualMachine to Always or RerunOnFailure."},
+	bareInstance:    {"no VirtualMachine restarts this instance, so it stays down even after power is restored%s", "Manage it with a VirtualMachine whose runStrategy is Always or RerunOnFailure."},
 	AllTogether:     {"it loses all its pods at the same time%s", "Run at least 2 replicas on different nodes (topologySpreadConstraints)."},
 	Majority:        {"if it needs a quorum, it loses it: %s pods remain", "Spread its pods so that no single failure stops half of them."},
 	Displaced:       {"higher-priority pods preempt it on another node%s", "Give it a higher priority, or add a node."},
 	Budget:          {"its PodDisruptionBudget %s", "Run more replicas, or spread them. A PodDisruptionBudget cannot prevent a power loss."},
+
+	unknownDevices:     {"cannot judge whether another node has the devices that it claims%s", "Check that another node has matching free devices: kubectl get resourceslices"},
+	unknownAttachLimit: {"cannot judge whether another node can attach its volumes, because the CSINodes were not read%s", "Allow listing csinodes, as the role nodefence-impact does."},
+	unknownScheduler:   {"cannot judge where it would run, because it uses %s", "Drain its node once to check that it can run elsewhere."},
+	unknownRestart:     {"cannot judge whether it restarts, because its runStrategy could not be determined%s", "Allow listing virtualmachines and virtualmachineinstances, as the role nodefence-impact does. Only Always and RerunOnFailure restart."},
+	unknownController:  {"cannot judge whether and when its %s replaces the pod", "Check how the controller handles a deleted pod. For a Job, see backoffLimit, podFailurePolicy and podReplacementPolicy."},
 }
 
 // Reason is a Cause with its explanation.
@@ -85,8 +106,6 @@ func (r *Reason) fillText() {
 	r.Remedy = texts[r.Cause].remedy
 }
 
-var outOfService = corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute}
-
 // immovableCause returns why a pod cannot move regardless of other nodes, or "" if it can.
 func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	switch owner.Kind {
@@ -95,11 +114,12 @@ func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	case "Node":
 		return StaticPod
 	case "Pod":
+		if metav1.GetControllerOfNoCopy(p) != nil { // such as KubeVirt's pod for hotplugged volumes
+			return daemon
+		}
 		return BarePod
 	}
-	if slices.ContainsFunc(p.Spec.Tolerations, func(t corev1.Toleration) bool {
-		return t.TolerationSeconds == nil && t.ToleratesTaint(klog.Background(), &outOfService, false)
-	}) {
+	if toleratedFor(p.Spec.Tolerations, &outOfService, 0) == forever {
 		return StaysOnNode
 	}
 	return ""

@@ -47,6 +47,9 @@ type Workload struct {
 	Pods  int `json:"pods"`
 	Lost  int `json:"lost"`
 	Stuck int `json:"stuck"`
+	// Unjudged counts the lost pods that may be stuck too, for a cause that Reasons names but the
+	// model cannot evaluate. Outcome and Down assume that they move.
+	Unjudged int `json:"unjudged,omitempty"`
 	// Down is the time until the lost pods run elsewhere. It is absent if all are stuck.
 	Down *Recovery `json:"down,omitempty"`
 	// Reasons explains any impact beyond rescheduling.
@@ -126,6 +129,7 @@ func (s *Snapshot) lose(names ...string) Loss {
 	for _, name := range names {
 		lost.add(s.byName[name])
 	}
+	sim := s.newSimulation(lost)
 	all := affectedSet{}
 	var waiting []*pod
 	lost.each(0, func(n int32) bool {
@@ -134,18 +138,23 @@ func (s *Snapshot) lose(names ...string) Loss {
 			if p.workload == nil || p.immovable == daemon {
 				continue
 			}
-			all.of(p).addLost(s, p)
+			all.of(p).addLost(sim, p)
 			if p.immovable == "" {
 				waiting = append(waiting, p)
 			}
 		}
 		return true
 	})
-	sim := s.newSimulation(lost)
 	stuck := sim.placeAll(waiting)
 	for at := range sim.displaced {
 		if p := &s.pods[at]; p.workload != nil {
 			all.of(p).addDisplaced(p)
+			waiting = append(waiting, p)
+		}
+	}
+	for _, p := range waiting {
+		if p.immovable == "" && stuck[p] == nil {
+			all.of(p).addUnjudged(s, p)
 		}
 	}
 	for p, why := range stuck {

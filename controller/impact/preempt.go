@@ -43,7 +43,7 @@ func (sim *simulation) preempt(p *pod, roomless nodeSet) bool {
 			sim.evicted = append(sim.evicted, victim)
 		}
 	}
-	sim.assign(p.template, best.node)
+	sim.assign(p, best.node)
 	return true
 }
 

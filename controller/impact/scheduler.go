@@ -9,6 +9,10 @@ type simulation struct {
 	// free and ports hold the changes to nodes that received pods.
 	free  map[int32][]int64
 	ports map[int32][]hostPort
+	// volumes holds the CSI volumes of the nodes that received some.
+	volumes map[int32][]*volume
+	// evictionPaused marks the zones in which Kubernetes would not evict pods on its own.
+	evictionPaused map[string]bool
 	// moved lists the nodes that received pods of each template.
 	moved map[*template][]int32
 	// displaced holds the preempted pods.
@@ -18,10 +22,12 @@ type simulation struct {
 }
 
 func (s *Snapshot) newSimulation(lost nodeSet) *simulation {
-	t := &simulation{s: s, lost: lost, free: map[int32][]int64{}, ports: map[int32][]hostPort{}, moved: map[*template][]int32{}, displaced: map[int32]bool{}}
-	t.alive = slices.Clone(s.present)
-	t.alive.without(lost)
-	return t
+	sim := &simulation{s: s, lost: lost, free: map[int32][]int64{}, ports: map[int32][]hostPort{}, moved: map[*template][]int32{}, displaced: map[int32]bool{}}
+	sim.volumes = map[int32][]*volume{}
+	sim.evictionPaused = s.pausedZones(lost)
+	sim.alive = slices.Clone(s.present)
+	sim.alive.without(lost)
+	return sim
 }
 
 // maxCandidates is how many feasible nodes are compared. It is the scheduler's minimum
@@ -67,7 +73,7 @@ func (sim *simulation) place(p *pod) *Reason {
 		return why
 	}
 	sim.startWord = int(best) / 64
-	sim.assign(p.template, best)
+	sim.assign(p, best)
 	return nil
 }
 
@@ -108,6 +114,9 @@ func (sim *simulation) checks(p *pod) []check {
 	if len(p.template.ports) > 0 {
 		checks = append(checks, check{HostPort, func(n int32) bool { return sim.portsFree(n, p.template.ports) }})
 	}
+	if needed := sim.s.csiVolumes(p); len(needed) > 0 {
+		checks = append(checks, check{attachLimit, func(n int32) bool { return sim.volumesFit(n, needed) }})
+	}
 	rules := p.template.rules
 	if len(rules.affinity) > 0 {
 		checks = append(checks, check{PodAffinity, sim.affinityCheck(p.template)})
@@ -140,7 +149,8 @@ func (sim *simulation) explain(p *pod, open nodeSet, checks []check) (*Reason, n
 			left = next
 			continue
 		}
-		why := &Reason{Cause: c.cause}
+		// The scheduler may preempt pods to free an attachment, which the model does not.
+		why := &Reason{Cause: c.cause, Estimated: c.cause == attachLimit}
 		if c.cause == Room {
 			why.detail = sim.s.describe(p.template.requests)
 			why.Estimated = !sim.lost.has(p.node) // the pod was preempted
@@ -205,8 +215,12 @@ func (sim *simulation) portsFree(n int32, wanted []hostPort) bool {
 	return true
 }
 
-// assign reserves a pod's resources and ports on a node.
-func (sim *simulation) assign(of *template, n int32) {
+// assign reserves a pod's resources, ports and volumes on a node.
+func (sim *simulation) assign(p *pod, n int32) {
+	if needed := sim.s.csiVolumes(p); len(needed) > 0 {
+		sim.volumes[n] = union(sim.volumesOn(n), needed)
+	}
+	of := p.template
 	sim.adjustFree(n, of.requests, -1)
 	if len(of.ports) > 0 {
 		sim.ports[n] = append(sim.ports[n], of.ports...)

@@ -22,7 +22,7 @@ type Snapshot struct {
 	demands          map[string]*demand
 	templates        map[string]*template
 	workloads        map[fencing.Owner]*workload
-	volumes          map[string]volume // by the bound claim, as NAMESPACE/NAME
+	volumes          map[string]*volume // by the bound claim, as NAMESPACE/NAME
 	volumeTopologies map[string]*volumeTopology
 	budgets          map[string][]*budget // by namespace
 	// namespaces holds the labels that namespace selectors match.
@@ -34,6 +34,10 @@ type Snapshot struct {
 	topologies map[string]*topology
 	filters    map[string]*nodeFilter
 	scopes     map[scopeKey]*scope
+	// instances has the KubeVirt VirtualMachineInstances by NAMESPACE/NAME.
+	instances map[string]instance
+	// attachLimitsKnown is set once a CSINode has been added.
+	attachLimitsKnown bool
 	// minPriority is the lowest priority of any pod.
 	minPriority int32
 	// present holds the nodes that have a Node object. It is nil until buildIndexes runs.
@@ -44,8 +48,9 @@ type Snapshot struct {
 func NewSnapshot() *Snapshot {
 	s := &Snapshot{
 		byName: map[string]int32{}, demands: map[string]*demand{}, templates: map[string]*template{}, workloads: map[fencing.Owner]*workload{},
-		budgets: map[string][]*budget{}, volumes: map[string]volume{}, volumeTopologies: map[string]*volumeTopology{}, namespaces: map[string]labels.Set{},
-		columns: map[corev1.ResourceName]int{}, released: map[string]Recovery{}, topologies: map[string]*topology{}, filters: map[string]*nodeFilter{}, scopes: map[scopeKey]*scope{}, minPriority: math.MaxInt32,
+		budgets: map[string][]*budget{}, volumes: map[string]*volume{}, volumeTopologies: map[string]*volumeTopology{}, namespaces: map[string]labels.Set{},
+		instances: map[string]instance{},
+		columns:   map[corev1.ResourceName]int{}, released: map[string]Recovery{}, topologies: map[string]*topology{}, filters: map[string]*nodeFilter{}, scopes: map[scopeKey]*scope{}, minPriority: math.MaxInt32,
 	}
 	for _, name := range []corev1.ResourceName{corev1.ResourceCPU, corev1.ResourceMemory, corev1.ResourcePods} {
 		s.column(name)
@@ -100,6 +105,9 @@ type node struct {
 	free              []int64
 	ports             []hostPort
 	pods              []int32
+	// attachLimits has the limit of each CSI driver. volumes lists the CSI volumes in use.
+	attachLimits map[string]int
+	volumes      []*volume
 }
 
 // AddNode adds a Node.
@@ -145,8 +153,9 @@ type pod struct {
 	node     int32
 	template *template
 	workload *workload // nil if the pod is terminating and already replaced
-	// claims lists its PersistentVolumeClaims as NAMESPACE/NAME.
-	claims []string
+	// claims lists its PersistentVolumeClaims as NAMESPACE/NAME, and "" for an inline disk.
+	// ephemeral lists the claims that are recreated with the pod.
+	claims, ephemeral []string
 	// immovable is why the pod cannot move, regardless of other nodes. It is empty if the pod can.
 	immovable Cause
 }
@@ -155,6 +164,10 @@ type pod struct {
 type workload struct {
 	fencing.Owner
 	pods []int32
+	// shownKind replaces Kind in the result, if set.
+	shownKind string
+	// restartKnown is set for a virtual machine whose restart policy was read.
+	restartKnown bool
 }
 
 // AddPod adds a pod and its controller. It ignores finished and unscheduled pods.
@@ -163,17 +176,15 @@ func (s *Snapshot) AddPod(p *corev1.Pod, owner fencing.Owner) {
 		return
 	}
 	added := pod{name: p.Name, node: s.node(p.Spec.NodeName), template: s.template(p), immovable: immovableCause(p, owner)}
-	for i := range p.Spec.Volumes {
-		// Ephemeral volumes are skipped because the replacement gets new ones.
-		if claim := p.Spec.Volumes[i].PersistentVolumeClaim; claim != nil {
-			added.claims = append(added.claims, p.Namespace+"/"+claim.ClaimName)
-		}
-	}
+	added.claims, added.ephemeral = claimsOf(p)
 	s.minPriority = min(s.minPriority, priority(added.template))
 	at := int32(len(s.pods))
 	if p.DeletionTimestamp == nil || !generatesPodNames(owner) {
 		if owner.Kind == "Node" { // a static pod, whose name ends with that of its node
 			owner = fencing.Owner{Kind: "StaticPod", Name: p.Namespace + "/" + strings.TrimSuffix(p.Name, "-"+p.Spec.NodeName)}
+		}
+		if owner.Kind == kindInstance { // a virt-launcher pod; the instance has its VirtualMachine's name
+			owner.Kind = kindVirtualMachine
 		}
 		added.workload = s.workloads[owner]
 		if added.workload == nil {
@@ -230,6 +241,10 @@ func (s *Snapshot) buildIndexes() {
 		for _, a := range n.used {
 			n.free[a.column] -= a.n
 		}
+		for _, at := range n.pods {
+			n.volumes = union(n.volumes, s.csiVolumes(&s.pods[at]))
+		}
 	}
+	s.resolveVirtualMachines()
 	s.terms.build(s)
 }

@@ -1,7 +1,9 @@
 package impact
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -10,6 +12,7 @@ import (
 	corev1helpers "k8s.io/component-helpers/scheduling/corev1"
 	"k8s.io/component-helpers/scheduling/corev1/nodeaffinity"
 	"k8s.io/klog/v2"
+	"k8s.io/utils/ptr"
 )
 
 // demand is what a pod requires of its node. Most pods of a cluster share a few demands.
@@ -62,6 +65,7 @@ type template struct {
 // template returns the shared template of a pod.
 func (s *Snapshot) template(p *corev1.Pod) *template {
 	spec := trimSpec(&p.Spec)
+	dropDeviceRequests(&spec, p.Status.ExtendedResourceClaimStatus)
 	key := fingerprint(&spec)
 	d := s.demands[key]
 	if d == nil {
@@ -94,7 +98,15 @@ func trimSpec(p *corev1.PodSpec) corev1.PodSpec {
 	slim := corev1.PodSpec{
 		NodeSelector: p.NodeSelector, Tolerations: p.Tolerations, TopologySpreadConstraints: p.TopologySpreadConstraints,
 		Priority: p.Priority, PreemptionPolicy: p.PreemptionPolicy, Overhead: p.Overhead, Resources: p.Resources,
-		Containers: trimContainers(p.Containers), InitContainers: trimContainers(p.InitContainers),
+		SchedulerName: p.SchedulerName,
+		Containers:    trimContainers(p.Containers), InitContainers: trimContainers(p.InitContainers),
+	}
+	// Only the presence of these matters, and their names would keep pods from sharing a demand.
+	if len(p.ResourceClaims) > 0 {
+		slim.ResourceClaims = []corev1.PodResourceClaim{{}}
+	}
+	if p.SchedulingGroup != nil {
+		slim.SchedulingGroup = &corev1.PodSchedulingGroup{}
 	}
 	if a := p.Affinity; a != nil {
 		slim.Affinity = &corev1.Affinity{}
@@ -109,6 +121,24 @@ func trimSpec(p *corev1.PodSpec) corev1.PodSpec {
 		}
 	}
 	return slim
+}
+
+// dropDeviceRequests replaces the extended resources that Dynamic Resource Allocation supplies with
+// a resource claim, because the Nodes need not list them as allocatable.
+func dropDeviceRequests(slim *corev1.PodSpec, claim *corev1.PodExtendedResourceClaimStatus) {
+	if claim == nil {
+		return
+	}
+	slim.ResourceClaims = []corev1.PodResourceClaim{{}}
+	for _, containers := range [][]corev1.Container{slim.InitContainers, slim.Containers} {
+		for i := range containers {
+			r := &containers[i].Resources
+			r.Requests = maps.Clone(r.Requests)
+			for _, m := range claim.RequestMappings {
+				delete(r.Requests, corev1.ResourceName(m.ResourceName))
+			}
+		}
+	}
 }
 
 // trimContainers keeps only requests, host ports and the restart policy that marks a sidecar.
@@ -133,14 +163,21 @@ type hostPort struct {
 	port     int32
 }
 
+// portsOf returns the host ports of the containers and sidecars. Other init containers do not count
+// (k8s.io/kubernetes v1.37.2, pkg/scheduler/util, GetHostPorts).
 func portsOf(p *corev1.PodSpec) (ports []hostPort) {
-	for i := range p.Containers {
-		for _, c := range p.Containers[i].Ports {
-			if c.HostIP == "" {
-				c.HostIP = anyAddress
-			}
-			ports = append(ports, hostPort{c.HostIP, c.Protocol, c.HostPort})
+	add := func(c *corev1.Container) {
+		for _, port := range c.Ports {
+			ports = append(ports, hostPort{cmp.Or(port.HostIP, anyAddress), cmp.Or(port.Protocol, corev1.ProtocolTCP), port.HostPort})
 		}
+	}
+	for i := range p.InitContainers {
+		if c := &p.InitContainers[i]; ptr.Deref(c.RestartPolicy, "") == corev1.ContainerRestartPolicyAlways {
+			add(c)
+		}
+	}
+	for i := range p.Containers {
+		add(&p.Containers[i])
 	}
 	return ports
 }

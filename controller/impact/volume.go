@@ -13,6 +13,10 @@ import (
 // volume is a PersistentVolume that is bound to a claim.
 type volume struct {
 	name string
+	// driver is the CSI driver that attaches it, if any.
+	driver string
+	// exclusive is set if no other node can use it until the old pod is gone.
+	exclusive bool
 	*volumeTopology
 }
 
@@ -29,9 +33,10 @@ var zoneLabels = map[string]string{
 	corev1.LabelFailureDomainBetaZone: corev1.LabelTopologyZone, corev1.LabelFailureDomainBetaRegion: corev1.LabelTopologyRegion,
 }
 
-// AddVolume adds a PersistentVolume. It ignores volumes without a claim.
+// AddVolume adds a PersistentVolume. It ignores volumes that are not bound: a retained volume still
+// names its former claim, and a StatefulSet's next claim has the same name.
 func (s *Snapshot) AddVolume(v *corev1.PersistentVolume) {
-	if v.Spec.ClaimRef == nil {
+	if v.Spec.ClaimRef == nil || cmp.Or(v.Status.Phase, corev1.VolumeBound) != corev1.VolumeBound {
 		return
 	}
 	slim := &corev1.PersistentVolume{Spec: corev1.PersistentVolumeSpec{NodeAffinity: v.Spec.NodeAffinity}}
@@ -47,7 +52,37 @@ func (s *Snapshot) AddVolume(v *corev1.PersistentVolume) {
 	if s.volumeTopologies[key] == nil {
 		s.volumeTopologies[key] = &volumeTopology{slim, &nodeFilter{meets: canAccess(slim)}}
 	}
-	s.volumes[v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name] = volume{v.Name, s.volumeTopologies[key]}
+	s.volumes[v.Spec.ClaimRef.Namespace+"/"+v.Spec.ClaimRef.Name] = &volume{v.Name, driverOf(&v.Spec), isExclusive(&v.Spec), s.volumeTopologies[key]}
+}
+
+// isExclusive reports whether a pod on a failed node keeps a volume from other nodes. The scheduler
+// enforces that for ReadWriteOncePod, and the attach-detach controller for any other single-node
+// volume that it attaches (k8s.io/kubernetes v1.37.2, pkg/volume/util, IsMultiAttachAllowed). Every
+// CSI driver is assumed to attach.
+func isExclusive(v *corev1.PersistentVolumeSpec) bool {
+	has := func(m corev1.PersistentVolumeAccessMode) bool { return slices.Contains(v.AccessModes, m) }
+	attached := v.NFS == nil && v.HostPath == nil && v.Local == nil
+	return has(corev1.ReadWriteOncePod) || attached && has(corev1.ReadWriteOnce) && !has(corev1.ReadWriteMany) && !has(corev1.ReadOnlyMany)
+}
+
+// exclusive reports whether a claim's volume is exclusive. An unknown volume may be.
+func (s *Snapshot) exclusive(claim string) bool {
+	return s.volumes[claim] == nil || s.volumes[claim].exclusive
+}
+
+// claimsOf returns the values of pod.claims and pod.ephemeral.
+func claimsOf(p *corev1.Pod) (claims, ephemeral []string) {
+	for i := range p.Spec.Volumes {
+		switch v := &p.Spec.Volumes[i]; {
+		case v.PersistentVolumeClaim != nil:
+			claims = append(claims, p.Namespace+"/"+v.PersistentVolumeClaim.ClaimName)
+		case v.Ephemeral != nil:
+			ephemeral = append(ephemeral, p.Namespace+"/"+p.Name+"-"+v.Name)
+		case v.AWSElasticBlockStore != nil, v.GCEPersistentDisk != nil, v.AzureDisk != nil, v.Cinder != nil, v.VsphereVolume != nil, v.PortworxVolume != nil:
+			claims = append(claims, "")
+		}
+	}
+	return claims, ephemeral
 }
 
 // canAccess returns a predicate for the nodes that can use a volume.
@@ -104,7 +139,7 @@ func (vt *volumeTopology) describe() string {
 }
 
 // volumeReason explains why a volume excludes every remaining node.
-func (s *Snapshot) volumeReason(v volume) *Reason {
+func (s *Snapshot) volumeReason(v *volume) *Reason {
 	if s.matching(v.nodeFilter).size() <= 1 && !v.zonal() {
 		return &Reason{Cause: LocalDisk, detail: v.name}
 	}

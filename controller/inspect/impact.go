@@ -89,7 +89,11 @@ func downFor(w *impact.Workload) string {
 	case w.Down.Seconds == 0:
 		return "unknown"
 	}
-	return "about " + duration.HumanDuration(time.Duration(w.Down.Seconds)*time.Second)
+	about := "about " + duration.HumanDuration(time.Duration(w.Down.Seconds)*time.Second)
+	if w.Unjudged > 0 {
+		return about + " at best"
+	}
+	return about
 }
 
 // bases returns a sentence on the source of each downtime estimate.
@@ -114,7 +118,7 @@ func basis(r impact.Recovery) string {
 	case impact.Policy:
 		return took + " is calculated from the policy of the nodes' group. It excludes the time that the pods take to start."
 	case impact.Kubernetes:
-		return took + " is the time that Kubernetes takes on its own, because nodefence would not fence these nodes."
+		return took + " is the time that Kubernetes takes on its own, because nodefence would not fence these nodes or the pods tolerate its taint."
 	case impact.Person:
 		return "Unknown downtime: nodefence would not fence these nodes, so Kubernetes waits until an operator confirms that the machine is off."
 	}
@@ -126,12 +130,19 @@ func basis(r impact.Recovery) string {
 func EachPage(losses []impact.Loss) Page {
 	p := Part{Title: "Workloads affected if a single node lost power now", Head: []string{"node", "down until restored", "down until rescheduled", "fewer pods", "most affected"}}
 	harmless := 0
+	var unjudged []string
 	for _, l := range losses {
 		gone := l.Count(impact.Gone)
 		interrupted := l.Count(impact.Interrupted)
 		fewer := l.Count(impact.Fewer)
+		uncertain := slices.ContainsFunc(l.Workloads, func(w impact.Workload) bool { return w.Unjudged > 0 })
+		if uncertain {
+			unjudged = append(unjudged, l.Nodes...)
+		}
 		if gone+interrupted+fewer == 0 {
-			harmless++
+			if !uncertain {
+				harmless++
+			}
 			continue
 		}
 		row := Row{Cells: []string{strings.Join(l.Nodes, ", "), fmt.Sprint(gone), fmt.Sprint(interrupted), fmt.Sprint(fewer), worst(l)}}
@@ -143,6 +154,9 @@ func EachPage(losses []impact.Loss) Page {
 	page := Page{}
 	if len(p.Rows) > 0 {
 		page = append(page, p)
+	}
+	if len(unjudged) > 0 {
+		page = append(page, Part{Text: []string{"Cannot judge whether all pods would be rescheduled after the loss of " + nodeList(unjudged) + ". For details, run: nodefence impact " + unjudged[0]}})
 	}
 	if harmless > 0 {
 		page = append(page, Part{Text: []string{fmt.Sprintf("Not listed: %s whose loss would stop no workload, because the pods would be rescheduled.", plural.Count(harmless, "node"))}})
@@ -162,15 +176,17 @@ func worst(l impact.Loss) string {
 	return strings.Join(names, ", ")
 }
 
-// ifLost returns the clause "If NODES lost power now".
-func ifLost(names []string) string {
+func ifLost(names []string) string { return "If " + nodeList(names) + " lost power now" }
+
+// nodeList names the first nodes and counts the rest.
+func nodeList(names []string) string {
 	const maxNames = 5
 	switch n := len(names); {
-	case n == 1:
-		return "If " + names[0] + " lost power now"
+	case n <= 1:
+		return strings.Join(names, "")
 	case n > maxNames:
-		return fmt.Sprintf("If %s and %d other nodes lost power now", strings.Join(names[:maxNames], ", "), n-maxNames)
+		return strings.Join(names[:maxNames], ", ") + " and " + plural.Count(n-maxNames, "other node")
 	default:
-		return fmt.Sprintf("If %s and %s lost power now", strings.Join(names[:n-1], ", "), names[n-1])
+		return strings.Join(names[:n-1], ", ") + " and " + names[n-1]
 	}
 }

@@ -3,6 +3,7 @@ package inspect_test
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -123,5 +124,19 @@ func TestRecoveries(t *testing.T) {
 	}
 	if got := c.Recoveries()["new"]; got.Basis != impact.Policy || got.Seconds < 15 || got.Seconds > 200 {
 		t.Errorf("%+v, want what the policy says", got)
+	}
+}
+
+// TestUnjudgedIsNotPromised checks that neither page presents an uncertain move as certain.
+func TestUnjudgedIsNotPromised(t *testing.T) {
+	loss := impact.Loss{Nodes: []string{"node-1"}, Pods: 1, Workloads: []impact.Workload{{
+		Kind: "Deployment", Outcome: impact.Moves, Pods: 2, Lost: 1, Unjudged: 1, Down: &impact.Recovery{Seconds: 70, Basis: impact.Policy},
+	}}}
+	style := inspect.Style{Width: 200}
+	if text := inspect.ImpactPage(loss).Text(style); !strings.Contains(text, "about 70s at best") {
+		t.Error(text)
+	}
+	if text := inspect.EachPage([]impact.Loss{loss}).Text(style); !strings.Contains(text, "Cannot judge") || strings.Contains(text, "Not listed") {
+		t.Error(text)
 	}
 }

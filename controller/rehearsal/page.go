@@ -2,6 +2,7 @@ package rehearsal
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/nodefence/nodefence/controller/impact"
@@ -65,6 +66,9 @@ func (r *Rehearsal) summary() []string {
 	text = append(text, free)
 	if r.Loss != nil && r.Loss.Count(impact.Gone)+r.Loss.Count(impact.Fewer) > 0 {
 		text = append(text, "Some of the pods could not run on any other node.")
+	}
+	if r.Loss != nil && slices.ContainsFunc(r.Loss.Workloads, func(w impact.Workload) bool { return w.Unjudged > 0 }) {
+		text = append(text, "For some of the pods, nodefence cannot judge whether they would run again.")
 	}
 	return text
 }
