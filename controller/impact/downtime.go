@@ -45,12 +45,8 @@ var (
 	unreachable  = corev1.Taint{Key: corev1.TaintNodeUnreachable, Effect: corev1.TaintEffectNoExecute}
 )
 
-const (
-	// forever is the duration of a toleration without tolerationSeconds.
-	forever = -1
-	// defaultToleration is what the API server adds for the unreachable taint, in seconds.
-	defaultToleration = 300
-)
+// forever is the duration of a toleration without tolerationSeconds.
+const forever = -1
 
 // toleratedFor returns the seconds for which a taint is tolerated, or fallback if no toleration
 // matches. Only the first match counts (k8s.io/kubernetes v1.37.2, pkg/controller/tainteviction).
@@ -70,7 +66,7 @@ func (sim *simulation) downtime(p *pod) Recovery {
 	n := sim.s.nodes[p.node].object
 	// A stored pod lacks this toleration only if its admission plugin is off. The default is then
 	// an upper bound.
-	tolerated := toleratedFor(p.template.spec.Tolerations, &unreachable, defaultToleration)
+	tolerated := toleratedFor(p.template.spec.Tolerations, &unreachable, int(timing.DefaultToleration.Seconds()))
 	evicts := tolerated != forever && !sim.evictionPaused[nodetopology.GetZoneKey(n)]
 	evicted := int(timing.NotReady.Seconds()) + tolerated
 	fenced, isFenced := sim.s.released[n.Name]

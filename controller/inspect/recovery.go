@@ -97,5 +97,8 @@ func expectedDowntime(p fencing.Policy) time.Duration {
 	if !p.Fast {
 		tainted = max(tainted, timing.NotReady)
 	}
+	if p.TaintEffect == fencing.NoSchedule { // the taint deletes no pods, so Kubernetes must evict them
+		tainted = max(tainted, timing.NotReady+timing.DefaultToleration)
+	}
 	return tainted + timing.PodDeletion(p.Fast)
 }
