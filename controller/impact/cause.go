@@ -7,7 +7,6 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -114,7 +113,7 @@ func immovableCause(p *corev1.Pod, owner fencing.Owner) Cause {
 	case "Node":
 		return StaticPod
 	case "Pod":
-		if metav1.GetControllerOfNoCopy(p) != nil { // such as KubeVirt's pod for hotplugged volumes
+		if p.Labels["kubevirt.io"] == "hotplug-disk" { // it only attaches volumes for a virt-launcher pod
 			return daemon
 		}
 		return BarePod

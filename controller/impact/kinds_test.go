@@ -225,6 +225,7 @@ func TestVirtualMachines(t *testing.T) {
 		w.run(kindInstance, "vm", "ba") // it is migrating from a to b
 		w.run("Pod", "hp-volume", "a", func(p *corev1.Pod) {
 			p.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "vm-1", Controller: ptr.To(true)}}
+			p.Labels["kubevirt.io"] = "hotplug-disk"
 		})
 		vmi := &metav1.ObjectMeta{Namespace: "default", Name: "vm", Labels: map[string]string{instanceNodeLabel: "a"}}
 		if c.controller != "" {
