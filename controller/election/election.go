@@ -103,7 +103,7 @@ func New(client kube.API, leases typedcoordinationv1.CoordinationV1Interface, s 
 	if err != nil {
 		return nil, fmt.Errorf("leader election: %w", err)
 	}
-	e := &Election{Settings: s, now: now, client: leases.Leases(s.Namespace)}
+	e := &Election{Settings: s, now: now, client: client.CoordinationV1().Leases(s.Namespace)}
 	e.lock = &timedLock{Interface: lock, e: e}
 	e.leases = kube.NewInformer(client, client.CoordinationV1().Leases(s.Namespace), &coordinationv1.Lease{}, nil)
 	_, err = e.leases.AddEventHandler(cache.ResourceEventHandlerFuncs{UpdateFunc: func(before, now any) {
@@ -144,7 +144,8 @@ func (e *Election) Confirm(ctx context.Context) error {
 	defer cancel()
 	l, err := e.client.Get(ctx, e.Settings.Name, metav1.GetOptions{})
 	if err != nil {
-		return fmt.Errorf("confirm the leadership: %w", err)
+		// Callers guard a write with this, and must not mistake the Lease's NotFound or Forbidden for that write's.
+		return fmt.Errorf("confirm the leadership: %v", err) //nolint:errorlint // see above
 	}
 	holder := resourcelock.LeaseSpecToLeaderElectionRecord(&l.Spec).HolderIdentity
 	e.noteHolder(holder)
