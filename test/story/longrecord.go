@@ -43,7 +43,7 @@ func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {
 		Status: v1alpha1.FencingMachineStatus{
 			NodeUID: string(uid), Group: "fleet", Mode: "Confirm",
 			Conditions: []metav1.Condition{{Type: "Fenceable", Status: metav1.ConditionTrue, Reason: "Ready", Message: "the machine could be fenced if the node failed now", LastTransitionTime: now}},
-			Providers:  []v1alpha1.MachineProvider{{Provider: "fleet", Address: n.Annotations[fleetAddress], UUID: n.Status.NodeInfo.SystemUUID, RestorePolicy: "AlwaysOff", LearnedAt: &now, ProvedAt: &now}},
+			Providers:  []v1alpha1.MachineProvider{{Provider: "fleet", Address: n.Annotations[fleetAddress], Path: "ipmi " + strings.Replace(n.Annotations[fleetAddress], ":", " ", 1), UUID: n.Status.NodeInfo.SystemUUID, RestorePolicy: "AlwaysOff", LearnedAt: &now, ProvedAt: &now}},
 		},
 	}
 }

@@ -36,6 +36,8 @@ type playedAPI struct {
 	// surveys is set once the BMCs' credentials were asked for.
 	surveys  atomic.Bool
 	versions atomic.Int64
+	// leaderLease is the leader's Lease as last written. The controller reads it back before its writes.
+	leaderLease atomic.Pointer[coordinationv1.Lease]
 }
 
 // apiObject is what an API server stores.
@@ -61,7 +63,9 @@ func (a *playedAPI) routes() http.Handler {
 	})
 	mux.HandleFunc("GET /api/v1/namespaces/{name}", http.NotFound)
 	mux.HandleFunc("GET "+leases+"nodefence/leases/{name}", http.NotFound)
-	mux.HandleFunc("POST "+leases+"nodefence/leases", echo)
+	mux.HandleFunc("GET "+leases+"nodefence/leases/nodefence", a.leader)
+	mux.HandleFunc("PUT "+leases+"nodefence/leases/nodefence", a.storeLeader)
+	mux.HandleFunc("POST "+leases+"nodefence/leases", a.storeLeader)
 	mux.HandleFunc("PUT "+leases+"nodefence/leases/{name}", echo)
 	mux.Handle("GET "+leases+"nodefence/leases", a.collection(&coordinationv1.Lease{}, 0, nil))
 	mux.HandleFunc("GET "+leases+"kube-node-lease/leases", a.renewals)
@@ -84,6 +88,28 @@ func ofKind(kind string) *metav1.PartialObjectMetadata {
 func answerJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", runtime.ContentTypeJSON)
 	_ = json.NewEncoder(w).Encode(v)
+}
+
+// storeLeader echoes a Lease, and keeps it if it is the leader's.
+func (a *playedAPI) storeLeader(w http.ResponseWriter, r *http.Request) {
+	body, _ := io.ReadAll(r.Body) // a partial body does not decode
+	l := &coordinationv1.Lease{}
+	if err := runtime.DecodeInto(scheme.Codecs.UniversalDeserializer(), body, l); err != nil {
+		http.Error(w, err.Error(), http.StatusBadRequest)
+		return
+	}
+	if l.Name == "nodefence" {
+		a.leaderLease.Store(l)
+	}
+	answerJSON(w, l)
+}
+
+func (a *playedAPI) leader(w http.ResponseWriter, r *http.Request) {
+	if l := a.leaderLease.Load(); l != nil {
+		answerJSON(w, l)
+		return
+	}
+	http.NotFound(w, r)
 }
 
 func echo(w http.ResponseWriter, r *http.Request) {
