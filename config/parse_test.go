@@ -138,7 +138,7 @@ func TestEveryValueArrives(t *testing.T) {
   powerOff: {after: 61s, startWithin: 4m, dumpWait: 21m, timeout: 18s, retryAfter: 32s, attempts: 5, recover: PowerOn}
   taint: {effect: NoSchedule}
   untaint: {stableFor: 33s, maxWait: 7m, deleteNodeAfter: 41m}
-  leaveAlone: {cordoned: true, ignoreClaims: [karpenter]}
+  leaveAlone: {cordoned: true, ignoreClaims: [karpenter], claimTimeout: 23m}
 budget: {maxConcurrent: 2, maxUnhealthy: 3, cooldown: 8m, perDomain: {label: example.com/rack, maxConcurrent: 1, maxUnhealthy: 30%}}
 `)
 	want := fencing.Policy{
@@ -148,7 +148,7 @@ budget: {maxConcurrent: 2, maxUnhealthy: 3, cooldown: 8m, perDomain: {label: exa
 		PowerOffAfter: 61 * time.Second, StartWithin: 4 * time.Minute, DumpWait: 21 * time.Minute, PowerOffTimeout: 18 * time.Second, PowerOffRetry: 32 * time.Second,
 		PowerOffAttempts: 5, Recover: fencing.PowerOnAgain, TaintEffect: fencing.NoSchedule, StableFor: 33 * time.Second, MaxWait: 7 * time.Minute,
 		DeleteNodeAfter: 41 * time.Minute, SurveyEvery: 19 * time.Minute, WarnExpiry: 100 * time.Hour,
-		IgnoreClaims: []string{"karpenter"}, HoldCordoned: true,
+		IgnoreClaims: []string{"karpenter"}, HoldCordoned: true, ClaimTimeout: 23 * time.Minute,
 		Budget: fencing.Budget{
 			MaxConcurrent: 2, MaxUnhealthy: 3, Cooldown: 8 * time.Minute,
 			PerDomain: fencing.DomainBudget{Label: "example.com/rack", MaxConcurrent: 1, MaxUnhealthy: 30, MaxUnhealthyPercent: true},

@@ -44,6 +44,7 @@ func policyKeys(g *Group, b *Budget, p *fencing.Policy) []policyKey {
 		bind("untaint.maxWait", &g.Untaint.MaxWait.Duration, "MaxWait", &p.MaxWait),
 		bind("untaint.deleteNodeAfter", &g.Untaint.DeleteNodeAfter.Duration, "DeleteNodeAfter", &p.DeleteNodeAfter),
 		bind("leaveAlone.ignoreClaims", &g.LeaveAlone.IgnoreClaims, "IgnoreClaims", &p.IgnoreClaims),
+		bind("leaveAlone.claimTimeout", &g.LeaveAlone.ClaimTimeout.Duration, "ClaimTimeout", &p.ClaimTimeout),
 		bind("leaveAlone.cordoned", &g.LeaveAlone.Cordoned, "HoldCordoned", &p.HoldCordoned),
 
 		bind("budget.maxConcurrent", &b.MaxConcurrent, "Budget.MaxConcurrent", &p.Budget.MaxConcurrent),

@@ -246,8 +246,8 @@ type Alerts struct {
 	// Every is the interval between repeated alerts for a held case. Default: 5m.
 	Every metav1.Duration `json:"every"`
 	// BeforeDetach is how far in advance nodefence warns that Kubernetes will force-detach a volume from a machine
-	// that is not proved off. Set 0s to disable the warning, for example if kube-controller-manager runs with
-	// `--disable-force-detach-on-timeout`. Default: 2m.
+	// that is not proved off. Set 0s if kube-controller-manager runs with `--disable-force-detach-on-timeout`:
+	// nodefence then predicts no detach. Default: 2m.
 	BeforeDetach metav1.Duration `json:"beforeDetach"`
 }
 
@@ -313,6 +313,9 @@ type LeaveAlone struct {
 	// IgnoreClaims lists the controllers whose claims nodefence ignores. nodefence does not act on a node that any
 	// other known controller has claimed. Default: none.
 	IgnoreClaims []string `json:"ignoreClaims,omitempty"`
+	// ClaimTimeout is how long another controller's claim may delay the taint of a machine that is proved off. A claim
+	// always prevents a power-off. Set 0s to wait indefinitely. Default: 10m.
+	ClaimTimeout metav1.Duration `json:"claimTimeout"`
 }
 
 // Records is the retention of closed cases and answered requests. nodefence deletes the oldest first. It never

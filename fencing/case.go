@@ -100,6 +100,8 @@ type Case struct {
 	// RestartedAt is when the verdict last became Rebooting, or zero. It outlasts the readings that
 	// showed the restart.
 	RestartedAt time.Time `json:"RestartedAt"`
+	// ProvedOffAt is when the verdict became Off, or zero. It outlasts a proof that is being renewed, but no other verdict.
+	ProvedOffAt time.Time `json:"ProvedOffAt"`
 
 	Verdict Verdict `json:"Verdict"`
 	Hold    Hold    `json:"Hold"`
@@ -115,6 +117,8 @@ type Case struct {
 	// Detach forecasts when Kubernetes will force-detach volumes (S16). It is zero while the node
 	// is Ready or tainted.
 	Detach Detach `json:"Detach"`
+	// Exposure tracks what may still be running on the machine (S18).
+	Exposure Exposure `json:"Exposure"`
 	// Disruption records the affected workloads.
 	Disruption Disruption `json:"Disruption"`
 	// Timeline is in order of insertion, and has at most MaxTimeline entries.
@@ -279,6 +283,8 @@ func (c Case) PoweredOff() bool {
 // Clone returns a deep copy of the case.
 func (c Case) Clone() Case {
 	c = c.shallowClone()
+	x := &c.Exposure
+	x.Running, x.Released, x.Suspects = slices.Clone(x.Running), slices.Clone(x.Released), slices.Clone(x.Suspects)
 	for i := range c.Witnesses {
 		for k, e := range c.Witnesses[i].Readings {
 			own := *e

@@ -26,7 +26,7 @@ func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 //
 //nolint:gocritic // by value on purpose, as Decide
 func Check(p Policy, c Case, o Observation, action ActionKind) []Violation {
-	k := &checker{p: p, c: c, o: o}
+	k := &checker{p: p, c: c, o: o, action: action}
 	k.addNewReadings()
 	k.granted, k.unasked = c.verifiedRequests(o)
 	k.require(o.Node.Exists, "S4", "the Node does not exist")
@@ -60,6 +60,7 @@ type checker struct {
 	p          Policy
 	c          Case
 	o          Observation
+	action     ActionKind
 	violations []Violation
 	// granted holds the case's requests that the API server confirms. unasked describes the others,
 	// and is reported only with another violation.
@@ -126,7 +127,8 @@ func (k *checker) checkPowerOff() {
 	k.require(k.c.State == PoweringOffMachine && !k.c.PowerOff.IntendedAt.IsZero() && k.c.PowerOff.EndedAt.IsZero(), "S9", "the intent to power off is not stored (state %s)", k.c.State)
 	k.require(k.c.PowerOff.Attempts <= k.p.PowerOffAttempts, "S5", "attempt %d exceeds the limit of %d", k.c.PowerOff.Attempts, k.p.PowerOffAttempts)
 	k.requireQuorum()
-	k.require(!k.o.Node.Taint.Present, "S10", "the node already has an out-of-service taint")
+	splitBrain := len(k.c.Exposure.Released) > 0 && k.o.Node.Taint.Case != k.c.Name
+	k.require(!k.o.Node.Taint.Present || splitBrain, "S10", "the node already has an out-of-service taint")
 	k.requireUnresponsive()
 	k.requireNoStorm()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))

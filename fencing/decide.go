@@ -56,6 +56,8 @@ type decider struct {
 	started   time.Duration
 	nextAt    time.Time
 	chassisOn []string
+	// splitBrain is set while ReasonSplitBrain takes precedence over every other hold.
+	splitBrain bool
 }
 
 // openIfNeeded opens a case if the node has an orphaned or foreign taint, is unresponsive, or its
@@ -139,9 +141,10 @@ func (d *decider) advance() {
 	if d.answerRequests() {
 		d.setVerdict()
 	}
-	// 6. Act. The disruption is recorded first, because it ranks the case in the queue for the
-	// budget.
+	// 6. Act. The disruption and a possible split brain are recorded first, because they rank the
+	// case in the queue for the budget.
 	d.recordDisruption()
+	d.watchExposure()
 	d.step()
 	// 7. Report and schedule, according to the new state and hold.
 	d.updateAnswers()
@@ -267,7 +270,7 @@ func (d *decider) dropFutureTimes() {
 		w.OffSince = earliest(w.OffSince, d.o.Now)
 	}
 	for _, t := range []*time.Time{
-		&c.NotReadySince, &c.ReadySince, &c.SpeaksSince, &c.RestartedAt, &c.Verdict.Since, &c.Hold.Since, &c.Hold.AlertedAt, &c.Hold.AloneSince,
+		&c.NotReadySince, &c.ReadySince, &c.SpeaksSince, &c.RestartedAt, &c.ProvedOffAt, &c.Exposure.ReleasedAt, &c.Verdict.Since, &c.Hold.Since, &c.Hold.AlertedAt, &c.Hold.AloneSince,
 		&c.PowerOff.IntendedAt, &c.PowerOff.EndedAt, &c.PowerOn.IntendedAt, &c.PowerOn.EndedAt, &c.Taint.IntendedAt, &c.Taint.AppliedAt, &c.Taint.WithdrawnAt,
 		&c.Taint.OffSince, &c.Taint.RecoveringSince,
 		&c.Detach.UnusedSince, &c.Detach.AlertedAt,
@@ -291,6 +294,12 @@ func (d *decider) setVerdict() {
 		}
 	}
 	d.c.Verdict = v
+	switch {
+	case v.Kind == VerdictOff && d.c.ProvedOffAt.IsZero():
+		d.c.ProvedOffAt = d.o.Now
+	case v.Kind != VerdictOff && v.Reason != ReasonOffNotProved:
+		d.c.ProvedOffAt = time.Time{}
+	}
 	if fresh {
 		d.c.addRestorePolicy()
 	}
@@ -396,7 +405,7 @@ func (d *decider) silence() string {
 func (d *decider) close(r Reason, message string) {
 	d.c.State = Closed
 	d.c.ClosedAt = d.o.Now
-	d.c.Hold = Hold{}
+	d.c.Hold, d.c.Exposure = Hold{}, Exposure{}
 	d.note(Info, r, message)
 	if d.o.Node.Exists {
 		d.wake(d.o.Now.Add(retryAction)) // The node may still be unresponsive, and need a new case.
@@ -407,6 +416,9 @@ func (d *decider) close(r Reason, message string) {
 // machine's state, so it alerts if the machine has power (S15), unless the node was emptied first,
 // as an autoscaler does.
 func (d *decider) closeDeleted() {
+	if d.holdDeletedAlive() {
+		return
+	}
 	alive := d.c.Verdict.Kind.alive() && !d.c.NotReadySince.IsZero()
 	emptied := d.c.Hold.Reason == ReasonNothingToMove
 	d.close(ReasonClosedNodeDeleted, "the Node object is gone")

@@ -88,6 +88,9 @@ func (d *decider) watchDetach() {
 	}
 	d.noteUnused()
 	next, waits := d.nextDetach()
+	if d.p.AlertBeforeDetach == 0 { // Forced detach is disabled.
+		next, waits = forecast{}, "no forced detach is expected, because alerts.beforeDetach is 0s; "+listing("pods with volumes", volumeUsers(w.Volumes))
+	}
 	if next.at.IsZero() {
 		c.Detach = Detach{Message: waits, UnusedSince: c.Detach.UnusedSince}
 		return
@@ -212,6 +215,15 @@ func whyNoDetach(keepers, unknown []string) string {
 	return strings.Join(parts, "; ")
 }
 
+func volumeUsers(volumes []Volume) (pods []string) {
+	for _, v := range volumes {
+		for _, u := range v.Users {
+			pods = append(pods, u.Pod)
+		}
+	}
+	return unique(pods)
+}
+
 // unique returns the names without duplicates, in their original order.
 func unique(names []string) []string {
 	seen := map[string]bool{}
@@ -228,7 +240,7 @@ func unique(names []string) []string {
 // alertDetach alerts once, AlertBeforeDetach ahead, unless the machine is proved off. It ignores an
 // estimate, which by then has either become certain or been wrong.
 func (d *decider) alertDetach(next forecast) {
-	if d.p.AlertBeforeDetach == 0 || !next.certain || !d.c.Detach.AlertedAt.IsZero() {
+	if !next.certain || !d.c.Detach.AlertedAt.IsZero() {
 		return
 	}
 	due := next.at.Add(-d.p.AlertBeforeDetach)

@@ -7,8 +7,11 @@ import (
 )
 
 // hold blocks the case immediately. If it is already held for the same reason, only the message
-// changes.
+// changes. A possible split brain replaces any other reason, whose message it includes.
 func (d *decider) hold(r Reason, message string) {
+	if d.splitBrain {
+		r, message = ReasonSplitBrain, d.c.Exposure.describe()+"; "+message
+	}
 	if d.c.Hold.Reason == r {
 		d.c.Hold.Message = message
 		return
@@ -55,6 +58,9 @@ func (d *decider) holdIfStuck(intended, possible time.Time, what string) {
 const stuckAfter = 30 * time.Second
 
 func (d *decider) clearHold() {
+	if d.splitBrain {
+		return
+	}
 	if d.c.Held() {
 		d.note(Info, ReasonReleased, fmt.Sprintf("no longer held for %s", d.c.Hold.Reason))
 	}
@@ -184,68 +190,4 @@ func (d *decider) holdOthersTaint() {
 		return
 	}
 	d.hold(ReasonForeignTaint, "the node is Ready, but has an out-of-service taint that nodefence did not apply: its volumes are force-detached, and only pods that tolerate the taint can run there")
-}
-
-// holdKept holds the case for pods that tolerate the taint and keep their volumes on the node
-// (S14).
-func (d *decider) holdKept() {
-	d.hold(ReasonVolumeKept, listing("pods that tolerate the taint and keep their volumes on the node", d.o.Workloads.Kept))
-}
-
-// watchKept applies that hold once everything else has left the tainted node, and clears it when
-// the pods are gone.
-func (d *decider) watchKept() {
-	left := !d.c.Taint.EvacuatedAt.IsZero()
-	switch kept := left && len(d.o.Workloads.Kept) > 0; {
-	case kept && !d.c.Held():
-		d.holdKept()
-	case !kept && d.c.Hold.Reason == ReasonVolumeKept:
-		d.clearHold()
-	}
-}
-
-// NothingToMove reports whether a taint is known to achieve nothing: no volume needs detaching, and
-// every pod that it would evict has finished or belongs to a DaemonSet.
-func (w Workloads) NothingToMove() bool {
-	return w.Known && len(w.Attachments) == 0 && w.Idle == len(w.Leaving)
-}
-
-// Parked reports whether the node is cordoned and empty, as for an upgrade. Its failure does not
-// suggest a network problem (S6).
-func (o *Observation) Parked() bool { return o.Node.Cordoned && o.Workloads.NothingToMove() }
-
-// nothingToMove holds the case, and returns true, if a taint or power-off would achieve nothing, as
-// after a drain or a graceful shutdown. The case continues if a pod or volume appears.
-func (d *decider) nothingToMove() bool {
-	if !d.o.Workloads.NothingToMove() {
-		return false
-	}
-	if len(d.o.Workloads.Kept) > 0 {
-		d.holdKept()
-		return true
-	}
-	if d.p.TaintEffect == NoSchedule {
-		d.hold(ReasonNothingLeaving, "the taint's effect is NoSchedule, and no pod on the node is being deleted; "+listing("pods that stay", d.o.Workloads.Staying))
-		return true
-	}
-	message := "nothing on the node needs to fail over: no volume is attached, and every pod tolerates the taint, has finished or belongs to a DaemonSet"
-	switch n := d.o.Node; {
-	case !d.c.ShutdownAt.IsZero() && n.Cordoned:
-		message += "; it was cordoned, and its kubelet announced a shutdown"
-	case !d.c.ShutdownAt.IsZero():
-		message += "; its kubelet announced a shutdown"
-	case n.Cordoned:
-		message += "; it is cordoned"
-	}
-	d.hold(ReasonNothingToMove, message)
-	return true
-}
-
-// noteShutdown records an announced shutdown, because the control plane overwrites the announcement
-// when it sets Ready to Unknown.
-func (d *decider) noteShutdown() {
-	if d.o.Node.ShuttingDown && d.c.ShutdownAt.IsZero() {
-		d.c.ShutdownAt = d.o.Now
-		d.note(Info, ReasonShutdownAnnounced, "the kubelet reports that the node is shutting down")
-	}
 }

@@ -22,7 +22,7 @@ func (c Case) switchedBy(p Policy, o Observation) string {
 // machine that someone else powered off stays off.
 func (d *decider) considerPowerOn() {
 	if d.wantedOff() {
-		d.clearHold() // For a retired node, the next reading decides on the deletion.
+		d.clearUnlessKept() // For a retired node, the next reading decides on the deletion.
 		return
 	}
 	if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {
@@ -112,7 +112,7 @@ func (d *decider) holdIfOffByUnknown() {
 		d.hold(ReasonOffByWhom, "the machine went off during or after nodefence's power-off, but no reading confirmed it in time")
 		return
 	}
-	d.clearHold()
+	d.clearUnlessKept()
 }
 
 // leftToOthers reports whether a pause, claim or other condition forbids the power-on. The case is
@@ -126,7 +126,7 @@ func (d *decider) leftToOthers() bool {
 	if n.NotReady() && !n.Host && claimed == "" && n.Paused == "" && (!n.Cordoned || !d.p.HoldCordoned) && d.o.Workloads.Gone() && d.o.Lease.Exists {
 		return false
 	}
-	d.clearHold()
+	d.clearUnlessKept()
 	return true
 }
 

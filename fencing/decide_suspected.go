@@ -43,13 +43,14 @@ func (d *decider) closeRecovered() {
 
 // blocked holds the case, and returns true, if something forbids every action whatever the verdict.
 func (d *decider) blocked() bool {
-	claimed, until := d.claimedBy()
+	claimed, until := d.blockingClaim()
 	forced := d.c.forced(d.o)
 	// Claims and cordons do not matter on a node with nothing to fail over, unless an action has
 	// begun or was requested.
-	matters := d.c.State != Suspected || d.fencingRequested() || !d.o.Workloads.NothingToMove()
+	matters := d.c.State != Suspected || d.fencingRequested() || !d.empty()
 	switch n := d.o.Node; {
-	case n.Taint.Present && n.Taint.Case != d.c.Name:
+	// Someone else's taint on a running machine is a reason to power it off (S18).
+	case n.Taint.Present && n.Taint.Case != d.c.Name && !d.c.Exposure.splitBrain():
 		d.hold(ReasonForeignTaint, "the node has an out-of-service taint that this case did not apply")
 	case n.Paused != "":
 		d.hold(ReasonPaused, n.Paused)

@@ -26,7 +26,7 @@ func (d *decider) intendTaint() {
 func (d *decider) stepTainting() {
 	n := d.o.Node
 	stale := d.staleView()
-	claimed, _ := d.claimedBy()
+	claimed, _ := d.blockingClaim()
 	forced := d.c.forced(d.o)
 	switch {
 	case d.ourTaint():

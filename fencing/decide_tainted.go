@@ -13,6 +13,9 @@ func (d *decider) stepTainted() {
 		return
 	}
 	d.noteEvacuation()
+	if d.c.Hold.Reason == ReasonVolumeKept && len(d.o.Workloads.Kept) == 0 {
+		d.clearHold()
+	}
 	e, ok := d.c.Deciding()
 	switch {
 	case d.untaintAsked():
@@ -30,7 +33,9 @@ func (d *decider) stepTainted() {
 	}
 	if d.c.State == Tainted {
 		d.forceDelete()
-		d.watchKept()
+		if !d.c.Held() && !d.c.Taint.EvacuatedAt.IsZero() && len(d.o.Workloads.Kept) > 0 {
+			d.holdKept()
+		}
 	}
 }
 

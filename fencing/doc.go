@@ -1,7 +1,7 @@
 // Package fencing makes every fencing decision. Decide takes a group's Policy, a node's Case and
 // one Observation, and returns the next Case and the actions to take. Check verifies each action
 // again, independently, just before it is carried out. docs/safety.md defines the safety rules S1
-// to S17 that the comments cite.
+// to S18 that the comments cite.
 //
 // The package does no I/O, reads no clock, uses no randomness and imports only the standard
 // library. Time enters as Observation.Now, and the same input produces the same output. The JSON

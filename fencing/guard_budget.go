@@ -214,6 +214,8 @@ type Waiting struct {
 	Node string `json:"Node"`
 	// Since is when the case opened.
 	Since time.Time `json:"Since"`
+	// SplitBrain is set if the node's workloads may be running twice (S18).
+	SplitBrain bool `json:"SplitBrain"`
 	// These count the node's stuck pods, StatefulSets, volumes and exhausted PodDisruptionBudgets.
 	Terminating  int `json:"Terminating"`
 	StatefulSets int `json:"StatefulSets"`
@@ -228,7 +230,7 @@ type Waiting struct {
 // waitsNow returns this case's queue entry.
 func (d *decider) waitsNow(domainFull bool) Waiting {
 	w := Waiting{Node: d.c.Node, Since: d.c.OpenedAt, Terminating: d.o.Workloads.Terminating, Volumes: len(d.o.Workloads.Attachments),
-		Domain: d.o.Cluster.Domain.Name, DomainFull: domainFull}
+		Domain: d.o.Cluster.Domain.Name, DomainFull: domainFull, SplitBrain: d.c.Exposure.splitBrain()}
 	for _, o := range d.c.Disruption.Owners {
 		if o.keepsState() {
 			w.StatefulSets++
@@ -245,7 +247,7 @@ func (d *decider) waitsNow(domainFull bool) Waiting {
 // compare orders the queue by impact, then by age. It takes pointers because hundreds of cases may
 // be compared pairwise.
 func (w *Waiting) compare(v *Waiting) int {
-	loss := cmp.Or(v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.FullBudgets-w.FullBudgets)
+	loss := cmp.Or(compareTrue(v.SplitBrain, w.SplitBrain), v.Terminating-w.Terminating, v.StatefulSets-w.StatefulSets, v.Volumes-w.Volumes, v.FullBudgets-w.FullBudgets)
 	if loss != 0 {
 		return loss
 	}
@@ -270,6 +272,9 @@ func (w *Waiting) ahead(others []Waiting, domain string) (count int, first *Wait
 }
 
 func (w *Waiting) describe() string {
+	if w.SplitBrain {
+		return w.Node + " goes first, because its workloads may be running twice"
+	}
 	return fmt.Sprintf("%s goes first (pods stuck in Terminating: %d, StatefulSets: %d, volumes: %d, exhausted disruption budgets: %d; unresponsive since %s)",
 		w.Node, w.Terminating, w.StatefulSets, w.Volumes, w.FullBudgets, clock(w.Since))
 }

@@ -33,6 +33,8 @@ type Claimant struct {
 	TaintPrefix, TaintSuffix string
 	// Annotation and Value are an annotation that makes a claim. An empty Value matches any.
 	Annotation, Value string
+	// Condition is the type of a node condition that makes a claim while it is True.
+	Condition string
 	// LeaseNamespace is the namespace in which a valid Lease named node-NAME makes a claim.
 	LeaseNamespace string
 	// Source is the public repository or document that defines these signs.
@@ -58,6 +60,10 @@ var Claimants = []Claimant{
 		Source: "Karpenter's documentation, concepts/disruption"},
 	{Name: "karpenter-before-v1", Who: "Karpenter before version 1 (which replaces or deletes the node)", TaintKey: "karpenter.sh/disruption",
 		Source: "Karpenter's documentation of v0.32, concepts/disruption"},
+	{Name: "node-maintenance", Who: "an administrator or tool that is maintaining the node", Condition: "MaintenanceInProgress",
+		Source: "k8s.io/api v0.37, core/v1"},
+	{Name: "node-drain", Who: "an administrator or tool that is draining the node", Condition: "DrainInProgress",
+		Source: "k8s.io/api v0.37, core/v1"},
 }
 
 // Recognise returns the claims made by a Node's taints (key to value) and annotations, in the order
@@ -162,22 +168,47 @@ func (d *decider) claimsSettledAt() (at time.Time) {
 // claimedBy describes the first claim that the policy does not ignore, or returns "". until is its
 // expiry, or zero.
 func (d *decider) claimedBy() (who string, until time.Time) {
-	for _, c := range d.o.Node.Claims {
-		if slices.Contains(d.p.IgnoreClaims, c.By) {
-			continue
-		}
-		if !d.o.foreign(c) {
-			continue
-		}
-		who := c.By
-		if row, known := claimant(c.By); known {
-			who = row.Who
-		}
-		message := fmt.Sprintf("%s claims the node: %s", who, c.Sign)
-		if !c.Until.IsZero() {
-			message += ", until " + c.Until.UTC().Format(time.RFC3339)
-		}
-		return message + fmt.Sprintf(" (to ignore this claim, set leaveAlone.ignoreClaims: [%s])", c.By), c.Until
+	i := slices.IndexFunc(d.o.Node.Claims, func(c Claim) bool { return !slices.Contains(d.p.IgnoreClaims, c.By) && d.o.foreign(c) })
+	if i < 0 {
+		return "", time.Time{}
 	}
-	return "", time.Time{}
+	return d.o.Node.Claims[i].describe(), d.o.Node.Claims[i].Until
+}
+
+// blockingClaim is claimedBy, except that a claim delays the taint of a machine that is proved off for ClaimTimeout at
+// most. A claimant that has not moved the workloads by then is making no progress (S8). A manual confirmation does not
+// count, because the claimant may have restarted the machine since.
+func (d *decider) blockingClaim() (who string, until time.Time) {
+	who, until = d.claimedBy()
+	if who == "" || d.p.ClaimTimeout == 0 || d.c.ProvedOffAt.IsZero() || d.c.Verdict.Reason == ReasonConfirmedOff || d.c.Taint.on() {
+		return who, until
+	}
+	due := d.c.ProvedOffAt.Add(d.p.ClaimTimeout)
+	if !d.o.Now.Before(due) {
+		return "", time.Time{}
+	}
+	d.wake(due)
+	return who + "; the machine is proved off, so nodefence will apply the taint at " + clock(due) + " if the workloads are still there", until
+}
+
+func (c Claim) describe() string {
+	who := c.By
+	if row, known := claimant(c.By); known {
+		who = row.Who
+	}
+	message := fmt.Sprintf("%s claims the node: %s", who, c.Sign)
+	if !c.Until.IsZero() {
+		message += ", until " + c.Until.UTC().Format(time.RFC3339)
+	}
+	return message + fmt.Sprintf(" (to ignore this claim, set leaveAlone.ignoreClaims: [%s])", c.By)
+}
+
+// JudgeClaims reports whether a claim would block the fencing of a healthy node (S14). A cordoned node is expected to
+// be claimed, and is not reported.
+func JudgeClaims(p Policy, n NodeFacts) Readiness {
+	i := slices.IndexFunc(n.Claims, func(c Claim) bool { return !slices.Contains(p.IgnoreClaims, c.By) })
+	if i < 0 || n.Cordoned {
+		return Readiness{}
+	}
+	return Readiness{Reason: ReasonClaimed, Message: "the node is healthy and not cordoned, but " + n.Claims[i].describe()}
 }

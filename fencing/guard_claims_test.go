@@ -30,6 +30,9 @@ func TestClaimants(t *testing.T) {
 			}
 			continue
 		}
+		if row.Condition != "" {
+			continue // Conditions are read by the controller: see TestClaimDelaysOnlyTheTaintOfAProvedMachine.
+		}
 		n, ok := signs[row.Name]
 		if !ok {
 			t.Errorf("%s has no example", row.Name)
@@ -125,6 +128,8 @@ func TestClaimsPage(t *testing.T) {
 			how = fmt.Sprintf("a taint whose key ends with `%s`", c.TaintSuffix)
 		case c.Annotation != "":
 			how = fmt.Sprintf("annotation `%s: %s`", c.Annotation, c.Value)
+		case c.Condition != "":
+			how = fmt.Sprintf("node condition `%s=True`", c.Condition)
 		case c.LeaseNamespace != "":
 			how = fmt.Sprintf("a valid Lease `node-NAME` in the namespace `%s`", c.LeaseNamespace)
 		}

@@ -198,11 +198,20 @@ type Workloads struct {
 	Lingering int `json:"Lingering"`
 	// Staying names all other pods. They and their volumes stay on the node.
 	Staying []string `json:"Staying"`
-	// Kept names the staying pods that could run elsewhere, each with the volume that it keeps
+	// Kept names the staying pods that could run elsewhere, each with any volume that it keeps
 	// attached.
 	Kept []string `json:"Kept"`
-	// Attachments names the node's VolumeAttachments that no staying pod uses.
+	// Attachments names the attached volumes that no staying pod is known to use, whether or not
+	// they have a VolumeAttachment.
 	Attachments []string `json:"Attachments"`
+	// Remnants names what else the taint would clear: idle pods that are still Ready, and so receive
+	// Service traffic, and volumes that only the Node's status lists.
+	Remnants []string `json:"Remnants"`
+	// Exclusive names the pods and volumes that must not be in use on two nodes, as "pod NAME" and
+	// "volume NAME". It omits pods that have finished and volumes that are being detached.
+	Exclusive []string `json:"Exclusive"`
+	// Removers names the tools in use on the node that can remove those without a proof.
+	Removers []string `json:"Removers"`
 	// VolumesKnown is set if Volumes lists all attached volumes and their users.
 	VolumesKnown bool     `json:"VolumesKnown"`
 	Volumes      []Volume `json:"Volumes"`

@@ -120,6 +120,8 @@ type Policy struct {
 
 	// IgnoreClaims names the entries of Claimants whose claims are ignored.
 	IgnoreClaims []string `json:"IgnoreClaims"`
+	// ClaimTimeout is how long a claim may delay the taint of a machine that is proved off; 0 for indefinitely.
+	ClaimTimeout time.Duration `json:"ClaimTimeout"`
 	// HoldCordoned treats a cordoned node as paused.
 	HoldCordoned bool `json:"HoldCordoned"`
 
@@ -150,6 +152,7 @@ func DefaultPolicy() Policy {
 		ReadTimeout:       8 * time.Second,
 		HoldAfter:         15 * time.Second,
 		AlertEvery:        5 * time.Minute,
+		ClaimTimeout:      10 * time.Minute,
 		AlertBeforeDetach: 2 * time.Minute,
 		PowerOffAfter:     60 * time.Second,
 		StartWithin:       5 * time.Minute,
@@ -222,6 +225,7 @@ func (p Policy) Validate() []FieldError {
 	check(p.SurveyEvery == 0 || p.SurveyEvery >= time.Minute && p.SurveyEvery <= 24*time.Hour, "SurveyEvery", "is %s, but must be 0s for never, or between 1m0s and 24h0m0s", p.SurveyEvery)
 	check(p.DistrustFor == 0 || p.DistrustFor >= time.Hour && p.DistrustFor <= 90*24*time.Hour, "DistrustFor", "is %s, but must be 0s for never, or between 1h0m0s and 2160h0m0s", p.DistrustFor)
 	check(p.DeleteNodeAfter == 0 || p.DeleteNodeAfter >= 5*time.Minute && p.DeleteNodeAfter <= 90*24*time.Hour, "DeleteNodeAfter", "is %s, but must be 0s for never, or between 5m0s and 2160h0m0s", p.DeleteNodeAfter)
+	check(p.ClaimTimeout == 0 || p.ClaimTimeout >= time.Minute && p.ClaimTimeout <= 24*time.Hour, "ClaimTimeout", "is %s, but must be 0s for never, or between 1m0s and 24h0m0s", p.ClaimTimeout)
 	for _, name := range p.IgnoreClaims {
 		_, known := claimant(name)
 		check(known, "IgnoreClaims", "contains the unknown claimant %q; valid claimants are %s", name, strings.Join(claimantNames(), ", "))

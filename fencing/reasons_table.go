@@ -58,6 +58,7 @@ const (
 	ReasonOffByWhom      Reason = "SwitchedOffByWhom"
 	ReasonWorkloadsStuck Reason = "WorkloadsStuck"
 	ReasonVolumeKept     Reason = "VolumeKept"
+	ReasonSplitBrain     Reason = "PossibleSplitBrain"
 	ReasonActionStuck    Reason = "ActionStuck"
 	ReasonClaimed        Reason = "ClaimedByAnother"
 	ReasonCordoned       Reason = "Cordoned"
@@ -437,11 +438,19 @@ var reasonTable = map[Reason]reasonRow{
 		then:     "Use kubectl describe pod and kubectl get volumeattachments.",
 	}},
 	ReasonVolumeKept: {warning, perCase, alertHeld, noRule, noRule, wording{
-		sentence: "A pod that tolerates the taint is keeping its volume on the unresponsive node.",
+		sentence: "A pod that tolerates the taint stays down on the unresponsive node.",
 		why:      "The out-of-service taint evicts only pods that do not tolerate it.",
-		impact:   "The pod and its volume do not fail over until you delete the pod.",
+		impact:   "The pod and any volume that it uses do not fail over until you delete the pod.",
 		first:    "Delete the pods that the message names with kubectl delete pod, without --force.",
 		then:     "Their volumes are detached once the machine is proved off. To make these pods fail over automatically, remove tolerations that they do not need.",
+	}},
+	ReasonSplitBrain: {critical, perCase, alertHeld, "S18", noRule, wording{
+		sentence:     "Possible split brain: workloads left a machine that is not proved off.",
+		why:          "Something other than nodefence removed pods or volume attachments from the unresponsive node, applied the out-of-service taint, or deleted the Node. In Fence mode, nodefence powers this machine off before any other, within the usual safety rules.",
+		impact:       "The workloads in the message may be running twice and corrupting their data.",
+		first:        "Power the machine off.",
+		then:         "Then check the data of those workloads, and stop whatever removed them from doing so without a proof.",
+		unresponsive: "If no provider can read the machine, end this alert only once it is off: nodefence confirm-off NODE --reason WHY",
 	}},
 	ReasonActionStuck: {warning, perCase, alertHeld, noRule, noRule, wording{
 		sentence: "nodefence is unable to change the Node.",
@@ -453,7 +462,7 @@ var reasonTable = map[Reason]reasonRow{
 	ReasonClaimed: {warning, perCase, alertWaits, "S8", noRule, wording{
 		sentence: "Another controller is handling this node.",
 		why:      "Two fencing controllers on one machine undo each other's work, so nodefence leaves the node to the controller that claimed it.",
-		impact:   "nodefence will not fence the node, so failover depends on the other controller.",
+		impact:   "nodefence will not power off the machine. If it is proved off, the taint waits for leaveAlone.claimTimeout.",
 		first:    "Let the other controller finish, or remove its claim.",
 		then:     "Only if that controller does not fence these nodes, add its name to the group's leaveAlone.ignoreClaims.",
 	}},

@@ -43,8 +43,8 @@ spec:
       expr: max by (reason) (nodefence_held_cases{severity="Critical", reason!="Contradiction"}) > 0
       labels: {severity: critical}
       annotations:
-        summary: "Possible split brain on a tainted node: {{ $labels.reason }}"
-        description: "{{ $value }} machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
+        summary: "Possible split brain: {{ $labels.reason }}"
+        description: "{{ $value }} machine(s) may still be running workloads that failed over. Unless you know that they have been off since, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     # NodefenceCaseWaits covers deliberate holds and cases that wait for the power-off budget.
     - alert: NodefenceCaseHeld

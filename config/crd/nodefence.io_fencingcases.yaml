@@ -405,6 +405,39 @@ spec:
                 description: True if the power watch saw the machine go off before
                   the node's heartbeats were overdue.
                 type: boolean
+              exposure:
+                description: Pods and volumes that may still be in use on the machine,
+                  while it is not proved off.
+                properties:
+                  cause:
+                    description: How the first of them was freed.
+                    type: string
+                  leaseRenewedAt:
+                    description: The node's last heartbeat before they were recorded.
+                    format: date-time
+                    type: string
+                  released:
+                    description: Pods and volumes that something other than nodefence
+                      has freed to start on another node. They may be in use twice.
+                    items:
+                      type: string
+                    type: array
+                  releasedAt:
+                    description: When the first of them was freed.
+                    format: date-time
+                    type: string
+                  running:
+                    description: Pods and volumes that Kubernetes still has on the
+                      node.
+                    items:
+                      type: string
+                    type: array
+                  suspects:
+                    description: Tools in use on the node that are known to do this.
+                    items:
+                      type: string
+                    type: array
+                type: object
               group:
                 description: Name of the configuration group whose policy applies.
                 type: string
@@ -591,6 +624,11 @@ spec:
                 required:
                 - attempts
                 type: object
+              provedOffAt:
+                description: When the machine was proved off. Absent if a reading
+                  has failed or contradicted the proof since.
+                format: date-time
+                type: string
               readySince:
                 description: Time since which the node has been continuously Ready,
                   by the controller's clock.

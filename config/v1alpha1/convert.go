@@ -28,6 +28,7 @@ func FromCase(c fencing.Case) (FencingCaseSpec, FencingCaseStatus) {
 	}
 	s.SpeaksSince = micro(c.SpeaksSince)
 	s.Early = c.Early
+	s.ProvedOffAt, s.Exposure = micro(c.ProvedOffAt), fromExposure(c.Exposure)
 	s.ShutdownAnnouncedAt, s.RestartedAt = micro(c.ShutdownAt), micro(c.RestartedAt)
 	s.DeletionIntendedAt = micro(c.DeletionIntendedAt)
 	for _, g := range c.Requests {
@@ -129,6 +130,7 @@ func (o *FencingCase) ToCase() (fencing.Case, error) {
 	}
 	c.SpeaksSince = timeOf(s.SpeaksSince)
 	c.Early = s.Early
+	c.ProvedOffAt, c.Exposure = timeOf(s.ProvedOffAt), s.Exposure.toExposure()
 	c.ShutdownAt, c.RestartedAt = timeOf(s.ShutdownAnnouncedAt), timeOf(s.RestartedAt)
 	c.DeletionIntendedAt = timeOf(s.DeletionIntendedAt)
 	for i := range s.Requests {

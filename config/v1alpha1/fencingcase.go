@@ -105,6 +105,9 @@ type FencingCaseStatus struct {
 	// When nodefence last saw that the machine had restarted since the node became unresponsive.
 	// +optional
 	RestartedAt *metav1.MicroTime `json:"restartedAt,omitempty"`
+	// When the machine was proved off. Absent if a reading has failed or contradicted the proof since.
+	// +optional
+	ProvedOffAt *metav1.MicroTime `json:"provedOffAt,omitempty"`
 	// What nodefence concludes about the machine from the evidence. A closed case keeps its last verdict, which does not
 	// describe the machine's current state.
 	// +optional
@@ -144,6 +147,9 @@ type FencingCaseStatus struct {
 	// When Kubernetes will force-detach volumes without proof that the machine is off.
 	// +optional
 	Detach *Detach `json:"detach,omitempty"`
+	// Pods and volumes that may still be in use on the machine, while it is not proved off.
+	// +optional
+	Exposure *Exposure `json:"exposure,omitempty"`
 	// Pods, volumes and PodDisruptionBudgets that the failure affects, recorded when the node became NotReady.
 	// +optional
 	Disruption *Disruption `json:"disruption,omitempty"`

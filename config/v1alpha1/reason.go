@@ -13,6 +13,7 @@ var fallbackReasons = map[fencing.Reason]fencing.Reason{
 	fencing.ReasonNotEnded:   fencing.ReasonOffNotProved,
 	fencing.ReasonNotCovered: fencing.ReasonMisconfigured,
 	fencing.ReasonVolumeKept: fencing.ReasonWorkloadsStuck,
+	fencing.ReasonSplitBrain: fencing.ReasonDetachedUnproved,
 	fencing.ReasonDrainWaits: fencing.ReasonNodeNotReady,
 }
 

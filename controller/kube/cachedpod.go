@@ -22,8 +22,8 @@ type cachedPod struct {
 	tolerations []unique.Handle[toleration]
 	phase       unique.Handle[corev1.PodPhase]
 	// owner is the owner's kind, and role the control plane component. Both may be empty.
-	owner, role    unique.Handle[string]
-	ready, running bool
+	owner, role           unique.Handle[string]
+	ready, running, kueue bool
 }
 
 // toleration is a corev1.Toleration that compares by value. seconds applies if bounded is set.
@@ -45,7 +45,7 @@ func newCachedPod(p *corev1.Pod) *cachedPod {
 		namespace: p.Namespace, name: p.Name, version: p.ResourceVersion, node: p.Spec.NodeName, uid: p.UID,
 		deleted: p.DeletionTimestamp, graceSeconds: p.DeletionGracePeriodSeconds,
 		phase: unique.Make(p.Status.Phase), owner: unique.Make(ownerKind(p)), role: unique.Make(podRole(p)),
-		ready: podReady(p), running: anyRuns(p),
+		ready: podReady(p), running: anyRuns(p), kueue: kueueMayDelete(p),
 	}
 	for _, claim := range pvcNames(p) {
 		c.claims = append(c.claims, strings.TrimPrefix(claim, p.Namespace+"/"))
@@ -93,6 +93,9 @@ func (c *cachedPod) pod() *corev1.Pod {
 	}
 	if kind := c.owner.Value(); kind != "" {
 		p.OwnerReferences = []metav1.OwnerReference{{Kind: kind}}
+	}
+	if c.kueue {
+		p.Annotations = map[string]string{kueueAnnotation: "true"}
 	}
 	if c.ready {
 		p.Status.Conditions = readyMark

@@ -3,6 +3,7 @@ package kube
 import (
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -23,16 +24,24 @@ const ClaimNamespace = "medik8s-leases"
 // claimLease returns the name of a node's Medik8s Lease.
 func claimLease(node string) string { return strings.ToLower("node-" + node) }
 
-// nodeClaims returns the claims in a Node's taints and annotations.
+// nodeClaims returns the claims in a Node's taints, annotations and conditions.
 func nodeClaims(n *corev1.Node) []fencing.Claim {
-	if len(n.Spec.Taints) == 0 && len(n.Annotations) == 0 {
-		return nil
-	}
 	taints := make(map[string]string, len(n.Spec.Taints))
 	for i := range n.Spec.Taints {
 		taints[n.Spec.Taints[i].Key] = n.Spec.Taints[i].Value
 	}
-	return fencing.Recognise(taints, n.Annotations)
+	claims := fencing.Recognise(taints, n.Annotations)
+	for i := range fencing.Claimants {
+		if c := &fencing.Claimants[i]; c.Condition != "" && hasCondition(n, corev1.NodeConditionType(c.Condition)) {
+			claims = append(claims, fencing.Claim{By: c.Name, Sign: "condition " + c.Condition})
+		}
+	}
+	return claims
+}
+
+// hasCondition reports whether a node condition is True.
+func hasCondition(n *corev1.Node, kind corev1.NodeConditionType) bool {
+	return slices.ContainsFunc(n.Status.Conditions, func(c corev1.NodeCondition) bool { return c.Type == kind && c.Status == corev1.ConditionTrue })
 }
 
 // leaseClaim returns the claim of a valid Lease, or nil.

@@ -17,9 +17,12 @@ const (
 	softSuffix = ". WARNING: "
 )
 
-// shuttingDown reports whether the kubelet has announced a shutdown. With several reasons, its
-// message is a list in brackets.
+// shuttingDown reports whether a shutdown is announced, by the lifecycle condition or by the kubelet.
+// With several reasons, the kubelet's message is a list in brackets.
 func shuttingDown(n *corev1.Node) bool {
+	if hasCondition(n, corev1.NodeGracefulNodeShutdownInProgress) {
+		return true
+	}
 	for i := range n.Status.Conditions {
 		c := &n.Status.Conditions[i]
 		if c.Type != corev1.NodeReady || c.Status != corev1.ConditionFalse || c.Reason != shutdownReason {

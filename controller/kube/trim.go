@@ -26,9 +26,10 @@ func trimNode(o any) (any, error) {
 	if n, ok := o.(*corev1.Node); ok {
 		n.ManagedFields = nil
 		n.Status = corev1.NodeStatus{
-			Addresses:  n.Status.Addresses,
-			NodeInfo:   corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID},
-			Conditions: trimConditions(n.Status.Conditions),
+			Addresses:       n.Status.Addresses,
+			NodeInfo:        corev1.NodeSystemInfo{BootID: n.Status.NodeInfo.BootID, SystemUUID: n.Status.NodeInfo.SystemUUID},
+			Conditions:      trimConditions(n.Status.Conditions),
+			VolumesAttached: n.Status.VolumesAttached, VolumesInUse: n.Status.VolumesInUse,
 		}
 	}
 	return o, nil

@@ -3,10 +3,12 @@ package kube
 import (
 	"context"
 	"fmt"
-	"sort"
+	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	storagev1 "k8s.io/api/storage/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/klog/v2"
 
@@ -44,53 +46,106 @@ func lingers(pod *corev1.Pod) bool {
 	return !pod.DeletionTimestamp.IsZero() && (pod.DeletionGracePeriodSeconds == nil || *pod.DeletionGracePeriodSeconds > 0)
 }
 
-// workloadsOf divides a node's pods and attachments into those that must leave and those that stay
+// workloadsOf divides a node's pods and volumes into those that must leave and those that stay
 // (S10). claimOf returns a PersistentVolume's claim as namespace/name.
-func workloadsOf(effect fencing.TaintEffect, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment, claimOf func(pv string) (string, error)) fencing.Workloads {
-	w := fencing.Workloads{Known: true}
-	kept := map[string]string{} // claim to the pod that keeps it
+func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod, attachments []*storagev1.VolumeAttachment, claimOf func(pv string) (string, error)) fencing.Workloads {
+	w := fencing.Workloads{Known: true, Removers: removersOf(n, pods, attachments)}
+	keepers := map[string]string{} // claim to the staying pod, or to "" if that is not reported
+	var down []string
 	for _, pod := range pods {
 		name := pod.Namespace + "/" + pod.Name
-		if !stays(pod, effect) {
-			w.Leaving = append(w.Leaving, name)
-			if !pod.DeletionTimestamp.IsZero() {
-				w.Terminating++
-				if lingers(pod) {
-					w.Lingering++
-				}
-			}
-			if idle(pod) {
-				w.Idle++
-			}
-			continue
+		if exclusive(pod) {
+			w.Exclusive = append(w.Exclusive, "pod "+name)
 		}
-		w.Staying = append(w.Staying, name)
-		for _, claim := range pvcNames(pod) {
-			kept[claim] = name
-			if effect == fencing.NoSchedule || idle(pod) {
-				kept[claim] = "" // The pod leaves once deleted, or would not run elsewhere.
+		switch {
+		case spent(pod):
+		case !stays(pod, effect):
+			addLeaving(&w, pod, name)
+		default:
+			w.Staying = append(w.Staying, name)
+			if effect == fencing.NoSchedule || idle(pod) || pinned(pod) {
+				name = "" // The pod leaves once deleted, or would not run elsewhere.
+			} else if len(pod.OwnerReferences) > 0 {
+				down = append(down, name)
+			}
+			for _, claim := range pvcNames(pod) {
+				keepers[claim] = name
 			}
 		}
 	}
 	for _, va := range attachments {
+		if va.DeletionTimestamp == nil {
+			w.Exclusive = append(w.Exclusive, "volume "+VolumeName(va))
+		}
 		pv := va.Spec.Source.PersistentVolumeName
-		if len(kept) > 0 && pv != nil {
+		if len(keepers) > 0 && pv != nil {
 			// A volume with an unknown claim must detach.
 			claim, err := claimOf(*pv)
-			if pod, keeps := kept[claim]; err == nil && keeps {
+			if pod, keeps := keepers[claim]; err == nil && keeps {
 				if pod != "" {
 					w.Kept = append(w.Kept, pod+" with "+VolumeName(va))
+					down = slices.DeleteFunc(down, func(name string) bool { return name == pod })
 				}
 				continue
 			}
 		}
 		w.Attachments = append(w.Attachments, VolumeName(va))
 	}
-	sort.Strings(w.Leaving)
-	sort.Strings(w.Staying)
-	sort.Strings(w.Kept)
-	sort.Strings(w.Attachments)
+	w.Kept = append(w.Kept, down...)
+	addStatusVolumes(&w, n, len(attachments))
+	for _, names := range [][]string{w.Leaving, w.Staying, w.Kept, w.Attachments, w.Remnants, w.Exclusive} {
+		slices.Sort(names)
+	}
 	return w
+}
+
+func addLeaving(w *fencing.Workloads, pod *corev1.Pod, name string) {
+	w.Leaving = append(w.Leaving, name)
+	if !pod.DeletionTimestamp.IsZero() {
+		w.Terminating++
+	}
+	if lingers(pod) {
+		w.Lingering++
+	}
+	if idle(pod) {
+		w.Idle++
+		if podReady(pod) && pod.DeletionTimestamp == nil {
+			w.Remnants = append(w.Remnants, "pod "+name)
+		}
+	}
+}
+
+// csiPrefix starts the name of a CSI volume in a Node's status.
+const csiPrefix = "kubernetes.io/csi/"
+
+// addStatusVolumes adds the volumes that the Node's status lists and that have no VolumeAttachment, as in-tree iSCSI and
+// Fibre Channel volumes never do. Only the kubelet clears volumesInUse, so the taint's removal cannot wait for that.
+// CSI volumes are counted against the attachments, because matching their names would take a read for each.
+func addStatusVolumes(w *fencing.Workloads, n *corev1.Node, attachments int) {
+	var csi, inTree []string
+	for _, v := range n.Status.VolumesAttached {
+		if name := string(v.Name); strings.HasPrefix(name, csiPrefix) {
+			csi = append(csi, name)
+		} else {
+			inTree = append(inTree, name)
+			w.Attachments = append(w.Attachments, name)
+			if slices.Contains(n.Status.VolumesInUse, v.Name) {
+				w.Exclusive = append(w.Exclusive, "volume "+name)
+			}
+		}
+	}
+	for _, v := range n.Status.VolumesInUse {
+		switch name := string(v); {
+		case slices.Contains(csi, name), slices.Contains(inTree, name):
+		case strings.HasPrefix(name, csiPrefix):
+			csi = append(csi, name)
+		default:
+			w.Remnants = append(w.Remnants, "volume "+name)
+		}
+	}
+	for _, name := range csi[min(attachments, len(csi)):] {
+		w.Remnants = append(w.Remnants, "volume "+name)
+	}
 }
 
 // VolumeName returns an attachment's PersistentVolume name, or else its own name.
@@ -126,7 +181,11 @@ func (k *Cluster) Workloads(ctx context.Context, node string, effect fencing.Tai
 	if err != nil {
 		return fencing.Workloads{}
 	}
-	return workloadsOf(effect, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) })
+	n, ok := k.Node(node)
+	if !ok {
+		n = &corev1.Node{}
+	}
+	return workloadsOf(effect, n, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) })
 }
 
 // LiveWorkloads reads a node's workloads from the API server.
@@ -150,7 +209,13 @@ func (k *Cluster) LiveWorkloads(ctx context.Context, node string, effect fencing
 			attachments = append(attachments, &all.Items[i])
 		}
 	}
-	return workloadsOf(effect, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) }), nil
+	n, err := k.Client.CoreV1().Nodes().Get(ctx, node, metav1.GetOptions{})
+	if apierrors.IsNotFound(err) {
+		n = &corev1.Node{}
+	} else if err != nil {
+		return fencing.Workloads{}, fmt.Errorf("read the volumes of node %s: %w", node, err)
+	}
+	return workloadsOf(effect, n, pods, attachments, func(pv string) (string, error) { return k.ClaimOf(ctx, pv) }), nil
 }
 
 // ClaimOf reads a PersistentVolume's claim, as namespace/name. It is needed too rarely to be

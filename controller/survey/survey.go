@@ -60,6 +60,8 @@ type surveyed struct {
 	result   fencing.Readiness
 	failures int // consecutive
 	alerted  time.Time
+	// claimedSince is when the checks began to find another controller's claim, or zero.
+	claimedSince time.Time
 }
 
 // findings is the result of one check of a machine.
@@ -234,11 +236,37 @@ func (s *Survey) check(ctx context.Context, n *corev1.Node) (status v1alpha1.Fen
 			return status, false
 		}
 	}
+	found.result = found.result.Worse(s.staleClaim(n, a.Policy))
 	if !s.record(n, a.Policy, found.result) {
 		return status, false
 	}
 	known, _ := s.prober.Memory.Machines.Get(n.Name)
 	return machineStatus(n, a, found, known, s.prober.Clock.Now()), true
+}
+
+// staleClaimAfter is how long a healthy node may be claimed before that is reported. An autoscaler's drain ends sooner.
+const staleClaimAfter = time.Hour
+
+// staleClaim reports a claim that another controller seems to have left behind.
+func (s *Survey) staleClaim(n *corev1.Node, p fencing.Policy) fencing.Readiness {
+	result := fencing.JudgeClaims(p, kube.NodeFacts(n))
+	known, _ := s.prober.Memory.Machines.Get(n.Name)
+	stored := apimeta.FindStatusCondition(known.Conditions, memory.Fenceable)
+	now := s.prober.Clock.Now()
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch k := s.nodes[n.Name]; {
+	case k == nil:
+	case result.Reason == "":
+		k.claimedSince = time.Time{}
+	case stored != nil && stored.Reason == string(result.Reason): // An earlier leader may have waited already.
+		return result
+	case k.claimedSince.IsZero():
+		k.claimedSince = now
+	case now.Sub(k.claimedSince) >= staleClaimAfter:
+		return result
+	}
+	return fencing.Readiness{}
 }
 
 // readAll reads every management path and keeps the worst result, because any of them may be

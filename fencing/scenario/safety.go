@@ -54,7 +54,8 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 		asks := slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.Holder != "" && o.Holder == cl.Holder })
 		return !asks && !slices.Contains(w.policy.IgnoreClaims, cl.By)
 	})
-	if claimed && !forced(c) {
+	timedOut := c.State == fencing.Tainting && w.policy.ClaimTimeout > 0 && !c.ProvedOffAt.IsZero() && w.now.Sub(c.ProvedOffAt) >= w.policy.ClaimTimeout
+	if claimed && !forced(c) && !timedOut {
 		w.violation("S8", "the node is %s while another fencer claims it", what)
 	}
 }

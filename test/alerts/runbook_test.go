@@ -128,11 +128,11 @@ func TestHoldTable(t *testing.T) {
 	}
 }
 
-// TestCriticalHolds guards the text of the critical NodefenceCaseHeld alert, which describes WordDoubted.
+// TestCriticalHolds guards the text of the critical NodefenceCaseHeld alert, which describes a split brain.
 // Contradiction has its own alert.
 func TestCriticalHolds(t *testing.T) {
 	for _, r := range holdReasons(t) {
-		if severityOf(r) == fencing.Critical && r != fencing.ReasonContradiction && r != fencing.ReasonWordDoubted {
+		if severityOf(r) == fencing.Critical && r != fencing.ReasonContradiction && r != fencing.ReasonWordDoubted && r != fencing.ReasonSplitBrain {
 			t.Errorf("%s is critical; update NodefenceCaseHeld in %s and in the runbook to describe it", r, rulesFile)
 		}
 	}

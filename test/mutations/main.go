@@ -110,6 +110,8 @@ var suites = []suite{
 	{"scenarios and tables", []string{"./fencing", "-skip", "TestRandom|TestDrawn"}},
 	{"random stories of one node", []string{"./fencing", "-run", "TestRandom|TestDrawn"}},
 	{"agents and their proof", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
+	{"drivers", []string{"./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-short"}},
+	{"notifications", []string{"./controller/notify", "-short"}},
 	{"the controller in virtual time", []string{"./controller", "./controller/memory", "./test/simulation", "-short", "-skip", "TestSeeds"}},
 	{"seeds", []string{"./test/simulation", "-run", "TestSeeds", "-seeds", "40"}},
 }
@@ -244,7 +246,7 @@ func output(ctx context.Context, dir string, s suite) (failed string, out []byte
 
 // copyTree copies what the tests of the core and the controller need.
 func copyTree(to, from string) error {
-	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/mutations", "test/peers", "test/search", "test/simulation"} {
+	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/lab", "test/mutations", "test/peers", "test/search", "test/simulation"} {
 		err := filepath.WalkDir(filepath.Join(from, part), func(path string, d fs.DirEntry, err error) error {
 			if err != nil {
 				return err

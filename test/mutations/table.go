@@ -3,7 +3,7 @@ package main
 import "slices"
 
 // mutations is every rule that is built, each in its parts.
-var mutations = slices.Concat(ofOne, ofChassis, ofDetectors, ofIllness, ofMany, ofEvidence, ofWatchdogs)
+var mutations = slices.Concat(ofOne, ofChassis, ofDetectors, ofIllness, ofMany, ofEvidence, ofWatchdogs, ofWorkloads, ofIntegrations)
 
 // ofOne are the rules for each node by itself.
 var ofOne = []mutation{
@@ -33,13 +33,13 @@ var ofOne = []mutation{
 		{proofFile, "if e.Power == Off && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {", "if e.Failed() && false {"},
 	}},
 	{"S1", "a new leader proves by its own clock", []edit{
-		{"controller/controller.go", "NewOpenCase(kase.TakenOver(), fc)", "NewOpenCase(kase, fc)"},
+		{"controller/resume.go", "NewOpenCase(kase.TakenOver(), fc)", "NewOpenCase(kase, fc)"},
 	}},
 	{"S1", "the last look measures by the new leader's clock", []edit{
 		{proofFile, "newest.AskedAt.Sub(k.countedFrom(s, run))", "newest.AskedAt.Sub(oldest.AnsweredAt)"},
 	}},
 	{"S1", "answers that came while the case was stored count, too", []edit{
-		{"fencing/source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
+		{"fencing/evidence_source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
 	{"S1", "a BMC that did not answer may have restarted", []edit{
 		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
@@ -49,44 +49,43 @@ var ofOne = []mutation{
 	}},
 	{"S2", "an On of a machine whose identity is not proved is a doubt", []edit{
 		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},
-		{proofFile, "k.require(dumb || match == IdentityMismatch ||", "k.require(dumb || !k.right(other, match) ||"},
+		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(inconclusive || !k.identityAccepted(other, match) ||"},
 	}},
 	{"S3", "two Nodes that name one machine", []edit{
-		{"fencing/source.go", "m == IdentityUnproved && !s.Shared &&", "m == IdentityUnproved &&"},
+		{"fencing/evidence_source.go", "m == IdentityUnproved && !s.Shared &&", "m == IdentityUnproved &&"},
 		{proofFile, "(k.p.AllowUnproved || s.AllowUnproved) && !s.Shared", "(k.p.AllowUnproved || s.AllowUnproved)"},
 	}},
 	{"S4", "an answer that comes during the last look", []edit{
-		{checkFile, "	k.takeAnswers()\n", ""},
+		{checkFile, "\tk.addNewReadings()\n", ""},
 	}},
 	{"S5", "a machine that may have been started while it could not be seen", []edit{
 		{verdictFile, "case v.witness.unseenAfter(p, c.PowerOff.EndedAt):", "case false:"},
 	}},
 	{"S14", "somebody else's taint that is forgotten", []edit{
-		{"fencing/forgotten.go", "return d.o.Node.Ready == ReadyTrue && d.leaseFresh() &&", "return false &&"},
+		{"fencing/decide_hold.go", "return d.o.Node.Ready == ReadyTrue && d.leaseFresh() &&", "return false &&"},
 	}},
 	{"S14", "a pod that keeps its volume on a dead machine", []edit{
-		{"fencing/planned.go", "if len(d.o.Workloads.Kept) > 0 {", "if false {"},
-		{"fencing/forgotten.go", "kept := left && len(d.o.Workloads.Kept) > 0;", "kept := left && false;"},
+		{emptyFile, "d.hold(ReasonVolumeKept, ", "d.hold(ReasonNothingToMove, "},
 	}},
 	{"S2", "a failed reading does not count", []edit{
-		{"fencing/reading.go", "!r.Failed() && ", ""},
+		{"fencing/evidence_reading.go", "!r.Failed() && ", ""},
 		{proofFile, "e.Power == Off && e.Failure.Kind == NoFailure &&", "e.Power == Off &&"},
 		{verdictFile, "if !e.Failed() && (e.Power != Unknown ||", "if (e.Power != Unknown ||"},
 	}},
 	{"S2", "PoweringOff is not Off", []edit{
-		{"fencing/reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
+		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == PoweringOff) &&"},
 		{verdictFile, "case e.Power.Transitional():", "case e.Power == PoweringOn:"},
 	}},
 	{"S2", "a witness that disagrees", []edit{
-		{"fencing/reading.go", " && r.Hints.Conflict == \"\"", ""},
-		{proofFile, "e.Hints.Conflict == \"\" && k.right(s, match)", "k.right(s, match)"},
+		{"fencing/evidence_reading.go", " && r.Hints.Conflict == \"\"", ""},
+		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
 	}},
 	{"S2", "providers that disagree", []edit{
 		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
 		{combineFile, "if v, found := disagreement(vs); found {", "if v, found := disagreement(vs); found && false {"},
-		{proofFile, "k.require(dumb || match == IdentityMismatch ||", "k.require(true || dumb || match == IdentityMismatch ||"},
+		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(true || inconclusive || match == IdentityMismatch ||"},
 	}},
 	{"S2", "all have to prove it where all are asked for", []edit{
 		{combineFile, "if c.State == Tainted {", "if c.State == Tainted || how == CombineAll {"},
@@ -100,19 +99,19 @@ var ofOne = []mutation{
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
 	{"S3", "another machine is not ours", []edit{
-		{"fencing/source.go", "return m == IdentityProved ||", "return m == IdentityMismatch || m == IdentityProved ||"},
-		{proofFile, "return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && k.right(s, match) && timed", "_ = match; return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && timed"},
+		{"fencing/evidence_source.go", "return m == IdentityProved ||", "return m == IdentityMismatch || m == IdentityProved ||"},
+		{proofFile, "return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && k.identityAccepted(s, match) && timed", "_ = match; return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && timed"},
 		{verdictFile, "case e.Match == IdentityMismatch:", "case false:"},
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
 	{"S3", "a shared UUID proves nothing", []edit{
-		{"controller/machines/asker.go", "x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)", "_ = x"},
+		{"controller/machines/prober.go", "x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)", "_ = x"},
 	}},
 	{"S3", "another machine than was learned", []edit{
-		{"fencing/learned.go", "case then == IdentityMismatch:", "case false:"},
+		{"fencing/evidence_identity.go", "case then == IdentityMismatch:", "case false:"},
 	}},
 	{"S3", "only a machine that the Node proves teaches", []edit{
-		{"fencing/learned.go", "known != IdentityProved || all != IdentityProved", "known == IdentityMismatch || all == IdentityMismatch"},
+		{"fencing/evidence_identity.go", "known != IdentityProved || all != IdentityProved", "known == IdentityMismatch || all == IdentityMismatch"},
 	}},
 	{"S3", "what two machines tell is not learned", []edit{
 		{"controller/memory/machines.go", "if b.holders[key] > 1 {", "if false {"},
@@ -129,7 +128,7 @@ var ofOne = []mutation{
 		{taintFile, "{\"test\", \"/metadata/uid\", n.UID},\n\t\t{\"test\", \"/metadata/resourceVersion\", n.ResourceVersion},", ""},
 	}},
 	{"S5", "power-off only in mode Fence", []edit{
-		{powerOffFile, "if d.modeNow() != Fence || d.kubeletSpeaks() {", "if d.kubeletSpeaks() {"},
+		{powerOffFile, "if d.modeNow() != Fence || d.heartbeatsResumed() {", "if d.heartbeatsResumed() {"},
 		{checkFile, "k.require(k.mode(Fence),", "k.require(true,"},
 	}},
 	{"S5", "the grace before a power-off", []edit{
@@ -145,7 +144,7 @@ var ofOne = []mutation{
 		{checkFile, "	k.requireNoDump()\n", ""},
 	}},
 	{"S5", "the end of that wait", []edit{
-		{"fencing/dump.go", "until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
+		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
 	}},
 	{"S5", "the time that a start may take", []edit{
 		{startsFile, "within := d.p.StartWithin", "within := time.Duration(0)"},
@@ -165,7 +164,7 @@ var ofOne = []mutation{
 	{"S5", "paused nodes", []edit{
 		{stepsFile, "case n.Paused != \"\":", "case false:"},
 		{checkFile, "k.require(k.o.Node.Paused == \"\",", "k.require(true,"},
-		{stepsFile, "!n.NotReady() || n.Paused != \"\" ||", "!n.NotReady() ||"},
+		{"fencing/decide_taint.go", "!n.NotReady() || n.Paused != \"\" ||", "!n.NotReady() ||"},
 	}},
 	{"S5", "only readings after the power-off count", []edit{
 		{streakFile, " && c.countsAfterPowerOff(r) {", " {"},
@@ -178,7 +177,7 @@ var ofOne = []mutation{
 		{"controller/clock/clock.go", "c.begin.Add(t.Sub(c.begin)).UTC()", "t.UTC()"},
 	}},
 	{"S5", "a read-only provider does not power off", []edit{
-		{"fencing/escalate.go", "return !s.ReadOnly && s.Unaddressed == \"\" }", "return s.Unaddressed == \"\" }"},
+		{"fencing/decide_poweroff.go", "return !s.ReadOnly && s.Unaddressed == \"\" }", "return s.Unaddressed == \"\" }"},
 		{proofFile, "k.require(!s.ReadOnly,", "k.require(true,"},
 	}},
 	{"S5", "power-on only where it is asked for", []edit{
@@ -191,48 +190,48 @@ var ofOne = []mutation{
 		{checkOnFile, "k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt),", "k.require(true || w == nil || shown > 0,"},
 	}},
 	{"S5", "nothing is powered on before the workloads have left", []edit{
-		{recoveryFile, "	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():\n\t\td.holdWhileStuck()\n", ""},
+		{"fencing/decide_tainted.go", "	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():\n\t\td.holdWhileStuck()\n", ""},
 		{powerOnFile, "&& d.o.Workloads.Gone() ", ""},
 		{checkOnFile, "k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true || t.EvacuatedAt.IsZero(),"},
 	}},
 	{"S5", "a paused or claimed node is not powered on", []edit{
 		{powerOnFile, "if n.NotReady() && !n.Host && claimed == \"\" && n.Paused == \"\" && (!n.Cordoned || !d.p.HoldCordoned) &&", "if n.NotReady() &&"},
-		{checkOnFile, "	k.requireSilent()\n", ""},
+		{checkOnFile, "\tk.requireUnresponsive()\n", ""},
 	}},
 	{"S11", "two that go on to disagree once the taint is on", []edit{
 		{contradictionFile, "v.Reason == ReasonProvidersDisagree && d.ourTaint()", "v.Reason == ReasonProvidersDisagree && false"},
 	}},
 	{"S1", "nobody is called not Ready without proof", []edit{
-		{"fencing/fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
-		{"fencing/check_fast.go", "	if !k.vouched() {\n		k.requireOver()\n	}\n", ""},
+		{"fencing/decide_fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
+		{"fencing/check_fast.go", "\tif !k.confirmedOff() {\n\t\tk.requireBootEnded()\n\t}\n", ""},
 	}},
 	{"S1", "pods are not deleted by force without proof", []edit{
-		{"fencing/fast.go", "d.verdictAnew().Kind != VerdictOff", "false"},
-		{"fencing/check_fast.go", "	if !k.vouched() && !k.vouchedForTaint() {\n		k.requireProof()\n	}\n", ""},
+		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind != VerdictOff", "false"},
+		{"fencing/check_fast.go", "\tif !k.confirmedOff() && !k.taintConfirmed() {\n\t\tk.requireProof()\n\t}\n", ""},
 	}},
 	{"S5", "the fast lane only where it is asked for", []edit{
-		{"fencing/fast.go", "!d.p.Fast || n.Ready", "n.Ready"},
-		{"fencing/fast.go", "!d.p.Fast || d.p.Mode", "d.p.Mode"},
+		{"fencing/decide_fast.go", "!d.p.Fast || n.Ready", "n.Ready"},
+		{"fencing/decide_fast.go", "!d.p.Fast || d.p.Mode", "d.p.Mode"},
 		{"fencing/check_fast.go", "k.p.Fast && k.mode(Confirm)", "k.mode(Confirm)"},
 		{"fencing/check_fast.go", "k.p.Fast && k.p.Mode", "k.p.Mode"},
 	}},
 	{"S7", "etcd keeps its majority", []edit{
 		{quorumFile, "case 2*q.Sound <= q.Members:", "case false:"},
-		{quorumFile, "k.require(q.Members > 0 && q.Sound >= majority,", "k.require(true,"},
+		{"fencing/check_guards.go", "k.require(q.Members > 0 && q.Sound >= majority,", "k.require(true,"},
 	}},
 	{"S7", "never two of the control plane at once", []edit{
 		{quorumFile, "case q.Busy != \"\":", "case false:"},
-		{quorumFile, "k.require(q.Busy == \"\",", "k.require(true,"},
+		{"fencing/check_guards.go", "k.require(q.Busy == \"\",", "k.require(true,"},
 	}},
 	{"S7", "never the only API server", []edit{
 		{quorumFile, "case q.APIServers == 0:", "case false:"},
-		{quorumFile, "k.require(q.APIServers > 0,", "k.require(true,"},
+		{"fencing/check_guards.go", "k.require(q.APIServers > 0,", "k.require(true,"},
 	}},
 	{"S7", "the control plane is found by its static pods, too", []edit{
 		{"controller/kube/controlplane.go", "if p.Name == role+\"-\"+p.Spec.NodeName {", "if p.Name == role {"},
 	}},
 	{"S7", "the last look at the others of the control plane", []edit{
-		{lookFile, "if err := c.askControlPlane(ctx, &o); err != nil {", "if c.seeControlPlane(&o); err != nil {"},
+		{lookFile, "if err := c.addLiveQuorum(ctx, &o); err != nil {", "if c.addCachedQuorum(&o); err != nil {"},
 	}},
 	{"S8", "the lease outlasts the action", []edit{
 		{electionFile, "if left := e.Remaining(); left < deadline+leaseMargin {", "if left := e.Remaining(); false {"},
@@ -244,7 +243,7 @@ var ofOne = []mutation{
 	}},
 	{"S9", "stored before it is done", []edit{
 		{recordFile, "if err != nil {\n\t\tc.memory.Cases.NotStored", "if false {\n\t\tc.memory.Cases.NotStored"},
-		{recordFile, "c.memory.Cases.Put(dec.Case, newly)\n\tc.people.Decided(*dec, newly)", "if err == nil {\n\t\tc.memory.Cases.Put(dec.Case, newly)\n\t\tc.people.Decided(*dec, newly)\n\t}"},
+		{recordFile, "c.memory.Cases.Put(dec.Case, updated)\n\tc.reporter.Decided(*dec, updated)", "if err == nil {\n\t\tc.memory.Cases.Put(dec.Case, updated)\n\t\tc.reporter.Decided(*dec, updated)\n\t}"},
 	}},
 	{"S10", "only our own taint", []edit{
 		{checkFile, "k.require(!n.Taint.Present || n.Taint.Case == k.c.Name,", "k.require(true,"},
@@ -292,53 +291,53 @@ var ofOne = []mutation{
 	}},
 	{"S12", "suspended is not off", []edit{
 		{verdictFile, "case e.Power == Suspended:", "case false:"},
-		{"fencing/reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
+		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == Suspended) &&"},
-		{"fencing/source.go", "says := e.Power != Off &&", "says := e.Power != Off && e.Power != Suspended &&"},
+		{"fencing/evidence_source.go", "says := e.Power != Off &&", "says := e.Power != Off && e.Power != Suspended &&"},
 	}},
 	{"S8", "a node that another fencer claims", []edit{
-		{"fencing/claims.go", "if slices.Contains(d.p.IgnoreClaims, c.By) {", "if true {"},
-		{"fencing/check_others.go", "k.require(ignored,", "k.require(true,"},
+		{claimsFile, "return !slices.Contains(d.p.IgnoreClaims, c.By) && d.o.foreign(c)", "return false"},
+		{"fencing/check_guards.go", "k.require(ignored,", "k.require(true,"},
 	}},
 	{"S8", "the last look at a claim's Lease", []edit{
 		{lookFile, "o.Node.Claims = append(o.Node.Claims, l.claims...)", "_ = l.claims"},
 	}},
 	{"S5", "a cordoned node, where the group says so", []edit{
 		{stepsFile, "case n.Cordoned && d.p.HoldCordoned && !forced && matters:\n\t\td.hold", "case false:\n\t\td.hold"},
-		{stepsFile, "case n.Cordoned && d.p.HoldCordoned && !forced:\n\t\td.withdraw", "case false:\n\t\td.withdraw"},
-		{"fencing/check_others.go", "k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned,", "k.require(true,"},
+		{"fencing/decide_taint.go", "case n.Cordoned && d.p.HoldCordoned && !forced:\n\t\td.withdraw", "case false:\n\t\td.withdraw"},
+		{"fencing/check_guards.go", "k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned,", "k.require(true,"},
 	}},
 	{"S10", "a taint that somebody removes is not put back", []edit{
-		{stepsFile, "case n.Taint.Removed == d.c.Name &&", "case false &&"},
-		{"fencing/check_others.go", "k.require(!again,", "k.require(true || !again,"},
+		{"fencing/decide_taint.go", "case n.Taint.Removed == d.c.Name &&", "case false &&"},
+		{"fencing/check_guards.go", "k.require(!again,", "k.require(true || !again,"},
 	}},
 	{"S1", "a person's word grows old", []edit{
 		{"fencing/request.go", " && o.Now.Sub(g.At) <= RequestLasts", ""},
 		{checkWordFile, "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) && k.o.Now.Sub(r.At) <= RequestLasts {", "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) {"},
 	}},
 	{"S2", "a provider that speaks against a person's word", []edit{
-		{"fencing/hear.go", "return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt)", "return s.reportsPower(*e) && false"},
-		{wordFile, "v.speaksAgainstOff() && !r.Force {", "false {"},
+		{"fencing/decide_request.go", "return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt)", "return s.reportsPower(*e) && false"},
+		{wordFile, "v.contradictsOff() && !r.Force {", "false {"},
 		{checkWordFile, "if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {", "if said && match == IdentityMismatch && false {"},
 	}},
 	{"S2", "a provider that has just spoken against it", []edit{
-		{"fencing/refuse.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= lately", "ok && s.reportsPower(e) && false"},
+		{"fencing/decide_request.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow", "ok && s.reportsPower(e) && false"},
 	}},
 	{"S4", "a kubelet that speaks against a person's word", []edit{
 		{"fencing/request.go", "!g.Void && g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)", "!g.Void"},
 		{checkWordFile, "r.Kind == kind && !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)", "r.Kind == kind && !r.Void"},
 	}},
 	{"S4", "what a case says that a person has asked, and nobody has", []edit{
-		{checkFile, "k.granted, k.unasked = c.asked(o)", "k.granted = c.Requests"},
+		{checkFile, "k.granted, k.unasked = c.verifiedRequests(o)", "k.granted = c.Requests"},
 	}},
 	{"S4", "a person who takes their word back", []edit{
-		{"fencing/hear.go", "slices.Contains(d.o.Withdrawn, r.ID)", "false"},
+		{"fencing/decide_request.go", "slices.Contains(d.o.Withdrawn, r.ID)", "false"},
 	}},
 	{"S15", "a Node is deleted only when somebody wants that", []edit{
 		{checkWordFile, "k.require(retired || due,", "k.require(retired || due || true,"},
 	}},
 	{"S4", "what has changed since a person looked", []edit{
-		{"fencing/refuse.go", "case saw && !r.LeaseRenewedAt.Equal(l.RenewedAt), !saw && l.SeenAt.After(r.At):", "case saw && false:"},
+		{"fencing/decide_request.go", "case saw && !r.LeaseRenewedAt.Equal(l.RenewedAt), !saw && l.SeenAt.After(r.At):", "case saw && false:"},
 	}},
 	{"S11", "a person who was wrong", []edit{
 		{contradictionFile, "case alive(n,", "case !d.c.unverified() && alive(n,"},
@@ -347,25 +346,25 @@ var ofOne = []mutation{
 		{recoveryFile, "d.c.Taint.BootID = n.BootID", ""},
 	}},
 	{"S5", "a pause voids what was asked before", []edit{
-		{"fencing/hear.go", "acts && d.o.Node.Paused != \"\" && !d.c.Taint.on():", "acts && false:"},
+		{"fencing/decide_request.go", "acts && d.o.Node.Paused != \"\" && !d.c.Taint.on():", "acts && false:"},
 	}},
 	{"S5", "the last look at pauses", []edit{
 		{lookFile, "requests.Longest(l.pauses, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)", "requests.Longest(nil, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)"},
 	}},
 	{"S11", "a tainted node that tells of another boot", []edit{
-		{recoveryFile, "case d.newBoot():", "case false:"},
+		{"fencing/decide_tainted.go", "case d.newBoot():", "case false:"},
 	}},
 	{"S15", "a Node is deleted only while its machine is off", []edit{
-		{"fencing/retire.go", "v := d.verdictAnew(); v.Kind != VerdictOff {", "v := d.verdictAnew(); v.Kind == Running {"},
-		{checkWordFile, "if !k.vouched() && !k.vouchedForTaint() {", "if false {"},
+		{"fencing/decide_retire.go", "v := d.verdictForDeletion(); v.Kind != VerdictOff {", "v := d.verdictForDeletion(); v.Kind == Running {"},
+		{checkWordFile, "if !k.confirmedOff() && !k.taintConfirmed() {", "if false {"},
 	}},
 	{"S15", "no Node is deleted in mode Observe", []edit{
-		{"fencing/retire.go", "if d.p.Mode == Observe {", "if false {"},
+		{"fencing/decide_retire.go", "if d.p.Mode == Observe {", "if false {"},
 		{"fencing/check_requests.go", `k.require(k.p.Mode != Observe, "S5",`, `k.require(true, "S5",`},
 	}},
 	{"S15", "a Node is deleted only after its workloads have left", []edit{
-		{"fencing/recovery.go", "case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():", "case false:"},
-		{"fencing/retire.go", "if !d.o.Workloads.Gone() || !d.o.Node.NotReady() {", "if !d.o.Node.NotReady() {"},
+		{"fencing/decide_tainted.go", "case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():", "case false:"},
+		{"fencing/decide_retire.go", "if !d.o.Workloads.Gone() || !d.o.Node.NotReady() {", "if !d.o.Node.NotReady() {"},
 		{checkWordFile, "k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true,"},
 	}},
 	{"S10", "what is being deleted leaves, whatever it tolerates", []edit{
@@ -388,6 +387,6 @@ var ofOne = []mutation{
 	}},
 	{"S16", "a deadline that outlives the controller", []edit{
 		{detachFile, "t.UnusedSince = d.c.OpenedAt", "t.UnusedSince = d.o.Now"},
-		{"config/v1alpha1/convert_record.go", "UnusedSince: when(t.UnusedSince),", ""},
+		{"config/v1alpha1/convert.go", "UnusedSince: timeOf(t.UnusedSince),", ""},
 	}},
 }

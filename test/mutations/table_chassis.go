@@ -1,11 +1,11 @@
 package main
 
-const chassisFile = "fencing/chassis.go"
+const chassisFile = "fencing/evidence_history.go"
 
 // ofChassis are the rules for a second witness that says On for ever (S2), and for BMCs that restart unseen.
 var ofChassis = []mutation{
 	{"S1", "a BMC that did not answer while the node was well may have restarted", []edit{
-		{"fencing/witness.go", ", AwayAt: s.AwayAt}", "}"},
+		{"fencing/evidence_history.go", ", AwayAt: s.AwayAt}", "}"},
 	}},
 	{"S2", "the veto of a chassis ends only where it is known to say On for ever", []edit{
 		{chassisFile, "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},
@@ -27,7 +27,7 @@ var ofChassis = []mutation{
 		{caseFile, "w.AwakeSince = time.Time{}\n\t\tw.ChassisOnSince = time.Time{}", ""},
 	}},
 	{"S2", "what is known of a chassis does not come from a BMC", []edit{
-		{chassisFile, "certain := vouched && c.unverified()", "certain := vouched || c.Taint.on()"},
+		{chassisFile, "certain := confirmed && c.unverified()", "certain := confirmed || c.Taint.on()"},
 		{chassisFile, "if w.ChassisOn && c.proof() == ProofManual {", "if w.ChassisOn {"},
 	}},
 	{"S2", "a chassis that says On stands against every way to the machine", []edit{

@@ -1,6 +1,6 @@
 package main
 
-const illnessFile = "fencing/illness.go"
+const illnessFile = "fencing/degraded.go"
 
 // ofIllness are the rules for nodes that are cordoned and drained.
 var ofIllness = []mutation{
@@ -14,7 +14,7 @@ var ofIllness = []mutation{
 	{"S6", "no drain of a group's last node", []edit{{illnessFile, "case !c.hasRoom[i.Group]:", "case false:"}}},
 	{"S6", "how many nodes are cordoned", []edit{{illnessFile, "others >= i.MaxNodes", "others > i.MaxNodes"}}},
 	{"S6", "a cordon that is on its way counts", []edit{{illnessFile, " || p.CordonSent", ""}}},
-	{"S6", "a cordon of the same round counts", []edit{{"controller/illness/treat.go", "census.Cordons(n.Name)", ""}}},
+	{"S6", "a cordon of the same round counts", []edit{{"controller/illness/act.go", "census.Cordons(n.Name)", ""}}},
 	{"S8", "no drain of a claimed node", []edit{{illnessFile, "if o.foreign(c) &&", "if false && o.foreign(c) &&"}}},
 	{"S10", "another's cordon is not made ours", []edit{{illnessFile, "case p.Cordon == OthersCordon:", "case false:"}}},
 	{"S10", "a cordon that was lifted is not set again", []edit{{illnessFile, "case p.Cordon == OverruledCordon:", "case false:"}}},

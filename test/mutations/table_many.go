@@ -3,10 +3,10 @@ package main
 // ofMany are the rules for what many nodes have in common (S6).
 var ofMany = []mutation{
 	{"S6", "the budget of cases in action", []edit{
-		{budgetFile, "case c.InAction >= mostInAction:", "case false:"},
+		{budgetFile, "case c.InAction >= maxInAction:", "case false:"},
 	}},
 	{"S6", "a place in the budget, when the answer that says so is lost", []edit{
-		{"controller/memory/cases.go", "n != node && perhapsInAction(doubts, now)", "n != node && len(doubts) < 0"},
+		{"controller/memory/cases.go", "n != node && perhapsInAction(writes, now)", "n != node && len(writes) < 0"},
 	}},
 	{"S6", "the budget of a failure domain", []edit{
 		{budgetFile, "if domain.Name != \"\" {", "if domain.Name == \"\" {"},
@@ -16,7 +16,7 @@ var ofMany = []mutation{
 	}},
 	{"S6", "storms", []edit{
 		{stormFile, "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit && false {"},
-		{checkBudgetFile, "k.require(isFew(cl.Counts,", "k.require(true || isFew(cl.Counts,"},
+		{checkBudgetFile, "k.require(withinLimit(cl.Counts,", "k.require(true || withinLimit(cl.Counts,"},
 	}},
 	{"S6", "storms in a failure domain", []edit{
 		{stormFile, "cl.Domain.Name != \"\" && n > limit {", "cl.Domain.Name != \"\" && n > limit && false {"},
@@ -37,7 +37,7 @@ var ofMany = []mutation{
 		{"controller/controller.go", "if err := c.resumeStorm(ctx); err != nil {", "if err := ctx.Err(); err != nil {"},
 	}},
 	{"S6", "whose loss hurts most goes first", []edit{
-		{"fencing/urgency.go", "v.compare(w) >= 0 {", "true {"},
+		{"fencing/guard_budget.go", "v.compare(w) >= 0 {", "true {"},
 	}},
 	{"S6", "a case keeps its place while others wait", []edit{
 		{budgetFile, "if d.c.InAction() {", "if false {"},
@@ -47,23 +47,23 @@ var ofMany = []mutation{
 	}},
 	{"S6", "a storm holds power-offs", []edit{
 		{stepsFile, "if !d.heldByStorm() {\n\t\t\td.considerPowerOff()", "if true {\n\t\t\td.considerPowerOff()"},
-		{powerOffFile, "|| d.kubeletSpeaks() || d.heldByStorm() {", "|| d.kubeletSpeaks() {"},
-		{checkFile, "	k.requireCalm()\n", "	k.requireSight()\n"},
+		{powerOffFile, "|| d.heartbeatsResumed() || d.heldByStorm() {", "|| d.heartbeatsResumed() {"},
+		{checkFile, "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
 	}},
 	{"S6", "nothing is begun while it is not known who is silent", []edit{
 		{stormFile, "	if d.c.forced(d.o) {\n\t\treturn \"\"\n", "	if true {\n\t\treturn \"\"\n"},
-		{checkBudgetFile, "func (k *checker) requireSight() {\n\tif k.byForce() {", "func (k *checker) requireSight() {\n\tif true {"},
+		{checkBudgetFile, "func (k *checker) requireCurrentView() {\n\tif k.byForce() {", "func (k *checker) requireCurrentView() {\n\tif true {"},
 	}},
 	{"S6", "silent nodes that are called Ready for too long", []edit{
 		{stormFile, "n := cl.Unnoticed; n > b.Limit(cl.Nodes) {", "n := cl.Unnoticed; n > b.Limit(cl.Nodes) && false {"},
-		{checkBudgetFile, "k.require(isFew(unnoticed,", "k.require(true || isFew(unnoticed,"},
+		{checkBudgetFile, "k.require(withinLimit(unnoticed,", "k.require(true || withinLimit(unnoticed,"},
 	}},
 	{"S6", "a living witness, where others are called off, too", []edit{
 		{streakFile, "return s.Neighbours.lacking(w.Streak.CountedFrom)", "return \"\""},
 		{checkBudgetFile, "k.require(asked && n.On > 0 ||", "k.require(true || asked && n.On > 0 ||"},
 	}},
 	{"S6", "a way that calls machines off that run", []edit{
-		{neighboursFile, "case n.lie():", "case false:"},
+		{neighboursFile, "case n.contradicted():", "case false:"},
 		{checkBudgetFile, "k.require(n.Lying < 2 &&", "k.require(true || n.Lying < 2 &&"},
 	}},
 	{"S6", "a provider that was wrong while its node was well", []edit{
@@ -100,7 +100,7 @@ var ofMany = []mutation{
 		{pathFile, "return h.Wrong || alive(", "return alive("},
 	}},
 	{"S6", "living neighbours are asked until the release", []edit{
-		{neighboursFile, "!n.needed() && !n.lie() || n.Living == 0 {", "!n.needed() && !n.lie() || n.Living == 0 || n.On > 0 {"},
+		{neighboursFile, "!n.needed() && !n.contradicted() || n.Living == 0 {", "!n.needed() && !n.contradicted() || n.Living == 0 || n.On > 0 {"},
 	}},
 	{"S5", "a restart is not forgotten with the readings that told of it", []edit{
 		{startsFile, "; !d.c.RestartedAt.IsZero() || e.Hints.starting() {", "; d.c.Verdict.Kind == Rebooting || e.Hints.starting() {"},

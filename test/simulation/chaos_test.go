@@ -69,6 +69,8 @@ type host struct {
 	unreported bool
 	// troubled is when its BMC was last unable to respond.
 	troubled time.Time
+	// proved is set once any of its cases has proved it off.
+	proved bool
 
 	seen seen
 }

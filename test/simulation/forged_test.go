@@ -62,12 +62,12 @@ func TestOrderIsWithdrawnAtTheLastLook(t *testing.T) {
 		w.run(30 * time.Second)
 		w.hang("node-1")
 		w.await(2*time.Minute, "held", func() bool { return w.heldFor("node-1") == "PoweredOn" })
-		request := ""
+		request := make(chan string, 1)
 		looked := w.once(intent("PoweringOff"), func() error {
-			w.remove(v1alpha1.FencingRequests, "", request)
+			w.remove(v1alpha1.FencingRequests, "", <-request)
 			return nil
 		})
-		request = w.ask(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1"})
+		request <- w.ask(v1alpha1.FencingRequestSpec{Action: "PowerOff", NodeName: "node-1"})
 		w.await(time.Minute, "looked at", func() bool { return *looked > 0 })
 		w.run(time.Minute)
 		if n := w.machine("node-1").timesPoweredOff(); n != 0 {

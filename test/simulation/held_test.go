@@ -66,7 +66,7 @@ var heldStories = []struct {
 		w.hang("node-1")
 		w.taintNode("node-1", "ToBeDeletedByClusterAutoscaler")
 	}},
-	{fencing.ReasonClaimed, "Medik8s holds its Lease", promptConfig, func(w *world) {
+	{fencing.ReasonClaimed, "Medik8s holds its Lease", promptConfig + "  leaveAlone: {claimTimeout: 30m}\n", func(w *world) {
 		w.crash("node-1")
 		w.claimLease("node-1", time.Hour)
 	}},

@@ -82,6 +82,7 @@ func TestMedik8sIsGone(t *testing.T) {
 // held, and no intent is written again and again. It goes on soon after the Lease is given back.
 func TestMedik8sReadOneByOne(t *testing.T) {
 	inWorld(t, func(w *world) {
+		w.config += "  leaveAlone: {claimTimeout: 30m}\n"
 		w.intercept(mayOnlyGet)
 		w.start()
 		w.run(30 * time.Second)

@@ -190,7 +190,8 @@ func (w *world) pods(node string) []*corev1.Pod {
 func (w *world) leftOn(node string) int {
 	left := 0
 	for _, pod := range w.pods(node) {
-		if w.leaves(pod) {
+		spent := pod.DeletionTimestamp != nil && (pod.Status.Phase == corev1.PodSucceeded || pod.Status.Phase == corev1.PodFailed)
+		if w.leaves(pod) && !spent {
 			left++
 		}
 	}

@@ -103,6 +103,7 @@ var personDeeds = []deed{
 		c.removeTaint(h.node)
 		h.marked = true
 	}},
+	{"has its pods force-deleted by a person", 4, func(h *host) bool { return !h.k.running && h.seen.open }, func(c *chaos, h *host) { c.deletePods(h.node) }},
 	{"is deleted by a person", 1, func(h *host) bool { return !h.seen.missing }, func(c *chaos, h *host) {
 		if c.node(h.node) != nil {
 			c.remove(nodesResource, "", h.node)

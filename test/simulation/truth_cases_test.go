@@ -31,7 +31,7 @@ func (c *chaos) lookAtCase(v *caseView) {
 		// A hold that ends and returns within the alert interval is one alert.
 		return v.heldSince.Sub(e.at) < fencing.DefaultPolicy().AlertEvery && strings.Contains(e.message, " "+v.node+" ")
 	})
-	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.hold))+len(c.toldOfStorm(fencing.Reason(v.hold))) == 0 {
+	if !inOutage && len(c.eventsOf("FencingCase", v.name, v.exactHold))+len(c.toldOfStorm(fencing.Reason(v.hold))) == 0 {
 		c.violateFor(v.node, "S14: case %s has been held for %s since %s, and no Event says so", v.name, v.hold, v.heldSince.Format("15:04:05"))
 	}
 }

@@ -1,6 +1,7 @@
 package simulation
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 	"time"
@@ -52,6 +53,9 @@ type truth struct {
 	over                 bool // more are in action than may be
 	leader               string
 	upset                time.Time
+	// events and ownerEvents mark how far lookAtMessages has read.
+	events      int
+	ownerEvents int64
 }
 
 // caseView is what the checks need of a stored case.
@@ -65,6 +69,12 @@ type caseView struct {
 	blocks bool
 	// adopted: it began with a taint whose case was gone, and asked no budget.
 	adopted bool
+	// exactHold is the hold's reason as this version knows it.
+	exactHold string
+	// proved is set while the machine is proved off, and progressed is when the verdict or the state last changed.
+	proved     bool
+	verdict    string
+	progressed time.Time
 }
 
 // seen is what was last seen of a Node, and since when what is so that may not stay.
@@ -79,6 +89,10 @@ type seen struct {
 	// doubledSince is when the boot doubledBoot was tainted while it ran, until that was reported or the boot ended.
 	doubledSince time.Time
 	doubledBoot  int
+	// recordedSince is since when the pod of a running, unresponsive machine has had a case, and recorded whether the
+	// controller had time to note it. releasedSince is when that pod was removed, and downSince when it was last alerted on.
+	recordedSince, releasedSince, downSince time.Time
+	recorded                                bool
 }
 
 // look holds the world against the rules, each second.
@@ -105,6 +119,7 @@ func (c *chaos) look() {
 	for _, h := range c.hosts {
 		c.lookAtNode(h)
 	}
+	c.lookAtMessages()
 }
 
 // readCases takes in what was written since the last look.
@@ -123,6 +138,7 @@ func (c *chaos) readCases() {
 		state, _, _ := unstructured.NestedString(u.Object, "status", "state")
 		if h := c.byNode[nodeOf(u)]; h != nil {
 			h.seen.open = ch.event.Type != watch.Deleted && state != "Closed"
+			h.proved = h.proved || has(u, "provedOffAt")
 		}
 		if ch.event.Type == watch.Deleted || state == "Closed" {
 			delete(c.truth.cases, u.GetName())
@@ -150,6 +166,13 @@ func has(u *unstructured.Unstructured, path ...string) bool {
 func viewOf(u *unstructured.Unstructured, state string, old *caseView) *caseView {
 	v := &caseView{name: u.GetName(), node: nodeOf(u), state: state, since: time.Now()}
 	v.hold, _, _ = unstructured.NestedString(u.Object, "status", "hold", "reason")
+	v.exactHold, _, _ = unstructured.NestedString(u.Object, "status", "hold", "exactReason")
+	v.exactHold = cmp.Or(v.exactHold, v.hold)
+	v.verdict, _, _ = unstructured.NestedString(u.Object, "status", "verdict", "kind")
+	v.proved, v.progressed = has(u, "provedOffAt"), time.Now()
+	if old != nil && old.state == v.state && old.verdict == v.verdict {
+		v.progressed = old.progressed
+	}
 	if old != nil && old.state == v.state && old.hold == v.hold {
 		v.since = old.since
 	}
@@ -249,6 +272,7 @@ func (c *chaos) lookAtNode(h *host) {
 	}
 	c.lookForHarm(h, n)
 	c.lookForService(h, n)
+	c.lookAtWorkloads(h)
 }
 
 // lookForHarm: no taint of ours is on a machine whose image runs; and where a BMC's lie

@@ -393,7 +393,8 @@ func ready(n *corev1.Node) corev1.ConditionStatus {
 }
 
 func setReady(n *corev1.Node, s corev1.ConditionStatus) {
-	n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: s}}
+	others := slices.DeleteFunc(slices.Clone(n.Status.Conditions), func(c corev1.NodeCondition) bool { return !strings.HasSuffix(string(c.Type), "InProgress") })
+	n.Status.Conditions = append([]corev1.NodeCondition{{Type: corev1.NodeReady, Status: s}}, others...)
 }
 
 func hasTaint(n *corev1.Node, key string) bool {

@@ -93,16 +93,16 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
+        summary: "Possible split brain: WordDoubted"
+        description: "1 machine(s) may still be running workloads that failed over. Unless you know that they have been off since, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
   - eval_time: 2m
     alertname: NodefenceCaseHeld
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
+        summary: "Possible split brain: WordDoubted"
+        description: "1 machine(s) may still be running workloads that failed over. Unless you know that they have been off since, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:
@@ -114,8 +114,8 @@ tests:
     exp_alerts:
     - exp_labels: {severity: critical, reason: WordDoubted}
       exp_annotations:
-        summary: "Possible split brain on a tainted node: WordDoubted"
-        description: "1 machine(s) confirmed off are on. Workloads may run twice. Unless you know they were off when confirmed, power them off now. Run: kubectl get fencingcases"
+        summary: "Possible split brain: WordDoubted"
+        description: "1 machine(s) may still be running workloads that failed over. Unless you know that they have been off since, power them off now. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
     - exp_labels: {severity: warning, reason: Unreachable}
       exp_annotations:

@@ -1,0 +1,143 @@
+package fencing
+
+import (
+	"slices"
+	"strings"
+	"time"
+)
+
+// maxExposed bounds the names in an Exposure. It is about twice the largest usual limit of pods on a node.
+const maxExposed = 512
+
+// Exposure tracks the pods and volumes that may still be in use on an unresponsive node's machine (S18). It is zero
+// once the machine is proved off, and in every state but Suspected and PoweringOffMachine.
+type Exposure struct {
+	// LeaseRenewedAt is the last heartbeat before Running was recorded, or zero if it was not.
+	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
+	// Running is what remains of Workloads.Exclusive as it was when the heartbeats stopped.
+	Running []string `json:"Running"`
+	// Released is the rest, which is free to start on another node. It never shrinks.
+	Released []string `json:"Released"`
+	// ReleasedAt and Cause say when and how the first of them was released.
+	ReleasedAt time.Time `json:"ReleasedAt"`
+	Cause      string    `json:"Cause"`
+	// Suspects accumulates Workloads.Removers, whose traces disappear with the pods and volumes.
+	Suspects []string `json:"Suspects"`
+}
+
+// splitBrain reports whether anything was released while the machine was not proved off.
+func (x Exposure) splitBrain() bool { return len(x.Released) > 0 }
+
+// release moves the names for which gone is true from Running to Released. It changes no slice in place, because
+// decisions share them.
+func (x *Exposure) release(now time.Time, cause string, gone func(name string) bool) {
+	if !slices.ContainsFunc(x.Running, gone) {
+		return
+	}
+	if !x.splitBrain() {
+		x.ReleasedAt, x.Cause = now, cause
+	}
+	running := x.Running
+	x.Running, x.Released = nil, slices.Clip(x.Released)
+	for _, name := range running {
+		if gone(name) {
+			x.Released = append(x.Released, name)
+		} else {
+			x.Running = append(x.Running, name)
+		}
+	}
+}
+
+func (x Exposure) describe() string {
+	text := x.Cause + " at " + clock(x.ReleasedAt) + "; " + listing("possibly in use on two nodes", x.Released)
+	if len(x.Suspects) > 0 {
+		text += "; " + strings.Join(x.Suspects, " or ") + " may have done this"
+	}
+	return text
+}
+
+// watchExposure records what was running when the heartbeats stopped, and holds the case for ReasonSplitBrain if any
+// of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps go on.
+func (d *decider) watchExposure() {
+	x := &d.c.Exposure
+	if s := d.c.State; s != Suspected && s != PoweringOffMachine || !d.c.ProvedOffAt.IsZero() || d.ourTaint() {
+		*x = Exposure{}
+	} else {
+		d.trackExposure()
+	}
+	if d.splitBrain = d.alarmDue(); d.splitBrain {
+		d.hold(ReasonSplitBrain, d.c.Verdict.Message)
+	} else if d.c.Hold.Reason == ReasonSplitBrain {
+		d.clearHold()
+	}
+}
+
+func (d *decider) trackExposure() {
+	x, w, lease := &d.c.Exposure, d.o.Workloads, d.o.Lease
+	// A new heartbeat starts the record again: a kubelet that reaches the API server stops the pods that were deleted.
+	if lease.Exists && !lease.RenewedAt.Equal(x.LeaseRenewedAt) && d.c.Hold.Reason != ReasonSplitBrain {
+		*x = Exposure{}
+		if w.Known && (!d.leaseFresh() || d.o.Node.Ready == ReadyUnknown && !d.heartbeatsResumed()) {
+			x.LeaseRenewedAt = lease.RenewedAt
+			x.Running = append([]string(nil), w.Exclusive[:min(len(w.Exclusive), maxExposed)]...)
+		}
+	}
+	if !w.Known || len(x.Running) == 0 {
+		return
+	}
+	if len(w.Removers) > 0 {
+		x.Suspects = unique(slices.Concat(x.Suspects, w.Removers))
+	}
+	if t := d.o.Node.Taint; t.Present && t.Case == "" {
+		x.release(d.o.Now, "someone else applied the out-of-service taint", d.taintMoves)
+	}
+	x.release(d.o.Now, "pods or volume attachments were removed from the node", func(name string) bool { return !slices.Contains(w.Exclusive, name) })
+}
+
+// taintMoves reports whether a taint removes an entry of Workloads.Exclusive. If the group's own effect is NoSchedule,
+// the observation does not say which pods tolerate the taint, so all count.
+func (d *decider) taintMoves(entry string) bool {
+	_, name, _ := strings.Cut(entry, " ")
+	return d.p.TaintEffect == NoSchedule || slices.Contains(d.o.Workloads.Leaving, name) || slices.Contains(d.o.Workloads.Attachments, name)
+}
+
+// alarmDue reports whether a possible split brain must be announced. Two ordinary explanations get a bounded time first.
+func (d *decider) alarmDue() bool {
+	x := d.c.Exposure
+	if !x.splitBrain() {
+		return false
+	}
+	due := x.ReleasedAt
+	switch {
+	case d.c.Hold.Reason == ReasonSplitBrain:
+	case !d.o.Node.NotReady(): // The kubelet may have removed them itself, and its heartbeats may only be delayed.
+		due = due.Add(stillReadyAlertAfter)
+	case d.c.Verdict.Reason == ReasonOffNotProved, d.c.Verdict.Reason == ReasonNoReading: // Other tools react to a real power loss too.
+		due = due.Add(d.p.Hold + d.p.HoldAfter)
+	}
+	d.wake(due)
+	return !d.o.Now.Before(due)
+}
+
+// deletedAlarmFor is how long the alarm lasts if the Node is deleted. Without a Node the machine cannot be read, so no
+// proof can end it.
+const deletedAlarmFor = time.Hour
+
+// holdDeletedAlive keeps the case of a deleted Node open for the alarm, and returns true, if its machine may still be
+// running what Kubernetes now force-deletes. A machine that reads Off or no longer exists is how a cloud ends a Node.
+func (d *decider) holdDeletedAlive() bool {
+	x := &d.c.Exposure
+	if d.c.NotReadySince.IsZero() || !x.splitBrain() && (d.c.readsOff() || d.c.Verdict.Reason == ReasonNotFound) {
+		return false
+	}
+	x.release(d.o.Now, "the Node was deleted", func(string) bool { return true })
+	end := x.ReleasedAt.Add(deletedAlarmFor)
+	if !x.splitBrain() || !d.o.Now.Before(end) {
+		return false
+	}
+	d.c.State, d.splitBrain = Suspected, true
+	d.hold(ReasonSplitBrain, "the Node no longer exists, so nodefence cannot read or power off the machine")
+	d.announce()
+	d.wake(end)
+	return true
+}

@@ -1,0 +1,27 @@
+package main
+
+const (
+	splitBrainFile = "fencing/decide_splitbrain.go"
+	claimsFile     = "fencing/guard_claims.go"
+	emptyFile      = "fencing/decide_empty.go"
+)
+
+// ofWorkloads covers what happens to pods and volumes around the taint.
+var ofWorkloads = []mutation{
+	{"S18", "a removed pod or volume", []edit{{splitBrainFile, "return !slices.Contains(w.Exclusive, name)", "return false"}}},
+	{"S18", "someone else's taint", []edit{{splitBrainFile, `t.Present && t.Case == ""`, `t.Present && false`}}},
+	{"S18", "a deleted Node", []edit{{decideFile, "if d.holdDeletedAlive() {", "if false {"}}},
+	{"S18", "the alarm outlives the leader", []edit{{"config/v1alpha1/exposure.go", "if x == nil {", "if true {"}}},
+	{"S18", "an emptied node is still powered off", []edit{{emptyFile, " || d.c.Exposure.splitBrain() {", " {"}}},
+	{"S18", "it goes first", []edit{{budgetFile, "compareTrue(v.SplitBrain, w.SplitBrain), ", ""}}},
+	{"S8", "a claim times out only after the proof", []edit{
+		{claimsFile, "d.c.ProvedOffAt.IsZero() || ", ""},
+		{checkBudgetFile, "timedOut := k.action == ActionTaint && !k.confirmedOff() && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero()", "timedOut := k.p.ClaimTimeout > 0"},
+	}},
+	{"S8", "a manual confirmation does not time a claim out", []edit{
+		{claimsFile, "d.c.Verdict.Reason == ReasonConfirmedOff || ", ""},
+		{checkBudgetFile, "!k.confirmedOff() && k.p.ClaimTimeout", "k.p.ClaimTimeout"},
+	}},
+	{"S10", "an in-tree volume must leave", []edit{{"controller/kube/workloads.go", "w.Attachments = append(w.Attachments, name)", ""}}},
+	{"S14", "a stale claim is reported", []edit{{surveyFile, "found.result = found.result.Worse(s.staleClaim(n, a.Policy))", ""}}},
+}
