@@ -35,13 +35,13 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 			drivers[name] = d
 		}
 	}
-	var asked []*setup.Endpoint
+	var fetched []*setup.Endpoint
 	var pins []Pin
 	for _, e := range endpoints {
 		if e.Unasked != "" || e.Driver == "ipmi" {
 			continue
 		}
-		asked = append(asked, e)
+		fetched = append(fetched, e)
 		names := strings.Join(e.Names(), ", ")
 		switch d := drivers[cmp.Or(e.Driver, "redfish")].(type) {
 		case providers.HostKeyed:
@@ -50,12 +50,12 @@ func certificatesOf(ctx context.Context, registry providers.Registry, endpoints 
 			pins = append(pins, newPin(d, names, config.NodeMachine{Address: e.Address}))
 		}
 	}
-	lookAt(ctx, timeout, pins)
+	fetchAll(ctx, timeout, pins)
 	shown := make([]shownCertificate, len(pins))
 	for i := range pins {
-		shown[i] = shownCertificate{pins[i], asked[i]}
-		if pins[i].Problem != "" && !asked[i].IPMI {
-			asked[i].Unasked = "it presents no " + shown[i].what() + ": " + pins[i].Problem
+		shown[i] = shownCertificate{pins[i], fetched[i]}
+		if pins[i].Problem != "" && !fetched[i].IPMI {
+			fetched[i].Unasked = "it presents no " + shown[i].what() + ": " + pins[i].Problem
 		}
 	}
 	return shown
@@ -203,7 +203,7 @@ var errNotAccepted = errors.New("you did not answer yes, so no password was sent
 // askToAccept shows the certificates to a person, and asks once for all of them.
 //
 // bare is how many others are asked by IPMI, which has no certificates.
-func askToAccept(ctx context.Context, shown []shownCertificate, bare int, in io.Reader, errs io.Writer) (accepted, error) {
+func askToAccept(ctx context.Context, shown []shownCertificate, ipmiOnly int, in io.Reader, errs io.Writer) (accepted, error) {
 	all := accepted{}
 	for _, s := range shown {
 		key := s.Certificates[0].Fingerprint
@@ -211,8 +211,8 @@ func askToAccept(ctx context.Context, shown []shownCertificate, bare int, in io.
 	}
 	showCertificates(errs, shown)
 	others := ""
-	if bare > 0 {
-		others = count(bare, ", and to 1 machine over IPMI, which has no certificates", ", and to %d machines over IPMI, which has no certificates")
+	if ipmiOnly > 0 {
+		others = count(ipmiOnly, ", and to 1 machine over IPMI, which has no certificates", ", and to %d machines over IPMI, which has no certificates")
 	}
 	fmt.Fprintf(errs, "\n%s\nSend the password to %s%s? [yes/no] ", compareBeforePassword, count(len(shown), "this machine", "these %d machines"), others)
 	typed := make(chan string, 1)

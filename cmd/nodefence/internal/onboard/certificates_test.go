@@ -26,10 +26,10 @@ func TestInitAsks(t *testing.T) {
 	t.Cleanup(func() { _ = b.Close() })
 	e := &setup.Endpoint{Address: b.Addr()}
 	shown := certificatesOf(t.Context(), all.Registry(), []*setup.Endpoint{e}, time.Minute)
-	for typed, yes := range map[string]bool{"yes\n": true, "YES\r\n": true, "y\n": false, "\n": false, "": false, "no\n": false} {
+	for typed, approved := range map[string]bool{"yes\n": true, "YES\r\n": true, "y\n": false, "\n": false, "": false, "no\n": false} {
 		var screen bytes.Buffer
 		got, err := askToAccept(t.Context(), shown, 2, strings.NewReader(typed), &screen)
-		if (err == nil) != yes || got.has(b.URL(), b.Fingerprint()) != yes {
+		if (err == nil) != approved || got.has(b.URL(), b.Fingerprint()) != approved {
 			t.Errorf("%q: %v, %v", typed, got, err)
 		}
 		for _, want := range []string{b.Addr() + " " + b.Fingerprint(), "Send the password to this machine, and to 2 machines over IPMI, which has no certificates? [yes/no]"} {

@@ -27,7 +27,7 @@ var (
 )
 
 // surroundings are what a cluster says of its machines.
-type surroundings struct {
+type clusterInventory struct {
 	nodes []setup.Node
 	rows  []inventory.Machine
 	notes []string
@@ -38,14 +38,14 @@ type surroundings struct {
 }
 
 // lookAround reads the Nodes, and what operators know of their machines. What may not be read is noted.
-func lookAround(ctx context.Context, c *cli.Cluster) (*surroundings, error) {
+func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	nodes, err := c.API.CoreV1().Nodes().List(ctx, metav1.ListOptions{})
 	if err != nil {
 		return nil, fmt.Errorf("list nodes: %w", err)
 	}
-	s := &surroundings{cl: c, byConsumer: map[string]string{}}
+	s := &clusterInventory{cl: c, byConsumer: map[string]string{}}
 	for i := range nodes.Items {
 		n := setup.Node{NodeView: fleet.View(&nodes.Items[i]), Namespace: nodes.Items[i].Annotations["cluster.x-k8s.io/cluster-namespace"]}
 		s.nodes = append(s.nodes, n)
@@ -55,7 +55,7 @@ func lookAround(ctx context.Context, c *cli.Cluster) (*surroundings, error) {
 	}
 	for _, machines := range []schema.GroupVersionResource{capiMachines, shiftMachines} {
 		for _, m := range s.list(ctx, machines) {
-			s.consumer(m)
+			s.indexMachine(m)
 		}
 	}
 	for _, host := range s.list(ctx, bareMetalHosts) {
@@ -67,7 +67,7 @@ func lookAround(ctx context.Context, c *cli.Cluster) (*surroundings, error) {
 	return s, nil
 }
 
-func (s *surroundings) list(ctx context.Context, what schema.GroupVersionResource) []unstructured.Unstructured {
+func (s *clusterInventory) list(ctx context.Context, what schema.GroupVersionResource) []unstructured.Unstructured {
 	all, err := s.cl.Dynamic.Resource(what).List(ctx, metav1.ListOptions{})
 	switch {
 	case err == nil:
@@ -84,7 +84,7 @@ func text(u unstructured.Unstructured, path ...string) string {
 }
 
 // consumer notes which Node a Machine of Cluster API or OpenShift is, by its own name and by that of its infrastructure.
-func (s *surroundings) consumer(m unstructured.Unstructured) {
+func (s *clusterInventory) indexMachine(m unstructured.Unstructured) {
 	node := text(m, "status", "nodeRef", "name")
 	if node == "" {
 		return
@@ -96,7 +96,7 @@ func (s *surroundings) consumer(m unstructured.Unstructured) {
 }
 
 // ownerOf gives the Node whose provider ID names an object, such as metal3://NAMESPACE/HOST/MACHINE.
-func (s *surroundings) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
+func (s *clusterInventory) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
 	for i, n := range s.nodes {
 		for _, scheme := range schemes {
 			if rest, ok := strings.CutPrefix(n.ProviderID, scheme); ok && strings.HasPrefix(strings.TrimPrefix(rest, "/")+"/", u.GetNamespace()+"/"+u.GetName()+"/") {
@@ -107,7 +107,7 @@ func (s *surroundings) ownerOf(schemes []string, u unstructured.Unstructured) *s
 	return nil
 }
 
-func (s *surroundings) bareMetalHost(host unstructured.Unstructured) {
+func (s *clusterInventory) bareMetalHost(host unstructured.Unstructured) {
 	address := text(host, "spec", "bmc", "address")
 	if address == "" {
 		return
@@ -127,7 +127,7 @@ func (s *surroundings) bareMetalHost(host unstructured.Unstructured) {
 }
 
 // tinkerbell finds the BMC of each piece of hardware.
-func (s *surroundings) tinkerbell(hardware, machines []unstructured.Unstructured) {
+func (s *clusterInventory) tinkerbell(hardware, machines []unstructured.Unstructured) {
 	hosts := map[string]string{}
 	for _, m := range machines {
 		hosts[m.GetNamespace()+"/"+m.GetName()] = text(m, "spec", "connection", "host")
@@ -145,7 +145,7 @@ func (s *surroundings) tinkerbell(hardware, machines []unstructured.Unstructured
 	}
 }
 
-func (s *surroundings) add(place, node, address, serial string) {
+func (s *clusterInventory) add(place, node, address, serial string) {
 	m, err := inventory.At(place, node, address)
 	if err != nil {
 		s.notes = append(s.notes, fmt.Sprintf("%s: %v", place, err))

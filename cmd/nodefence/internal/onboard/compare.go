@@ -25,13 +25,13 @@ import (
 
 // compared tells whether a provider's machines are read again. What a provider ID names cannot move, and the files by which
 // libvirt may be trusted lie in the controller's pod.
-func compared(p *config.Provider) bool {
+func isCompared(p *config.Provider) bool {
 	return slices.Contains(setup.Drivers, p.DriverName) && (p.DriverName != "libvirt" || len(hostKeysOf(p)) > 0)
 }
 
 // compare says what has changed since a configuration was written. Its accounts and its pinned certificates count as
 // given.
-func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) error {
+func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
 	cfg, err := config.Load(i.config, i.registry)
 	if err != nil {
 		return fmt.Errorf("configuration %s: %w", i.config, err)
@@ -39,18 +39,18 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 	defer cfg.Close()
 	i.configuredAccounts(ctx, cfg)
 	known, pinned := i.configured(cfg)
-	i.verified(ctx, cfg, known, pinned)
+	i.addCATrusted(ctx, cfg, known, pinned)
 	places := i.pinnedHosts(cfg, pinned)
 	for _, k := range known {
-		if k.Missing == "" && compared(cfg.Provider(k.Provider)) {
+		if k.Missing == "" && isCompared(cfg.Provider(k.Provider)) {
 			places = append(places, inventory.Machine{
 				Place: i.config, Node: k.Node, Address: k.Entry.Address, System: k.Entry.System, Driver: k.Driver,
 				IPMI: k.Driver == "ipmi", Account: k.Account, Serial: k.Entry.Serial,
 			})
 		}
 	}
-	i.endpoints, _ = setup.Gather(slices.Concat(places, rows, i.around.rows), i.around.nodes)
-	if err := i.trust(ctx, pinned); err != nil {
+	i.endpoints, _ = setup.Gather(slices.Concat(places, rows, i.cluster.rows), i.cluster.nodes)
+	if err := i.acceptCertificates(ctx, pinned); err != nil {
 		return err
 	}
 	for at := range known {
@@ -63,8 +63,8 @@ func (i *initialisation) compare(ctx context.Context, rows []inventory.Machine) 
 	if ctx.Err() != nil {
 		return errors.New("interrupted; nothing was compared")
 	}
-	changes := setup.Compare(known, goneFrom(cfg, i.around.nodes), i.around.nodes, i.endpoints, machines)
-	return i.tellChanges(append(i.changedHosts(pinned), changes...))
+	changes := setup.Compare(known, goneFrom(cfg, i.cluster.nodes), i.cluster.nodes, i.endpoints, machines)
+	return i.reportChanges(append(i.changedHosts(pinned), changes...))
 }
 
 // accountOf is the name by which --account gives what a provider logs in with.
@@ -76,12 +76,12 @@ func accountOf(p *config.Provider) string {
 }
 
 // configuredAccounts reads those of the configuration, unless --account has them.
-func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Configuration) {
+func (i *initRun) configuredAccounts(ctx context.Context, cfg *config.Configuration) {
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
 		name := accountOf(p)
-		if !compared(p) {
-			i.say("skipped the machines of provider %s; use nodefence check to query them", p.Name)
+		if !isCompared(p) {
+			i.printf("skipped the machines of provider %s; use nodefence check to query them", p.Name)
 			continue
 		}
 		if _, given := i.credentials[name]; given {
@@ -89,7 +89,7 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 		}
 		c, err := p.Credentials(ctx, kube.SecretReader{Client: i.cl.API})
 		if err != nil {
-			i.say("%v; pass the account with --account %s=FILE", err, name)
+			i.printf("%v; pass the account with --account %s=FILE", err, name)
 			continue
 		}
 		cli.WarnAboutCredentials(i.errs, c)
@@ -99,10 +99,10 @@ func (i *initialisation) configuredAccounts(ctx context.Context, cfg *config.Con
 }
 
 // configured says where each node's machine is by the configuration, and which certificates are pinned there.
-func (i *initialisation) configured(cfg *config.Configuration) ([]setup.Configured, accepted) {
+func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, accepted) {
 	var known []setup.Configured
 	pinned := accepted{}
-	for _, n := range i.around.nodes {
+	for _, n := range i.cluster.nodes {
 		k := setup.Configured{Node: n.Name}
 		group, err := cfg.Group(n.NodeView)
 		switch {
@@ -132,15 +132,15 @@ func (i *initialisation) configured(cfg *config.Configuration) ([]setup.Configur
 }
 
 // verified adds the certificates that the configuration trusts by a CA, and not by a fingerprint.
-func (i *initialisation) verified(ctx context.Context, cfg *config.Configuration, known []setup.Configured, pinned accepted) {
+func (i *initRun) addCATrusted(ctx context.Context, cfg *config.Configuration, known []setup.Configured, pinned accepted) {
 	var mu sync.Mutex
-	var asking errgroup.Group
-	asking.SetLimit(certificatesAtOnce)
+	var fetches errgroup.Group
+	fetches.SetLimit(maxConcurrentFetches)
 	for _, k := range known {
-		if k.Missing != "" || k.Entry.Fingerprint != "" || k.Driver == "ipmi" || !compared(cfg.Provider(k.Provider)) {
+		if k.Missing != "" || k.Entry.Fingerprint != "" || k.Driver == "ipmi" || !isCompared(cfg.Provider(k.Provider)) {
 			continue
 		}
-		asking.Go(func() error {
+		fetches.Go(func() error {
 			sha, err := trustedCertificate(ctx, cfg.Provider(k.Provider), k.Entry.Address, i.timeout)
 			mu.Lock()
 			defer mu.Unlock()
@@ -150,7 +150,7 @@ func (i *initialisation) verified(ctx context.Context, cfg *config.Configuration
 			return nil // the certificate is looked at again, and then it is said what is wrong
 		})
 	}
-	_ = asking.Wait() // none of them fails
+	_ = fetches.Wait() // none of them fails
 }
 
 // trustedCertificate connects as the provider would, and gives the fingerprint of the certificate that it trusts.
@@ -185,8 +185,8 @@ func trustedCertificate(ctx context.Context, p *config.Provider, address string,
 	return providers.FingerprintOf(shown[0]), nil
 }
 
-func (i *initialisation) endpointOf(cfg *config.Configuration, k setup.Configured) *setup.Endpoint {
-	if k.Missing != "" || !compared(cfg.Provider(k.Provider)) {
+func (i *initRun) endpointOf(cfg *config.Configuration, k setup.Configured) *setup.Endpoint {
+	if k.Missing != "" || !isCompared(cfg.Provider(k.Provider)) {
 		return nil
 	}
 	for _, e := range i.endpoints {
@@ -212,7 +212,7 @@ func goneFrom(cfg *config.Configuration, nodes []setup.Node) map[string][]string
 }
 
 // tellChanges shows them. The configuration stays as it is.
-func (i *initialisation) tellChanges(changes []setup.Change) error {
+func (i *initRun) reportChanges(changes []setup.Change) error {
 	switch {
 	case cli.IsStructured(i.output):
 		if err := cli.WriteData(i.out, i.output, map[string]any{"changes": append([]setup.Change{}, changes...)}); err != nil {
@@ -229,7 +229,7 @@ func (i *initialisation) tellChanges(changes []setup.Change) error {
 	return nil
 }
 
-func (i *initialisation) printChanges(changes []setup.Change) {
+func (i *initRun) printChanges(changes []setup.Change) {
 	p := inspect.Part{Title: fmt.Sprintf("Changes since %s was written (the file was not modified)", i.config), Head: []string{"kind", "node", "group", "what"}}
 	entries := ""
 	for _, c := range changes {

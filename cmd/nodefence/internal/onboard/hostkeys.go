@@ -19,7 +19,7 @@ import (
 var HostKeyIn = regexp.MustCompile(`SHA256:[A-Za-z0-9+/]{43}`)
 
 // lookAtHostKey asks an endpoint that has a key in the place of a certificate.
-func (p *Pin) lookAtHostKey(ctx context.Context) {
+func (p *Pin) fetchHostKey(ctx context.Context) {
 	kind, fingerprint, err := p.ssh.ShownHostKey(ctx, p.Endpoint)
 	if err != nil {
 		p.Problem = providers.CleanRaw(err.Error())
@@ -37,7 +37,7 @@ func hostKeysOf(p *config.Provider) map[string]string {
 }
 
 // pinnedHosts gives the hosts whose keys the configuration has, and adds these to pinned.
-func (i *initialisation) pinnedHosts(cfg *config.Configuration, pinned accepted) (hosts []inventory.Machine) {
+func (i *initRun) pinnedHosts(cfg *config.Configuration, pinned accepted) (hosts []inventory.Machine) {
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
 		keys := hostKeysOf(p)
@@ -50,7 +50,7 @@ func (i *initialisation) pinnedHosts(cfg *config.Configuration, pinned accepted)
 }
 
 // changedHosts finds those that have another key, or were not read, whether a node's machine is there or not.
-func (i *initialisation) changedHosts(pinned accepted) (changes []setup.Change) {
+func (i *initRun) changedHosts(pinned accepted) (changes []setup.Change) {
 	for _, e := range i.endpoints {
 		shown := i.shown[e]
 		switch {

@@ -75,7 +75,7 @@ accept certificates first, a node has no machine, or something has changed; 1 if
 			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			i := initialisation{initFlags: f, registry: all.Registry(), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), errs: cmd.ErrOrStderr()}
+			i := initRun{initFlags: f, registry: all.Registry(), in: cmd.InOrStdin(), out: cmd.OutOrStdout(), errs: cmd.ErrOrStderr()}
 			return i.run(cmd.Context())
 		},
 	}
@@ -97,14 +97,14 @@ accept certificates first, a node has no machine, or something has changed; 1 if
 }
 
 // initialisation is one run of init.
-type initialisation struct {
+type initRun struct {
 	initFlags
 	registry  providers.Registry
 	in        io.Reader
 	out, errs io.Writer
 
 	cl          *cli.Cluster
-	around      *surroundings
+	cluster     *clusterInventory
 	names       setup.Names
 	accountList []setup.Account
 	credentials map[string]providers.Credentials
@@ -113,7 +113,7 @@ type initialisation struct {
 	shown map[*setup.Endpoint]string
 }
 
-func (i *initialisation) validate() error {
+func (i *initRun) validate() error {
 	if err := cli.ValidateOutput(i.output, cli.TextFormats); err != nil {
 		return err
 	}
@@ -134,14 +134,14 @@ func (i *initialisation) validate() error {
 	return cli.ValidateNamespace(i.namespace)
 }
 
-func (i *initialisation) run(ctx context.Context) error {
+func (i *initRun) run(ctx context.Context) error {
 	if i.file == "-" {
 		i.file = ""
 	}
 	if err := i.validate(); err != nil {
 		return err
 	}
-	rows, err := i.readLists() // what is wrong with a file is said before anybody is asked
+	rows, err := i.readInventories() // what is wrong with a file is said before anybody is asked
 	if err != nil {
 		return err
 	}
@@ -151,42 +151,42 @@ func (i *initialisation) run(ctx context.Context) error {
 	if err := i.readAccounts(ctx); err != nil {
 		return err
 	}
-	if i.around, err = lookAround(ctx, i.cl); err != nil {
+	if i.cluster, err = readCluster(ctx, i.cl); err != nil {
 		return err
 	}
 	if err := kube.ServerSuffices(i.cl.Server, fencing.Confirm, false); err != nil {
-		i.say("note: before you use a mode other than Observe: %v", err)
+		i.printf("note: before you use a mode other than Observe: %v", err)
 	}
-	for _, note := range i.around.notes {
-		i.say("%s", note)
+	for _, note := range i.cluster.notes {
+		i.printf("%s", note)
 	}
 	if i.config != "" {
 		return i.compare(ctx, rows)
 	}
 	left := 0
-	i.endpoints, left = setup.Gather(append(rows, i.around.rows...), i.around.nodes)
+	i.endpoints, left = setup.Gather(append(rows, i.cluster.rows...), i.cluster.nodes)
 	if left > 0 {
-		i.say("skipped %d listed machines whose names match no node, because every node already has a listed machine with its name", left)
+		i.printf("skipped %d listed machines whose names match no node, because every node already has a listed machine with its name", left)
 	}
-	if err := i.trust(ctx, nil); err != nil {
+	if err := i.acceptCertificates(ctx, nil); err != nil {
 		return err
 	}
 	machines := i.visit(ctx)
 	if ctx.Err() != nil {
 		return errors.New("interrupted; nothing was written")
 	}
-	pairs := setup.Match(i.around.nodes, machines)
-	missing := setup.Missing(i.around.nodes, i.endpoints, machines, pairs)
-	plan := setup.NewPlan(i.around.nodes, pairs, missing)
+	pairs := setup.Match(i.cluster.nodes, machines)
+	missing := setup.Missing(i.cluster.nodes, i.endpoints, machines, pairs)
+	plan := setup.NewPlan(i.cluster.nodes, pairs, missing)
 	return i.finish(plan, i.strays(machines, pairs))
 }
 
-func (i *initialisation) say(format string, args ...any) {
+func (i *initRun) printf(format string, args ...any) {
 	cli.PrintWrapped(i.errs, format, args...)
 }
 
 // readLists reads the inventories and the ranges.
-func (i *initialisation) readLists() ([]inventory.Machine, error) {
+func (i *initRun) readInventories() ([]inventory.Machine, error) {
 	var rows []inventory.Machine
 	for _, name := range i.inventories {
 		body, err := cli.ReadBytes(name, i.in, inventory.MaxSize)
@@ -202,7 +202,7 @@ func (i *initialisation) readLists() ([]inventory.Machine, error) {
 			return nil, fmt.Errorf("--inventory: %w", err)
 		}
 		for _, note := range l.Notes {
-			i.say("%s", note)
+			i.printf("%s", note)
 		}
 		rows = append(rows, l.Machines...)
 	}
@@ -227,7 +227,7 @@ func (i *initialisation) readLists() ([]inventory.Machine, error) {
 }
 
 // readAccounts reads the files and Secrets with the accounts.
-func (i *initialisation) readAccounts(ctx context.Context) error {
+func (i *initRun) readAccounts(ctx context.Context) error {
 	i.credentials = map[string]providers.Credentials{}
 	i.names = setup.Names{Namespace: i.namespace, File: "nodefence.yaml", Accounts: map[string]string{}}
 	if i.file != "" {
@@ -254,23 +254,23 @@ func (i *initialisation) readAccounts(ctx context.Context) error {
 }
 
 // trust shows the certificates, and has a person say which are theirs. Those that are known already are not asked for.
-func (i *initialisation) trust(ctx context.Context, known accepted) error {
+func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error {
 	setup.Assign(i.endpoints, i.accountList)
 	if len(i.endpoints) == 0 {
 		return nil
 	}
-	patience := 10 * time.Second
+	timeout := 10 * time.Second
 	if len(i.addresses) > 0 { // at most of a range there is nobody
-		patience /= 2
+		timeout /= 2
 	}
-	patience = min(i.timeout, patience)
-	rounds := (len(i.endpoints) + certificatesAtOnce - 1) / certificatesAtOnce
-	doing := fmt.Sprintf("fetching certificates from %s (at most %s)", count(len(i.endpoints), "1 address", "%d addresses"), time.Duration(rounds)*patience)
+	timeout = min(i.timeout, timeout)
+	rounds := (len(i.endpoints) + maxConcurrentFetches - 1) / maxConcurrentFetches
+	status := fmt.Sprintf("fetching certificates from %s (at most %s)", count(len(i.endpoints), "1 address", "%d addresses"), time.Duration(rounds)*timeout)
 	if _, live := cli.Terminal(i.errs); !live {
-		i.say("%s", doing)
+		i.printf("%s", status)
 	}
-	stop := cli.ShowWaiting(i.errs, doing)
-	shown := certificatesOf(ctx, i.registry, i.endpoints, patience)
+	stop := cli.ShowWaiting(i.errs, status)
+	shown := certificatesOf(ctx, i.registry, i.endpoints, timeout)
 	stop()
 	if ctx.Err() != nil {
 		return errors.New("interrupted; no password was sent")
@@ -281,41 +281,41 @@ func (i *initialisation) trust(ctx context.Context, known accepted) error {
 			i.shown[s.endpoint] = s.Certificates[0].Fingerprint
 		}
 	}
-	yes := accepted{}
-	yes.add(known)
+	approved := accepted{}
+	approved.add(known)
 	if i.accept != "" {
 		given, err := readAccepted(i.accept, i.in)
 		if err != nil {
 			return fmt.Errorf("--accept: %w", err)
 		}
-		yes.add(given)
+		approved.add(given)
 	}
 	open := slices.DeleteFunc(slices.Clone(shown), func(s shownCertificate) bool {
 		// Another certificate than the configured one is a change, and no question.
 		configured := i.config != "" && slices.ContainsFunc(s.endpoint.Rows, func(r inventory.Machine) bool { return r.Place == i.config })
-		return s.Problem != "" || configured || yes.has(s.endpoint.Address, s.Certificates[0].Fingerprint)
+		return s.Problem != "" || configured || approved.has(s.endpoint.Address, s.Certificates[0].Fingerprint)
 	})
 	if len(open) > 0 && i.accept == "" {
-		given, err := i.ask(ctx, open)
+		given, err := i.requestAcceptance(ctx, open)
 		if err != nil {
 			return err
 		}
-		yes.add(given)
+		approved.add(given)
 	}
-	yes.accept(shown)
+	approved.accept(shown)
 	return nil
 }
 
 // ask has somebody at a terminal accept certificates, or prints what --accept takes.
-func (i *initialisation) ask(ctx context.Context, open []shownCertificate) (accepted, error) {
+func (i *initRun) requestAcceptance(ctx context.Context, open []shownCertificate) (accepted, error) {
 	if in := cli.TerminalInput(i.in); in != nil {
-		bare := 0
+		ipmiOnly := 0
 		for _, e := range i.endpoints {
 			if e.Unasked == "" && e.IPMI && i.shown[e] == "" {
-				bare++
+				ipmiOnly++
 			}
 		}
-		return askToAccept(ctx, open, bare, in, i.errs)
+		return askToAccept(ctx, open, ipmiOnly, in, i.errs)
 	}
 	if cli.IsStructured(i.output) {
 		if err := cli.WriteData(i.out, i.output, map[string]any{"toAccept": certificatesToAccept(open)}); err != nil {

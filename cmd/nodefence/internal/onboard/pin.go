@@ -81,7 +81,7 @@ func runPin(ctx context.Context, f pinFlags, addresses []string, out, errs io.Wr
 	if err != nil {
 		return err
 	}
-	lookAt(ctx, f.timeout, pins)
+	fetchAll(ctx, f.timeout, pins)
 	if slices.ContainsFunc(pins, func(p Pin) bool { return p.Problem == "" }) {
 		fmt.Fprint(errs, compareFirst)
 	}
@@ -155,11 +155,11 @@ func configuredPins(ctx context.Context, f pinFlags, errs io.Writer) ([]Pin, err
 }
 
 // certificatesAtOnce is how many endpoints show theirs at the same time: a range has hundreds at which nobody answers.
-const certificatesAtOnce = 32
+const maxConcurrentFetches = 32
 
 // lookAt asks all endpoints, some at once.
-func lookAt(ctx context.Context, timeout time.Duration, pins []Pin) {
-	slots := make(chan struct{}, certificatesAtOnce)
+func fetchAll(ctx context.Context, timeout time.Duration, pins []Pin) {
+	slots := make(chan struct{}, maxConcurrentFetches)
 	var wg sync.WaitGroup
 	for i := range pins {
 		if pins[i].Problem != "" {
@@ -170,7 +170,7 @@ func lookAt(ctx context.Context, timeout time.Duration, pins []Pin) {
 			defer func() { <-slots }()
 			ctx, cancel := context.WithTimeout(ctx, timeout)
 			defer cancel()
-			pins[i].look(ctx)
+			pins[i].fetch(ctx)
 		})
 	}
 	wg.Wait()

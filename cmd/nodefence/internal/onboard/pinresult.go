@@ -67,9 +67,9 @@ func newPin(driver providers.Driver, node string, entry config.NodeMachine) Pin 
 }
 
 // look asks the endpoint.
-func (p *Pin) look(ctx context.Context) {
+func (p *Pin) fetch(ctx context.Context) {
 	if p.ssh != nil {
-		p.lookAtHostKey(ctx)
+		p.fetchHostKey(ctx)
 		return
 	}
 	shown, err := providers.ShownCertificates(ctx, p.Endpoint)

@@ -17,32 +17,32 @@ import (
 )
 
 // visit reads the machines whose certificates were accepted.
-func (i *initialisation) visit(ctx context.Context) []setup.Machine {
+func (i *initRun) visit(ctx context.Context) []setup.Machine {
 	progress := startProgress(i.errs, i.endpoints, i.pause, time.Now())
 	if progress.total == 0 {
 		return nil
 	}
 	defer progress.stop()
 	v := setup.Visitor{Registry: i.registry, Timeout: i.timeout, Pause: i.pause, Accounts: i.credentials, Tell: func(e *setup.Endpoint) { progress.done(e, time.Now()) }}
-	return v.Visit(ctx, i.endpoints, i.around.nodes)
+	return v.Visit(ctx, i.endpoints, i.cluster.nodes)
 }
 
 // strays are the addresses that lead to no node's machine. Those of a range at which nobody has a certificate are only
 // counted: nobody said that somebody is there.
-func (i *initialisation) strays(machines []setup.Machine, pairs []setup.Pair) []setup.Left {
-	var said []*setup.Endpoint
-	nobody := 0
+func (i *initRun) strays(machines []setup.Machine, pairs []setup.Pair) []setup.Left {
+	var reported []*setup.Endpoint
+	unresponsive := 0
 	for _, e := range i.endpoints {
 		if e.Guessed() && e.Fingerprint == "" && e.Unasked != NotAccepted {
-			nobody++
+			unresponsive++
 			continue
 		}
-		said = append(said, e)
+		reported = append(reported, e)
 	}
-	if nobody > 0 {
-		i.say("no certificate was found at %s in the scanned ranges", count(nobody, "one address", "%d addresses"))
+	if unresponsive > 0 {
+		i.printf("no certificate was found at %s in the scanned ranges", count(unresponsive, "one address", "%d addresses"))
 	}
-	return setup.Strays(i.around.nodes, said, machines, pairs)
+	return setup.Strays(i.cluster.nodes, reported, machines, pairs)
 }
 
 // InitResult is what -o json gives.
@@ -109,7 +109,7 @@ func (r InitResult) page() inspect.Page {
 }
 
 // finish writes the file, and says what is left to do.
-func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
+func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	r := resultOf(plan, strays)
 	if len(plan.Groups) > 0 {
 		r.Configuration = plan.Draft(i.names)
@@ -129,9 +129,9 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 		return err
 	}
 	if len(r.Next) > 0 && !cli.IsStructured(i.output) {
-		i.say("Review the configuration, then run:")
+		i.printf("Review the configuration, then run:")
 		if strings.Contains(r.Configuration, setup.ChangeThis) {
-			i.say("(first edit the settings marked %q)", setup.ChangeThis)
+			i.printf("(first edit the settings marked %q)", setup.ChangeThis)
 		}
 		for _, command := range r.Next {
 			fmt.Fprintln(i.errs, "\n"+setup.Wrapped(command))
@@ -139,10 +139,10 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 	}
 	switch {
 	case len(plan.Groups) == 0 && len(i.endpoints) > 0:
-		i.say("No configuration was written. Fix the problems listed above, then run init again.")
+		i.printf("No configuration was written. Fix the problems listed above, then run init again.")
 		return cli.ExitStatus(cli.ExitFindings)
 	case len(plan.Groups) == 0:
-		i.say("No configuration was written. Pass a list of machines with --inventory or a BMC network with --addresses, and an account with --account.")
+		i.printf("No configuration was written. Pass a list of machines with --inventory or a BMC network with --addresses, and an account with --account.")
 		return cli.ExitStatus(cli.ExitFindings)
 	case len(r.WithoutMachine) > 0:
 		return cli.ExitStatus(cli.ExitFindings)
@@ -151,7 +151,7 @@ func (i *initialisation) finish(plan setup.Plan, strays []setup.Left) error {
 }
 
 // write puts the configuration where it was asked for. A file that is there already stays as it is.
-func (i *initialisation) write(text string) error {
+func (i *initRun) write(text string) error {
 	if text == "" || i.file == "" && cli.IsStructured(i.output) {
 		return nil
 	}
