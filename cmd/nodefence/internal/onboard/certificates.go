@@ -21,13 +21,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// shownCertificate is the certificate that one endpoint shows.
+// shownCertificate is the certificate that an endpoint presented.
 type shownCertificate struct {
 	Pin
 	endpoint *setup.Endpoint
 }
 
-// certificatesOf looks at the certificates of all endpoints that may have one. Nothing secret is sent.
+// certificatesOf fetches the certificates of the endpoints that may have one. It sends no
+// credentials.
 func certificatesOf(ctx context.Context, registry providers.Registry, endpoints []*setup.Endpoint, timeout time.Duration) []shownCertificate {
 	drivers := map[string]providers.Driver{}
 	for _, name := range setup.Drivers {
@@ -68,7 +69,7 @@ func (s shownCertificate) what() string {
 	return "certificate"
 }
 
-// lines are what a person compares, in the form that --accept takes.
+// lines describes the certificate in the format of --accept.
 func (s shownCertificate) lines() string {
 	c := s.Certificates[0]
 	issuer := "signed by " + c.Issuer
@@ -89,8 +90,8 @@ func (s shownCertificate) lines() string {
 	return fmt.Sprintf("%s\n%s %s\n", about, s.endpoint.Address, c.Fingerprint)
 }
 
-// showCertificates writes all of them, and warns of a key that several machines have: whoever has taken it out of one can
-// answer for the others.
+// showCertificates prints the certificates. It warns of a shared one, because a key stolen from one
+// machine can impersonate the others.
 func showCertificates(out io.Writer, shown []shownCertificate) {
 	first := map[string]string{}
 	for _, s := range shown {
@@ -104,17 +105,16 @@ func showCertificates(out io.Writer, shown []shownCertificate) {
 	}
 }
 
-// accepted are the certificates that somebody has accepted: their fingerprints, with the address for which that holds, or
-// with an empty one.
+// accepted maps accepted fingerprints to their addresses. An empty address matches any.
 type accepted map[string][]string
 
 var fingerprintIn = regexp.MustCompile(`(?i)(?:[0-9a-f]{2}:){31}[0-9a-f]{2}|\b[0-9a-f]{64}\b`)
 
-// caption is what consoles, openssl and ssh-keygen write before a fingerprint, and no address.
+// caption matches the text that consoles, openssl and ssh-keygen print before a fingerprint.
 var caption = regexp.MustCompile(`(?i)(^|[\s(])(fingerprint|sha-?(256)?)([\s:=()]|$)|^\d+\s+$`)
 
-// readAccepted reads a file with a fingerprint on each line, in any form that consoles and openssl have; an address
-// before it limits it to that.
+// readAccepted reads one fingerprint per line, as consoles and openssl print it. An address before
+// the fingerprint restricts it to that address.
 func readAccepted(path string, in io.Reader) (accepted, error) {
 	body, err := cli.ReadText(path, in, config.MaxSize)
 	if err != nil {
@@ -155,7 +155,7 @@ func readAccepted(path string, in io.Reader) (accepted, error) {
 	return all, nil
 }
 
-// normalised gives a fingerprint as certificates here have it.
+// normalised returns a fingerprint in the spelling of certificate.Fingerprint.
 func normalised(fingerprint string) string {
 	if HostKeyIn.MatchString(fingerprint) {
 		return fingerprint
@@ -163,7 +163,6 @@ func normalised(fingerprint string) string {
 	return strings.ToLower(strings.ReplaceAll(fingerprint, ":", ""))
 }
 
-// add takes what somebody has accepted elsewhere.
 func (a accepted) add(more accepted) {
 	for fingerprint, addresses := range more {
 		a[fingerprint] = append(a[fingerprint], addresses...)
@@ -181,7 +180,7 @@ func (a accepted) has(address, fingerprint string) bool {
 
 const NotAccepted = "its certificate was not accepted"
 
-// accept lets passwords go to the machines whose certificates are accepted, and to no others.
+// accept permits passwords only for the endpoints whose certificates are accepted.
 func (a accepted) accept(shown []shownCertificate) {
 	for _, s := range shown {
 		switch {
@@ -194,15 +193,14 @@ func (a accepted) accept(shown []shownCertificate) {
 	}
 }
 
-// compareBeforePassword is said before an account is sent anywhere.
+// compareBeforePassword is printed before any password is sent.
 const compareBeforePassword = `nodefence cannot verify that these addresses belong to your machines. Compare each fingerprint
 with the one on the machine's own console.`
 
 var errNotAccepted = errors.New("you did not answer yes, so no password was sent. To accept only some certificates, save their lines to a file and pass it with --accept")
 
-// askToAccept shows the certificates to a person, and asks once for all of them.
-//
-// bare is how many others are asked by IPMI, which has no certificates.
+// askToAccept prints the certificates and prompts once for all of them. ipmiOnly is the number of
+// other machines, which will be contacted over IPMI without a certificate.
 func askToAccept(ctx context.Context, shown []shownCertificate, ipmiOnly int, in io.Reader, errs io.Writer) (accepted, error) {
 	all := accepted{}
 	for _, s := range shown {
@@ -217,7 +215,7 @@ func askToAccept(ctx context.Context, shown []shownCertificate, ipmiOnly int, in
 	fmt.Fprintf(errs, "\n%s\nSend the password to %s%s? [yes/no] ", compareBeforePassword, count(len(shown), "this machine", "these %d machines"), others)
 	typed := make(chan string, 1)
 	go func() {
-		line, _ := bufio.NewReader(in).ReadString('\n') // a closed terminal has said nothing
+		line, _ := bufio.NewReader(in).ReadString('\n') // a closed terminal means no
 		typed <- line
 	}()
 	select {

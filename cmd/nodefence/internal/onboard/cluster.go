@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/controller/setup"
 )
 
-// The objects by which operators know machines. Where they are in another cluster, there is nothing to read.
+// These resources describe machines. They may be in another cluster.
 var (
 	bareMetalHosts = schema.GroupVersionResource{Group: "metal3.io", Version: "v1alpha1", Resource: "baremetalhosts"}
 	tinkHardware   = schema.GroupVersionResource{Group: "tinkerbell.org", Version: "v1alpha1", Resource: "hardware"}
@@ -26,18 +26,19 @@ var (
 	shiftMachines  = schema.GroupVersionResource{Group: "machine.openshift.io", Version: "v1beta1", Resource: "machines"}
 )
 
-// surroundings are what a cluster says of its machines.
+// clusterInventory holds the Nodes and the machines that the cluster describes.
 type clusterInventory struct {
 	nodes []setup.Node
 	rows  []inventory.Machine
 	notes []string
 
 	cl *cli.Cluster
-	// byConsumer has the Nodes by the objects that stand for their machines, as KIND/NAMESPACE/NAME.
+	// byConsumer maps machine objects, as KIND/NAMESPACE/NAME, to Node names.
 	byConsumer map[string]string
 }
 
-// lookAround reads the Nodes, and what operators know of their machines. What may not be read is noted.
+// readCluster lists the Nodes and the machine resources. A resource that cannot be listed yields a
+// note.
 func readCluster(ctx context.Context, c *cli.Cluster) (*clusterInventory, error) {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -72,7 +73,7 @@ func (s *clusterInventory) list(ctx context.Context, what schema.GroupVersionRes
 	switch {
 	case err == nil:
 		return all.Items
-	case !apierrors.IsNotFound(err): // where there is no such operator, there is nothing to say
+	case !apierrors.IsNotFound(err): // NotFound means that the resource is not installed
 		s.notes = append(s.notes, fmt.Sprintf("skipped %s.%s, which cannot be listed: %v", what.Resource, what.Group, err))
 	}
 	return nil
@@ -83,7 +84,8 @@ func text(u unstructured.Unstructured, path ...string) string {
 	return value
 }
 
-// consumer notes which Node a Machine of Cluster API or OpenShift is, by its own name and by that of its infrastructure.
+// indexMachine records the Node of a Cluster API or OpenShift Machine, and of its infrastructure
+// object.
 func (s *clusterInventory) indexMachine(m unstructured.Unstructured) {
 	node := text(m, "status", "nodeRef", "name")
 	if node == "" {
@@ -95,7 +97,8 @@ func (s *clusterInventory) indexMachine(m unstructured.Unstructured) {
 	}
 }
 
-// ownerOf gives the Node whose provider ID names an object, such as metal3://NAMESPACE/HOST/MACHINE.
+// ownerOf returns the Node whose provider ID names the object, as in
+// metal3://NAMESPACE/HOST/MACHINE.
 func (s *clusterInventory) ownerOf(schemes []string, u unstructured.Unstructured) *setup.Node {
 	for i, n := range s.nodes {
 		for _, scheme := range schemes {
@@ -126,7 +129,7 @@ func (s *clusterInventory) bareMetalHost(host unstructured.Unstructured) {
 	s.add(place, name, address, serial)
 }
 
-// tinkerbell finds the BMC of each piece of hardware.
+// tinkerbell adds the BMC of each Hardware object.
 func (s *clusterInventory) tinkerbell(hardware, machines []unstructured.Unstructured) {
 	hosts := map[string]string{}
 	for _, m := range machines {

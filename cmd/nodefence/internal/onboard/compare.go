@@ -23,14 +23,14 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// compared tells whether a provider's machines are read again. What a provider ID names cannot move, and the files by which
-// libvirt may be trusted lie in the controller's pod.
+// isCompared reports whether a provider's machines are read again. A machine with a provider ID
+// cannot move, and libvirt's known-hosts files exist only in the controller's pod.
 func isCompared(p *config.Provider) bool {
 	return slices.Contains(setup.Drivers, p.DriverName) && (p.DriverName != "libvirt" || len(hostKeysOf(p)) > 0)
 }
 
-// compare says what has changed since a configuration was written. Its accounts and its pinned certificates count as
-// given.
+// compare reports the changes since a configuration was written, using its accounts and pinned
+// certificates.
 func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
 	cfg, err := config.Load(i.config, i.registry)
 	if err != nil {
@@ -67,7 +67,7 @@ func (i *initRun) compare(ctx context.Context, rows []inventory.Machine) error {
 	return i.reportChanges(append(i.changedHosts(pinned), changes...))
 }
 
-// accountOf is the name by which --account gives what a provider logs in with.
+// accountOf returns the provider's account name for --account.
 func accountOf(p *config.Provider) string {
 	if p.From.Secret != nil {
 		return p.From.Secret.Name
@@ -75,7 +75,7 @@ func accountOf(p *config.Provider) string {
 	return p.Name
 }
 
-// configuredAccounts reads those of the configuration, unless --account has them.
+// configuredAccounts reads the configuration's accounts, except those given with --account.
 func (i *initRun) configuredAccounts(ctx context.Context, cfg *config.Configuration) {
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
@@ -98,7 +98,7 @@ func (i *initRun) configuredAccounts(ctx context.Context, cfg *config.Configurat
 	}
 }
 
-// configured says where each node's machine is by the configuration, and which certificates are pinned there.
+// configured returns each node's configured machine, and the pinned certificates.
 func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, accepted) {
 	var known []setup.Configured
 	pinned := accepted{}
@@ -119,7 +119,7 @@ func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, acc
 			}
 			k.Entry = config.NodeMachine{Address: m.Address, System: m.System, Serial: m.Expected.Serial, Fingerprint: cmp.Or(m.Fingerprint, way.Provider().TLS.Fingerprint)}
 			if slices.Contains(setup.Hypervisors, k.Driver) {
-				k.Entry.System = "" // it names the machine, and not the place
+				k.Entry.System = "" // it selects a virtual machine, not an endpoint
 			}
 			k.Hosts = slices.Collect(maps.Keys(hostKeysOf(way.Provider())))
 			if sha := normalised(k.Entry.Fingerprint); sha != "" {
@@ -131,7 +131,7 @@ func (i *initRun) configured(cfg *config.Configuration) ([]setup.Configured, acc
 	return known, pinned
 }
 
-// verified adds the certificates that the configuration trusts by a CA, and not by a fingerprint.
+// addCATrusted adds to pinned the certificates that the configuration trusts through a CA.
 func (i *initRun) addCATrusted(ctx context.Context, cfg *config.Configuration, known []setup.Configured, pinned accepted) {
 	var mu sync.Mutex
 	var fetches errgroup.Group
@@ -147,13 +147,14 @@ func (i *initRun) addCATrusted(ctx context.Context, cfg *config.Configuration, k
 			if err == nil {
 				pinned[sha] = append(pinned[sha], config.SameAddress(k.Entry.Address))
 			}
-			return nil // the certificate is looked at again, and then it is said what is wrong
+			return nil // acceptCertificates fetches it again and reports the problem
 		})
 	}
-	_ = fetches.Wait() // none of them fails
+	_ = fetches.Wait() // never fails
 }
 
-// trustedCertificate connects as the provider would, and gives the fingerprint of the certificate that it trusts.
+// trustedCertificate connects as the provider would, and returns the fingerprint of the verified
+// certificate.
 func trustedCertificate(ctx context.Context, p *config.Provider, address string, timeout time.Duration) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
@@ -181,7 +182,7 @@ func trustedCertificate(ctx context.Context, p *config.Provider, address string,
 		return "", err
 	}
 	defer conn.Close()
-	shown := conn.(*tls.Conn).ConnectionState().PeerCertificates // that is what a tls.Dialer gives
+	shown := conn.(*tls.Conn).ConnectionState().PeerCertificates // tls.Dialer returns a *tls.Conn
 	return providers.FingerprintOf(shown[0]), nil
 }
 
@@ -197,7 +198,7 @@ func (i *initRun) endpointOf(cfg *config.Configuration, k setup.Configured) *set
 	return nil
 }
 
-// goneFrom finds the machines of nodes that are no more, by their groups.
+// goneFrom returns the configured nodes that no longer exist, by group.
 func goneFrom(cfg *config.Configuration, nodes []setup.Node) map[string][]string {
 	gone := map[string][]string{}
 	for _, g := range cfg.Groups {
@@ -211,7 +212,7 @@ func goneFrom(cfg *config.Configuration, nodes []setup.Node) map[string][]string
 	return gone
 }
 
-// tellChanges shows them. The configuration stays as it is.
+// reportChanges prints the changes and returns the exit status.
 func (i *initRun) reportChanges(changes []setup.Change) error {
 	switch {
 	case cli.IsStructured(i.output):

@@ -13,12 +13,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The key of an SSH host is shown, accepted and compared as a certificate is.
+// SSH host keys are shown, accepted and compared like certificates.
 
-// HostKeyIn finds a fingerprint as ssh-keygen prints it.
+// HostKeyIn matches a fingerprint as ssh-keygen prints it.
 var HostKeyIn = regexp.MustCompile(`SHA256:[A-Za-z0-9+/]{43}`)
 
-// lookAtHostKey asks an endpoint that has a key in the place of a certificate.
 func (p *Pin) fetchHostKey(ctx context.Context) {
 	kind, fingerprint, err := p.ssh.ShownHostKey(ctx, p.Endpoint)
 	if err != nil {
@@ -28,7 +27,7 @@ func (p *Pin) fetchHostKey(ctx context.Context) {
 	p.Certificates = []certificate{{Key: kind, Fingerprint: fingerprint}}
 }
 
-// hostKeysOf gives those that a provider pins, by address.
+// hostKeysOf returns the provider's pinned host keys by address.
 func hostKeysOf(p *config.Provider) map[string]string {
 	if d, ok := p.Driver().(providers.HostKeyed); ok {
 		return d.PinnedHostKeys()
@@ -36,7 +35,7 @@ func hostKeysOf(p *config.Provider) map[string]string {
 	return nil
 }
 
-// pinnedHosts gives the hosts whose keys the configuration has, and adds these to pinned.
+// pinnedHosts returns the hosts with configured keys, and adds those keys to pinned.
 func (i *initRun) pinnedHosts(cfg *config.Configuration, pinned accepted) (hosts []inventory.Machine) {
 	for at := range cfg.Providers {
 		p := &cfg.Providers[at]
@@ -49,7 +48,8 @@ func (i *initRun) pinnedHosts(cfg *config.Configuration, pinned accepted) (hosts
 	return hosts
 }
 
-// changedHosts finds those that have another key, or were not read, whether a node's machine is there or not.
+// changedHosts returns the hosts that have a new key or could not be read, even if they run no
+// node.
 func (i *initRun) changedHosts(pinned accepted) (changes []setup.Change) {
 	for _, e := range i.endpoints {
 		shown := i.shown[e]

@@ -30,6 +30,7 @@ type initFlags struct {
 	timeout, pause                   time.Duration
 }
 
+// NewInitCommand returns the init command.
 func NewInitCommand() *cobra.Command {
 	f := initFlags{}
 	cmd := &cobra.Command{
@@ -96,7 +97,7 @@ accept certificates first, a node has no machine, or something has changed; 1 if
 	return cmd
 }
 
-// initialisation is one run of init.
+// initRun is one run of init.
 type initRun struct {
 	initFlags
 	registry  providers.Registry
@@ -109,7 +110,7 @@ type initRun struct {
 	accountList []setup.Account
 	credentials map[string]providers.Credentials
 	endpoints   []*setup.Endpoint
-	// shown are the fingerprints of the certificates that the endpoints have now.
+	// shown holds the endpoints' current fingerprints.
 	shown map[*setup.Endpoint]string
 }
 
@@ -127,7 +128,7 @@ func (i *initRun) validate() error {
 		if _, err := os.Lstat(i.file); err == nil {
 			return fmt.Errorf("--out: %s already exists and will not be overwritten; to see what has changed since it was written, use --config %s", i.file, i.file)
 		}
-		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // now, and not when all machines were read
+		if _, err := os.Stat(filepath.Dir(i.file)); err != nil { // fail before the machines are read
 			return fmt.Errorf("--out: create its directory first: %w", err)
 		}
 	}
@@ -141,7 +142,7 @@ func (i *initRun) run(ctx context.Context) error {
 	if err := i.validate(); err != nil {
 		return err
 	}
-	rows, err := i.readInventories() // what is wrong with a file is said before anybody is asked
+	rows, err := i.readInventories() // a bad file fails before anything is contacted
 	if err != nil {
 		return err
 	}
@@ -185,7 +186,7 @@ func (i *initRun) printf(format string, args ...any) {
 	cli.PrintWrapped(i.errs, format, args...)
 }
 
-// readLists reads the inventories and the ranges.
+// readInventories returns the machines of the inventories and ranges.
 func (i *initRun) readInventories() ([]inventory.Machine, error) {
 	var rows []inventory.Machine
 	for _, name := range i.inventories {
@@ -220,13 +221,13 @@ func (i *initRun) readInventories() ([]inventory.Machine, error) {
 	}
 	if i.ipmi {
 		for at := range rows {
-			rows[at].IPMI = rows[at].IPMI || !rows[at].Guessed // who is asked by IPMI must be known to be there
+			rows[at].IPMI = rows[at].IPMI || !rows[at].Guessed // IPMI is never used for a guessed address
 		}
 	}
 	return rows, nil
 }
 
-// readAccounts reads the files and Secrets with the accounts.
+// readAccounts reads the account files and Secrets.
 func (i *initRun) readAccounts(ctx context.Context) error {
 	i.credentials = map[string]providers.Credentials{}
 	i.names = setup.Names{Namespace: i.namespace, File: "nodefence.yaml", Accounts: map[string]string{}}
@@ -253,14 +254,15 @@ func (i *initRun) readAccounts(ctx context.Context) error {
 	return nil
 }
 
-// trust shows the certificates, and has a person say which are theirs. Those that are known already are not asked for.
+// acceptCertificates fetches the certificates and has the operator accept those that are not in
+// known.
 func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error {
 	setup.Assign(i.endpoints, i.accountList)
 	if len(i.endpoints) == 0 {
 		return nil
 	}
 	timeout := 10 * time.Second
-	if len(i.addresses) > 0 { // at most of a range there is nobody
+	if len(i.addresses) > 0 { // most addresses of a range do not respond
 		timeout /= 2
 	}
 	timeout = min(i.timeout, timeout)
@@ -291,7 +293,7 @@ func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error 
 		approved.add(given)
 	}
 	open := slices.DeleteFunc(slices.Clone(shown), func(s shownCertificate) bool {
-		// Another certificate than the configured one is a change, and no question.
+		// A certificate that differs from the configured one is reported as a change.
 		configured := i.config != "" && slices.ContainsFunc(s.endpoint.Rows, func(r inventory.Machine) bool { return r.Place == i.config })
 		return s.Problem != "" || configured || approved.has(s.endpoint.Address, s.Certificates[0].Fingerprint)
 	})
@@ -306,7 +308,8 @@ func (i *initRun) acceptCertificates(ctx context.Context, known accepted) error 
 	return nil
 }
 
-// ask has somebody at a terminal accept certificates, or prints what --accept takes.
+// requestAcceptance prompts in a terminal. Otherwise it prints the input for --accept and ends the
+// command.
 func (i *initRun) requestAcceptance(ctx context.Context, open []shownCertificate) (accepted, error) {
 	if in := cli.TerminalInput(i.in); in != nil {
 		ipmiOnly := 0

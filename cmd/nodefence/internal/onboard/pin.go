@@ -25,11 +25,12 @@ type pinFlags struct {
 	timeout        time.Duration
 }
 
-// compareFirst is said whenever certificates are shown.
+// compareFirst accompanies every list of certificates.
 const compareFirst = `nodefence cannot verify that these addresses belong to your BMCs. Compare each fingerprint with
 the one on the BMC's own console before you add it to the configuration.
 `
 
+// NewPinCommand returns the pin command.
 func NewPinCommand() *cobra.Command {
 	f := pinFlags{}
 	cmd := &cobra.Command{
@@ -94,7 +95,7 @@ func runPin(ctx context.Context, f pinFlags, addresses []string, out, errs io.Wr
 	return nil
 }
 
-// addressPins takes addresses in every form that the driver redfish takes.
+// addressPins accepts the same addresses as the redfish driver.
 func addressPins(addresses []string) ([]Pin, error) {
 	driver, err := all.Registry()["redfish"](providers.Settings{Name: "pin", Now: time.Now})
 	if err != nil {
@@ -111,7 +112,7 @@ func addressPins(addresses []string) ([]Pin, error) {
 	return pins, nil
 }
 
-// configuredPins finds the machines of the configuration that have certificates.
+// configuredPins returns the configured machines that have certificates.
 func configuredPins(ctx context.Context, f pinFlags, errs io.Writer) ([]Pin, error) {
 	cfg, err := config.Load(f.config, all.Registry())
 	if err != nil {
@@ -154,10 +155,10 @@ func configuredPins(ctx context.Context, f pinFlags, errs io.Writer) ([]Pin, err
 	return pins, nil
 }
 
-// certificatesAtOnce is how many endpoints show theirs at the same time: a range has hundreds at which nobody answers.
+// maxConcurrentFetches is high because a range has hundreds of addresses that time out.
 const maxConcurrentFetches = 32
 
-// lookAt asks all endpoints, some at once.
+// fetchAll fetches the endpoints' certificates concurrently.
 func fetchAll(ctx context.Context, timeout time.Duration, pins []Pin) {
 	slots := make(chan struct{}, maxConcurrentFetches)
 	var wg sync.WaitGroup

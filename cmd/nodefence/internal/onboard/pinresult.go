@@ -18,27 +18,26 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Pin is what one endpoint shows.
+// Pin is the result for one endpoint.
 type Pin struct {
 	Node     string `json:"node"`
 	Group    string `json:"group,omitempty"`
 	Provider string `json:"provider,omitempty"`
 	Endpoint string `json:"endpoint,omitempty"`
-	// Problem is why there is no certificate.
+	// Problem is the reason why there is no certificate.
 	Problem string `json:"problem,omitempty"`
-	// Certificates are the endpoint's own, and those that it shows with it.
+	// Certificates are the endpoint's certificate and its chain.
 	Certificates []certificate `json:"certificates,omitempty"`
-	// Known tells, where the configuration has a fingerprint for the machine, whether it
-	// is this one: "same" or "other".
+	// Known is "same" or "other" if the configuration has a fingerprint for the machine.
 	Known string `json:"known,omitempty"`
-	// Entry is what belongs under machine.nodes.
+	// Entry is the entry for machine.nodes.
 	Entry *config.NodeMachine `json:"entry,omitempty"`
 
-	// ssh is set where the endpoint shows a host key.
+	// ssh is set if the endpoint has an SSH host key.
 	ssh providers.HostKeyed
 }
 
-// certificate is what a person compares.
+// certificate holds the fields that the operator verifies.
 type certificate struct {
 	Subject     string    `json:"subject"`
 	Issuer      string    `json:"issuer"`
@@ -59,14 +58,14 @@ func newPin(driver providers.Driver, node string, entry config.NodeMachine) Pin 
 	var err error
 	p.Endpoint, err = c.TLSEndpoint(entry.Address)
 	if err != nil {
-		// The address may hold a password that somebody put there.
+		// The address may contain a password.
 		p.Problem = err.Error()
 		p.Entry = nil
 	}
 	return p
 }
 
-// look asks the endpoint.
+// fetch sets the certificates or the problem.
 func (p *Pin) fetch(ctx context.Context) {
 	if p.ssh != nil {
 		p.fetchHostKey(ctx)
@@ -91,7 +90,7 @@ func (p *Pin) fetch(ctx context.Context) {
 	p.Entry.Fingerprint = got
 }
 
-// describe takes what the endpoint wrote into its certificate as text of a stranger.
+// describe sanitises the certificate's text, which the endpoint controls.
 func describe(c *x509.Certificate) certificate {
 	out := certificate{
 		Subject: providers.CleanRaw(c.Subject.String()), Issuer: providers.CleanRaw(c.Issuer.String()),
@@ -159,7 +158,7 @@ func (c certificate) validity(now time.Time) string {
 	return ""
 }
 
-// WithColons writes a fingerprint as consoles and openssl do.
+// WithColons formats a fingerprint as BMC consoles and openssl do.
 func WithColons(s string) string {
 	var b strings.Builder
 	for i := 0; i+1 < len(s); i += 2 {
@@ -171,9 +170,8 @@ func WithColons(s string) string {
 	return b.String()
 }
 
-// printEntries writes the configuration that pins what was shown: one `machine` for each
-// group and provider. The rest of the output are YAML comments, so that all of it may be
-// put into a file.
+// printEntries prints one machine section per group and provider. All other output is YAML
+// comments, so it can be saved as a whole.
 func printEntries(out io.Writer, pins []Pin) error {
 	type owner struct{ group, provider string }
 	entries := map[owner]map[string]*config.NodeMachine{}

@@ -27,8 +27,8 @@ func (i *initRun) visit(ctx context.Context) []setup.Machine {
 	return v.Visit(ctx, i.endpoints, i.cluster.nodes)
 }
 
-// strays are the addresses that lead to no node's machine. Those of a range at which nobody has a certificate are only
-// counted: nobody said that somebody is there.
+// strays returns the addresses that lead to no node's machine. It only counts the addresses of a
+// range that presented no certificate.
 func (i *initRun) strays(machines []setup.Machine, pairs []setup.Pair) []setup.Left {
 	var reported []*setup.Endpoint
 	unresponsive := 0
@@ -45,16 +45,16 @@ func (i *initRun) strays(machines []setup.Machine, pairs []setup.Pair) []setup.L
 	return setup.Strays(i.cluster.nodes, reported, machines, pairs)
 }
 
-// InitResult is what -o json gives.
+// InitResult is the output of -o json.
 type InitResult struct {
-	// Nodes are those that have a machine now.
+	// Nodes are the nodes that have a machine.
 	Nodes []initNode `json:"nodes"`
-	// WithoutMachine are nodes, and WithoutNode addresses.
+	// WithoutMachine lists nodes, and WithoutNode lists addresses.
 	WithoutMachine []setup.Left `json:"withoutMachine"`
 	WithoutNode    []setup.Left `json:"withoutNode"`
-	// Configuration is the file, empty where there is nothing to write yet.
+	// Configuration is the generated file, or empty.
 	Configuration string `json:"configuration"`
-	// Next are the commands that follow.
+	// Next are the commands to run next.
 	Next []string `json:"next"`
 }
 
@@ -82,7 +82,7 @@ func resultOf(plan setup.Plan, strays []setup.Left) InitResult {
 	return r
 }
 
-// page is what a person sees beside the file.
+// page returns the summary tables.
 func (r InitResult) page() inspect.Page {
 	var page inspect.Page
 	if len(r.Nodes) > 0 {
@@ -108,7 +108,7 @@ func (r InitResult) page() inspect.Page {
 	return page
 }
 
-// finish writes the file, and says what is left to do.
+// finish writes the configuration and prints the next steps.
 func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	r := resultOf(plan, strays)
 	if len(plan.Groups) > 0 {
@@ -150,7 +150,7 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	return nil
 }
 
-// write puts the configuration where it was asked for. A file that is there already stays as it is.
+// write writes the configuration. It never overwrites a file.
 func (i *initRun) write(text string) error {
 	if text == "" || i.file == "" && cli.IsStructured(i.output) {
 		return nil
@@ -167,7 +167,7 @@ func (i *initRun) write(text string) error {
 	return errors.Join(err, f.Close())
 }
 
-// certificateToAccept is one that a person has to look at.
+// certificateToAccept is a certificate that the operator must verify.
 type certificateToAccept struct {
 	Address string   `json:"address"`
 	Names   []string `json:"names,omitempty"`
