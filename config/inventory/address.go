@@ -8,128 +8,122 @@ import (
 	"net/netip"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
 	"github.com/nodefence/nodefence/config"
 )
 
-// rounded is a large number as spreadsheets show it, without its last digits.
-var rounded = regexp.MustCompile(`^\d([.,]\d+)?[eE]\+\d+$`)
-
-// sshUser is a URI of libvirt with a user name, and without a password.
-var sshUser = regexp.MustCompile(`^(qemu\+\w+://)([\w.-]+)@(.*)$`)
-
-// locate takes an address as people write it: with a mask, as the link to a web page, or as other tools have it.
-func (m *Machine) locate(written string) error {
-	if named := sshUser.FindStringSubmatch(written); named != nil {
-		m.User = named[2]
-		written = named[1] + named[3]
-	}
-	if strings.Contains(written, "@") {
-		return errors.New("the address must not contain a user name or a password")
-	}
-	words := strings.FieldsFunc(written, func(r rune) bool { return strings.ContainsRune(" \t\n\u00a0,;<>\"'", r) })
-	if len(words) == 0 || len(words) > 1 && numbered(words[:1]) < 0 && !strings.Contains(words[0], ".") {
-		return fmt.Errorf("%q is not an address", clip(written)) // "ask Tim"
-	}
-	address := words[0]
-	if scheme, _, isURL := strings.Cut(address, "://"); isURL {
-		return m.locateURL(strings.ToLower(scheme), address)
-	}
-	if prefix, err := netip.ParsePrefix(address); err == nil { // as NetBox has it
-		address = prefix.Addr().String()
-	}
-	address, _, _ = strings.Cut(address, "/")
-	return m.at(address)
-}
-
-// locateURL reads https://, and what Metal3, Ironic and others write: ipmi://, redfish+https://, idrac-virtualmedia://.
-func (m *Machine) locateURL(scheme, address string) error {
-	u, err := url.Parse(address)
-	switch {
-	case err != nil || u.Host == "":
-		return errors.New("the address is not a URL with a host")
-	case scheme == "qemu+ssh", scheme == "qemu+libssh", scheme == "qemu+libssh2":
-		return m.atLibvirt(u.Host, u.Path)
-	case strings.HasPrefix(scheme, "qemu"), strings.HasPrefix(scheme, "xen"), m.Driver == "libvirt":
-		return errLibvirt
-	case strings.HasPrefix(scheme, "ipmi"):
-		m.Driver = "ipmi"
-		m.IPMI = true
-	case scheme == "http" || scheme == "https":
-	case strings.Contains(scheme, "redfish"), strings.Contains(scheme, "virtualmedia"), strings.HasPrefix(scheme, "idrac"), strings.HasPrefix(scheme, "ilo"):
-		m.Driver = "redfish"
-	default:
-		return fmt.Errorf("the address begins with %s://, which init does not support", clip(scheme))
-	}
-	if strings.Contains(u.Path, "/redfish/v1/Systems/") {
-		m.System = strings.TrimSuffix(u.Path, "/")
-	}
-	host := u.Host
-	if port := u.Port(); port == "80" || port == "443" { // a page that leads to the other
-		host = strings.TrimSuffix(host, ":"+port)
-	}
-	return m.at(host)
-}
-
-// at keeps a host or host:port, in one spelling for IPv6.
-func (m *Machine) at(address string) error {
-	if ip, err := netip.ParseAddr(strings.Trim(address, "[]")); err == nil {
-		address = ip.String()
-	}
-	if m.Driver == "libvirt" {
-		return m.atLibvirt(address, "")
-	}
-	if _, port, err := net.SplitHostPort(address); err == nil && port == ipmiPort && m.Driver == "" {
-		m.Driver = "ipmi"
-		m.IPMI = true
-	}
-	m.Address = address
-	return check(address)
-}
-
-var (
-	errLibvirt = errors.New("a libvirt host must be written as qemu+ssh://HOST/system; for other transports, start from config/samples/libvirt.yaml")
-	libvirtURI = regexp.MustCompile(`^qemu\+ssh://([a-z0-9_.-]+|\[[0-9a-f:.]+\])(:\d+)?/(system|session)$`)
-)
-
-// atLibvirt keeps a host that runs QEMU and is reached by SSH, in one spelling.
-func (m *Machine) atLibvirt(host, path string) error {
-	ip, _ := netip.ParseAddr(host) // most are names
-	if ip.Is6() {
-		host = "[" + host + "]"
-	}
-	m.Driver = "libvirt"
-	m.Address = strings.ToLower("qemu+ssh://" + strings.TrimSuffix(host, ":22") + "/" + cmp.Or(strings.Trim(path, "/"), "system"))
-	if !libvirtURI.MatchString(m.Address) {
-		return errLibvirt
-	}
-	return check(m.Address)
-}
-
-// ipmiPort is where nothing else than IPMI is served.
+// ipmiPort serves nothing but IPMI.
 const ipmiPort = "623"
 
-func check(address string) error {
-	if err := config.CheckAddress(address); err != nil {
-		return err
+var (
+	// sshUser matches a libvirt URI with a user name and without a password.
+	sshUser = regexp.MustCompile(`^(qemu\+\w+://)([\w.-]+)@(.*)$`)
+	// mistypedIP is narrow, so that a numeric password is not quoted as a mistyped address.
+	mistypedIP = regexp.MustCompile(`^\d{1,4}(\.\d{1,4}){2,4}$`)
+
+	errLibvirt = errors.New("a libvirt host must be written as qemu+ssh://HOST/system; for other transports, start from config/samples/libvirt.yaml")
+)
+
+// locate sets the machine's address from a value such as 10.0.0.11/24, a link to a login page or a Metal3 URL, and returns
+// the host. Its errors quote only mistyped IP addresses and URL schemes.
+func (m *Machine) locate(written string) (host string, err error) {
+	if named := sshUser.FindStringSubmatch(written); named != nil {
+		m.User, written = named[2], named[1]+named[3]
 	}
-	host, port, err := net.SplitHostPort(address)
-	if err != nil || strings.Contains(address, "://") {
-		host = address
-		port = "1"
+	words := strings.FieldsFunc(written, func(r rune) bool { return isBlank(r) || strings.ContainsRune(`,;<>"'()`, r) })
+	switch {
+	case strings.Contains(written, "{{"):
+		return "", errors.New("the value is a template that init cannot evaluate")
+	case strings.Contains(written, "@"):
+		return "", errors.New("the address must not contain a user name or a password")
+	case len(words) == 0, len(words) > 1 && !isLiteral(words[0]) && !isQualifiedName(words[0]): // "ask Tim"
+		return "", errNotAddress
+	case slices.ContainsFunc(words[1:], isIP):
+		return "", errors.New("the value has more than one address")
+	case urlStart.MatchString(words[0]):
+		return m.locateURL(words[0])
 	}
-	if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 || host == "" || strings.ContainsAny(host, "()=%") {
-		return fmt.Errorf("%s is not an address", clip(address))
+	if network, err := netip.ParsePrefix(words[0]); err == nil && network.Masked() == network && network.Bits() < network.Addr().BitLen()-1 {
+		return "", errors.New("the value is a network; to scan it, use --addresses")
 	}
-	return nil
+	address, path, hasPath := strings.Cut(words[0], "/")
+	if hasPath && !strings.ContainsAny(address, ".:") && !strings.HasPrefix(path, "redfish/") { // "root/password"
+		return "", errNotAddress
+	}
+	m.System = systemPath.FindString("/" + path)
+	return m.setAddress(address, "")
 }
 
-func clip(s string) string {
-	const most = 60
-	if r := []rune(s); len(r) > most {
-		return string(r[:most]) + "…"
+// locateURL reads https:// and the schemes of Metal3 (pkg/hardwareutils/bmc) and libvirt.
+func (m *Machine) locateURL(address string) (host string, err error) {
+	u, err := url.Parse(address)
+	if err != nil || u.Host == "" { // the error quotes the URL
+		return "", errors.New("the address is not a URL with a host")
 	}
-	return s
+	switch scheme := u.Scheme; {
+	case scheme == "qemu+ssh", scheme == "qemu+libssh", scheme == "qemu+libssh2":
+		m.Driver = "libvirt"
+		return m.setAddress(u.Host, u.Path)
+	case strings.HasPrefix(scheme, "qemu"), strings.HasPrefix(scheme, "xen"), m.Driver == "libvirt":
+		return "", errLibvirt
+	case strings.HasPrefix(scheme, "ipmi"), scheme == "libvirt": // Metal3 reaches libvirt through VirtualBMC
+		m.Driver, m.IPMI = "ipmi", true
+	case scheme == "http", scheme == "https":
+	case strings.Contains(scheme, "redfish"), strings.Contains(scheme, "virtualmedia"),
+		slices.ContainsFunc([]string{"idrac", "ilo", "irmc", "ibmc"}, func(product string) bool { return strings.HasPrefix(scheme, product) }):
+		m.Driver = "redfish"
+	default:
+		return "", fmt.Errorf("the address begins with %s://, which init does not support", scheme)
+	}
+	m.System = systemPath.FindString(u.Path)
+	authority := u.Host
+	if port := u.Port(); port == "80" || port == "443" { // port 80 redirects to 443
+		authority = strings.TrimSuffix(authority, ":"+port)
+	}
+	return m.setAddress(authority, "")
+}
+
+// setAddress validates a host or host:port and returns the host. path is the path of a libvirt URI.
+func (m *Machine) setAddress(address, path string) (host string, err error) {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		host, port = strings.Trim(address, "[]"), ""
+	} else if n, err := strconv.ParseUint(port, 10, 16); err != nil || n == 0 {
+		return "", errors.New("the address has a port that is not a number from 1 to 65535")
+	}
+	ip, err := netip.ParseAddr(host)
+	switch {
+	case isMAC(host):
+		return "", errors.New("the value is a MAC address")
+	case err == nil && (!isUnicast(ip) || ip.Zone() != ""):
+		return "", errors.New("the value is not the IP address of a host")
+	case err == nil:
+		host = ip.String()
+	case mistypedIP.MatchString(host):
+		return "", fmt.Errorf("%s is not an IP address; it must have four numbers up to 255, without leading zeros", host)
+	case host != "" && strings.Trim(host, "0123456789.") == "", roundedNumber.MatchString(host):
+		return "", errors.New("the value is a number; if a spreadsheet removed its dots, format the column as text")
+	case !hostName.MatchString(host), strings.Contains(host, ".") && !isDomainName(host):
+		return "", errNotAddress
+	}
+	if port == "" {
+		address = host
+	}
+	switch {
+	case m.Driver == "libvirt":
+		if path = cmp.Or(strings.Trim(path, "/"), "system"); path != "system" && path != "session" {
+			return "", errLibvirt
+		}
+		address = strings.ToLower("qemu+ssh://" + strings.TrimSuffix(net.JoinHostPort(host, cmp.Or(port, "22")), ":22") + "/" + path)
+	case port == ipmiPort && m.Driver == "":
+		m.Driver, m.IPMI = "ipmi", true
+	}
+	if config.CheckAddress(address) != nil { // the error quotes the address
+		return "", errNotAddress
+	}
+	m.Address = address
+	return host, nil
 }

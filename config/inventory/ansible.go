@@ -6,146 +6,104 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+
+	"github.com/nodefence/nodefence/config/inventory/internal/ansible"
 )
 
-// group is one of an Ansible inventory.
-type group struct {
-	hosts    map[string][]field
-	vars     []field
-	children []string
-}
-
-// ansible is an inventory whose groups hand their variables down.
-type ansible map[string]*group
-
-func (a ansible) group(name string) *group {
-	if a[name] == nil {
-		a[name] = &group{hosts: map[string][]field{}}
-	}
-	return a[name]
-}
-
-// list gives the hosts with their variables: their own, those of their groups, and those of all.
-func (a ansible) list(name string) List {
-	hosts := map[string][]field{}
-	for _, g := range slices.Sorted(maps.Keys(a)) {
-		for host, vars := range a[g].hosts {
-			hosts[host] = append(vars[:len(vars):len(vars)], hosts[host]...)
+// readAnsible adds an entry for each host, with the variables that Ansible would give it.
+func (r *fileReader) readAnsible(format string, inv *ansible.Inventory) error {
+	r.format = format
+	if r.dir != nil {
+		files, err := inv.LoadVars(r.dir)
+		if err != nil {
+			return err
+		}
+		if files > 0 {
+			r.format += fmt.Sprintf(" with group_vars and host_vars (files: %d)", files)
 		}
 	}
-	for g := range a {
-		for host := range a.below(g, map[string]bool{}) {
-			if g != "all" {
-				hosts[host] = append(hosts[host], a[g].vars...)
+	hosts, err := inv.Hosts()
+	if err != nil {
+		return err
+	}
+	for _, note := range inv.Notes {
+		r.note("%s", note)
+	}
+	for _, invalid := range inv.Invalid {
+		r.add(entry{place: r.place(invalid.Line), problem: invalid.Reason})
+	}
+	// A group can have hundreds of variables and thousands of hosts, so each source is filtered only once.
+	relevant := map[*ansible.Vars][]variable{}
+	for _, h := range hosts {
+		if r.full() {
+			break
+		}
+		e := entry{place: r.place(h.Line)}
+		e.set(r.schemaKey(roleNode, "inventory_hostname"), h.Name)
+		e.set(r.key("inventory_hostname"), h.Name) // for --column address=inventory_hostname
+		for _, source := range slices.Backward(h.Sources) {
+			if _, done := relevant[source]; !done {
+				relevant[source] = r.relevantVariables(source)
+			}
+			for _, v := range relevant[source] {
+				if _, winner := h.Lookup(v.name); winner != source {
+					r.fields++ // overridden variables also cost time
+					continue
+				}
+				for _, f := range v.fields {
+					e.set(f.column, render(f.value, h, 0))
+				}
 			}
 		}
+		if slices.ContainsFunc(e.fields, func(f field) bool { return f.role == roleAddress && strings.HasPrefix(f.value, "$ANSIBLE_VAULT") }) {
+			e.defect = "has an address that is encrypted with Ansible Vault"
+		}
+		r.add(e)
 	}
-	var l List
-	for _, host := range slices.Sorted(maps.Keys(hosts)) {
-		fields := slices.Concat(hosts[host], a.group("all").vars)
-		fields = slices.DeleteFunc(fields, func(f field) bool { // how Ansible itself logs in to the host
-			return strings.HasPrefix(f.title, "ansible_")
-		})
-		l.host(name, host, fields)
-	}
-	return l
+	return nil
 }
 
-// below gives the hosts of a group and of those in it.
-func (a ansible) below(name string, seen map[string]bool) map[string]bool {
-	hosts := map[string]bool{}
-	if a[name] == nil || seen[name] {
-		return hosts
-	}
-	seen[name] = true
-	for host := range a[name].hosts {
-		hosts[host] = true
-	}
-	for _, child := range a[name].children {
-		maps.Copy(hosts, a.below(child, seen))
-	}
-	return hosts
+// variable is an Ansible variable with the fields that it supplies.
+type variable struct {
+	name   string
+	fields []field
 }
 
-// host makes a machine of what is known of a host by its name.
-func (l *List) host(name, host string, fields []field) {
-	place := fmt.Sprintf("%s, %s", name, clip(host))
-	for _, f := range fields {
-		if r, _ := roleOf(f.title); r == isAddress && strings.Contains(f.value, "{{") {
-			l.note("%s: %s is a template, which only Ansible can evaluate", place, clip(f.title))
-			return
+func (r *fileReader) relevantVariables(source *ansible.Vars) (variables []variable) {
+	for _, name := range slices.Sorted(maps.Keys(source.ByName)) {
+		var e entry
+		source.ByName[name].Scalars(name, func(path, text string) { e.set(r.key(path), text) })
+		if len(e.fields) > 0 {
+			variables = append(variables, variable{name, e.fields})
 		}
 	}
-	if m, ok := l.machine(place, append([]field{{"inventory_hostname", host}}, fields...), false); ok {
-		m.Node = host
-		l.Machines = append(l.Machines, m)
-	}
+	return variables
 }
 
-var (
-	sectionLine = regexp.MustCompile(`^\[([\w.\- ]+)(?::(vars|children))?\]`)
-	variable    = regexp.MustCompile(`([\w.\-]+)\s*=\s*("[^"]*"|'[^']*'|[^\s#]*)`)
-)
+var reference = regexp.MustCompile(`\{\{\s*([A-Za-z_][\w.]*)\s*\}\}`)
 
-// readINI reads an inventory in Ansible's own form.
-func readINI(name string, text []byte) (List, error) {
-	a := ansible{}
-	section := "ungrouped"
-	kind := ""
-	var notes List
-	for i, line := range strings.Split(string(text), "\n") {
-		line = strings.TrimSpace(line)
-		if line == "" || line[0] == '#' || line[0] == ';' {
-			continue
+// render replaces plain references to variables, as in "{{ inventory_hostname }}-ilo". It leaves filters, expressions and
+// references to secrets as they are, which makes the value unusable.
+func render(value string, h ansible.Host, depth int) string {
+	const maxDepth, maxReferences, maxLength = 3, 4, 512
+	if n := strings.Count(value, "{{"); n == 0 || n > maxReferences || depth > maxDepth || len(value) > maxLength {
+		return value
+	}
+	return reference.ReplaceAllStringFunc(value, func(written string) string {
+		path := reference.FindStringSubmatch(written)[1]
+		name, member, nested := strings.Cut(path, ".")
+		n, _ := h.Lookup(name)
+		if nested {
+			n = n.Get(member)
 		}
-		if m := sectionLine.FindStringSubmatch(line); m != nil {
-			section = m[1]
-			kind = m[2]
-			continue
+		switch short, _, _ := strings.Cut(h.Name, "."); {
+		case path == "inventory_hostname":
+			return h.Name
+		case path == "inventory_hostname_short":
+			return short
+		case n.Text == "" || len(n.Text) > maxLength || classifyPath(path).role == roleSecret:
+			return written
 		}
-		word, rest, _ := strings.Cut(line, " ")
-		switch {
-		case kind == "vars":
-			a.group(section).vars = append(a.group(section).vars, variables(line)...)
-		case kind == "children":
-			a.group(section).children = append(a.group(section).children, word)
-		case strings.Contains(word, "["):
-			notes.note("%s, line %d: %s is a range of hosts, which cannot share one BMC", name, i+1, clip(word))
-		default:
-			host := a.group(section).hosts[word]
-			a.group(section).hosts[word] = append(host, variables(rest)...)
-		}
-	}
-	l := a.list(name)
-	l.Notes = append(notes.Notes, l.Notes...)
-	return l, nil
-}
-
-func variables(text string) []field {
-	var fields []field
-	for _, m := range variable.FindAllStringSubmatch(text, -1) {
-		fields = append(fields, field{m[1], strings.Trim(m[2], `"'`)})
-	}
-	return fields
-}
-
-// read reads a group as it stands in YAML.
-func (a ansible) read(name string, body map[string]any, levels int) {
-	if levels == 0 {
-		return
-	}
-	g := a.group(name)
-	hosts, _ := body["hosts"].(map[string]any)
-	for host, vars := range hosts {
-		own, _ := vars.(map[string]any)
-		g.hosts[host] = append(g.hosts[host], flat(own)...)
-	}
-	vars, _ := body["vars"].(map[string]any)
-	g.vars = append(g.vars, flat(vars)...)
-	children, _ := body["children"].(map[string]any)
-	for _, child := range slices.Sorted(maps.Keys(children)) {
-		g.children = append(g.children, child)
-		inner, _ := children[child].(map[string]any)
-		a.read(child, inner, levels-1)
-	}
+		return render(n.Text, h, depth+1)
+	})
 }

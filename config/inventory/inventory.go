@@ -1,141 +1,124 @@
-// Package inventory reads lists of machines as people keep them: tables saved by a spreadsheet, exports of NetBox and
-// Ansible, and plain lists of addresses.
+// Package inventory reads machine inventories: tables, Ansible inventories, Kubernetes manifests and the exports of
+// provisioning tools. It never uses the network.
 //
-// What lives here: which words of a list mean what. What must not: the network. Nobody is asked whether a list is
-// right.
+// A file passes through three steps. format.go recognises its format by structure. The format's reader turns it into
+// entries, which are rows of titled values (entry.go); title.go says what a title means. resolve.go then makes each entry
+// either a Machine or a Skipped.
+//
+// Inventories often contain passwords. Errors, notes and reasons therefore quote no value, except one that was
+// identified as a name or an address.
 package inventory
 
 import (
-	"bytes"
-	"encoding/json"
-	"errors"
 	"fmt"
-	"regexp"
-
-	"github.com/nodefence/nodefence/providers/textfile"
+	"io/fs"
 )
 
 const (
-	// MaxSize bounds a file, in bytes.
+	// MaxSize is the maximum size of a file, in bytes.
 	MaxSize = 32 << 20
-	// MaxMachines bounds a list.
+	// MaxMachines is the maximum number of machines in a file.
 	MaxMachines = 10000
+
+	maxNotes = 20
 )
 
-// Machine is what a list says of one machine. What it does not say is empty.
+// Machine is one machine of an inventory. Fields that the inventory omits are empty.
+//
+// Only Place, Node, Address, System and Driver are safe to print. The other fields are unchecked text from the file.
 type Machine struct {
-	// Place is where it says so: the file, and the line, row or host.
+	// Place is the file, and the line, row or entry in it.
 	Place string
-	// Node is the name of the host, as it is written there.
+	// Node is the host name as written.
 	Node string
-	// Address is that of the BMC, or of the hypervisor: a host, host:port, or a URL where the driver takes one.
+	// Address is the address of the BMC or hypervisor: a host, host:port, or a URL if the driver takes one.
 	Address string
-	// System is the path of the ComputerSystem, where a URL has named one.
+	// System is the path of the Redfish ComputerSystem.
 	System string
-	// Driver speaks to the machine, if the list says so.
+	// Driver is the driver that the inventory asks for.
 	Driver string
-	// IPMI is set where the list says that the BMC speaks it, beside whatever else.
+	// IPMI is set if the inventory says that the BMC supports IPMI, possibly among other protocols.
 	IPMI bool
-	// Account is the name by which the account is known, and User the one by which it logs in.
+	// Account is the name of the account to use, and User is its user name.
 	Account, User string
-	// UUID and Serial are the machine's own.
+	// UUID and Serial identify the machine.
 	UUID, Serial string
 	// Model is the vendor and the model.
 	Model string
-	// Guessed is set where the address only lies in a range: there may be nobody.
+	// Guessed is set if the address only comes from a range, so that there may be no machine.
 	Guessed bool
 }
 
-// List is one inventory.
+// List is the content of one inventory. Each of its entries is in either Machines or Skipped.
 type List struct {
 	Machines []Machine
-	// Notes say what was passed over, or taken in a way that somebody should know of. They hold no secrets.
+	// Notes describe input that was ignored or interpreted. They contain no secrets.
 	Notes []string
-
-	unsaid int // notes beyond what people read
+	// Format names the format that was recognised.
+	Format string
+	// Columns are the columns or keys that supplied values, in the order of their fields.
+	Columns []Column
+	Skipped []Skipped
 }
 
-func (l *List) note(format string, args ...any) {
-	const most = 20
-	if len(l.Notes) >= most {
-		l.unsaid++
-		return
+// Column is a column or key that supplied a field of Machine.
+type Column struct {
+	// Field is the field's name, as in Reader.Columns.
+	Field string `json:"field"`
+	// Title describes the column, such as `column "iDRAC"`, `column 3` or `key "bmc.address"`.
+	Title string `json:"title"`
+}
+
+// Skipped is an entry that yields no machine.
+type Skipped struct {
+	Place string `json:"place"`
+	// Node is the entry's host name, if it has one.
+	Node string `json:"node,omitempty"`
+	// Reason is a predicate, such as "has no BMC address".
+	Reason string `json:"reason"`
+}
+
+// String returns the place, the name and the reason.
+func (s Skipped) String() string {
+	if s.Node == "" {
+		return s.Place + ": " + s.Reason
 	}
-	l.Notes = append(l.Notes, fmt.Sprintf(format, args...))
+	return s.Place + ": " + s.Node + " " + s.Reason
 }
 
-var (
-	zipped    = []byte("PK\x03\x04")
-	oldOffice = []byte("\xd0\xcf\x11\xe0")
-	// iniSection and iniHost are lines of an Ansible inventory in its own form.
-	iniSection = regexp.MustCompile(`(?m)^\s*\[[\w.:\- ]+\]\s*([#;].*)?$`)
-	iniHost    = regexp.MustCompile(`(?m)^\s*[\w.\-\[\]:]+(\s+\w+=("[^"]*"|'[^']*'|\S*))+\s*(#.*)?$`)
-	// yamlMapping is the first line of what is neither a table nor a list of addresses.
-	yamlMapping = regexp.MustCompile(`\A(\s*(#.*)?\n)*(---\s*(#.*)?\n(\s*(#.*)?\n)*)?\s*(- )?["']?[\w.\-]+["']?:(\s|\z)`)
-)
+// Reader reads inventories with options.
+type Reader struct {
+	// Columns override the recognition of titles. Each is FIELD=TITLE, where TITLE is a column's title or number, or a
+	// key. An empty TITLE ignores the field. If a field is repeated, an entry uses the first title for which it has a value.
+	Columns []string
+	// Dir, if set, is the directory of the file. It may hold Ansible's group_vars and host_vars.
+	Dir fs.FS
+}
 
-// Read reads a list. The name is that of the file, for the places. The error says what to do with a file that is
-// none.
-func Read(name string, data []byte) (List, error) {
+// Read reads an inventory. name is the file's name, for messages. If the file is ambiguous or lists no machine, the
+// error says how to proceed.
+func (o Reader) Read(name string, data []byte) (List, error) {
 	if len(data) > MaxSize {
 		return List{}, fmt.Errorf("%s has more than %d bytes", name, MaxSize)
 	}
-	l, err := read(name, data)
-	if err != nil {
-		return List{}, fmt.Errorf("%s: %w", name, err)
-	}
-	if len(l.Machines) > MaxMachines {
-		return List{}, fmt.Errorf("%s: has %d machines, but the limit is %d; list only the machines of this cluster", name, len(l.Machines), MaxMachines)
-	}
-	if l.unsaid > 0 {
-		l.Notes = append(l.Notes, fmt.Sprintf("%s: and %d more like these", name, l.unsaid))
-	}
-	if len(l.Machines) == 0 {
-		return List{}, fmt.Errorf("%s: %w%s", name, errNothing, firstNote(l))
-	}
-	return l, nil
-}
-
-// errNothing is the cause when a file names no machine.
-var errNothing = errors.New(`lists no machines; a table needs a header row with columns such as "BMC address" and "hostname", and a plain list needs one address per line`)
-
-func firstNote(l List) string {
-	if len(l.Notes) == 0 {
-		return ""
-	}
-	return "; " + l.Notes[0]
-}
-
-func read(name string, data []byte) (List, error) {
-	switch {
-	case bytes.HasPrefix(data, zipped):
-		return readWorkbook(name, data)
-	case bytes.HasPrefix(data, oldOffice):
-		return List{}, errors.New("is an old-format or password-protected Excel workbook; save it as .xlsx without a password, or as CSV")
-	}
-	text, err := textfile.Decode(data)
+	r, err := newFileReader(name, o)
 	if err != nil {
 		return List{}, err
 	}
-	if bytes.IndexByte(text, 0) >= 0 {
-		return List{}, errors.New("is neither text nor a workbook; save it as CSV or .xlsx")
+	if err := r.read(data); err != nil {
+		return List{}, fmt.Errorf("%s: %w", name, err)
 	}
-	text = bytes.ToValidUTF8(text, []byte("?")) // names of hosts and addresses have none of what is lost
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
-	begin := bytes.TrimSpace(text)
-	switch {
-	case len(begin) == 0:
-		return List{}, errors.New("is empty")
-	case json.Valid(begin) && (begin[0] == '{' || begin[0] == '['):
-		return readJSON(name, begin)
-	case begin[0] == '<': // many tools call that .xls
-		return List{}, errors.New("is a web page; open it in a spreadsheet and save it as .xlsx or CSV")
-	case begin[0] == '{':
-		return List{}, fmt.Errorf("invalid JSON: %w", json.Unmarshal(begin, new(any)))
-	case iniSection.Match(text), iniHost.Match(text):
-		return readINI(name, text)
-	case yamlMapping.Match(text):
-		return readYAML(name, text)
+	return r.resolve()
+}
+
+// Read is Reader.Read without options. Its Notes also describe the first skipped entries.
+func Read(name string, data []byte) (List, error) {
+	l, err := Reader{}.Read(name, data)
+	for _, s := range l.Skipped[:min(len(l.Skipped), maxNotes)] {
+		l.Notes = append(l.Notes, s.String())
 	}
-	return readTable(name, string(text)), nil
+	if more := len(l.Skipped) - maxNotes; more > 0 {
+		l.Notes = append(l.Notes, fmt.Sprintf("%s: and %d more like these", name, more))
+	}
+	return l, err
 }

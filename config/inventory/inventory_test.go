@@ -62,18 +62,18 @@ func TestRead(t *testing.T) {
 				"node-2,,,HPE,HPE ProLiant,,https://ilo-2.example.com/,no,Redfish,root,s3cret,\n",
 			want: "node-1, at 10.0.0.11, account bmc, user root, uuid 4c4c4544-0044-5a10-8031-c4c04f4d3232, serial 0123, model Dell Inc. R6515, also IPMI\n" +
 				"node-2, at ilo-2.example.com, by redfish, user root, model HPE ProLiant\n",
-			notes: `the column "BMC Password" is ignored; pass passwords with --account`,
+			notes: `column "BMC Password" is ignored; pass passwords with --account`,
 		},
 		"what is missing or wrong is said": {
 			in:    "name,bmc\nnode-1,10.0.0.11\nnode-2,\nnode-3,10.0.0.311\nnode-4,n/a\nnode-5,ask Tim\n\nname,bmc\n# later\nTotal: 5\n",
 			want:  "node-1, at 10.0.0.11\n",
-			notes: "line 3: lists node-2 without a BMC address\nlist, line 4: 10.0.0.311 is not an IP address",
+			notes: "line 3: node-2 has no BMC address\nlist, line 4: node-3 has no usable address: 10.0.0.311 is not an IP address",
 		},
 		"rounded by a spreadsheet": {
 			in: "name;oob ip;serial number\nnode-1;10.0.0.11;1,23457E+11\n", want: "node-1, at 10.0.0.11\n", notes: "was rounded by a spreadsheet",
 		},
 		"a column that says only IP": {
-			in: "host;ip\nnode-1;10.0.0.11\n", want: "node-1, at 10.0.0.11\n", notes: `init uses the column "ip"`,
+			in: "host;ip\nnode-1;10.0.0.11\n", want: "node-1, at 10.0.0.11\n", notes: `init uses column "ip"`,
 		},
 		"the host's own address beside the BMC's": {
 			in: "Name,IP address,IPMI IP\nnode-1,192.168.1.1,10.0.0.11\n", want: "node-1, at 10.0.0.11, also IPMI\n",
@@ -96,14 +96,14 @@ func TestRead(t *testing.T) {
 			in:   "# rack 1\n10.0.0.11\n 10.0.0.12:8443 \r\n\nhttps://10.0.0.13/redfish/v1/Systems/1\n2001:db8::1\n[2001:DB8::2]:443\nipmi://10.0.0.14:6230\n10.0.0.16:623\n10.0.0.15/24\n",
 			want: "at 10.0.0.11\nat 10.0.0.12:8443\nat 10.0.0.13, system /redfish/v1/Systems/1\nat 2001:db8::1\nat [2001:DB8::2]:443\nat 10.0.0.14:6230, by ipmi\nat 10.0.0.16:623, by ipmi\nat 10.0.0.15\n",
 		},
-		"a list with names": {in: "node-1 10.0.0.11\n10.0.0.12  node-2 # new\nRechner Adresse\n", want: "node-1, at 10.0.0.11\nnode-2, at 10.0.0.12\n", notes: "line 3: has no address"},
+		"a list with names": {in: "node-1 10.0.0.11\n10.0.0.12  node-2 # new\nRechner Adresse\n", want: "node-1, at 10.0.0.11\nnode-2, at 10.0.0.12\n", notes: "line 3: has no BMC address"},
 		"names alone":       {in: "bmc-1.example.com\nbmc-2.example.com\n", want: "at bmc-1.example.com\nat bmc-2.example.com\n"},
 		"names of both":     {in: "node-1;bmc-1\nnode-2;bmc-2\n", want: "node-1, at bmc-1\nnode-2, at bmc-2\n"},
 		"Ansible": {
 			in: "[all:vars]\nipmi_user=root\nansible_user=admin\n\n[workers]\nnode-1 ansible_host=192.168.1.1 bmc_address=10.0.0.11 # new\nnode-2 bmc_address='10.0.0.12'\nnode-3 ansible_host=192.168.1.3\n" +
 				"[old]\nnode-4 bmc_address={{ inventory_hostname }}.bmc\nnode[5:7]\n[racks:children]\nold\n[racks:vars]\nbmc_protocol=ipmi\n[old]\nnode-8 ipmi_host=10.0.0.18\n",
 			want:  "node-1, at 10.0.0.11, user root\nnode-2, at 10.0.0.12, user root\nnode-8, at 10.0.0.18, by ipmi, user root\n",
-			notes: "node[5:7] is a range of hosts",
+			notes: "line 11: node7 has no BMC address",
 		},
 		"Ansible in YAML": {
 			in:   "# our racks\n---\nall:\n  vars: {bmc_user: root}\n  children:\n    workers:\n      hosts:\n        node-1: {bmc_ip: 10.0.0.11, serial: 0123}\n        node-2:\n          ansible_host: 192.168.1.2\n          bmc: {address: 10.0.0.12, password: !vault s3cret}\n",
@@ -194,7 +194,7 @@ func TestNoList(t *testing.T) {
 		"{\"results\": [":                "invalid JSON",
 		"{\"results\": []}":              "lists no machines",
 		"name,bmc\n":                     "lists no machines",
-		"name,bmc\nnode-1,\n":            "lists node-1 without a BMC address",
+		"name,bmc\nnode-1,\n":            "node-1 has no BMC address",
 		"a\x00b\x00":                     "save it as UTF-8",
 		"all:\n  hosts:\n\tnode-1: {}\n": "invalid YAML",
 		strings.Repeat("10.0.0.1\n", inventory.MaxMachines+1):           "the limit is 10000",
@@ -217,6 +217,9 @@ func TestNoList(t *testing.T) {
 func FuzzRead(f *testing.F) {
 	for _, in := range []string{german, "a: &a {b: *a}", "[x]\na b=c", "10.0.0.1", `{"results": [{"name": "a", "oob_ip": {"address": "10.0.0.1/24"}}]}`, "a|b\n", "- - - 1"} {
 		f.Add([]byte(in))
+	}
+	for _, format := range formats {
+		f.Add(format.write(f, []host{{"node-1", "192.0.2.101"}, {"node-2", ""}}, "s3cret"))
 	}
 	f.Fuzz(func(t *testing.T, in []byte) {
 		l, err := inventory.Read("list", in)

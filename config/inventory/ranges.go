@@ -7,16 +7,15 @@ import (
 	"strings"
 )
 
-// MaxRange bounds how many addresses one range may have.
+// MaxRange is the maximum number of addresses in a range.
 const MaxRange = 1024
 
-// Range gives the addresses of a network (10.0.0.0/24), or of a range (10.0.0.10-10.0.0.50, 10.0.0.10-50). Those of a
-// network that are no host's are left out.
+// Range returns the host addresses of a network (10.0.0.0/24) or a range (10.0.0.10-10.0.0.50, 10.0.0.10-50).
 func Range(text string) ([]Machine, error) {
 	text = strings.TrimSpace(text)
 	first, last, err := bounds(text)
 	if err != nil {
-		return nil, fmt.Errorf("%q %w", clip(text), err)
+		return nil, fmt.Errorf("%q %w", shorten(text), err)
 	}
 	var all []Machine
 	for ip := first; ip.IsValid() && !last.Less(ip); ip = ip.Next() {
@@ -38,8 +37,8 @@ func bounds(text string) (first, last netip.Addr, err error) {
 		}
 		to = strings.TrimSpace(to)
 		if !strings.ContainsAny(to, ".:") { // only the last part
-			cut := strings.LastIndexAny(from, ".:")
-			to = strings.TrimSpace(from)[:cut+1] + to
+			from = strings.TrimSpace(from)
+			to = from[:strings.LastIndexAny(from, ".:")+1] + to
 		}
 		last, err = netip.ParseAddr(to)
 		if err != nil || first.Is4() != last.Is4() || last.Less(first) {
@@ -64,7 +63,7 @@ func bounds(text string) (first, last netip.Addr, err error) {
 	for range 1<<hosts - 1 {
 		last = last.Next()
 	}
-	if first.Is4() && hosts > 1 { // the network's own address, and the one for all
+	if first.Is4() && hosts > 1 { // omit the network and broadcast addresses
 		first = first.Next()
 		last = last.Prev()
 	}

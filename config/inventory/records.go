@@ -1,192 +1,160 @@
 package inventory
 
 import (
-	"encoding/json"
-	"errors"
-	"fmt"
-	"maps"
+	"cmp"
 	"slices"
-	"strconv"
+	"strings"
 
-	"go.yaml.in/yaml/v3"
+	"github.com/nodefence/nodefence/config/inventory/internal/document"
 )
 
-// deepest is how many levels of a document are looked at.
-const deepest = 20
-
-// readJSON reads what NetBox's API gives, what `ansible-inventory --list` prints, and other lists of objects.
-func readJSON(name string, text []byte) (List, error) {
-	var document any
-	if err := json.Unmarshal(text, &document); err != nil {
-		return List{}, err
-	}
-	return readDocument(name, document)
+// record is a part of a document that should describe a machine.
+type record struct {
+	line int32
+	entry
 }
 
-// readYAML reads an Ansible inventory, and lists of mappings.
-func readYAML(name string, text []byte) (List, error) {
-	var document yaml.Node
-	if err := yaml.Unmarshal(text, &document); err != nil {
-		return List{}, fmt.Errorf("invalid YAML: %w", err)
-	}
-	left := maxNodes
-	return readDocument(name, asWritten(&document, deepest, &left))
+func (rec record) has(want role) bool {
+	return slices.ContainsFunc(rec.fields, func(f field) bool { return f.role == want && f.rank != keyNameRank })
 }
 
-// maxNodes bounds what aliases can make of a document.
-const maxNodes = 1 << 20
+// keyNameRank puts the key of a record after all the name fields in it.
+const keyNameRank = 1000
 
-// asWritten gives a document with all values as their text: the serial number 0123 is no octal number.
-func asWritten(n *yaml.Node, levels int, left *int) any {
-	if *left--; *left < 0 || levels < 0 {
-		return nil
-	}
-	switch n.Kind {
-	case yaml.DocumentNode:
-		return asWritten(n.Content[0], levels, left)
-	case yaml.AliasNode:
-		return asWritten(n.Alias, levels-1, left)
-	case yaml.SequenceNode:
-		list := make([]any, 0, len(n.Content))
-		for _, item := range n.Content {
-			list = append(list, asWritten(item, levels-1, left))
+// readRecords reads YAML or JSON that follows no known schema: lists or maps of records at any depth, a map from names to
+// addresses, or a list of addresses.
+func (r *fileReader) readRecords(root document.Node) {
+	w := recordWalker{fileReader: r, isMachine: func(rec record) bool { return rec.has(roleAddress) }}
+	records, found := w.walk(root, position{root: true})
+	if !found { // records with unknown keys yield no machine, but show which --column would help
+		w.isMachine = func(rec record) bool {
+			return slices.ContainsFunc(rec.fields, func(f field) bool { return isIP(f.value) })
 		}
-		return list
-	case yaml.MappingNode:
-		body := map[string]any{}
-		for i := 0; i+1 < len(n.Content); i += 2 {
-			value := asWritten(n.Content[i+1], levels-1, left)
-			if merged, ok := value.(map[string]any); ok && n.Content[i].Value == "<<" {
-				maps.Copy(body, merged)
-				continue
-			}
-			body[n.Content[i].Value] = value
-		}
-		return body
-	default:
+		w.skipRoot = true
+		records, found = w.walk(root, position{root: true})
 	}
-	if n.ShortTag() == "!!null" {
-		return nil
+	if !found && !r.isNamed(roleAddress) {
+		records = append(records, r.pairs(root)...)
 	}
-	return n.Value
+	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.line, b.line) })
+	for _, rec := range records {
+		rec.place = r.place(int(rec.line))
+		r.add(rec.entry)
+	}
 }
 
-func readDocument(name string, document any) (List, error) {
-	if list, ok := document.([]any); ok {
-		return records(name, list), nil
-	}
-	body, ok := document.(map[string]any)
-	if !ok {
-		return List{}, errors.New("is neither a list of machines nor an Ansible inventory")
-	}
-	if meta, ok := body["_meta"].(map[string]any); ok { // `ansible-inventory --list`
-		var l List
-		hosts, _ := meta["hostvars"].(map[string]any)
-		for _, host := range slices.Sorted(maps.Keys(hosts)) {
-			own, _ := hosts[host].(map[string]any)
-			l.host(name, host, flat(own))
-		}
-		return l, nil
-	}
-	if list := longest(body, deepest); list != nil {
-		l := records(name, list)
-		if next, _ := body["next"].(string); next != "" {
-			l.Notes = append([]string{fmt.Sprintf("%s: is only the first page of results; request all of them with ?limit=0", name)}, l.Notes...)
-		}
-		return l, nil
-	}
-	a := ansible{}
-	var l List
-	for _, key := range slices.Sorted(maps.Keys(body)) {
-		switch value := body[key].(type) {
-		case map[string]any:
-			if value["hosts"] != nil || value["children"] != nil || value["vars"] != nil {
-				a.read(key, value, deepest)
-				continue
-			}
-			l.host(name, key, flat(value))
-		case string: // node-1: 10.0.0.11
-			l.host(name, key, []field{{"bmc", value}})
-		}
-	}
-	groups := a.list(name)
-	return List{Machines: append(l.Machines, groups.Machines...), Notes: append(l.Notes, groups.Notes...)}, nil
+type recordWalker struct {
+	*fileReader
+	isMachine func(record) bool
+	skipRoot  bool
 }
 
-// longest finds the longest list of objects in a document.
-func longest(body map[string]any, levels int) (found []any) {
-	for _, key := range slices.Sorted(maps.Keys(body)) {
-		var list []any
-		switch value := body[key].(type) {
-		case []any:
-			if len(value) > 0 {
-				if _, ok := value[0].(map[string]any); ok {
-					list = value
-				}
-			}
-		case map[string]any:
-			if levels > 0 && value["hosts"] == nil && key != "hosts" && key != "children" && key != "vars" {
-				list = longest(value, levels-1)
+type position struct{ root, inList, inMachine bool }
+
+// walk returns the records at and below n, and reports whether one of them is a machine. The siblings of a machine are
+// records too, so that they are counted.
+func (w recordWalker) walk(n document.Node, at position) (records []record, found bool) {
+	self := w.record(n)
+	own := n.Kind == document.Map && w.isMachine(self)
+	if at.root && own { // unless its other keys are host names, as in {vcenter: …, node-1: …}
+		own = !w.skipRoot && (self.has(roleNode) || slices.ContainsFunc(self.fields, func(f field) bool { return f.role == roleAddress && (f.exact || f.certain) }) &&
+			!slices.ContainsFunc(self.fields, func(f field) bool { return f.role == roleUnknown && isIP(f.value) }))
+	}
+	if !own && !at.inMachine && w.isAddressCollection(n) {
+		return w.pairs(n), true
+	}
+	var siblings, belowSiblings []record
+	isCollection := false
+	for _, item := range n.Items {
+		var below []record
+		var foundBelow bool
+		switch isContainer := item.Kind == document.Map || item.Kind == document.List; {
+		case !isContainer && n.Kind == document.Map && !isIP(item.Text), own && item.Kind != document.List && (!isContainer || isGroupKey(item.Key)):
+			continue
+		case isContainer && !isSecretKey(item.Key):
+			below, foundBelow = w.walk(item, position{inList: n.Kind == document.List, inMachine: at.inMachine || own && !at.root})
+		}
+		found = found || foundBelow
+		isCollection = isCollection || foundBelow && item.Kind == document.Map && below[0].line == item.Line
+		if foundBelow || item.Kind == document.List && n.Kind == document.Map {
+			records = append(records, below...)
+		} else {
+			siblings, belowSiblings = append(siblings, w.record(item)), append(belowSiblings, below...)
+		}
+	}
+	switch {
+	case own:
+		return append([]record{self}, records...), true
+	case !at.root && found && len(records) == 1 && self.has(roleNode) && !records[0].has(roleNode): // {name: …, lights: {bmc_ip: …}}
+		self.fields = append(self.fields, records[0].fields...)
+		return []record{self}, true
+	case !found && at.inList && !at.inMachine && self.has(roleNode):
+		return []record{self}, false
+	case isCollection:
+		for _, s := range siblings {
+			s.fields = slices.DeleteFunc(s.fields, func(f field) bool { return f.role != roleNode })
+			records = append(records, s)
+		}
+		return records, true
+	}
+	return append(records, belowSiblings...), found
+}
+
+// record returns the values of n's own keys and of its groups, such as bmc.
+func (w recordWalker) record(n document.Node) record {
+	rec := record{line: n.Line}
+	if n.Kind != document.Map || isSecretKey(n.Key) {
+		return rec
+	}
+	var collect func(n document.Node, prefix string)
+	collect = func(n document.Node, prefix string) {
+		for _, item := range n.Items {
+			if item.Kind != document.Map && item.Kind != document.List {
+				rec.set(w.key(prefix+item.Key), item.Text)
+			} else if item.Kind == document.Map && isGroupKey(item.Key) {
+				collect(item, prefix+item.Key+".")
 			}
 		}
-		if len(list) > len(found) {
-			found = list
+	}
+	collect(n, "")
+	for _, named := range w.named {
+		if value := n.Get(named.title).Text; value != "" && strings.Contains(named.title, ".") {
+			rec.set(w.key(named.title), value)
 		}
 	}
-	return found
-}
-
-func records(name string, list []any) List {
-	var l List
-	for i, item := range list {
-		body, _ := item.(map[string]any)
-		fields := flat(body)
-		place := fmt.Sprintf("%s, entry %d", name, i+1)
-		if m, ok := l.machine(place, fields, false); ok {
-			l.Machines = append(l.Machines, m)
-		}
+	name := w.schemaKey(roleNode, "")
+	name.rank = keyNameRank
+	if n.Key != "" && !isGroupKey(n.Key) {
+		rec.set(name, n.Key)
 	}
-	return l
+	return rec
 }
 
-// flat gives the fields of an object as text. What is an object itself, as most in NetBox are, stands for its address
-// or its name; custom fields stand beside the others.
-func flat(body map[string]any) []field {
-	var fields []field
-	for _, key := range slices.Sorted(maps.Keys(body)) {
-		switch value := body[key].(type) {
-		case string:
-			fields = append(fields, field{key, value})
-		case nil, []any:
-		case map[string]any:
-			fields = append(fields, inner(key, value)...)
-		case float64: // a serial number of digits
-			fields = append(fields, field{key, strconv.FormatFloat(value, 'f', -1, 64)})
-		default:
-			fields = append(fields, field{key, fmt.Sprint(value)})
-		}
-	}
-	return fields
+// isAddressCollection reports whether n is a list or map of addresses under a key such as bmc_addresses.
+func (w recordWalker) isAddressCollection(n document.Node) bool {
+	m := classify(n.Key)
+	return m.exact && m.role == roleAddress && m.subject == bmc && !w.isNamed(roleAddress) &&
+		slices.ContainsFunc(n.Items, func(item document.Node) bool { return isLiteral(item.Text) || isQualifiedName(item.Text) })
 }
 
-func inner(key string, value map[string]any) []field {
-	if key == "custom_fields" || key == "bmc" {
-		fields := flat(value)
-		for i := range fields {
-			if key == "bmc" { // bmc: {address: …}
-				fields[i].title = "bmc " + fields[i].title
+// pairs returns a record for each scalar of a list of addresses, or of a map from host names to addresses. A key that is a
+// known title, such as password or gateway, is not a host name.
+func (r *fileReader) pairs(n document.Node) (records []record) {
+	address := r.schemaKey(roleAddress, "")
+	address.meaning, address.certain, address.untitled = meaning{role: roleAddress, subject: bmc}, false, true
+	for _, item := range n.Items {
+		rec := record{line: item.Line}
+		title := classify(item.Key)
+		isSetting := title.role == roleSecret || title.exact && title.role != roleUnknown || strings.Contains(item.Key, "_")
+		if n.Kind == document.List || hostName.MatchString(item.Key) && !isSetting {
+			rec.set(address, item.Text)
+			if isLiteral(item.Text) || isQualifiedName(item.Text) || namesBMC(item.Text) || isPlaceholder(item.Text) {
+				rec.set(r.schemaKey(roleNode, ""), item.Key)
 			}
+		} else {
+			rec.problem = "is a setting, not a machine"
 		}
-		return fields
+		records = append(records, rec)
 	}
-	var fields []field
-	if maker, ok := value["manufacturer"].(map[string]any); ok {
-		fields = append(fields, field{"manufacturer", fmt.Sprint(maker["name"])})
-	}
-	for _, name := range []string{"address", "model", "value", "name", "display", "label"} {
-		if text, ok := value[name].(string); ok {
-			return append(fields, field{key, text})
-		}
-	}
-	return fields
+	return records
 }

@@ -1,206 +1,181 @@
 package inventory
 
 import (
-	"encoding/csv"
 	"fmt"
-	"net/netip"
 	"regexp"
 	"slices"
 	"strings"
 )
 
-// row is a line of a table.
+// row is a non-empty line of a table. Its cells are trimmed.
 type row struct {
-	place string
-	cells []string
+	number int
+	cells  []string
+	// links holds the targets of hyperlinks by cell index.
+	links map[int]string
+	// aligned is the line itself, if its cells are separated by white space.
+	aligned    string
+	afterBlank bool
+	// problem is the reason to skip the row, if splitting has found one.
+	problem string
 }
 
-// separators are those of tables in text: what Excel writes here and there, what is pasted from a terminal, and blanks.
-var separators = []string{",", ";", "\t", "|", "  ", " "}
-
-// readTable reads a table, or a list of addresses. Of the separators, the one is meant by which most machines are found.
-func readTable(name, text string) List {
-	if first, rest, _ := strings.Cut(text, "\n"); strings.HasPrefix(strings.ToLower(first), "sep=") { // for Excel
-		text = "\n" + rest
-	}
-	var best *List
-	for _, sep := range separators {
-		var l List
-		if l.table(name, split(name, text, sep)) && (best == nil || len(l.Machines) > len(best.Machines)) {
-			best = &l
-		}
-	}
-	if best == nil {
-		best = &List{}
-		best.plain(name, text)
-	}
-	return *best
-}
-
-// split gives the rows of a table. A cell in quotes may have more than one line.
-func split(name, text, sep string) []row {
-	var rows []row
-	place := func(line int) string { return fmt.Sprintf("%s, line %d", name, line) }
-	if len(sep) > 1 || sep == " " {
-		aligned := regexp.MustCompile(`[ \t]{` + fmt.Sprint(len(sep)) + `,}`)
-		for i, line := range strings.Split(text, "\n") {
-			rows = append(rows, row{place(i + 1), aligned.Split(strings.TrimSpace(line), -1)})
-		}
-		return rows
-	}
-	r := csv.NewReader(strings.NewReader(text))
-	r.Comma = rune(sep[0])
-	r.FieldsPerRecord = -1
-	r.LazyQuotes = true
-	for {
-		cells, err := r.Read()
-		if err != nil {
-			return rows // with lazy quotes that is the end
-		}
-		line, _ := r.FieldPos(0)
-		rows = append(rows, row{place(line), cells})
-	}
-}
-
-// mostAbove is how many lines may stand above the titles of a table.
-const mostAbove = 30
-
-// titlesOf finds the line of titles: the first one that names the BMCs' addresses and says what else is there.
-func titlesOf(rows []row) (at int, hostAddress bool) {
-	for _, hostAddress = range []bool{false, true} {
-		for i, r := range rows[:min(len(rows), mostAbove)] {
-			roles := map[role]bool{}
-			for _, cell := range r.cells {
-				role, _ := roleOf(cell)
-				roles[role] = true
-			}
-			delete(roles, noRole)
-			if roles[isAddress] && (len(roles) > 1 || len(r.cells) == 1) || hostAddress && roles[isHostAddress] && (roles[isNode] || len(r.cells) == 1) {
-				return i, hostAddress
-			}
-		}
-	}
-	return -1, false
-}
-
-// table reads the rows below a line of titles. It tells whether there is one.
-func (l *List) table(name string, rows []row) bool {
-	at, hostAddress := titlesOf(rows)
-	if at < 0 {
-		return false
-	}
-	head := rows[at].cells
-	if at+1 < len(rows) && isSecondHead(rows[at+1].cells) {
-		head = joined(head, rows[at+1].cells)
-		at++
-	}
-	for _, title := range head {
-		if r, _ := roleOf(title); r == isPassword {
-			l.note("%s: the column %q is ignored; pass passwords with --account, and remove them from this file", name, clip(strings.TrimSpace(title)))
-		}
-	}
-	if hostAddress {
-		l.note("%s: no column is labelled as the BMC address, so init uses the column %q", name, hostAddressTitle(head))
-	}
-	for _, r := range rows[at+1:] {
-		if slices.Equal(r.cells, head) || strings.TrimSpace(strings.Join(r.cells, "")) == "" || strings.HasPrefix(strings.TrimSpace(r.cells[0]), "#") {
-			continue
-		}
-		fields := make([]field, 0, len(head))
-		for i, title := range head {
-			if i < len(r.cells) {
-				fields = append(fields, field{title, r.cells[i]})
-			}
-		}
-		if m, ok := l.machine(r.place, fields, hostAddress); ok {
-			l.Machines = append(l.Machines, m)
-		}
-	}
-	return true
-}
-
-// isSecondHead tells whether a line below the titles has titles itself: "BMC" and "System" above, "IP" and "Hostname"
-// below.
-func isSecondHead(cells []string) bool {
-	known := 0
-	for _, cell := range cells {
-		if r, _ := roleOf(cell); r != noRole {
-			known++
-		}
-	}
-	return known > 1 && numbered(cells) < 0
-}
-
-// joined gives the titles of both lines together. A title above is that of all columns up to the next one.
-func joined(above, below []string) []string {
-	titles := make([]string, 0, len(below))
-	over := ""
-	for i, title := range below {
-		if i < len(above) && strings.TrimSpace(above[i]) != "" {
-			over = above[i]
-		}
-		if r, _ := roleOf(over + " " + title); r != noRole {
-			title = over + " " + title
-		}
-		titles = append(titles, title)
-	}
-	return titles
-}
-
-func hostAddressTitle(head []string) string {
-	for _, title := range head {
-		if r, _ := roleOf(title); r == isHostAddress {
-			return clip(strings.TrimSpace(title))
-		}
+func (r row) cell(i int) string {
+	if i < len(r.cells) {
+		return r.cells[i]
 	}
 	return ""
 }
 
-// plain reads lines with an address each, and the name of the Node beside it. Names count as addresses only where they
-// stand alone, or where the list has no numbers at all.
-func (l *List) plain(name, text string) {
-	lines := strings.Split(text, "\n")
-	numbers := slices.ContainsFunc(lines, func(line string) bool { return numbered(words(line)) >= 0 })
-	for i, line := range lines {
-		cells := words(line)
-		at := numbered(cells)
-		if at < 0 && len(cells) > 0 && (len(cells) == 1 || !numbers) {
-			at = min(1, len(cells)-1)
-		}
-		switch place := fmt.Sprintf("%s, line %d", name, i+1); {
-		case len(cells) == 0:
-		case at < 0, len(cells) > 3:
-			l.note("%s: has no address", place)
-		default:
-			m := Machine{Place: place}
-			if err := m.locate(cells[at]); err != nil {
-				l.note("%s: %v", place, err)
-				continue
-			}
-			if len(cells) > 1 {
-				m.Node = cells[(at+1)%2]
-			}
-			l.Machines = append(l.Machines, m)
+// value returns a cell's text, or its hyperlink if the text is a label such as "console".
+func (r row) value(i int) string {
+	text := r.cell(i)
+	if link := r.links[i]; isLiteral(link) && !isLiteral(text) && !isDomainName(text) && !isPlaceholder(text) {
+		return link
+	}
+	return text
+}
+
+func (r row) hasLiteral() bool { return slices.ContainsFunc(r.cells, isLiteral) }
+
+func (r row) filled() (n int) {
+	for _, cell := range r.cells {
+		if cell != "" {
+			n++
 		}
 	}
+	return n
 }
 
-func words(line string) []string {
-	line, _, _ = strings.Cut(line, "#")
-	return strings.FieldsFunc(line, func(r rune) bool { return strings.ContainsRune(" \t\r,;|=\"'\u00a0", r) })
+var rowNumber = regexp.MustCompile(`^#\s?\d+$`)
+
+// isComment reports whether the row starts with a # that is not part of a row number.
+func (r row) isComment() bool {
+	first := r.cell(0)
+	return strings.HasPrefix(first, "#") && !rowNumber.MatchString(first) && !isPlaceholder(first)
 }
 
-// numbered finds the address among words: an IP address, with a port or in a URL.
-func numbered(cells []string) int {
-	return slices.IndexFunc(cells, func(s string) bool {
-		if _, rest, isURL := strings.Cut(s, "://"); isURL && rest != "" {
-			return true
+// table is the part of a file or sheet below one header.
+type table struct {
+	header
+	columns []*column
+	// blocks are the start indexes of the tables that stand side by side.
+	blocks     []int
+	hasAddress bool
+}
+
+// readTables adds the rows below each header of a file or sheet. It reports whether there is a header. delimited is set if a
+// separator within a cell would shift the cells after it.
+func (r *fileReader) readTables(rows []row, place func(number int) string, delimited bool) bool {
+	var t *table
+	var above []row
+	for i := 0; i < len(rows) && !r.full(); i++ {
+		if h, ok := r.headerAt(rows, i, t); ok {
+			for _, row := range above {
+				r.add(entry{place: place(row.number), problem: "is above the header row"})
+			}
+			if t == nil || !slices.Equal(t.titles, h.titles) {
+				t = r.newTable(h)
+			}
+			above, t.header = nil, h
+			i += h.lines - 1
+			continue
 		}
-		host, _, _ := strings.Cut(s, "/")
-		if _, err := netip.ParseAddrPort(host); err == nil {
-			return true
+		switch row := rows[i]; {
+		case t == nil:
+			if row.hasLiteral() {
+				above = append(above, row)
+			}
+		case row.problem != "":
+			r.add(entry{place: place(row.number), problem: row.problem})
+		case row.isComment():
+			if row.filled() > 1 {
+				r.add(entry{place: place(row.number), problem: "is commented out"})
+			}
+		case t.hasAddress || row.hasLiteral():
+			r.readRow(t, row, place(row.number), delimited)
 		}
-		_, err := netip.ParseAddr(strings.Trim(host, "[]"))
-		return err == nil
-	})
+	}
+	return t != nil
+}
+
+func (r *fileReader) newTable(h header) *table {
+	t := &table{header: h, blocks: []int{0}}
+	for i, title := range h.titles {
+		c := r.newColumn(title, i+1, classify(title))
+		t.columns = append(t.columns, c)
+		t.hasAddress = t.hasAddress || c.role == roleAddress
+		if c.role == roleSecret {
+			r.note("%s is ignored; pass passwords with --account, and remove them from this file", c)
+		}
+	}
+	// Tables stand side by side if the first name or address title recurs, and each part has the same kinds of columns.
+	isKey := func(c *column) bool { return c.role == roleNode || c.role == roleAddress }
+	first := slices.IndexFunc(t.columns, isKey)
+	for i := first + 1; first >= 0 && i < len(t.columns); i++ {
+		if sameTitle(h.titles[i], h.titles[first]) {
+			t.blocks = append(t.blocks, i)
+		}
+	}
+	for b := range t.blocks {
+		for _, want := range []role{roleNode, roleAddress} {
+			has := func(c *column) bool { return c.role == want }
+			if !slices.ContainsFunc(t.block(b), has) {
+				t.blocks = t.blocks[:1]
+				return t
+			}
+		}
+	}
+	return t
+}
+
+func (t *table) block(b int) []*column {
+	if b+1 < len(t.blocks) {
+		return t.columns[t.blocks[b]:t.blocks[b+1]]
+	}
+	return t.columns[t.blocks[b]:]
+}
+
+// readRow adds one entry for each block in which the row has cells.
+func (r *fileReader) readRow(t *table, row row, place string, delimited bool) {
+	defect := ""
+	switch {
+	case row.aligned != "" && len(row.cells) != len(t.titles):
+		if row.cells = cutBelow(t.aligned, t.titles, row.aligned); row.cells == nil {
+			r.add(entry{place: place, problem: "does not line up with the header row"})
+			return
+		}
+	case delimited && slices.ContainsFunc(row.cells[min(len(row.cells), len(t.titles)):], func(cell string) bool { return cell != "" }):
+		// Any column of free text may hold the extra separator, so the cells from there on cannot be trusted.
+		if text := slices.IndexFunc(t.columns, func(c *column) bool { return c.role != roleNode && c.role != roleAddress && c.role != rolePort }); text >= 0 {
+			if text > 0 && urlStart.MatchString(row.cell(text-1)) && strings.Contains(row.cell(text), "@") { // the separator is in a URL's password
+				text--
+			}
+			row.cells = row.cells[:text]
+			defect = "has more cells than the header row; put quotes around cells that contain the separator"
+		}
+	}
+	added := false
+	for b := range t.blocks {
+		e := entry{place: place, defect: defect}
+		empty := true
+		for _, c := range t.block(b) {
+			value := row.cell(c.number - 1)
+			switch {
+			case c.role == roleAddress:
+				value = row.value(c.number - 1)
+			case c.role == roleNode && len(row.cells) == 1 && len(t.columns) > 1: // a heading or a remark
+				continue
+			}
+			empty = empty && (value == "" || c.role != roleNode && c.role != roleAddress)
+			e.set(c, value)
+		}
+		if len(t.blocks) > 1 {
+			e.place = fmt.Sprintf("%s, from column %d", place, t.blocks[b]+1)
+		}
+		if !empty || !added && b == len(t.blocks)-1 {
+			r.add(e)
+			added = true
+		}
+	}
 }

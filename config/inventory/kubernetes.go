@@ -1,0 +1,110 @@
+package inventory
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/nodefence/nodefence/config/inventory/internal/document"
+)
+
+// kubernetesObjects returns the documents that are Kubernetes objects, with lists unpacked. An OpenShift install-config.yaml
+// has no kind, but counts as one.
+func kubernetesObjects(documents []document.Node) (objects []document.Node) {
+	for _, d := range documents {
+		switch {
+		case d.Kind == document.List:
+			objects = append(objects, kubernetesObjects(d.Items)...)
+		case d.Get("apiVersion").Text != "" && d.Get("items").Kind == document.List:
+			objects = append(objects, d.Get("items").Items...)
+		case kindOf(d) == installConfig, d.Get("apiVersion").Text != "" && kindOf(d) != "":
+			objects = append(objects, d)
+		}
+	}
+	return objects
+}
+
+const installConfig = "install-config.yaml"
+
+func kindOf(object document.Node) string {
+	kind := object.Get("kind").Text
+	switch {
+	case kind == "" && (object.Get("platform.baremetal.hosts").Kind == document.List || object.Get("baseDomain").Text != "" && object.Get("platform").Kind == document.Map):
+		return installConfig
+	case kind == "Machine" && !strings.HasPrefix(object.Get("apiVersion").Text, "bmc.tinkerbell.org/"):
+		return "Cluster API Machine"
+	}
+	return kind
+}
+
+// readKubernetes reads the kinds that describe BMCs. It never looks into other objects, such as Secrets.
+func (r *fileReader) readKubernetes(objects []document.Node) {
+	r.hasSchema = true
+	tinkerbell := newTinkerbellIndex(objects)
+	var kinds []string
+	others := 0
+	for _, o := range objects {
+		kind := kindOf(o)
+		switch kind {
+		case "BareMetalHost":
+			e := r.metal3Host(o, "spec.bmc.address", "metadata.name")
+			r.copy(&e, roleSerial, o, "status.hardware.systemVendor.serialNumber")
+			r.add(e)
+		case "SiteConfig":
+			for _, cluster := range o.Get("spec.clusters").Items {
+				r.addMetal3Hosts(cluster.Get("nodes"), "bmcAddress", "hostName")
+			}
+		case "ClusterInstance":
+			r.addMetal3Hosts(o.Get("spec.nodes"), "bmcAddress", "hostName")
+		case installConfig:
+			r.addMetal3Hosts(o.Get("platform.baremetal.hosts"), "bmc.address", "name")
+			r.addMetal3Hosts(o.Get("controlPlane.fencing.credentials"), "address", "hostname")
+		case "AgentConfig":
+			r.addMetal3Hosts(o.Get("hosts"), "bmc.address", "hostname")
+		case "Hardware", "Machine":
+			r.readTinkerbell(o, tinkerbell)
+			kind = "Tinkerbell " + kind
+		case "FenceAgentsRemediationTemplate":
+			r.readFenceAgents(o, o.Get("spec.template.spec"))
+		case "FenceAgentsRemediation":
+			r.readFenceAgents(o, o.Get("spec"))
+		default:
+			others++
+			continue
+		}
+		if !slices.Contains(kinds, kind) {
+			kinds = append(kinds, kind)
+		}
+	}
+	r.format = "Kubernetes manifests: " + cmp.Or(strings.Join(kinds, ", "), "no kind that describes BMCs")
+	if slices.Equal(kinds, []string{installConfig}) {
+		r.format = "OpenShift " + installConfig
+	}
+	if others > 0 {
+		r.note("objects of kinds that describe no BMC are ignored (%d)", others)
+	}
+}
+
+// copy sets a field from a key that the format defines.
+func (r *fileReader) copy(e *entry, is role, from document.Node, path string) {
+	if value := from.Get(path).Text; value != "" {
+		e.set(r.schemaKey(is, path), value)
+	}
+}
+
+func (r *fileReader) addMetal3Hosts(hosts document.Node, addressPath, namePath string) {
+	for _, h := range hosts.Items {
+		r.add(r.metal3Host(h, addressPath, namePath))
+	}
+}
+
+// metal3Host reads a host with a Metal3 BMC address. In Metal3, an address without a scheme means IPMI.
+func (r *fileReader) metal3Host(host document.Node, addressPath, namePath string) entry {
+	e := entry{place: r.place(int(host.Line))}
+	r.copy(&e, roleNode, host, namePath)
+	r.copy(&e, roleAddress, host, addressPath)
+	if !strings.Contains(host.Get(addressPath).Text, "://") {
+		e.set(r.schemaKey(roleProtocol, addressPath), "ipmi")
+	}
+	return e
+}

@@ -1,0 +1,199 @@
+package inventory
+
+import (
+	"cmp"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+
+	"github.com/nodefence/nodefence/config/inventory/internal/xlsx"
+)
+
+// layout is the way in which a text separates its cells.
+type layout struct {
+	name      string
+	separator byte
+	// gap is set instead of separator for a table that is aligned with white space.
+	gap *regexp.Regexp
+}
+
+var (
+	singleSpaces = layout{name: "space-separated table", gap: regexp.MustCompile(`[ \t]+`)}
+	layouts      = []layout{
+		{name: "comma-separated table", separator: ','},
+		{name: "semicolon-separated table", separator: ';'},
+		{name: "tab-separated table", separator: '\t'},
+		{name: "bar-separated table", separator: '|'},
+		{name: "aligned table", gap: regexp.MustCompile(`[ \t]*\t[ \t]*| {2,}`)},
+	}
+)
+
+// readText reads a table, or a plain list if there is no header.
+func (r *fileReader) readText(text string) error {
+	if len(text) > 4 && strings.EqualFold(text[:4], "sep=") { // a hint for Excel
+		_, rest, _ := strings.Cut(text, "\n")
+		text = "\n" + rest
+	}
+	l, _ := r.chooseLayout(text)
+	var rows []row
+	if l.name == "" {
+		rows = r.splitPlain(text)
+	} else {
+		rows = l.split(text, maxEntries+1)
+	}
+	if len(rows) > maxEntries {
+		return errTooManyEntries
+	}
+	if r.format = l.name; l.name == "" || !r.readTables(rows, r.place, l.gap == nil) {
+		r.format = "plain list"
+		r.readPlain(rows, r.place)
+	}
+	return nil
+}
+
+// chooseLayout returns the layout that yields the best header near the start of the text, or the zero layout. Single spaces
+// come last, because they also split titles such as "BMC IP".
+func (r *fileReader) chooseLayout(text string) (best layout, top score) {
+	const maxRows = 200
+	for _, l := range append(slices.Clone(layouts), singleSpaces) {
+		if l == singleSpaces && best.name != "" {
+			break
+		}
+		rows := l.split(text, maxRows)
+		for i := range rows {
+			h, ok := r.headerAt(rows, i, nil)
+			if l == singleSpaces {
+				ok = ok && i+1 < len(rows) && len(rows[i+1].cells) == len(h.titles) && !rows[i].isComment()
+			}
+			if ok && (best.name == "" || cmp.Or(cmp.Compare(h.score.titles, top.titles), cmp.Compare(h.addresses, top.addresses)) > 0) {
+				best, top = l, h.score
+			}
+		}
+	}
+	return best, top
+}
+
+// split returns up to limit rows. It omits empty rows and the rules of text tables.
+func (l layout) split(text string, limit int) []row {
+	var rows []row
+	afterBlank := false
+	for number := 1; text != "" && len(rows) < limit; number++ {
+		line, rest, _ := strings.Cut(text, "\n")
+		next := row{number: number, afterBlank: afterBlank}
+		switch {
+		case strings.Trim(line, " \t,;|\"") == "":
+			text, afterBlank = rest, true
+			continue
+		case strings.Trim(line, " \t-=+|:") == "":
+			text = rest
+			continue
+		case l.gap != nil:
+			next.aligned, next.cells = line, l.gap.Split(strings.TrimFunc(line, isBlank), xlsx.MaxColumns)
+		default:
+			next.cells, rest = splitRecord(text, l.separator)
+		}
+		rows, afterBlank = append(rows, next), false
+		// Two stray quotes look like a cell of several lines. The rows between them must not vanish.
+		for _, cell := range next.cells {
+			_, more, _ := strings.Cut(cell, "\n")
+			at := number
+			for inner := range strings.Lines(more) {
+				if at++; len(rows) < limit && l.looksLikeRow(inner, len(next.cells)) {
+					rows = append(rows, row{number: at, problem: fmt.Sprintf("is inside a quoted cell that starts on line %d; check the quotes", number)})
+				}
+			}
+		}
+		number += strings.Count(strings.TrimSuffix(text[:len(text)-len(rest)], "\n"), "\n")
+		text = rest
+	}
+	return rows
+}
+
+// looksLikeRow reports whether a line has the given number of cells, or has an address as one of several cells.
+func (l layout) looksLikeRow(line string, cells int) bool {
+	parts := strings.Split(strings.TrimSpace(line), string(l.separator))
+	return len(parts) > 1 && (len(parts) >= cells || slices.ContainsFunc(parts, func(part string) bool { return isLiteral(strings.TrimSpace(part)) }))
+}
+
+// splitRecord returns the cells of the first CSV record, and the text after it. A quote that does not enclose a whole cell
+// is ordinary text. encoding/csv would either reject the file or, with LazyQuotes, read the following rows into the cell.
+func splitRecord(text string, separator byte) (cells []string, rest string) {
+	ends := string(separator) + "\n"
+	for {
+		cell, after, quoted := cutQuoted(strings.TrimLeft(text, " "), ends)
+		if !quoted {
+			end := strings.IndexAny(text, ends)
+			if end < 0 {
+				end = len(text)
+			}
+			cell, after = text[:end], text[end:]
+		}
+		if len(cells) < xlsx.MaxColumns {
+			cells = append(cells, strings.TrimFunc(cell, isBlank))
+		}
+		if after == "" || after[0] == '\n' {
+			return cells, strings.TrimPrefix(after, "\n")
+		}
+		text = after[1:]
+	}
+}
+
+func cutQuoted(text, ends string) (cell, after string, ok bool) {
+	if !strings.HasPrefix(text, `"`) {
+		return "", "", false
+	}
+	for end := 1; ; end += 2 {
+		quote := strings.IndexByte(text[end:], '"')
+		if quote < 0 {
+			return "", "", false
+		}
+		if end += quote; !strings.HasPrefix(text[end:], `""`) {
+			after = strings.TrimLeft(text[end+1:], " ")
+			return strings.ReplaceAll(text[1:end], `""`, `"`), after, after == "" || strings.IndexByte(ends, after[0]) >= 0
+		}
+	}
+}
+
+// cutBelow cuts a line at the positions of the titles in the header line, which finds its empty cells. It returns nil if
+// that would cut a word.
+func cutBelow(headerLine string, titles []string, line string) []string {
+	runes := []rune(expandTabs(line))
+	headerLine = expandTabs(headerLine)
+	cells := make([]string, len(titles))
+	starts := make([]int, len(titles))
+	for i, offset := 0, 0; i < len(titles); i++ {
+		offset += max(0, strings.Index(headerLine[offset:], titles[i]))
+		starts[i] = len([]rune(headerLine[:offset]))
+		offset = min(len(headerLine), offset+len(titles[i]))
+	}
+	starts[0] = 0
+	for i, start := range slices.Backward(starts) {
+		if start >= len(runes) {
+			continue
+		}
+		if start > 0 && runes[start-1] != ' ' && runes[start] != ' ' {
+			return nil
+		}
+		cells[i], runes = strings.TrimFunc(string(runes[start:]), isBlank), runes[:start]
+		if strings.Contains(cells[i], "  ") && i < len(titles)-1 { // two cells below one title
+			return nil
+		}
+	}
+	return cells
+}
+
+func expandTabs(line string) string {
+	const tabWidth = 8
+	var runes []rune
+	for _, r := range line {
+		if r != '\t' {
+			runes = append(runes, r)
+			continue
+		}
+		for n := tabWidth - len(runes)%tabWidth; n > 0; n-- {
+			runes = append(runes, ' ')
+		}
+	}
+	return string(runes)
+}
