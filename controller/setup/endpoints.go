@@ -2,7 +2,6 @@ package setup
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -140,8 +139,8 @@ func Assign(endpoints []*Endpoint, accounts []Account) {
 			case e.Account != "":
 			case r.Account != "" && at >= 0:
 				e.Account = accounts[at].Name
-			case r.Account != "":
-				e.Unasked = fmt.Sprintf("%s names the account %s, which was not provided; add --account %s=FILE", r.Place, r.Account, r.Account)
+			case r.Account != "": // not quoted, because the cell may hold a password
+				e.Unasked = r.Place + " names an account that was not provided; add --account NAME=FILE with that name, or ignore the column with --column account="
 			case byUser >= 0:
 				e.Account = accounts[byUser].Name
 			}

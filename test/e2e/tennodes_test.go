@@ -59,11 +59,11 @@ func TestTenNodes(t *testing.T) {
 	if out := g.runs(ctx, t, "nodefence check --config nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
 		t.Error("check does not prove each machine")
 	}
-	install := regexp.MustCompile(`(?s)nodefence manifests .*?kubectl apply -f -`).FindString(strings.ReplaceAll(out, "\r\n", "\n"))
+	install := regexp.MustCompile(`(?s)nodefence manifests .*?kubectl apply .*?-f -`).FindString(strings.ReplaceAll(out, "\r\n", "\n"))
 	if install == "" {
 		t.Fatalf("init does not say how to go on:\n%s", out)
 	}
-	g.runs(ctx, t, install)
+	g.runs(ctx, t, strings.Replace(install, "IMAGE", "registry.example.com/nodefence:mine", 1))
 	defer g.controller(ctx, t)()
 	g.watchesAll(ctx, t)
 }

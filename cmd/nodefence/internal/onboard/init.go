@@ -24,9 +24,10 @@ import (
 type initFlags struct {
 	cli.Access
 	inventories, addresses, accounts []string
+	columns                          []string
 	accept, file, config             string
 	namespace, output                string
-	ipmi                             bool
+	ipmi, fileOnly                   bool
 	timeout, pause                   time.Duration
 }
 
@@ -39,10 +40,15 @@ func NewInitCommand() *cobra.Command {
 		Long: `Match the cluster's nodes to your machines, and write a complete configuration in Observe mode,
 with a comment that explains each setting. Neither the cluster nor any machine is changed.
 
-An inventory can be a CSV or Excel file, a NetBox or Ansible export, or a plain list of
-addresses. init contacts only the addresses that you specify, and the BMCs that are named in the
-cluster (BareMetalHosts, Tinkerbell Hardware and node annotations). Cloud nodes need no
-inventory, because their provider IDs identify them.
+An inventory can be a CSV or Excel file, an Ansible inventory, a NetBox or Ironic export,
+Kubernetes manifests (Metal3, Tinkerbell, OpenShift, Medik8s), or a plain list of addresses.
+Before it contacts anything, init prints the format, the columns that it uses and the entries that
+it skips. If it chooses the wrong column or cannot choose, use --column. With --file-only, init
+only reads the inventories, and needs neither a cluster nor a network.
+
+init contacts only the addresses that you specify, and the BMCs that are named in the cluster
+(BareMetalHosts, Tinkerbell Hardware and node annotations). Cloud nodes need no inventory,
+because their provider IDs identify them.
 
 init first fetches each machine's certificate, and you accept the ones that are yours: at the
 prompt in a terminal, or otherwise with --accept. Passwords are sent only to accepted machines.
@@ -59,9 +65,13 @@ With --config, init writes nothing. It compares an existing configuration with t
 and reports new and removed nodes, moved machines and changed certificates.
 
 Exit status: 0 if every node has a machine (with --config: if nothing has changed); 2 if you must
-accept certificates first, a node has no machine, or something has changed; 1 if init failed.`,
+accept certificates first, a node has no machine, or something has changed; 1 if init failed.
+With --file-only: 0 if every entry was used; 2 if some were skipped.`,
 		Example: `  # Generate a configuration from a spreadsheet
   nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml
+
+  # Show what init reads from a file, with the addresses in the column "iDRAC"
+  nodefence init --inventory racks.xlsx --column address=iDRAC --file-only
 
   # Without a terminal: save the fingerprints, verify them, then accept them
   nodefence init --addresses 10.0.0.0/24 --account bmc=bmc.yaml < /dev/null > accepted.txt
@@ -83,6 +93,8 @@ accept certificates first, a node has no machine, or something has changed; 1 if
 	fl := cmd.Flags()
 	f.Access.AddFlags(fl)
 	fl.StringArrayVar(&f.inventories, "inventory", nil, "file that lists machines, or - for standard input; can be repeated")
+	fl.StringArrayVar(&f.columns, "column", nil, "FIELD=TITLE: read a field such as address, node or port from the column with this title or number, or from this key; can be repeated")
+	fl.BoolVar(&f.fileOnly, "file-only", false, "print the machines in the inventories, and contact neither the cluster nor any machine")
 	fl.StringArrayVar(&f.addresses, "addresses", nil, fmt.Sprintf("network or range to scan for BMCs, such as 10.0.0.0/24 (at most %d addresses); can be repeated", inventory.MaxRange))
 	fl.StringArrayVar(&f.accounts, "account", nil, "NAME=FILE for a YAML file with username and password, or NAME for an existing Secret; can be repeated")
 	fl.StringVar(&f.accept, "accept", "", "file with the fingerprints of the certificates that you accept")
@@ -119,12 +131,16 @@ func (i *initRun) validate() error {
 		return err
 	}
 	switch {
+	case len(i.inventories) == 0 && i.fileOnly:
+		return errors.New("--file-only: specify the file with --inventory")
+	case len(i.inventories) == 0 && len(i.columns) > 0:
+		return errors.New("--column: specify the file with --inventory")
 	case i.timeout <= 0:
 		return fmt.Errorf("--timeout: must be positive, but is %s", i.timeout)
 	case i.pause < 0:
 		return fmt.Errorf("--pause: must not be negative, but is %s", i.pause)
 	}
-	if i.file != "" {
+	if i.file != "" && !i.fileOnly {
 		if _, err := os.Lstat(i.file); err == nil {
 			return fmt.Errorf("--out: %s already exists and will not be overwritten; to see what has changed since it was written, use --config %s", i.file, i.file)
 		}
@@ -142,9 +158,15 @@ func (i *initRun) run(ctx context.Context) error {
 	if err := i.validate(); err != nil {
 		return err
 	}
-	rows, err := i.readInventories() // a bad file fails before anything is contacted
+	rows, reports, err := i.readInventories() // a bad file fails before anything is contacted
 	if err != nil {
 		return err
+	}
+	if i.fileOnly {
+		return i.printInventories(reports)
+	}
+	for _, r := range reports {
+		fmt.Fprint(i.errs, r.summary())
 	}
 	if i.cl, err = cli.Connect(ctx, &i.Access); err != nil {
 		return err
@@ -169,6 +191,9 @@ func (i *initRun) run(ctx context.Context) error {
 	if left > 0 {
 		i.printf("skipped %d listed machines whose names match no node, because every node already has a listed machine with its name", left)
 	}
+	if err := checkSize(estimateSize(i.cluster.nodes, i.endpoints)); err != nil {
+		return fmt.Errorf("no machine was contacted, because %w", err)
+	}
 	if err := i.acceptCertificates(ctx, nil); err != nil {
 		return err
 	}
@@ -184,47 +209,6 @@ func (i *initRun) run(ctx context.Context) error {
 
 func (i *initRun) printf(format string, args ...any) {
 	cli.PrintWrapped(i.errs, format, args...)
-}
-
-// readInventories returns the machines of the inventories and ranges.
-func (i *initRun) readInventories() ([]inventory.Machine, error) {
-	var rows []inventory.Machine
-	for _, name := range i.inventories {
-		body, err := cli.ReadBytes(name, i.in, inventory.MaxSize)
-		if err != nil {
-			return nil, fmt.Errorf("--inventory: %w", err)
-		}
-		place := filepath.Base(name)
-		if name == "-" {
-			place = "the standard input"
-		}
-		l, err := inventory.Read(place, body)
-		if err != nil {
-			return nil, fmt.Errorf("--inventory: %w", err)
-		}
-		for _, note := range l.Notes {
-			i.printf("%s", note)
-		}
-		rows = append(rows, l.Machines...)
-	}
-	ranged := 0
-	for _, text := range i.addresses {
-		found, err := inventory.Range(text)
-		if err != nil {
-			return nil, fmt.Errorf("--addresses: %w", err)
-		}
-		ranged += len(found)
-		if ranged > inventory.MaxRange {
-			return nil, fmt.Errorf("--addresses: the ranges contain more than %d addresses in total; specify only the networks that contain BMCs", inventory.MaxRange)
-		}
-		rows = append(rows, found...)
-	}
-	if i.ipmi {
-		for at := range rows {
-			rows[at].IPMI = rows[at].IPMI || !rows[at].Guessed // IPMI is never used for a guessed address
-		}
-	}
-	return rows, nil
 }
 
 // readAccounts reads the account files and Secrets.

@@ -113,6 +113,9 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	r := resultOf(plan, strays)
 	if len(plan.Groups) > 0 {
 		r.Configuration = plan.Draft(i.names)
+		if err := checkSize(len(r.Configuration)); err != nil {
+			return err
+		}
 		if _, err := config.Parse([]byte(r.Configuration), i.registry); err != nil {
 			return fmt.Errorf("the generated configuration is not valid; please report this bug in nodefence: %w\n%s", err, r.Configuration)
 		}
@@ -130,6 +133,7 @@ func (i *initRun) finish(plan setup.Plan, strays []setup.Left) error {
 	}
 	if len(r.Next) > 0 && !cli.IsStructured(i.output) {
 		i.printf("Review the configuration, then run:")
+		i.printf("(replace IMAGE with the nodefence image that you built and pushed)")
 		if strings.Contains(r.Configuration, setup.ChangeThis) {
 			i.printf("(first edit the settings marked %q)", setup.ChangeThis)
 		}
