@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime/debug"
 	"slices"
 	"strings"
 
@@ -35,6 +36,8 @@ type listedMachine struct {
 
 // readInventories returns the machines of the inventories and ranges, and a report for each inventory.
 func (i *initRun) readInventories() (rows []inventory.Machine, reports []inventoryReport, err error) {
+	// A parsed export is several times the size of its file. By default, the heap would grow to twice that.
+	defer debug.SetGCPercent(debug.SetGCPercent(30))
 	for _, path := range i.inventories {
 		body, err := cli.ReadBytes(path, i.in, inventory.MaxSize)
 		if err != nil {

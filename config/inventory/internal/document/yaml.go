@@ -108,6 +108,7 @@ func (c *converter) convert(y *yaml.Node, depth int) (Node, error) {
 		return Node{}, errTooLarge
 	}
 	n.Line = int32(y.Line)
+	y.Content = nil // lets the parser's tree be collected while ours grows
 	if y.Anchor != "" {
 		c.anchors[y] = anchor{n, c.values - start}
 	}
