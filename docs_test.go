@@ -148,16 +148,21 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-// TestInstallCommandsNameAnImage checks the installation guides. No image is published, so a command without --image
-// would install pods that cannot start.
+
+// TestInstallCommandsNameAnImage checks every page, and with docs/cli.md the help. No image is published, so a command
+// without --image would install pods that cannot start. A large configuration also needs server-side apply.
 func TestInstallCommandsNameAnImage(t *testing.T) {
 	for name, body := range pages(t) {
-		if name != "README.md" && name != "docs/first-hour-cloud.md" && filepath.Dir(name) != "docs/manual" {
-			continue
-		}
 		for line := range strings.Lines(strings.ReplaceAll(body, "\\\n", "")) {
-			if strings.Contains(line, "manifests --all") && strings.Contains(line, "kubectl apply") && !strings.Contains(line, "--image ") {
+			if !strings.Contains(line, "| kubectl apply") {
+				continue
+			}
+			controller := strings.Contains(line, "manifests --all") || strings.Contains(line, "manifests --config")
+			if (controller || strings.Contains(line, "watchdog manifests")) && !strings.Contains(line, "--image ") {
 				t.Errorf("%s: this command has no --image: %s", name, line)
+			}
+			if controller && !strings.Contains(line, "--server-side") {
+				t.Errorf("%s: this command has no --server-side: %s", name, line)
 			}
 		}
 	}

@@ -23,7 +23,7 @@ var saved = map[string]struct {
 	// limit is the bytes that such a file may have.
 	limit int
 }{
-	"configuration": {"../../config/samples/mixed.yaml", func(p string) []string { return []string{"check", "--file-only", "--config", p} }, 1 << 20},
+	"configuration": {"../../config/samples/mixed.yaml", func(p string) []string { return []string{"check", "--file-only", "--config", p} }, 4 << 20},
 	"scenario":      {"../../fencing/testdata/scenarios/power-loss.txt", func(p string) []string { return []string{"simulate", "--verify", p} }, cli.MaxScenarioBytes},
 	"case":          {"../../test/promises/testdata/journals/back.yaml", func(p string) []string { return []string{"replay", p} }, cli.MaxCaseBytes},
 	"capture":       {"../../providers/redfish/testdata/captures/ordinary.json", func(p string) []string { return []string{"check", "--capture", p} }, 16 << 20},

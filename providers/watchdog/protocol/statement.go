@@ -116,7 +116,7 @@ func Unreliable(identity string) string {
 
 // What is said of machines that no test can help.
 const (
-	NoAgent   = "no agent has run on the node; install it with: nodefence watchdog manifests | kubectl apply -f -"
+	NoAgent   = "no agent has run on the node; install it with: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"
 	IsVirtual = "the machine is virtual, and its watchdog stops while it is paused; use its hypervisor's driver"
 )
 

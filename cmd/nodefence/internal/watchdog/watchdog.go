@@ -19,7 +19,7 @@ import (
 // NewCommand returns the watchdog command.
 func NewCommand() *cobra.Command {
 	cmd := &cobra.Command{Use: "watchdog", Short: "Install, test and inspect the watchdog agents", Args: cobra.NoArgs,
-		Example: `  nodefence watchdog manifests | kubectl apply -f -
+		Example: `  nodefence watchdog manifests --image registry.example.com/nodefence:mine | kubectl apply -f -
   nodefence watchdog status`,
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() }}
 	cmd.AddCommand(newManifestsCommand(), newStatusCommand(), newTestCommand())
@@ -32,8 +32,11 @@ func newManifestsCommand() *cobra.Command {
 		Use: "manifests", Short: "Print the manifests that run the watchdog agent on every node", Args: cli.NoArgs,
 		Long: `Print the agent's DaemonSet and permissions for kubectl apply. The agent arms a watchdog only
 after the machine has passed nodefence watchdog test.`,
-		Example: `  nodefence watchdog manifests | kubectl apply -f -`,
+		Example: `  nodefence watchdog manifests --image registry.example.com/nodefence:mine | kubectl apply -f -`,
 		RunE: func(cmd *cobra.Command, _ []string) error {
+			if err := manifests.CheckImage(cmd); err != nil {
+				return err
+			}
 			_, err := io.WriteString(cmd.OutOrStdout(), strings.ReplaceAll(config.Agent, manifests.Image(""), image))
 			return err
 		},
