@@ -84,7 +84,10 @@ func (m *mailbox) serve(c net.Conn) {
 	in := bufio.NewReader(c)
 	say := func(s string) { _, _ = io.WriteString(c, s+"\r\n") }
 	say("220 here")
-	open, known, to, helo := false, m.login == "", "", ""
+	m.mu.Lock()
+	login := m.login
+	m.mu.Unlock()
+	open, known, to, helo := false, login == "", "", ""
 	for {
 		line, err := in.ReadString('\n')
 		if err != nil {
@@ -94,10 +97,10 @@ func (m *mailbox) serve(c net.Conn) {
 			helo = strings.TrimSpace(name)
 		}
 		switch word := strings.ToUpper(strings.Fields(line + " x")[0]); {
-		case word == "EHLO" && m.login != "":
-			say("250-here\r\n250 AUTH PLAIN")
+		case word == "EHLO" && login != "":
+			say("250-here\r\n250 AUTH PLAIN XOAUTH2")
 		case word == "AUTH":
-			known = strings.TrimSpace(line) == m.login
+			known = strings.TrimSpace(line) == login
 			say(map[bool]string{true: "235 welcome", false: "535 no"}[known])
 		case !known && word == "MAIL":
 			say("530 log in first")

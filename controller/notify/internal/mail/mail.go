@@ -37,6 +37,8 @@ type Sender struct {
 	greeting time.Duration
 	// helo is the client's name in the EHLO command.
 	helo string
+	// tokens is nil unless the URL has OAuth client credentials.
+	tokens *tokenSource
 }
 
 // New returns the sender for an smtp:// URL.
@@ -45,6 +47,11 @@ func New(u url.URL, greeting time.Duration) (*Sender, error) {
 	for key, values := range u.Query() {
 		query[strings.ToLower(key)] = values // Shoutrrr ignores the case of keys.
 	}
+	tokens, err := cutOAuth(query)
+	if err != nil {
+		return nil, err
+	}
+	u.RawQuery = query.Encode()
 	service, err := shoutrrr.Parse(u.String())
 	parsed, ok := service.(*smtp.Service)
 	if err != nil || !ok {
@@ -56,7 +63,12 @@ func New(u url.URL, greeting time.Duration) (*Sender, error) {
 	if msg.From(c.FromAddress) != nil || msg.To(c.ToAddresses...) != nil {
 		return nil, sender.Failure{Text: "the URL contains an invalid email address", Refused: true}
 	}
-	return &Sender{config: c, greeting: max(greeting, c.Timeout), helo: heloName(query.Get("clienthost"), msg.GetFrom()[0].Address)}, nil
+	from := msg.GetFrom()[0].Address
+	if tokens != nil {
+		c.Auth, c.Username = smtp.AuthTypes.OAuth2, cmp.Or(c.Username, from)
+		c.UseStartTLS, c.RequireStartTLS = true, true // go-mail would send a token without TLS.
+	}
+	return &Sender{config: c, greeting: max(greeting, c.Timeout), helo: heloName(query.Get("clienthost"), from), tokens: tokens}, nil
 }
 
 // heloName returns the configured name, or else the sender's domain. Servers reject "localhost",
@@ -71,6 +83,13 @@ func heloName(configured, from string) string {
 // Send sends a separate email to each recipient, because a server may reject a shared email
 // as a whole or accept it for only some recipients.
 func (s *Sender) Send(ctx context.Context, m *sender.Message) (string, error) {
+	if s.tokens != nil {
+		token, err := s.tokens.get(ctx)
+		if err != nil {
+			return "", err
+		}
+		s.config.Password = token
+	}
 	return m.ToEach(s.config.ToAddresses, func(to string) (string, error) {
 		msg := mail.NewMsg()
 		if msg.FromFormat(s.config.FromName, s.config.FromAddress) != nil || msg.To(to) != nil {
@@ -99,6 +118,9 @@ func (s *Sender) deliver(ctx context.Context, msg *mail.Msg) error {
 	}
 	session, err := client.DialToSMTPClientWithContext(ctx)
 	if err != nil {
+		if s.tokens != nil && sender.AsFailure(redact(err)).Refused {
+			s.tokens.token = nil // It may be revoked, or predate a change of permissions.
+		}
 		return redact(err)
 	}
 	_ = mail.WithTimeout(Timeout)(client) // It fails only for a timeout that is not positive.
@@ -154,6 +176,9 @@ func redact(err error) error {
 		code = e.ErrorCode()
 	} else if e, ok := errors.AsType[*textproto.Error](err); ok {
 		code = e.Code
+	}
+	if code == 0 && strings.Contains(err.Error(), "does not support STARTTLS") { // go-mail has no error value for this.
+		return sender.Failure{Text: "the mail server does not offer STARTTLS, which this channel requires", Refused: true}
 	}
 	if code == 0 {
 		return sender.Redact(err)
