@@ -25,7 +25,7 @@ const (
 	optionsEnd   = "<!-- end of options -->\n"
 )
 
-// Page checks docs/providers/NAME.md against the code: the option table must be current, and every
+// Page checks the driver's manual page against the code: the option table must be current, and every
 // listed failure kind must exist. defaults is the driver's options struct with its default values.
 func Page(t *testing.T, name string, defaults any) {
 	t.Helper()

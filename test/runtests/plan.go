@@ -31,7 +31,7 @@ type plan [][]tests
 
 // daily are the tests on a real control plane that `make test` runs: the main job, crashes, upgrades, rights and the installation. A
 // new one is nightly.
-const daily = "^(TestStories|TestVersions|TestCrashes|TestStolenTokens|TestInstall)$"
+const daily = "^(TestStories|TestVersions|TestCrashes|TestStolenTokens|TestInstall|TestSplitBrain)$"
 
 // Nightly, too, are the simulations of a day or of hundreds of cases, and the measurements of the largest clusters.
 const (
