@@ -33,7 +33,7 @@ import (
 const maxBody = 4 << 20
 
 // manager is who changes objects, as their managedFields tell.
-const manager = "nodefence"
+const fieldManager = "nodefence"
 
 // Client asks one API server with one account.
 type Client struct {
@@ -48,7 +48,7 @@ func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
 	cfg = rest.CopyConfig(cfg)
 	cfg.QPS = -1 // how often machines are read is decided elsewhere, and the API server defends itself
 	cfg.WarningHandler = rest.NoWarnings{}
-	cfg.UserAgent = manager
+	cfg.UserAgent = fieldManager
 	tlsConfig, err := rest.TLSConfigFor(cfg)
 	if err != nil {
 		return nil, err
@@ -67,7 +67,7 @@ func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
 		return nil, err
 	}
 	h := &http.Client{
-		Transport:     careful{authenticated, now},
+		Transport:     boundedTransport{authenticated, now},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 	objects, err := dynamic.NewForConfigAndClient(cfg, h)
@@ -96,7 +96,7 @@ func (c *Client) In(kind schema.GroupVersionResource, namespace string) dynamic.
 
 // Get reads one object into what has the fields that count, by their names in JSON.
 func (c *Client) Get(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, into any) error {
-	what := kind.Resource + " " + at(namespace, name)
+	what := kind.Resource + " " + objectName(namespace, name)
 	o, err := c.In(kind, namespace).Get(ctx, name, metav1.GetOptions{})
 	if err != nil {
 		return Explain(what, err)
@@ -106,28 +106,28 @@ func (c *Client) Get(ctx context.Context, kind schema.GroupVersionResource, name
 
 // Create makes an object.
 func (c *Client) Create(ctx context.Context, kind schema.GroupVersionResource, namespace string, object map[string]any) error {
-	_, err := c.In(kind, namespace).Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{FieldManager: manager})
+	_, err := c.In(kind, namespace).Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{FieldManager: fieldManager})
 	return Explain("create "+kind.Resource+" in "+namespace, err)
 }
 
 // Delete removes an object.
 func (c *Client) Delete(ctx context.Context, kind schema.GroupVersionResource, namespace, name string) error {
-	return Explain("delete "+kind.Resource+" "+at(namespace, name), c.In(kind, namespace).Delete(ctx, name, metav1.DeleteOptions{}))
+	return Explain("delete "+kind.Resource+" "+objectName(namespace, name), c.In(kind, namespace).Delete(ctx, name, metav1.DeleteOptions{}))
 }
 
 // page is how many objects a list gives at once, so that an answer stays within maxBody.
-const page = 100
+const pageSize = 100
 
 // List gives each object that has a label to see.
-func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, namespace, label string, see func(*unstructured.Unstructured) error) error {
-	o := metav1.ListOptions{LabelSelector: label, Limit: page}
+func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, namespace, label string, visit func(*unstructured.Unstructured) error) error {
+	o := metav1.ListOptions{LabelSelector: label, Limit: pageSize}
 	for {
 		l, err := c.In(kind, namespace).List(ctx, o)
 		if err != nil {
 			return Explain("list "+kind.Resource, err)
 		}
 		for i := range l.Items {
-			if err := see(&l.Items[i]); err != nil {
+			if err := visit(&l.Items[i]); err != nil {
 				return err
 			}
 		}
@@ -150,9 +150,9 @@ func Decode(what string, o *unstructured.Unstructured, into any) error {
 func (c *Client) Patch(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, fields map[string]any, subresources ...string) error {
 	patch, err := json.Marshal(fields)
 	if err == nil {
-		_, err = c.In(kind, namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: manager}, subresources...)
+		_, err = c.In(kind, namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: fieldManager}, subresources...)
 	}
-	return Explain("patch "+strings.Join(append([]string{kind.Resource}, subresources...), "/")+" "+at(namespace, name), err)
+	return Explain("patch "+strings.Join(append([]string{kind.Resource}, subresources...), "/")+" "+objectName(namespace, name), err)
 }
 
 // Put sends a body to a subresource that has no object to answer with.
@@ -165,7 +165,7 @@ func (c *Client) Put(ctx context.Context, path, body string) error {
 var reviews = schema.GroupVersionResource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
 
 // may asks whether the account may do something.
-func (c *Client) may(ctx context.Context, what authorizationv1.ResourceAttributes) fencing.Permission {
+func (c *Client) permission(ctx context.Context, what authorizationv1.ResourceAttributes) fencing.Permission {
 	answer, err := c.In(reviews, "").Create(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
 		"spec": map[string]any{"resourceAttributes": map[string]any{
@@ -228,13 +228,13 @@ func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 
 // careful bounds answers, and keeps client-go from asking again and again, for as long as
 // there is time, when a server asks to be left alone: that is an answer, too.
-type careful struct {
+type boundedTransport struct {
 	to  http.RoundTripper
 	now func() time.Time
 }
 
 // RoundTrip sends one request.
-func (t careful) RoundTrip(r *http.Request) (*http.Response, error) {
+func (t boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	resp, err := t.to.RoundTrip(r)
 	if err != nil {
 		return nil, err

@@ -46,19 +46,19 @@ type Machine struct {
 // Name is an object, and what else a provider ID tells.
 type Name struct{ Namespace, Object, More string }
 
-func (n Name) String() string { return at(n.Namespace, n.Object) }
+func (n Name) String() string { return objectName(n.Namespace, n.Object) }
 
-func at(namespace, name string) string { return strings.TrimPrefix(namespace+"/"+name, "/") }
+func objectName(namespace, name string) string { return strings.TrimPrefix(namespace+"/"+name, "/") }
 
 // nameForm: names of objects are DNS subdomains, and nothing else gets into a URL.
 var nameForm = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
 
 // ParseName reads NAMESPACE/NAME, or SCHEME://NAMESPACE/NAME as in a spec.providerID, which
 // may go on with /MORE. others are what else such an ID may begin with.
-func ParseName(scheme, address string, others ...string) (Name, error) {
+func ParseName(scheme, address string, prefixes ...string) (Name, error) {
 	rest, whole := strings.CutPrefix(address, scheme+"://")
-	for _, other := range others {
-		if id, ok := strings.CutPrefix(address, other); ok {
+	for _, prefix := range prefixes {
+		if id, ok := strings.CutPrefix(address, prefix); ok {
 			rest = id
 			whole = true
 		}
@@ -77,26 +77,26 @@ func ParseName(scheme, address string, others ...string) (Name, error) {
 // Driver is a driver but for what it asks. It implements all of providers that follows from
 // an API alone.
 type Driver struct {
-	name    string
-	others  []string
-	front   providers.Front
-	api     API
-	clients *Clients
+	name     string
+	prefixes []string
+	front    providers.Front
+	api      API
+	clients  *Clients
 }
 
 // New makes a driver of that name, which is also the scheme of its provider IDs. others are what
 // else those may begin with.
-func New(name string, s providers.Settings, api API, others ...string) (*Driver, error) {
+func New(name string, s providers.Settings, api API, prefixes ...string) (*Driver, error) {
 	clients, err := NewClients(s)
 	if err != nil {
 		return nil, err
 	}
 	check := func(address string) error {
-		_, err := ParseName(name, address, others...)
+		_, err := ParseName(name, address, prefixes...)
 		return err
 	}
 	return &Driver{
-		name: name, others: others, api: api, clients: clients,
+		name: name, prefixes: prefixes, api: api, clients: clients,
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: check},
 	}, nil
 }
@@ -120,7 +120,7 @@ func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 
 // find reads the machine that the address names.
 func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machine, error) {
-	name, err := ParseName(d.name, m.Address, d.others...)
+	name, err := ParseName(d.name, m.Address, d.prefixes...)
 	switch {
 	case err != nil:
 		return nil, Machine{}, err
@@ -148,7 +148,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
 	r := d.Read(ctx, m)
-	name, err := ParseName(d.name, m.Address, d.others...)
+	name, err := ParseName(d.name, m.Address, d.prefixes...)
 	if r.Failed() || err != nil {
 		return r, fencing.Access{}
 	}
@@ -156,7 +156,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if err != nil {
 		return r, fencing.Access{}
 	}
-	if err := d.mayProve(ctx, c, name); err != nil {
+	if err := d.checkProofPermissions(ctx, c, name); err != nil {
 		r.Power, r.Failure = fencing.Unknown, d.front.Fail(m, "check the permissions needed for a proof", err).Failure()
 		return r, fencing.Access{}
 	}
@@ -165,7 +165,7 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	}
 	needs := d.api.PowerOffNeeds(name)
 	resource := strings.TrimSuffix(needs.Resource+"/"+needs.Subresource, "/")
-	switch p := c.may(ctx, needs); p {
+	switch p := c.permission(ctx, needs); p {
 	case fencing.Permitted:
 		return r, fencing.Access{PowerOff: p, Account: fmt.Sprintf("can %s %s of %s in %s", needs.Verb, resource, needs.Group, needs.Namespace)}
 	case fencing.Denied:
@@ -175,13 +175,13 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 }
 
 // mayProve finds a right that is missing.
-func (d *Driver) mayProve(ctx context.Context, c *Client, at Name) error {
+func (d *Driver) checkProofPermissions(ctx context.Context, c *Client, at Name) error {
 	p, ok := d.api.(Prover)
 	if !ok {
 		return nil
 	}
 	for _, needs := range p.OffNeeds(at) {
-		if c.may(ctx, needs) == fencing.Denied {
+		if c.permission(ctx, needs) == fencing.Denied {
 			return providers.Problemf(fencing.Forbidden, "the account cannot %s %s, which is required to prove a machine off; see the driver's page for the required roles", needs.Verb, needs.Resource)
 		}
 	}

@@ -32,36 +32,36 @@ func configFor(creds providers.Credentials) (*rest.Config, error) {
 // must not gain more by it than another API server to ask: no program is run, and no file of
 // the pod is read. No message holds anything of the text (S13).
 func parseKubeconfig(text string) (*rest.Config, error) {
-	wrong := func(what string) (*rest.Config, error) {
+	invalid := func(what string) (*rest.Config, error) {
 		return nil, providers.Problemf(fencing.Misconfigured, "the kubeconfig %s", what)
 	}
 	k, err := clientcmd.Load([]byte(text))
 	if err != nil {
-		return wrong("cannot be parsed: it is not YAML of kind Config")
+		return invalid("cannot be parsed: it is not YAML of kind Config")
 	}
 	context := k.Contexts[k.CurrentContext]
 	if context == nil {
-		return wrong("has no current context")
+		return invalid("has no current context")
 	}
 	cluster := k.Clusters[context.Cluster]
 	user := k.AuthInfos[context.AuthInfo]
 	switch {
 	case cluster == nil || user == nil:
-		return wrong("lacks the cluster or the user of its current context")
+		return invalid("lacks the cluster or the user of its current context")
 	case !strings.HasPrefix(cluster.Server, "https://"):
-		return wrong("names a server that does not begin with https://")
+		return invalid("names a server that does not begin with https://")
 	case cluster.InsecureSkipTLSVerify:
-		return wrong("has insecure-skip-tls-verify, so an attacker could impersonate the server and report a running machine as off; use certificate-authority-data")
+		return invalid("has insecure-skip-tls-verify, so an attacker could impersonate the server and report a running machine as off; use certificate-authority-data")
 	case user.Exec != nil || user.AuthProvider != nil:
-		return wrong("gets its credentials from a program: use a ServiceAccount token or a client certificate")
+		return invalid("gets its credentials from a program: use a ServiceAccount token or a client certificate")
 	case namesFiles(cluster, user):
-		return wrong("refers to files: create a self-contained one with `kubectl config view --raw --flatten --minify`")
+		return invalid("refers to files: create a self-contained one with `kubectl config view --raw --flatten --minify`")
 	case user.Token == "" && len(user.ClientCertificateData) == 0:
-		return wrong("has neither a token nor a client certificate")
+		return invalid("has neither a token nor a client certificate")
 	}
 	cfg, err := clientcmd.NewDefaultClientConfig(*k, &clientcmd.ConfigOverrides{}).ClientConfig()
 	if err != nil {
-		return wrong("is incomplete")
+		return invalid("is incomplete")
 	}
 	return cfg, nil
 }

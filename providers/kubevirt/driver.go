@@ -38,7 +38,7 @@ var (
 )
 
 // commands is the API that stops and starts (https://kubevirt.io/api-reference/).
-const commands = "subresources.kubevirt.io"
+const subresourceGroup = "subresources.kubevirt.io"
 
 // options are a provider entry's options.
 type options struct {
@@ -82,7 +82,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 	m := kubeapi.Machine{Identity: identity(v, i), Raw: raw(v, i)}
 	m.Power, m.Doubt = power(v, i)
 	if m.Power == fencing.Off {
-		p, err := launched(ctx, c, at)
+		p, err := launcherPower(ctx, c, at)
 		if err == nil {
 			m.Power = p
 		} else if i != nil || providers.KindOf(err) != fencing.Forbidden {
@@ -90,7 +90,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 		}
 	}
 	if m.Doubt == nil && !a.opts.TrustNodes {
-		m.Doubt, err = doubt(ctx, c, m.Power, i)
+		m.Doubt, err = checkNodes(ctx, c, m.Power, i)
 	}
 	return m, err
 }
@@ -107,14 +107,14 @@ func instance(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (*vmi, er
 
 // launched looks whether anything of a machine is left that KubeVirt calls over: QEMU runs in its pods,
 // and is over with them. They outlive their instance where somebody has removed that by force.
-func launched(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fencing.PowerState, error) {
+func launcherPower(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fencing.PowerState, error) {
 	p := fencing.Off
-	err := c.List(ctx, pods, at.Namespace, launchers, func(o *unstructured.Unstructured) error {
+	err := c.List(ctx, pods, at.Namespace, launcherLabel, func(o *unstructured.Unstructured) error {
 		var l launcher
 		if err := kubeapi.Decode("pod "+o.GetName(), o, &l); err != nil {
 			return err
 		}
-		if l.Metadata.Annotations[domain] == at.Object && !l.over() {
+		if l.Metadata.Annotations[domainAnnotation] == at.Object && !l.terminated() {
 			p = fencing.PoweringOff
 		}
 		return nil
@@ -126,7 +126,7 @@ func launched(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fencing.
 // machines. Kubernetes and KubeVirt give up on them when somebody deletes the pod of one by
 // force: its instance is then called Failed, and soon gone, while the machine may still run
 // and write. So while any node is silent and nobody has declared it off, nothing is off.
-func doubt(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi) (*providers.Problem, error) {
+func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi) (*providers.Problem, error) {
 	if p != fencing.Off {
 		if i == nil || i.Status.NodeName == "" {
 			return nil, nil
@@ -139,18 +139,18 @@ func doubt(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi)
 		if err != nil {
 			return nil, err
 		}
-		if why := n.silent(c.Now()); why != "" {
+		if why := n.unresponsive(c.Now()); why != "" {
 			return providers.Problemf(fencing.Failed, "the machine's status is stale, because its host node %s is unresponsive: %s", i.Status.NodeName, why), nil
 		}
 		return nil, nil
 	}
 	var found *providers.Problem
-	err := c.List(ctx, nodes, "", handled, func(o *unstructured.Unstructured) error {
+	err := c.List(ctx, nodes, "", virtNodeLabel, func(o *unstructured.Unstructured) error {
 		var n node
 		if err := kubeapi.Decode("node "+o.GetName(), o, &n); err != nil {
 			return err
 		}
-		if why := n.silent(c.Now()); why != "" && !n.declaredOff() && found == nil {
+		if why := n.unresponsive(c.Now()); why != "" && !n.declaredOff() && found == nil {
 			found = providers.Problemf(fencing.Failed, "the machine may still be running on host node %s, which is unresponsive: %s; only if you have verified that this node is off, apply the taint %s to it", o.GetName(), why, outOfService)
 		}
 		return nil
@@ -160,7 +160,7 @@ func doubt(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi)
 
 // PowerOffNeeds is the right to stop the machine.
 func (api) PowerOffNeeds(at kubeapi.Name) authorizationv1.ResourceAttributes {
-	return authorizationv1.ResourceAttributes{Verb: "update", Group: commands, Resource: "virtualmachines", Subresource: "stop", Namespace: at.Namespace, Name: at.Object}
+	return authorizationv1.ResourceAttributes{Verb: "update", Group: subresourceGroup, Resource: "virtualmachines", Subresource: "stop", Namespace: at.Namespace, Name: at.Object}
 }
 
 // OffNeeds are the rights to see what else may run the machine.
@@ -176,7 +176,7 @@ func (a api) OffNeeds(at kubeapi.Name) []authorizationv1.ResourceAttributes {
 // does not ask the guest, and turns the run strategy Always into Halted, or KubeVirt would
 // start it again at once.
 func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, on bool) error {
-	path := fmt.Sprintf("/apis/%s/v1/namespaces/%s/virtualmachines/%s/", commands, m.Namespace, m.Object)
+	path := fmt.Sprintf("/apis/%s/v1/namespaces/%s/virtualmachines/%s/", subresourceGroup, m.Namespace, m.Object)
 	if on {
 		return c.Put(ctx, path+"start", "{}")
 	}
@@ -188,7 +188,7 @@ func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, o
 	err := c.Put(ctx, path+"stop", `{"gracePeriod":0}`)
 	if kubeapi.IsConflict(err) {
 		// It refuses to stop what is being stopped without a grace period already.
-		if i, again := instance(ctx, c, m.Name); again == nil && i != nil && i.dies() {
+		if i, again := instance(ctx, c, m.Name); again == nil && i != nil && i.forceStopping() {
 			return nil
 		}
 	}

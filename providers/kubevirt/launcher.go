@@ -3,8 +3,8 @@ package kubevirt
 const (
 	// launchers is the label of the pods in which QEMU runs, and domain their annotation with the
 	// machine's name. While a machine moves to another node it has two.
-	launchers = "kubevirt.io=virt-launcher"
-	domain    = "kubevirt.io/domain"
+	launcherLabel    = "kubevirt.io=virt-launcher"
+	domainAnnotation = "kubevirt.io/domain"
 )
 
 // launcher is such a pod.
@@ -24,7 +24,7 @@ type launcher struct {
 
 // over tells whether nothing of the pod runs any more. The phase is not enough: Kubernetes itself
 // writes Failed where it gives a pod up, and then what the kubelet said of its containers stays.
-func (l launcher) over() bool {
+func (l launcher) terminated() bool {
 	if l.Status.Phase != "Succeeded" && l.Status.Phase != "Failed" {
 		return false
 	}

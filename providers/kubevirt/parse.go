@@ -73,19 +73,19 @@ type condition struct {
 }
 
 // dies tells whether it is being stopped without asking the guest.
-func (i *vmi) dies() bool {
+func (i *vmi) forceStopping() bool {
 	return i.Metadata.DeletionTimestamp != "" && i.Spec.GracePeriod != nil && *i.Spec.GracePeriod == 0
 }
 
 // left tells whether it has become another instance, in another namespace or cluster.
-func (i *vmi) left() bool {
+func (i *vmi) migratedAway() bool {
 	m := i.Status.Migration
 	return m.Completed && !m.Failed && m.Target.UID != "" && m.Target.UID != i.Metadata.UID
 }
 
 // nameSpace is that of the UUIDs which KubeVirt makes from a machine's name, where none is
 // given (pkg/virt-controller/watch/vm/firmware.go in its source).
-var nameSpace = uuid.MustParse("6a1a24a1-4061-4607-8bf4-a3963d0c5895")
+var uuidNamespace = uuid.MustParse("6a1a24a1-4061-4607-8bf4-a3963d0c5895")
 
 // identity is the firmware's, as the guest sees it. A UUID that was made from the name is the
 // same for all machines of that name, whichever their namespace, and so it is not told.
@@ -95,7 +95,7 @@ func identity(v vm, i *vmi) fencing.Identity {
 		f = i.Spec.Domain.Firmware
 	}
 	id := fencing.Identity{UUID: f.UUID, Serial: f.Serial}
-	if fencing.SameUUID(f.UUID, uuid.NewSHA1(nameSpace, []byte(v.Metadata.Name)).String()) {
+	if fencing.SameUUID(f.UUID, uuid.NewSHA1(uuidNamespace, []byte(v.Metadata.Name)).String()) {
 		id.UUID = ""
 	}
 	return id
@@ -136,7 +136,7 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 		if i.Status.Reason == "NodeUnresponsive" {
 			return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt marked the instance as failed because its host node %s is unresponsive: it may still be running there", i.Status.NodeName)
 		}
-		if i.left() {
+		if i.migratedAway() {
 			return fencing.Unknown, providers.Problemf(fencing.NotFound, "the machine was migrated to another namespace or cluster and may be running there: correct its address")
 		}
 		if i.Status.Phase == "Failed" && v.strategy() == "RerunOnFailure" {
@@ -209,17 +209,17 @@ type node struct {
 
 const (
 	// handled is the label of nodes that run virtual machines, or have.
-	handled = "kubevirt.io/schedulable"
+	virtNodeLabel = "kubevirt.io/schedulable"
 	// heartbeat is when KubeVirt's part on the node gave its last sign: it gives one a minute.
-	heartbeat    = "kubevirt.io/heartbeat"
-	heartbeatFor = 3 * time.Minute
+	heartbeat       = "kubevirt.io/heartbeat"
+	maxHeartbeatAge = 3 * time.Minute
 	// outOfService is how somebody declares a node off
 	// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
 	outOfService = "node.kubernetes.io/out-of-service"
 )
 
 // silent says why a node cannot tell of its machines, or nothing.
-func (n node) silent(now time.Time) string {
+func (n node) unresponsive(now time.Time) string {
 	ready := "missing"
 	for _, c := range n.Status.Conditions {
 		if c.Type == "Ready" {
@@ -236,7 +236,7 @@ func (n node) silent(now time.Time) string {
 		return ""
 	case err != nil:
 		return "its heartbeat cannot be read"
-	case age > heartbeatFor:
+	case age > maxHeartbeatAge:
 		return "the last virt-handler heartbeat was " + age.Round(time.Second).String() + " ago"
 	}
 	return ""

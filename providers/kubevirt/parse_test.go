@@ -75,7 +75,7 @@ func TestLauncher(t *testing.T) {
 		// Given up by Kubernetes, which did not ask the kubelet.
 		`{"status": {"phase": "Failed", "containerStatuses": [{"name": "compute", "state": {"running": {}}}]}}`: false,
 	} {
-		if got := decoded[launcher](t, text).over(); got != want {
+		if got := decoded[launcher](t, text).terminated(); got != want {
 			t.Errorf("%s: %t", text, got)
 		}
 	}
@@ -129,7 +129,7 @@ func TestIdentity(t *testing.T) {
 	if got := identity(v, nil); got != (fencing.Identity{UUID: given, Serial: "s1"}) {
 		t.Errorf("stopped: %+v", got)
 	}
-	fromName := uuid.NewSHA1(nameSpace, []byte("worker")).String()
+	fromName := uuid.NewSHA1(uuidNamespace, []byte("worker")).String()
 	i := decoded[vmi](t, `{"spec": {"domain": {"firmware": {"uuid": "`+fromName+`"}}}}`)
 	if got := identity(v, &i); got != (fencing.Identity{}) {
 		t.Errorf("a UUID that is made from the name: %+v", got)
@@ -147,7 +147,7 @@ func TestSilent(t *testing.T) {
 		`{"metadata": {"annotations": {"kubevirt.io/heartbeat": "2026-01-02T02:03:00Z"}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`: "1h1m5s ago",
 		`{"metadata": {"annotations": {"kubevirt.io/heartbeat": "yesterday"}}, "status": {"conditions": [{"type": "Ready", "status": "True"}]}}`:            "cannot be read",
 	} {
-		if got := decoded[node](t, text).silent(now); (got == "") != (want == "") || !strings.Contains(got, want) {
+		if got := decoded[node](t, text).unresponsive(now); (got == "") != (want == "") || !strings.Contains(got, want) {
 			t.Errorf("%s: %q, want %q", text, got, want)
 		}
 	}

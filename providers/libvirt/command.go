@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-const transientWords = "the domain is transient, so it would disappear when powered off and could not be proved off; make it persistent (virsh define)"
+const transientAdvice = "the domain is transient, so it would disappear when powered off and could not be proved off; make it persistent (virsh define)"
 
 // PowerOff ends the domain's process at once, as if its plug were pulled
 // (https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainDestroy). Its definition and
@@ -29,11 +29,11 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		}
 		who := hosts[0]
 		if len(hosts) > 1 {
-			one, err := everywhere(ctx, hosts, w, d.alone)
+			one, err := findOnHosts(ctx, hosts, w, d.queryUnbatched)
 			if err != nil {
 				return err
 			}
-			who = at(hosts, one)
+			who = hostOf(hosts, one)
 		}
 		s, err := d.open(ctx, who)
 		if err != nil {
@@ -42,10 +42,10 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		defer s.close()
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			one, err := d.find(s, w)
-			power, _ := one.power(d.seesAll())
+			power, _ := one.power(d.allHostsKnown())
 			return providers.Target{
 				Name: "the domain " + one.name, Identity: fencing.Identity{UUID: one.uuid.String()},
-				Against: one.against(to, d.seesAll()), Done: power == to,
+				Against: one.checkCommand(to, d.allHostsKnown()), Done: power == to,
 				Send: func(ctx context.Context) error {
 					_, err := s.call(procedure, body(nil).domain(one))
 					return explain(ctx, who.endpoint, err, who.creds.Password)
@@ -56,21 +56,21 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 }
 
 // find looks for the domain over an open connection.
-func (d *driver) find(s *session, w wanted) (domain, error) {
-	there, err := s.list()
+func (d *driver) find(s *session, w selector) (domain, error) {
+	listed, err := s.list()
 	if err != nil {
 		return domain{}, err
 	}
-	one, err := find(s.at, there, w)
+	one, err := find(s.at, listed, w)
 	if err != nil {
 		return domain{}, err
 	}
-	return s.look(one, d.front.Now)
+	return s.describe(one, d.front.Now)
 }
 
 // against finds why a command would fail, or do what nobody wants.
-func (d domain) against(to fencing.PowerState, everywhere bool) error {
-	switch power, doubt := d.power(everywhere); {
+func (d domain) checkCommand(to fencing.PowerState, allHostsKnown bool) error {
+	switch power, doubt := d.power(allHostsKnown); {
 	case doubt != nil:
 		return doubt
 	case to == fencing.On && power == fencing.Suspended:
@@ -78,7 +78,7 @@ func (d domain) against(to fencing.PowerState, everywhere bool) error {
 	case to == fencing.Off && power == fencing.Suspended && !d.active():
 		return providers.Problemf(fencing.Failed, "the domain %s is saved, so it cannot be powered off: start it, or remove its saved memory (virsh managedsave-remove)", d.name)
 	case to == fencing.Off && d.transient:
-		return providers.Problemf(fencing.Failed, "%s", transientWords)
+		return providers.Problemf(fencing.Failed, "%s", transientAdvice)
 	}
 	return nil
 }

@@ -110,8 +110,8 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	case who.fingerprint != "":
 		return nil, providers.Problemf(fencing.Misconfigured, "a fingerprint applies only to TLS certificates; use options.knownHostsFile to verify SSH hosts")
 	case len(d.opts.HostKeys) > 0:
-		cfg.HostKeyCallback = d.opts.pinned
-		cfg.HostKeyAlgorithms = keyOrder
+		cfg.HostKeyCallback = d.opts.verifyPinned
+		cfg.HostKeyAlgorithms = hostKeyAlgorithms
 	case d.opts.KnownHostsFile != "":
 		if err := textfile.Plain(d.opts.KnownHostsFile); err != nil {
 			return nil, providers.Problemf(fencing.Misconfigured, "options.knownHostsFile cannot be used: %v", err)

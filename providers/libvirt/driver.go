@@ -23,7 +23,7 @@ import (
 const name = "libvirt"
 
 // mostDomains is how many domains one connection asks for.
-const mostDomains = 50
+const maxDomains = 50
 
 // About is for those who choose a driver.
 var About = providers.About{
@@ -35,7 +35,7 @@ type driver struct {
 	front  providers.Front
 	opts   options
 	dialer dialer
-	batch  *providers.Batch[access, wanted, domain]
+	batch  *providers.Batch[access, selector, domain]
 }
 
 // New makes the driver from one provider entry. It asks nobody anything.
@@ -46,7 +46,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
-	d.batch = &providers.Batch[access, wanted, domain]{Ask: d.ask, Divides: func(error) bool { return false }, Most: mostDomains}
+	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Divides: func(error) bool { return false }, Most: maxDomains}
 	return d, nil
 }
 
@@ -92,33 +92,33 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 		if err != nil {
 			return providers.Said{}, err
 		}
-		one, err = everywhere(ctx, hosts, w, d.batch.Get)
-		return one.said(d.seesAll()), err
+		one, err = findOnHosts(ctx, hosts, w, d.batch.Get)
+		return one.reading(d.allHostsKnown()), err
 	})
 	return r, one
 }
 
 // seesAll tells whether no host that is not asked can run a machine.
-func (d *driver) seesAll() bool { return d.opts.FixedHost || len(d.opts.Hosts) > 0 }
+func (d *driver) allHostsKnown() bool { return d.opts.FixedHost || len(d.opts.Hosts) > 0 }
 
-type asking func(context.Context, access, wanted) (domain, error)
+type lookupFunc func(context.Context, access, selector) (domain, error)
 
 // everywhere asks all hosts. When none runs the domain it asks once more: it may have moved to
 // one that had answered already.
-func everywhere(ctx context.Context, hosts []access, w wanted, get asking) (domain, error) {
-	first, err := atOnce(ctx, hosts, w, get)
+func findOnHosts(ctx context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
+	first, err := queryHosts(ctx, hosts, w, get)
 	if err != nil || first.active() || len(hosts) == 1 {
 		return first, err
 	}
-	one, err := atOnce(ctx, hosts, w, get)
+	one, err := queryHosts(ctx, hosts, w, get)
 	if !one.active() {
 		one.askedAt = first.askedAt
 	}
 	return one, err
 }
 
-func atOnce(ctx context.Context, hosts []access, w wanted, get asking) (domain, error) {
-	said := make([]domain, len(hosts))
+func queryHosts(ctx context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
+	results := make([]domain, len(hosts))
 	var wg sync.WaitGroup
 	for i, who := range hosts {
 		wg.Go(func() {
@@ -126,43 +126,43 @@ func atOnce(ctx context.Context, hosts []access, w wanted, get asking) (domain, 
 			if err != nil {
 				one.err = err
 			}
-			said[i] = one
+			results[i] = one
 		})
 	}
 	wg.Wait()
-	return join(said)
+	return merge(results)
 }
 
 // ask tells of several domains of one host, over one connection: a host that fails takes
 // all its machines with it, and a daemon or SSH server lets in only so many at once.
-func (d *driver) ask(ctx context.Context, who access, all []wanted) (map[wanted]domain, error) {
+func (d *driver) queryHost(ctx context.Context, who access, all []selector) (map[selector]domain, error) {
 	s, err := d.open(ctx, who)
 	if err != nil {
 		return nil, err
 	}
 	defer s.close()
-	there, err := s.list()
+	listed, err := s.list()
 	if err != nil {
 		return nil, explain(ctx, who.endpoint, err, who.creds.Password)
 	}
-	said := map[wanted]domain{}
+	results := map[selector]domain{}
 	for _, w := range all {
-		one, err := find(who.endpoint, there, w)
+		one, err := find(who.endpoint, listed, w)
 		if err == nil {
-			one, err = s.look(one, d.front.Now)
+			one, err = s.describe(one, d.front.Now)
 		}
 		if err != nil {
 			one.err = explain(ctx, who.endpoint, err, who.creds.Password)
 		}
-		said[w] = one
+		results[w] = one
 	}
-	return said, nil
+	return results, nil
 }
 
 // alone asks for one domain over a connection of its own.
-func (d *driver) alone(ctx context.Context, who access, w wanted) (domain, error) {
-	said, err := d.ask(ctx, who, []wanted{w})
-	return said[w], err
+func (d *driver) queryUnbatched(ctx context.Context, who access, w selector) (domain, error) {
+	results, err := d.queryHost(ctx, who, []selector{w})
+	return results[w], err
 }
 
 // Survey reads as Read does, and finds out whether the connection may change anything.
@@ -175,11 +175,11 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	}
 	var a fencing.Access
 	if powerOff && one.transient {
-		a = fencing.Access{PowerOff: fencing.Denied, Account: transientWords}
+		a = fencing.Access{PowerOff: fencing.Denied, Account: transientAdvice}
 	} else if powerOff {
 		hosts, _, _ := d.locate(m) // it was good for the reading
-		if s, err := d.open(ctx, at(hosts, one)); err == nil {
-			a = s.mayWrite()
+		if s, err := d.open(ctx, hostOf(hosts, one)); err == nil {
+			a = s.writeAccess()
 			s.close()
 		}
 	}
@@ -188,14 +188,14 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 }
 
 // at gives the host that has told of the domain.
-func at(hosts []access, one domain) access {
+func hostOf(hosts []access, one domain) access {
 	return hosts[slices.IndexFunc(hosts, func(h access) bool { return h.endpoint == one.at })]
 }
 
 // locate finds what cannot work before anything is sent.
-func (d *driver) locate(m providers.Machine) ([]access, wanted, error) {
+func (d *driver) locate(m providers.Machine) ([]access, selector, error) {
 	first, err := d.opts.endpoint(m.Address)
-	w := wanted{system: m.System, uuid: m.Expected.UUID}
+	w := selector{system: m.System, uuid: m.Expected.UUID}
 	switch {
 	case err != nil:
 		return nil, w, providers.Problemf(fencing.Misconfigured, "%v", err)

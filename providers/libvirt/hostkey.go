@@ -12,7 +12,7 @@ import (
 )
 
 // keyOrder says which of its keys a host shows. It must stay as it is: that key is the one that people have pinned.
-var keyOrder = []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
+var hostKeyAlgorithms = []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
 
 // ShownHostKey ends the handshake at the key, before anybody logs in.
 func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error) {
@@ -31,7 +31,7 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	}
 	context.AfterFunc(ctx, func() { _ = raw.Close() })
 	shown := make(chan ssh.PublicKey, 1)
-	_, _, _, err = ssh.NewClientConn(raw, e.host, &ssh.ClientConfig{HostKeyAlgorithms: keyOrder, HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
+	_, _, _, err = ssh.NewClientConn(raw, e.host, &ssh.ClientConfig{HostKeyAlgorithms: hostKeyAlgorithms, HostKeyCallback: func(_ string, _ net.Addr, key ssh.PublicKey) error {
 		shown <- key
 		return errors.New("the connection was opened only to read the host key")
 	}})
@@ -45,14 +45,14 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 
 // PinnedHostKeys gives options.hostKeys. With a key file the password is that of the key, and no host may get it.
 func (d *driver) PinnedHostKeys() map[string]string {
-	if d.opts.KeyFile != "" || d.opts.Socket != usualSocket {
+	if d.opts.KeyFile != "" || d.opts.Socket != defaultSocket {
 		return nil
 	}
 	return d.opts.HostKeys
 }
 
 // pinned lets a host in whose key options.hostKeys has for it.
-func (o options) pinned(host string, _ net.Addr, key ssh.PublicKey) error {
+func (o options) verifyPinned(host string, _ net.Addr, key ssh.PublicKey) error {
 	shown := ssh.FingerprintSHA256(key)
 	for address, fingerprint := range o.HostKeys {
 		e, _ := parseAddress(address, o.Socket) // parseOptions has read it

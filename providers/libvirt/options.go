@@ -38,8 +38,8 @@ type options struct {
 }
 
 const (
-	maxHosts    = 64
-	usualSocket = "/run/libvirt/libvirt-sock"
+	maxHosts      = 64
+	defaultSocket = "/run/libvirt/libvirt-sock"
 )
 
 // The forms are narrow so that a password in the wrong place is refused (S13).
@@ -51,7 +51,7 @@ var (
 )
 
 func parseOptions(raw json.RawMessage) (options, error) {
-	o := options{Socket: usualSocket}
+	o := options{Socket: defaultSocket}
 	if err := providers.DecodeOptions(raw, &o); err != nil {
 		return o, err
 	}

@@ -61,11 +61,11 @@ const (
 // words are libvirt's own names of states and of the reasons for shutoff, as virsh
 // domstate prints them.
 var (
-	stateWords   = []string{"no state", "running", "idle", "paused", "in shutdown", "shut off", "crashed", "pmsuspended"}
-	shutoffWords = []string{"unknown", "shutdown", "destroyed", "crashed", "migrated", "saved", "failed", "from snapshot", "daemon"}
+	stateNames   = []string{"no state", "running", "idle", "paused", "in shutdown", "shut off", "crashed", "pmsuspended"}
+	shutoffNames = []string{"unknown", "shutdown", "destroyed", "crashed", "migrated", "saved", "failed", "from snapshot", "daemon"}
 )
 
-func word(words []string, n uint32) string {
+func nameOf(words []string, n uint32) string {
 	if n < uint32(len(words)) {
 		return words[n]
 	}
@@ -74,7 +74,7 @@ func word(words []string, n uint32) string {
 
 // power gives the power state, or why there is none. everywhere says that no other host can
 // run the domain: either none may, or all have been asked.
-func (d domain) power(everywhere bool) (fencing.PowerState, error) {
+func (d domain) power(allHostsKnown bool) (fencing.PowerState, error) {
 	switch d.state {
 	case running, blocked:
 		return fencing.On, nil
@@ -89,9 +89,9 @@ func (d domain) power(everywhere bool) (fencing.PowerState, error) {
 	case shutdown:
 		return fencing.PoweringOff, nil
 	case shutoff:
-		return d.shutoffPower(everywhere)
+		return d.shutoffPower(allHostsKnown)
 	}
-	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s has the state %s, which does not indicate a power state", d.name, word(stateWords, d.state))
+	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s has the state %s, which does not indicate a power state", d.name, nameOf(stateNames, d.state))
 }
 
 func pausedPower(reason uint32) fencing.PowerState {
@@ -107,7 +107,7 @@ func pausedPower(reason uint32) fencing.PowerState {
 }
 
 // shutoffPower tells a domain that is off from one that has only left its host's memory.
-func (d domain) shutoffPower(everywhere bool) (fencing.PowerState, error) {
+func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
 	if d.saved {
 		return fencing.Suspended, nil // S12: the next start resumes its old memory
 	}
@@ -123,7 +123,7 @@ func (d domain) shutoffPower(everywhere bool) (fencing.PowerState, error) {
 	case shutoffUnknown:
 		// A daemon that restarts forgets the reason, and with it that a domain was
 		// migrated away.
-		if everywhere {
+		if allHostsKnown {
 			return fencing.Off, nil
 		}
 		return fencing.Unknown, providers.Problemf(fencing.Misconfigured, "the domain %s is shut off on this host for an unknown reason, and may be running "+
@@ -136,17 +136,17 @@ func (d domain) shutoffPower(everywhere bool) (fencing.PowerState, error) {
 func (d domain) active() bool { return d.state != shutoff }
 
 // said is all that counts for a reading.
-func (d domain) said(everywhere bool) providers.Said {
-	power, doubt := d.power(everywhere)
+func (d domain) reading(allHostsKnown bool) providers.Said {
+	power, doubt := d.power(allHostsKnown)
 	return providers.Said{Identity: fencing.Identity{UUID: d.uuid.String()}, Power: power, Doubt: doubt, Raw: d.raw(), AskedAt: d.askedAt, AnsweredAt: d.answeredAt}
 }
 
 // raw says in one line what counted.
 func (d domain) raw() string {
-	s := fmt.Sprintf("%s on %s is %s", d.name, d.at.host, word(stateWords, d.state))
+	s := fmt.Sprintf("%s on %s is %s", d.name, d.at.host, nameOf(stateNames, d.state))
 	switch {
 	case d.state == shutoff:
-		s += " (" + word(shutoffWords, d.reason) + ")"
+		s += " (" + nameOf(shutoffNames, d.reason) + ")"
 	case d.reason != 0:
 		s += fmt.Sprintf(" (reason %d)", d.reason)
 	}
@@ -162,16 +162,16 @@ func (d domain) raw() string {
 // join makes one out of what several hosts say of the same domain: one that is active
 // somewhere is there, wherever else it is defined. Only when every host has answered is it
 // known that none runs it (S2).
-func join(said []domain) (domain, error) {
+func merge(results []domain) (domain, error) {
 	var found *domain
-	var silent error
-	first := said[0].askedAt
-	last := said[0].answeredAt
-	for i := range said {
-		d := &said[i]
+	var hostErr error
+	first := results[0].askedAt
+	last := results[0].answeredAt
+	for i := range results {
+		d := &results[i]
 		if d.err != nil {
 			if providers.KindOf(d.err) != fencing.NotFound {
-				silent = d.err
+				hostErr = d.err
 			}
 			continue
 		}
@@ -184,7 +184,7 @@ func join(said []domain) (domain, error) {
 		switch {
 		case found == nil, d.weight() > found.weight():
 			found = d
-		case d.weight() == runs && found.weight() == runs:
+		case d.weight() == runningWeight && found.weight() == runningWeight:
 			// Two copies write to the same disks, or two machines have one UUID.
 			return domain{}, providers.Problemf(fencing.Ambiguous, "the domain %s is running on both %s and %s", d.name, found.at.host, d.at.host)
 		}
@@ -192,10 +192,10 @@ func join(said []domain) (domain, error) {
 	switch {
 	case found != nil && found.active():
 		return *found, nil
-	case silent != nil:
-		return domain{}, silent
+	case hostErr != nil:
+		return domain{}, hostErr
 	case found == nil:
-		return domain{}, said[0].err
+		return domain{}, results[0].err
 	}
 	found.askedAt = first
 	found.answeredAt = last
@@ -203,14 +203,14 @@ func join(said []domain) (domain, error) {
 }
 
 // runs is the weight of a domain that runs.
-const runs = 4
+const runningWeight = 4
 
 // weight orders what hosts say of one domain by how much it speaks against off. One that a host has
 // handed on is the others' matter.
 func (d *domain) weight() int {
 	switch {
 	case d.state == running, d.state == blocked:
-		return runs
+		return runningWeight
 	case d.active():
 		return 3
 	case d.saved, d.reason == shutoffSaved:
@@ -222,7 +222,7 @@ func (d *domain) weight() int {
 }
 
 // find gives the domain that is wanted. What nobody names it does not guess.
-func find(at endpoint, all []domain, w wanted) (domain, error) {
+func find(at endpoint, all []domain, w selector) (domain, error) {
 	var found []domain
 	for _, d := range all {
 		u := d.uuid.String()

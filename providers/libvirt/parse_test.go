@@ -24,7 +24,7 @@ func TestPower(t *testing.T) {
 		saved  bool
 		// here is what the word of one host says, and everywhere what it says when no
 		// other host can run the domain.
-		here, everywhere fencing.PowerState
+		here, allHostsKnown fencing.PowerState
 	}{
 		{client.DomainNostate, 0, false, unknown, unknown},
 		{client.DomainRunning, int32(client.DomainRunningBooted), false, fencing.On, fencing.On},
@@ -59,10 +59,10 @@ func TestPower(t *testing.T) {
 		{-1, 0, false, unknown, unknown},
 	} {
 		d := domain{state: uint32(c.state), reason: uint32(c.reason), saved: c.saved}
-		for everywhere, want := range map[bool]fencing.PowerState{false: c.here, true: c.everywhere} {
-			got, err := d.power(everywhere)
+		for allHostsKnown, want := range map[bool]fencing.PowerState{false: c.here, true: c.allHostsKnown} {
+			got, err := d.power(allHostsKnown)
 			if got != want || (err != nil) != (want == unknown) {
-				t.Errorf("%s, everywhere %t: %s, %v; want %s", d.raw(), everywhere, got, err, want)
+				t.Errorf("%s, everywhere %t: %s, %v; want %s", d.raw(), allHostsKnown, got, err, want)
 			}
 		}
 	}
@@ -83,8 +83,8 @@ func TestNumbers(t *testing.T) {
 
 // TestJoin: one host's word that a domain is shut off counts only with every other's.
 func TestStatesAreOnThePage(t *testing.T) {
-	providertest.States(t, name, stateWords...)
-	providertest.States(t, name, shutoffWords...)
+	providertest.States(t, name, stateNames...)
+	providertest.States(t, name, shutoffNames...)
 }
 
 func TestJoin(t *testing.T) {
@@ -119,7 +119,7 @@ func TestJoin(t *testing.T) {
 		"on twice":                       {[]domain{on, on}, fencing.Unknown, fencing.Ambiguous},
 		"off, absent and a host refuses": {[]domain{off, absent, fails(fencing.Forbidden)}, fencing.Unknown, fencing.Forbidden},
 	} {
-		one, err := join(c.said)
+		one, err := merge(c.said)
 		got := fencing.Unknown
 		if err == nil {
 			got, err = one.power(true)
@@ -129,7 +129,7 @@ func TestJoin(t *testing.T) {
 		}
 	}
 	// What two hosts say together is as old as the older of them.
-	if one, err := join([]domain{migrated, off}); err != nil || !one.askedAt.Equal(off.askedAt) || !one.answeredAt.Equal(migrated.answeredAt) {
+	if one, err := merge([]domain{migrated, off}); err != nil || !one.askedAt.Equal(off.askedAt) || !one.answeredAt.Equal(migrated.answeredAt) {
 		t.Errorf("asked %s, answered %s, %v", one.askedAt, one.answeredAt, err)
 	}
 }
@@ -139,7 +139,7 @@ func TestMovedMeanwhile(t *testing.T) {
 	hosts := []access{{endpoint: endpoint{host: "slow"}}, {endpoint: endpoint{host: "quick"}}}
 	var moved atomic.Bool
 	answered := make(chan struct{})
-	one, err := everywhere(t.Context(), hosts, wanted{}, func(_ context.Context, who access, _ wanted) (domain, error) {
+	one, err := findOnHosts(t.Context(), hosts, selector{}, func(_ context.Context, who access, _ selector) (domain, error) {
 		if who.host == "slow" {
 			<-answered
 			moved.Store(true)
@@ -223,7 +223,7 @@ func TestOptions(t *testing.T) {
 func TestUUID(t *testing.T) {
 	r := &reply{rest: body(nil).domain(domain{name: "node-1", uuid: uuid{0x7c, 0x9e, 0x66, 0x79, 0x74, 0x25, 0x40, 0xde, 0x94, 0x4b, 0xe0, 0x7f, 0xc1, 0xf9, 0x0a, 0xe7}, id: -1})}
 	d := r.domain()
-	if err := r.ended(); err != nil || d.name != "node-1" || d.id != -1 || d.uuid.String() != "7c9e6679-7425-40de-944b-e07fc1f90ae7" {
+	if err := r.checkLength(); err != nil || d.name != "node-1" || d.id != -1 || d.uuid.String() != "7c9e6679-7425-40de-944b-e07fc1f90ae7" {
 		t.Errorf("%s %s %d: %v", d.name, d.uuid, d.id, err)
 	}
 }

@@ -175,7 +175,7 @@ func (r *reply) domain() (d domain) {
 }
 
 // ended tells whether the reply was exactly as long as what was read of it.
-func (r *reply) ended() error {
+func (r *reply) checkLength() error {
 	if r.short || len(r.rest) > 0 {
 		return providers.Problemf(fencing.Malformed, "the reply has an unexpected length")
 	}
@@ -194,7 +194,7 @@ func parseError(b []byte) error {
 	if r.short {
 		return providers.Problemf(fencing.Malformed, "the daemon rejected the request without a reason")
 	}
-	return refused(code, message)
+	return daemonProblem(code, message)
 }
 
 func (u uuid) String() string {

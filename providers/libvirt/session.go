@@ -10,7 +10,7 @@ import (
 )
 
 // wanted names a domain: by name or UUID if the configuration does, else by the Node's UUID.
-type wanted struct{ system, uuid string }
+type selector struct{ system, uuid string }
 
 // session is an open connection to one daemon.
 type session struct {
@@ -26,7 +26,7 @@ func (d *driver) open(ctx context.Context, who access) (*session, error) {
 		return nil, explain(ctx, who.endpoint, err, who.creds.Password)
 	}
 	s := &session{link: newLink(conn), at: who.endpoint, conn: conn}
-	if err := s.greet(); err != nil {
+	if err := s.handshake(); err != nil {
 		s.close()
 		return nil, explain(ctx, who.endpoint, err, who.creds.Password)
 	}
@@ -42,7 +42,7 @@ const (
 )
 
 // greet does what the daemon wants to hear first.
-func (s *session) greet() error {
+func (s *session) handshake() error {
 	r, err := s.call(procAuthList, nil)
 	if err != nil {
 		return err
@@ -51,7 +51,7 @@ func (s *session) greet() error {
 	for range min(r.uint(), 16) {
 		kinds[r.uint()] = true
 	}
-	if err := r.ended(); err != nil {
+	if err := r.checkLength(); err != nil {
 		return err
 	}
 	switch {
@@ -81,39 +81,39 @@ func (s *session) list() ([]domain, error) {
 		}
 	}
 	r.uint() // their number once more
-	return all, r.ended()
+	return all, r.checkLength()
 }
 
 // look asks for all that counts of one domain.
-func (s *session) look(d domain, now func() time.Time) (domain, error) {
+func (s *session) describe(d domain, now func() time.Time) (domain, error) {
 	d.at, d.until, d.askedAt = s.at, s.conn.until, now()
 	r, err := s.call(procGetState, body(nil).domain(d).uint(0))
 	if err != nil {
 		return d, err
 	}
 	d.state, d.reason = r.uint(), r.uint()
-	if err := r.ended(); err != nil {
+	if err := r.checkLength(); err != nil {
 		return d, err
 	}
 	if d.active() {
 		var persistent bool
-		persistent, err = s.ask(procIsPersistent, body(nil).domain(d))
+		persistent, err = s.callBool(procIsPersistent, body(nil).domain(d))
 		d.transient = !persistent
 	} else {
-		d.saved, err = s.ask(procHasManagedSave, body(nil).domain(d).uint(0))
+		d.saved, err = s.callBool(procHasManagedSave, body(nil).domain(d).uint(0))
 	}
 	d.answeredAt = now()
 	return d, err
 }
 
 // ask makes a call that is answered by yes or no.
-func (s *session) ask(procedure uint32, args body) (bool, error) {
+func (s *session) callBool(procedure uint32, args body) (bool, error) {
 	r, err := s.call(procedure, args)
 	if err != nil {
 		return false, err
 	}
 	yes := r.uint()
-	if err := r.ended(); err != nil {
+	if err := r.checkLength(); err != nil {
 		return false, err
 	}
 	if yes > 1 {
@@ -126,7 +126,7 @@ func (s *session) ask(procedure uint32, args body) (bool, error) {
 // nothing: to translate a configuration, of a format that does not exist. A read-only
 // connection is refused before the daemon looks at it. Rules for single domains
 // (access_drivers) cannot be asked for; then nothing is known.
-func (s *session) mayWrite() fencing.Access {
+func (s *session) writeAccess() fencing.Access {
 	_, err := s.call(procXMLFromNative, body(nil).text("nodefence-asks").text("").uint(0))
 	var p *providers.Problem
 	switch {

@@ -136,7 +136,7 @@ func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, o
 		if err != nil {
 			return err
 		}
-		fields, err := h.change(m, on)
+		fields, err := h.powerPatch(m, on)
 		if err != nil || fields == nil {
 			return err
 		}

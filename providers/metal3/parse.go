@@ -89,11 +89,11 @@ func (h host) identity(at kubeapi.Name) fencing.Identity {
 // power every minute, and writes only what has changed. So Off is what it says of a host that
 // it also keeps off: one that it would switch on is about to come on.
 func (h host) power() (fencing.PowerState, *providers.Problem) {
-	if doubt := h.doubt(); doubt != nil {
+	if doubt := h.checkStatus(); doubt != nil {
 		return fencing.Unknown, doubt
 	}
 	_, pending := h.Metadata.Annotations[reboot]
-	off := !h.Spec.Online || h.heldBy() != ""
+	off := !h.Spec.Online || h.keptOffBy() != ""
 	switch on := *h.Status.PoweredOn; {
 	case on && (off || pending), off && pending:
 		return fencing.PoweringOff, nil
@@ -106,7 +106,7 @@ func (h host) power() (fencing.PowerState, *providers.Problem) {
 }
 
 // doubt finds why the record may be old, or the operator may not do as it is told.
-func (h host) doubt() *providers.Problem {
+func (h host) checkStatus() *providers.Problem {
 	s := h.Status
 	_, isPaused := h.Metadata.Annotations[paused]
 	_, isDetached := h.Metadata.Annotations[detached]
@@ -135,7 +135,7 @@ func (h host) doubt() *providers.Problem {
 }
 
 // heldBy names who holds a provisioned host off by an annotation, or nobody.
-func (h host) heldBy() (who string) {
+func (h host) keptOffBy() (who string) {
 	if !strings.HasSuffix(h.Status.Provisioning.State, "provisioned") {
 		return ""
 	}
@@ -154,7 +154,7 @@ func (h host) raw() string {
 		on = fmt.Sprint(*h.Status.PoweredOn)
 	}
 	words := fmt.Sprintf("poweredOn %s, online %t, %s, %s", on, h.Spec.Online, h.Status.OperationalStatus, h.Status.Provisioning.State)
-	if who := h.heldBy(); who != "" {
+	if who := h.keptOffBy(); who != "" {
 		words += ", kept off by the annotation " + reboot + "/" + who
 	}
 	return words
@@ -162,7 +162,7 @@ func (h host) raw() string {
 
 // change gives the fields to write so that the operator powers the host off or on, or none
 // when it is so already.
-func (h host) change(m kubeapi.Machine, on bool) (map[string]any, error) {
+func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
 	metadata := map[string]any{"resourceVersion": h.Metadata.ResourceVersion}
 	fields := map[string]any{"metadata": metadata, "spec": map[string]any{"online": on}}
 	if h.identity(m.Name) != m.Identity {
@@ -176,7 +176,7 @@ func (h host) change(m kubeapi.Machine, on bool) (map[string]any, error) {
 		metadata["annotations"] = map[string]any{reboot: hard}
 		return fields, nil
 	}
-	if who := h.heldBy(); who != "" {
+	if who := h.keptOffBy(); who != "" {
 		return nil, providers.Refusedf(fencing.Failed, "nothing was sent: another client is keeping the host off with the annotation %s/%s", reboot, who)
 	}
 	if h.Spec.Online {
@@ -196,7 +196,7 @@ type lease struct {
 
 // silentFor is how long the operator may go without a sign: it gives one every few seconds,
 // and its clock may differ from ours.
-const silentFor = time.Minute
+const maxLeaseAge = time.Minute
 
 // stale tells whether the operator is silent, so that nobody keeps the host's record.
 func (l lease) stale(at kubeapi.Name, now time.Time) *providers.Problem {
@@ -206,9 +206,9 @@ func (l lease) stale(at kubeapi.Name, now time.Time) *providers.Problem {
 		return providers.Problemf(fencing.Failed, "the baremetal-operator is not running: the Lease %s has no holder", at)
 	case err != nil:
 		return providers.Problemf(fencing.Malformed, "the Lease %s has no renewal time", at)
-	case age > silentFor:
+	case age > maxLeaseAge:
 		return providers.Problemf(fencing.Failed, "the baremetal-operator is unresponsive: it has not renewed the Lease %s for %s, so the host's status is stale", at, age.Round(time.Second))
-	case age < -silentFor:
+	case age < -maxLeaseAge:
 		return providers.Problemf(fencing.Failed, "the renewal time of the Lease %s is %s in the future: the clocks differ, so nodefence cannot verify that the baremetal-operator is running", at, (-age).Round(time.Second))
 	}
 	return nil

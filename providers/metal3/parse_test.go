@@ -147,7 +147,7 @@ func TestChange(t *testing.T) {
 	} {
 		h := parsed(t, c.host)
 		h.Metadata.ResourceVersion = "7"
-		fields, err := h.change(m, c.on)
+		fields, err := h.powerPatch(m, c.on)
 		got, _ := json.Marshal(fields)
 		if err != nil {
 			got = []byte(err.Error())

@@ -40,17 +40,17 @@ func New(s providers.Settings) (providers.Driver, error) {
 		return nil, err
 	}
 	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, index: newIndex()}
-	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.askCluster, Divides: func(error) bool { return false }, Most: 2}
+	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Divides: func(error) bool { return false }, Most: 2}
 	return d, nil
 }
 
-func (d *driver) askCluster(ctx context.Context, who access, _ []struct{}) (map[struct{}]cluster, error) {
-	t, err := d.talk(who)
+func (d *driver) fetchCluster(ctx context.Context, who access, _ []struct{}) (map[struct{}]cluster, error) {
+	api, err := d.newClient(who)
 	if err != nil {
 		return nil, err
 	}
-	defer t.close()
-	c, err := t.cluster(ctx)
+	defer api.close()
+	c, err := api.cluster(ctx)
 	return map[struct{}]cluster{{}: c}, err
 }
 
@@ -86,19 +86,19 @@ func (d *driver) survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if err != nil {
 			return said, err
 		}
-		t, err := d.talk(who)
+		api, err := d.newClient(who)
 		if err != nil {
 			return said, err
 		}
-		defer t.close()
-		s, err := d.look(ctx, t, w, d.sharedCluster)
+		defer api.close()
+		s, err := d.lookup(ctx, api, w, d.sharedCluster)
 		if err != nil {
 			return said, err
 		}
-		said = s.said()
+		said = s.reading()
 		if said.Doubt == nil {
 			if powerOff {
-				a = t.mayPowerOff(ctx, s.vm)
+				a = api.powerOffAccess(ctx, s.vm)
 			}
 			a.TrustedUntil = s.trustedUntil
 		}
@@ -108,40 +108,40 @@ func (d *driver) survey(ctx context.Context, m providers.Machine, powerOff bool)
 }
 
 // sharedCluster asks together with others.
-func (d *driver) sharedCluster(ctx context.Context, t *talk) (cluster, error) {
-	return d.clusters.Get(ctx, t.who, struct{}{})
+func (d *driver) sharedCluster(ctx context.Context, api *client) (cluster, error) {
+	return d.clusters.Get(ctx, api.who, struct{}{})
 }
 
 // ownCluster asks over the connection of the command that follows (S5).
-func ownCluster(ctx context.Context, t *talk) (cluster, error) { return t.cluster(ctx) }
+func ownCluster(ctx context.Context, api *client) (cluster, error) { return api.cluster(ctx) }
 
 // look finds the virtual machine, and asks its node for its identity and then its state.
-func (d *driver) look(ctx context.Context, t *talk, w wanted, get func(context.Context, *talk) (cluster, error)) (state, error) {
-	c, err := get(ctx, t)
+func (d *driver) lookup(ctx context.Context, api *client, w selector, get func(context.Context, *client) (cluster, error)) (state, error) {
+	c, err := get(ctx, api)
 	if err != nil {
 		return state{}, err
 	}
 	var v vm
 	if w.uuid != "" {
-		v, err = d.index.find(ctx, t, c, w)
+		v, err = d.index.find(ctx, api, c, w)
 	} else {
 		v, err = c.find(w)
 	}
 	if err == nil {
-		err = c.mayBelieve(v)
+		err = c.checkOnline(v)
 	}
 	if err != nil {
 		return state{}, err
 	}
-	id, err := t.uuid(ctx, v)
+	id, err := api.uuid(ctx, v)
 	if err != nil {
 		return state{}, err
 	}
 	if w.uuid != "" && !fencing.SameUUID(id, w.uuid) {
-		d.index.forget(t.who, v)
+		d.index.forget(api.who, v)
 		return state{}, providers.Problemf(fencing.Failed, "virtual machine %d no longer has %s; the next reading searches for the machine again", v.ID, w)
 	}
-	s, err := t.state(ctx, v)
+	s, err := api.state(ctx, v)
 	s.uuid = id
 	return s, err
 }
@@ -162,27 +162,27 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, verb stri
 		if err != nil {
 			return err
 		}
-		t, err := d.talk(who)
+		api, err := d.newClient(who)
 		if err != nil {
 			return err
 		}
-		defer t.close()
+		defer api.close()
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			s, err := d.look(ctx, t, w, ownCluster)
+			s, err := d.lookup(ctx, api, w, ownCluster)
 			power, _ := s.power()
 			return providers.Target{
 				Name: fmt.Sprintf("the virtual machine %d", s.vm.ID), Identity: fencing.Identity{UUID: s.uuid},
-				Proof: "its configuration needs a UUID in smbios1", Against: s.against(to), Done: power == to,
-				Send: func(ctx context.Context) error { return t.command(ctx, s.vm, verb) },
+				Proof: "its configuration needs a UUID in smbios1", Against: s.checkCommand(to), Done: power == to,
+				Send: func(ctx context.Context) error { return api.command(ctx, s.vm, verb) },
 			}, err
 		})
 	})
 }
 
 // locate finds what cannot work before anything is sent.
-func locate(m providers.Machine) (access, wanted, error) {
+func locate(m providers.Machine) (access, selector, error) {
 	host, err := parseAddress(m.Address)
-	var w wanted
+	var w selector
 	if err == nil {
 		w, err = parseSystem(m.System, m.Expected.UUID)
 	}

@@ -28,7 +28,7 @@ func parseAddress(address string) (string, error) {
 }
 
 // wanted names a virtual machine by one of its three names.
-type wanted struct {
+type selector struct {
 	vmid int
 	name string
 	uuid string
@@ -43,30 +43,30 @@ var (
 // parseSystem reads Machine.System: a VM ID, a name, a UUID, or the spec.providerID that a
 // cloud controller manager or Cluster API have set, proxmox://REGION/VMID or proxmox://UUID.
 // Without one the machine is that with the Node's UUID.
-func parseSystem(system, nodeUUID string) (wanted, error) {
+func parseSystem(system, nodeUUID string) (selector, error) {
 	if id, ok := strings.CutPrefix(system, "proxmox://"); ok {
 		system = id[strings.LastIndexByte(id, '/')+1:]
 		if !vmidForm.MatchString(system) && !uuidForm.MatchString(system) {
-			return wanted{}, errors.New("`system` begins with proxmox://, but contains neither a VM ID nor a UUID")
+			return selector{}, errors.New("`system` begins with proxmox://, but contains neither a VM ID nor a UUID")
 		}
 	}
 	switch {
 	case system == "" && !fencing.UsableUUID(nodeUUID):
-		return wanted{}, errors.New("cannot identify the virtual machine: the Node has no unique system UUID, and the machine's `system` is not set")
+		return selector{}, errors.New("cannot identify the virtual machine: the Node has no unique system UUID, and the machine's `system` is not set")
 	case system == "":
-		return wanted{uuid: nodeUUID}, nil
+		return selector{uuid: nodeUUID}, nil
 	case vmidForm.MatchString(system):
 		vmid, err := strconv.Atoi(system)
-		return wanted{vmid: vmid}, err
+		return selector{vmid: vmid}, err
 	case uuidForm.MatchString(system):
-		return wanted{uuid: system}, nil
+		return selector{uuid: system}, nil
 	case nameForm.MatchString(system):
-		return wanted{name: system}, nil
+		return selector{name: system}, nil
 	}
-	return wanted{}, errors.New("`system` must be the VM ID, name or UUID of a virtual machine")
+	return selector{}, errors.New("`system` must be the VM ID, name or UUID of a virtual machine")
 }
 
-func (w wanted) String() string {
+func (w selector) String() string {
 	switch {
 	case w.vmid != 0:
 		return fmt.Sprintf("the VM ID %d", w.vmid)

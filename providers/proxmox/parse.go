@@ -60,20 +60,20 @@ func parseCluster(members []member, vms []vm) (cluster, error) {
 }
 
 // find gives the virtual machine with a VM ID or a name. Names may be there twice.
-func (c cluster) find(w wanted) (vm, error) {
+func (c cluster) find(w selector) (vm, error) {
 	var found []vm
 	for _, v := range c.vms {
 		if w.vmid != 0 && v.ID == w.vmid || w.name != "" && v.Name == w.name {
 			found = append(found, v)
 		}
 	}
-	return only(found, w, len(c.vms))
+	return onlyMatch(found, w, len(c.vms))
 }
 
-func only(found []vm, w wanted, among int) (vm, error) {
+func onlyMatch(found []vm, w selector, total int) (vm, error) {
 	switch len(found) {
 	case 0:
-		return vm{}, providers.Problemf(fencing.NotFound, "the cluster lists no virtual machine with %s among %d: %s", w, among, notFoundAdvice)
+		return vm{}, providers.Problemf(fencing.NotFound, "the cluster lists no virtual machine with %s among %d: %s", w, total, notFoundAdvice)
 	case 1:
 		return found[0], nil
 	}
@@ -83,7 +83,7 @@ func only(found []vm, w wanted, among int) (vm, error) {
 const notFoundAdvice = "check that this is the right cluster and that the token has VM.Audit on the machine. Not found does not mean powered off"
 
 // mayBelieve tells what stands against believing a node's word about a virtual machine.
-func (c cluster) mayBelieve(v vm) error {
+func (c cluster) checkOnline(v vm) error {
 	switch {
 	case !c.quorate:
 		return providers.Problemf(fencing.Failed, "the Proxmox node that responded has lost quorum: its data may be stale, and the machines may be running elsewhere")
@@ -112,7 +112,7 @@ type state struct {
 
 // powers are QEMU's run states (https://www.qemu.org/docs/master/interop/qemu-qmp-ref.html,
 // RunState), as far as there is a process.
-var powers = map[string]fencing.PowerState{
+var runStates = map[string]fencing.PowerState{
 	"running": fencing.On, "colo": fencing.On,
 	// It stands still for good: a machine that hangs.
 	"guest-panicked": fencing.On, "internal-error": fencing.On,
@@ -129,8 +129,8 @@ func (s state) power() (fencing.PowerState, error) {
 	switch {
 	case s.Status == "running" && s.QMP == "":
 		return fencing.On, nil
-	case s.Status == "running" && powers[s.QMP] != fencing.Unknown:
-		return powers[s.QMP], nil
+	case s.Status == "running" && runStates[s.QMP] != fencing.Unknown:
+		return runStates[s.QMP], nil
 	case s.Status != "stopped", s.QMP != "" && s.QMP != "stopped":
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "virtual machine %d has an unrecognized combination of statuses, %q and %q", s.vm.ID, s.Status, s.QMP)
 	}
@@ -146,7 +146,7 @@ func (s state) power() (fencing.PowerState, error) {
 // ha is what the HA manager does with a stopped virtual machine, by the state in which it has it
 // ($valid_service_states in src/PVE/HA/Manager.pm of pve-ha-manager; the manual tells what they mean:
 // https://pve.proxmox.com/pve-docs/chapter-ha-manager.html). Those that are not here say nothing.
-var ha = map[string]fencing.PowerState{
+var haStates = map[string]fencing.PowerState{
 	// It stays stopped until somebody asks for something else. In error HA has given up.
 	"stopped": fencing.Off, "request_stop": fencing.Off, "error": fencing.Off,
 	// HA starts it, here or on another node, within some 20 seconds.
@@ -158,7 +158,7 @@ func (s state) stopped() (fencing.PowerState, error) {
 	if s.HA.Managed == 0 {
 		return fencing.Off, nil
 	}
-	if power := ha[s.HA.State]; power != fencing.Unknown {
+	if power := haStates[s.HA.State]; power != fencing.Unknown {
 		return power, nil
 	}
 	// fence, freeze, migrate and relocate end in one of the others; none is there yet when HA has just
@@ -167,13 +167,13 @@ func (s state) stopped() (fencing.PowerState, error) {
 }
 
 // said is all that counts for a reading.
-func (s state) said() providers.Said {
+func (s state) reading() providers.Said {
 	power, doubt := s.power()
 	return providers.Said{Identity: fencing.Identity{UUID: s.uuid}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
 }
 
 // against finds why a command would fail, or do what nobody wants.
-func (s state) against(to fencing.PowerState) error {
+func (s state) checkCommand(to fencing.PowerState) error {
 	switch power, doubt := s.power(); {
 	case doubt != nil:
 		return doubt

@@ -16,8 +16,8 @@ import (
 func TestPage(t *testing.T) { providertest.Page(t, name, options{}) }
 
 func TestStatesAreOnThePage(t *testing.T) {
-	providertest.States(t, name, slices.Collect(maps.Keys(powers))...)
-	providertest.States(t, name, slices.Collect(maps.Keys(ha))...)
+	providertest.States(t, name, slices.Collect(maps.Keys(runStates))...)
+	providertest.States(t, name, slices.Collect(maps.Keys(haStates))...)
 	providertest.States(t, name, "fence", "freeze", "migrate", "relocate") // of HA, too
 }
 
@@ -180,7 +180,7 @@ func TestRefused(t *testing.T) {
 		{301, "Moved Permanently", "", fencing.Malformed},
 		{404, "Not Found", "<html>", fencing.Malformed},
 	} {
-		p := refused("/x", providers.Answer{Status: c.status, Reason: c.reason, Body: []byte(c.body)}, time.Now())
+		p := statusProblem("/x", providers.Answer{Status: c.status, Reason: c.reason, Body: []byte(c.body)}, time.Now())
 		if p.Kind != c.want || c.body == "" && !strings.Contains(p.Text, c.reason) {
 			t.Errorf("%d %s: %s: %s", c.status, c.reason, p.Kind, p.Text)
 		}

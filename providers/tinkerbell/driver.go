@@ -77,7 +77,7 @@ func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kub
 	if err != nil {
 		return kubeapi.Machine{}, err
 	}
-	s, err := ask(ctx, c, bmc)
+	s, err := refreshStatus(ctx, c, bmc)
 	if err != nil {
 		return kubeapi.Machine{}, err
 	}
@@ -124,10 +124,10 @@ func (a *api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, 
 	}
 	if on {
 		a.forced.forget(bmc)
-		_, err = run(ctx, c, bmc, "on")
+		_, err = runJob(ctx, c, bmc, "on")
 		return err
 	}
-	job, err := run(ctx, c, bmc, "off")
+	job, err := runJob(ctx, c, bmc, "off")
 	if err == nil {
 		a.forced.note(bmc, job, c.Now())
 	}

@@ -9,7 +9,7 @@ import (
 
 // unseenFor is for how long a machine that was forced off may go unseen: in more time it could
 // have been started, and be shutting down by now.
-const unseenFor = 2 * time.Minute
+const maxUnobserved = 2 * time.Minute
 
 // forced remembers the Job of the last hard power-off of each machine, as long as nothing is
 // known to have followed it.
@@ -44,7 +44,7 @@ func (f *forced) last(bmc kubeapi.Name, now time.Time) (job string, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	p, ok := f.jobs[bmc]
-	if !ok || now.Sub(p.seen) > unseenFor {
+	if !ok || now.Sub(p.seen) > maxUnobserved {
 		delete(f.jobs, bmc)
 		return "", false
 	}

@@ -18,7 +18,7 @@ func TestForced(t *testing.T) {
 			t.Fatalf("watched: %q, %t", job, ok)
 		}
 	}
-	now = now.Add(unseenFor + time.Second)
+	now = now.Add(maxUnobserved + time.Second)
 	if _, ok := f.last(bmc, now); ok {
 		t.Error("nobody has seen it for minutes, in which it may have been started")
 	}

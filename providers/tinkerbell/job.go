@@ -14,7 +14,7 @@ import (
 // run makes a Job with one power action and waits until Rufio has taken it up. One that it does
 // not take up is withdrawn: Rufio would power the machine off whenever it comes back, long
 // after the reason is gone. It gives the Job's name.
-func run(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string) (string, error) {
+func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string) (string, error) {
 	// The name is ours, so that the Job can be withdrawn also when the answer was lost.
 	name := "nodefence-" + action + "-" + rand.String(10)
 	err := c.Create(ctx, jobs, bmc.Namespace, map[string]any{
@@ -31,7 +31,7 @@ func run(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string
 	if err != nil {
 		return "", err
 	}
-	waiting, cancel := context.WithTimeout(ctx, patience(ctx))
+	waiting, cancel := context.WithTimeout(ctx, jobTimeout(ctx))
 	defer cancel()
 	for {
 		switch s, err := jobStatus(waiting, c, bmc.Namespace, name); {
@@ -45,7 +45,7 @@ func run(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string
 		select {
 		case <-waiting.Done():
 			return "", withdraw(ctx, c, bmc, name)
-		case <-time.After(firstLook):
+		case <-time.After(minPoll):
 		}
 	}
 }
@@ -63,7 +63,7 @@ func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name str
 }
 
 // patience leaves time to withdraw.
-func patience(ctx context.Context) time.Duration {
+func jobTimeout(ctx context.Context) time.Duration {
 	end, _ := ctx.Deadline() // every call has one
 	left := time.Until(end)
 	return left - min(left/4, 2*time.Second)

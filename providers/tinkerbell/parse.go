@@ -35,9 +35,9 @@ func find(conditions []condition, kind string) (condition, bool) {
 // answers tells whether the status was found out after a question of that time, and if not,
 // whether such a question still stands there. Rufio writes Contactable each time when it was
 // taken away, in one step with the power state.
-func (s status) answers(since string) (answered, pending bool) {
+func (s status) refreshedSince(since string) (answered, pending bool) {
 	_, contactable := find(s.Conditions, "Contactable")
-	mark, marked := find(s.Conditions, asked)
+	mark, marked := find(s.Conditions, markerCondition)
 	late := marked && mark.Message >= since
 	return late && contactable, late
 }

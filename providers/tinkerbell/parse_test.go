@@ -58,12 +58,12 @@ func TestAnswers(t *testing.T) {
 	} {
 		s := status{PowerState: "off"}
 		if c.marked {
-			s.Conditions = append(s.Conditions, condition{Type: asked, Status: "True", Message: c.stamp})
+			s.Conditions = append(s.Conditions, condition{Type: markerCondition, Status: "True", Message: c.stamp})
 		}
 		if c.contactable {
 			s.Conditions = append(s.Conditions, condition{Type: "Contactable", Status: "True"})
 		}
-		if answered, pending := s.answers(at(5)); answered != c.answered || pending != c.pending {
+		if answered, pending := s.refreshedSince(at(5)); answered != c.answered || pending != c.pending {
 			t.Errorf("%s: answered %t, pending %t", name, answered, pending)
 		}
 	}

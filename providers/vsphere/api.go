@@ -15,13 +15,13 @@ import (
 
 const (
 	// mostMachines is how many machines one call asks for.
-	mostMachines = 200
+	maxMachines = 200
 	// mostPages bounds an answer in parts. vCenter gives up to some 1,000 objects in one.
-	mostPages = 20
+	maxPages = 20
 	// searches is how many are looked up at once.
-	searches = 8
+	maxSearches = 8
 	// taskTime is how long a command waits to hear whether vCenter has carried it out.
-	taskTime = 5 * time.Second
+	taskTimeout = 5 * time.Second
 
 	privilegeOff = "VirtualMachine.Interact.PowerOff"
 	privilegeOn  = "VirtualMachine.Interact.PowerOn"
@@ -31,13 +31,13 @@ const (
 // with each machine.
 func (l *link) retrieve(ctx context.Context, refs, more []types.ManagedObjectReference) ([]types.ObjectContent, error) {
 	machine := []string{pName, pUUID, pPower, pClean, pConnection, pHost, pBooted, pProtection, pTasks}
-	if l.older.Load() {
+	if l.legacy.Load() {
 		return l.properties(ctx, machine, refs, more)
 	}
 	objects, err := l.properties(ctx, append(slices.Clone(machine), pFailover), refs, more)
 	var p *providers.Problem
 	if errors.As(err, &p) && p.Code == unknownProperty {
-		l.older.Store(true)
+		l.legacy.Store(true)
 		return l.properties(ctx, machine, refs, more)
 	}
 	return objects, err
@@ -76,7 +76,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 		}
 		objects = r.Returnval.Objects
 		token := r.Returnval.Token
-		for range mostPages {
+		for range maxPages {
 			if token == "" {
 				return nil
 			}
@@ -87,7 +87,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 			objects = append(objects, more.Returnval.Objects...)
 			token = more.Returnval.Token
 		}
-		return providers.Problemf(fencing.Malformed, "RetrievePropertiesEx: the response has more than %d pages", mostPages)
+		return providers.Problemf(fencing.Malformed, "RetrievePropertiesEx: the response has more than %d pages", maxPages)
 	})
 	return objects, err
 }
@@ -146,16 +146,16 @@ func (l *link) task(ctx context.Context, what string, send func(context.Context)
 		return err
 	}
 	wait := 20 * time.Millisecond
-	for end := time.Now().Add(taskTime); time.Now().Before(end); wait = min(2*wait, 500*time.Millisecond) {
+	for end := time.Now().Add(taskTimeout); time.Now().Before(end); wait = min(2*wait, 500*time.Millisecond) {
 		select {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return nil // it was accepted
 		}
-		switch state, refusal := l.outcome(ctx, task); state {
+		switch state, refusal := l.taskState(ctx, task); state {
 		case types.TaskInfoStateQueued, types.TaskInfoStateRunning:
 		case types.TaskInfoStateError:
-			return refused(what, refusal, l.secret)
+			return taskProblem(what, refusal, l.secret)
 		default:
 			return nil
 		}
@@ -165,7 +165,7 @@ func (l *link) task(ctx context.Context, what string, send func(context.Context)
 
 // outcome tells how far a task is, or nothing when it cannot find out: the command was
 // accepted, and what became of it, readings tell.
-func (l *link) outcome(ctx context.Context, task types.ManagedObjectReference) (state types.TaskInfoState, refusal types.LocalizedMethodFault) {
+func (l *link) taskState(ctx context.Context, task types.ManagedObjectReference) (state types.TaskInfoState, refusal types.LocalizedMethodFault) {
 	spec := types.PropertyFilterSpec{
 		PropSet:   []types.PropertySpec{{Type: "Task", PathSet: []string{pTaskState, pTaskError}}},
 		ObjectSet: []types.ObjectSpec{{Obj: task}},

@@ -49,7 +49,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	d := &driver{
 		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, sessions: newSessions(s.TLS, o.keep(), s.Now),
 	}
-	d.batch = &providers.Batch[access, string, vm]{Ask: d.ask, Divides: func(error) bool { return false }, Most: mostMachines}
+	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Divides: func(error) bool { return false }, Most: maxMachines}
 	return d, nil
 }
 
@@ -89,15 +89,15 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 		if errors.Is(err, providers.ErrNoAnswer) {
 			err = notFound(uuid)
 		}
-		return v.said(), err
+		return v.reading(), err
 	})
 	return r, who, v
 }
 
 // ask makes one call for all machines of a batch.
-func (d *driver) ask(ctx context.Context, who access, uuids []string) (found map[string]vm, err error) {
+func (d *driver) fetchBatch(ctx context.Context, who access, uuids []string) (found map[string]vm, err error) {
 	err = d.sessions.with(ctx, who, func(l *link) error {
-		found, err = l.look(ctx, uuids)
+		found, err = l.lookup(ctx, uuids)
 		return err
 	})
 	return found, err
@@ -141,11 +141,11 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		// Sent again only when vCenter has refused it because the session had ended.
 		return d.sessions.with(ctx, who, func(l *link) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-				v, err := l.one(ctx, uuid)
+				v, err := l.lookupOne(ctx, uuid)
 				power, _ := v.power()
 				off := slices.Contains(to, fencing.Off)
 				return providers.Target{
-					Name: v.name, Identity: v.identity(), Against: v.against(off), Done: slices.Contains(to, power), Repeat: off,
+					Name: v.name, Identity: v.identity(), Against: v.checkCommand(off), Done: slices.Contains(to, power), Repeat: off,
 					Send: func(ctx context.Context) error { return send(l, ctx, v.ref) },
 				}, err
 			})

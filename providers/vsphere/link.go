@@ -24,15 +24,15 @@ const maxBody = 8 << 20
 
 // link is a connection to one vCenter with one account. It may be used by many at once.
 type link struct {
-	client *vim25.Client
-	wire   *wire
-	now    func() time.Time
-	secret string
+	client        *vim25.Client
+	soapTransport *soapTransport
+	now           func() time.Time
+	secret        string
 	// key names the session.
 	key string
 	// older: this vCenter does not know all properties.
-	older atomic.Bool
-	ran   *places
+	legacy atomic.Bool
+	ran    *lastHosts
 }
 
 // dial prepares a link. It sends nothing.
@@ -41,12 +41,12 @@ func dial(who access, t providers.TLS, now func() time.Time) (*link, error) {
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	w := &wire{now: now, transport: &http.Transport{
+	w := &soapTransport{now: now, transport: &http.Transport{
 		DialContext:            (&net.Dialer{}).DialContext,
 		TLSClientConfig:        cfg,
 		DisableCompression:     true, // a small body cannot unfold to a large one
 		MaxResponseHeaderBytes: 64 << 10,
-		MaxIdleConnsPerHost:    searches,
+		MaxIdleConnsPerHost:    maxSearches,
 		IdleConnTimeout:        30 * time.Second,
 	}}
 	c := soap.NewClient(&url.URL{Scheme: "https", Host: who.host, Path: vim25.Path}, false)
@@ -56,11 +56,11 @@ func dial(who access, t providers.TLS, now func() time.Time) (*link, error) {
 	// A redirected log-in would carry the password elsewhere.
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.UserAgent = "nodefence"
-	return &link{client: &vim25.Client{Client: c, RoundTripper: c}, wire: w, now: now, secret: who.creds.Password}, nil
+	return &link{client: &vim25.Client{Client: c, RoundTripper: c}, soapTransport: w, now: now, secret: who.creds.Password}, nil
 }
 
 // trustedUntil is when the first certificate expires that the trust in vCenter rests on.
-func (l *link) trustedUntil() time.Time { return providers.TrustedUntil(l.wire.tls.Load()) }
+func (l *link) trustedUntil() time.Time { return providers.TrustedUntil(l.soapTransport.tls.Load()) }
 
 // do makes one call, and explains what went wrong.
 func (l *link) do(ctx context.Context, what string, call func(context.Context) error) (err error) {
@@ -81,7 +81,7 @@ func (l *link) do(ctx context.Context, what string, call func(context.Context) e
 }
 
 // wire carries govmomi's requests.
-type wire struct {
+type soapTransport struct {
 	now       func() time.Time
 	transport *http.Transport
 	tls       atomic.Pointer[tls.ConnectionState]
@@ -93,7 +93,7 @@ type wire struct {
 type repeatable struct{}
 
 // RoundTrip sends one request, and bounds the answer.
-func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
+func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body == nil {
 		return w.transport.RoundTrip(r)
 	}
@@ -124,4 +124,4 @@ func (w *wire) RoundTrip(r *http.Request) (*http.Response, error) {
 }
 
 // CloseIdleConnections is called through http.Client.
-func (w *wire) CloseIdleConnections() { w.transport.CloseIdleConnections() }
+func (w *soapTransport) CloseIdleConnections() { w.transport.CloseIdleConnections() }

@@ -21,15 +21,15 @@ type options struct {
 	KeepSession string `json:"keepSession"`
 }
 
-const mostKeep = 10 * time.Minute
+const maxKeepSession = 10 * time.Minute
 
 func parseOptions(raw json.RawMessage) (options, error) {
 	o := options{KeepSession: "1m"}
 	if err := providers.DecodeOptions(raw, &o); err != nil {
 		return o, err
 	}
-	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > mostKeep {
-		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 1m", o.KeepSession, mostKeep)
+	if keep, err := time.ParseDuration(o.KeepSession); err != nil || keep < 0 || keep > maxKeepSession {
+		return o, fmt.Errorf("options.keepSession: %q is not a duration from 0s to %s, such as 1m", o.KeepSession, maxKeepSession)
 	}
 	return o, nil
 }
@@ -113,14 +113,14 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 // swapped is a UUID with the first three fields in the other byte order, as guests see it
 // since virtual hardware version 13.
 func swapped(uuid string) string {
-	turn := func(s string) string {
+	reverse := func(s string) string {
 		var b strings.Builder
 		for i := len(s) - 2; i >= 0; i -= 2 {
 			b.WriteString(s[i : i+2])
 		}
 		return b.String()
 	}
-	return turn(uuid[:8]) + "-" + turn(uuid[9:13]) + "-" + turn(uuid[14:18]) + uuid[18:]
+	return reverse(uuid[:8]) + "-" + reverse(uuid[9:13]) + "-" + reverse(uuid[14:18]) + uuid[18:]
 }
 
 func checkAddress(address string) error {

@@ -46,8 +46,8 @@ type vm struct {
 	// clean: it was powered off in order, by a command or by its guest, and did not end with its host.
 	clean bool
 	// lost is a host that nobody hears, and that may still run it.
-	lost   string
-	booted time.Time
+	lostHost string
+	booted   time.Time
 	// failover: vSphere HA is about to start it on another host.
 	failover bool
 	// protected: vSphere HA would start it again after a failure of its host.
@@ -55,7 +55,7 @@ type vm struct {
 	// doing are the tasks that have not ended.
 	doing []string
 	// twice is how many machines have the UUID by which it was looked for.
-	twice int
+	matches int
 	// replicas are the others with its BIOS UUID, where it was looked for by its instance UUID.
 	replicas []vm
 
@@ -136,7 +136,7 @@ func parseObjects(objects []types.ObjectContent) inventory {
 // starting are the tasks that may lead from poweredOff to poweredOn. vCenter changes the
 // power state only when a task is complete
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.PowerState.html).
-var starting = []string{
+var startingTasks = []string{
 	"VirtualMachine.powerOn", "Datacenter.powerOnVm", "Datacenter.ExecuteVmPowerOnLRO", "Drm.ExecuteVmPowerOnLRO", "VirtualApp.powerOn",
 	"VirtualMachine.reset", "VirtualMachine.revertToCurrentSnapshot", "vm.Snapshot.revert",
 }
@@ -144,23 +144,23 @@ var starting = []string{
 // power gives the power state, or says why vCenter does not know it. The states are those
 // of the page above; a word that is not among them is Unknown.
 func (v vm) power() (fencing.PowerState, error) {
-	if err := v.doubt(); err != nil {
+	if err := v.checkConnected(); err != nil {
 		return fencing.Unknown, err
 	}
-	doing := func(tasks ...string) bool {
+	hasTask := func(tasks ...string) bool {
 		return slices.ContainsFunc(v.doing, func(task string) bool { return slices.Contains(tasks, task) })
 	}
 	switch v.state {
 	case types.VirtualMachinePowerStatePoweredOff:
-		if v.failover || doing(starting...) {
+		if v.failover || hasTask(startingTasks...) {
 			return fencing.PoweringOn, nil
 		}
-		if err := v.elsewhere(); err != nil {
+		if err := v.checkRunsElsewhere(); err != nil {
 			return fencing.Unknown, err
 		}
 		return fencing.Off, nil
 	case types.VirtualMachinePowerStatePoweredOn:
-		if doing("VirtualMachine.powerOff") {
+		if hasTask("VirtualMachine.powerOff") {
 			return fencing.PoweringOff, nil
 		}
 		return fencing.On, nil
@@ -174,14 +174,14 @@ func (v vm) power() (fencing.PowerState, error) {
 // showing the last state that it knew of a machine whose host it has lost
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.ConnectionState.html,
 // https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.HostSystem.ConnectionState.html).
-func (v vm) doubt() error {
+func (v vm) checkConnected() error {
 	const stale = "%q is only the last known power state, and may be wrong"
 	switch {
-	case v.twice > 1:
+	case v.matches > 1:
 		return providers.Problemf(fencing.Ambiguous, "%d virtual machines have the UUID %s, including %s. Remove copies and restored backups, or change "+
-			"their UUID. If a replica must keep it, set `system` to the instance UUID", v.twice, v.uuid, v.name)
+			"their UUID. If a replica must keep it, set `system` to the instance UUID", v.matches, v.uuid, v.name)
 	case v.connection == types.VirtualMachineConnectionStateDisconnected:
-		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.hostWords(), v.state)
+		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.describeHost(), v.state)
 	case v.connection != types.VirtualMachineConnectionStateConnected:
 		return providers.Problemf(fencing.Failed, "%s is %q in vCenter: "+stale, v.name, v.connection, v.state)
 	case v.unassigned && v.state == types.VirtualMachinePowerStatePoweredOff:
@@ -191,12 +191,12 @@ func (v vm) doubt() error {
 	case v.host.connection == "":
 		return providers.Problemf(fencing.Forbidden, "this account cannot see whether vCenter is connected to the host of %s: grant it the Read-only role on the hosts too", v.name)
 	case v.host.connection != types.HostSystemConnectionStateConnected:
-		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.hostWords(), v.state)
+		return providers.Problemf(fencing.Unreachable, "vCenter has no connection to the host of %s (%s): "+stale, v.name, v.describeHost(), v.state)
 	}
 	return nil
 }
 
-func (v vm) hostWords() string {
+func (v vm) describeHost() string {
 	switch {
 	case v.unassigned:
 		return "no host"
@@ -210,21 +210,21 @@ func (v vm) identity() fencing.Identity { return fencing.Identity{UUID: v.uuid, 
 
 // raw says in one line what counted.
 func (v vm) raw() string {
-	words := fmt.Sprintf("%s (%s) is %q and %q, on %s", v.name, v.ref.Value, v.state, v.connection, v.hostWords())
+	text := fmt.Sprintf("%s (%s) is %q and %q, on %s", v.name, v.ref.Value, v.state, v.connection, v.describeHost())
 	if v.protected {
-		words += ", protected by vSphere HA"
+		text += ", protected by vSphere HA"
 	}
 	if len(v.doing) > 0 {
-		words += ", in progress: " + strings.Join(v.doing, ", ")
+		text += ", in progress: " + strings.Join(v.doing, ", ")
 	}
-	return words
+	return text
 }
 
 // permission reads whether a machine may be powered off. Whether it may be powered on, too,
 // is told in words.
-func permission(told []types.EntityPrivilege, ref types.ManagedObjectReference) (p fencing.Permission, account string) {
-	var words []string
-	for _, e := range told {
+func permission(privileges []types.EntityPrivilege, ref types.ManagedObjectReference) (p fencing.Permission, account string) {
+	var text []string
+	for _, e := range privileges {
 		for _, a := range e.PrivAvailability {
 			if e.Entity != ref {
 				continue
@@ -233,7 +233,7 @@ func permission(told []types.EntityPrivilege, ref types.ManagedObjectReference) 
 			if a.IsGranted {
 				word = "has "
 			}
-			words = append(words, word+a.PrivId)
+			text = append(text, word+a.PrivId)
 			if a.PrivId == privilegeOff {
 				p = fencing.Denied
 				if a.IsGranted {
@@ -242,11 +242,11 @@ func permission(told []types.EntityPrivilege, ref types.ManagedObjectReference) 
 			}
 		}
 	}
-	return p, strings.Join(words, ", ")
+	return p, strings.Join(text, ", ")
 }
 
 // said is all that counts for a reading.
-func (v vm) said() providers.Said {
+func (v vm) reading() providers.Said {
 	power, doubt := v.power()
 	return providers.Said{
 		Identity: v.identity(), Power: power, Doubt: doubt, Hints: fencing.Hints{LastReset: v.booted}, Raw: v.raw(), AskedAt: v.askedAt, AnsweredAt: v.answeredAt,
@@ -254,7 +254,7 @@ func (v vm) said() providers.Said {
 }
 
 // against finds why a command would fail, or do what nobody wants.
-func (v vm) against(off bool) error {
+func (v vm) checkCommand(off bool) error {
 	power, doubt := v.power()
 	if doubt != nil {
 		return doubt // stale, or one of several: vCenter could not do it either

@@ -59,7 +59,7 @@ func TestPower(t *testing.T) {
 	} {
 		v := vm{
 			state: types.VirtualMachinePowerState(c.state), connection: types.VirtualMachineConnectionState(c.connection),
-			host: host{connection: types.HostSystemConnectionState(c.host)}, twice: 1, doing: []string{"VirtualMachine.createSnapshot", c.doing},
+			host: host{connection: types.HostSystemConnectionState(c.host)}, matches: 1, doing: []string{"VirtualMachine.createSnapshot", c.doing},
 		}
 		got, err := v.power()
 		if got != c.want || (err != nil) != (c.want == fencing.Unknown) {
@@ -157,8 +157,8 @@ func TestFaulted(t *testing.T) {
 		{types.InvalidPowerState{}, fencing.Failed, "InvalidPowerState"},
 		{nil, fencing.Failed, "It holds"},
 	} {
-		p := faulted("Call", c.fault, "It holds hunter2.", "hunter2")
-		if p.Kind != c.kind || p.Code == lostOnTheWire || p.Code == "" || !strings.Contains(p.Text, c.words) || strings.Contains(p.Text, "hunter2") {
+		p := faultProblem("Call", c.fault, "It holds hunter2.", "hunter2")
+		if p.Kind != c.kind || p.Code == transportFailure || p.Code == "" || !strings.Contains(p.Text, c.words) || strings.Contains(p.Text, "hunter2") {
 			t.Errorf("%T: %s, want %s with %q: %s", c.fault, p.Kind, c.kind, c.words, p.Text)
 		}
 	}

@@ -11,7 +11,7 @@ import (
 )
 
 // look finds machines by their UUIDs and reads them. Those that are not there are left out.
-func (l *link) look(ctx context.Context, uuids []string) (map[string]vm, error) {
+func (l *link) lookup(ctx context.Context, uuids []string) (map[string]vm, error) {
 	asked := l.now() // a second machine may have come with the same UUID since
 	refs, err := l.search(ctx, uuids)
 	if err != nil {
@@ -31,8 +31,8 @@ func (l *link) look(ctx context.Context, uuids []string) (map[string]vm, error) 
 	return found, nil
 }
 
-func (l *link) one(ctx context.Context, uuid string) (vm, error) {
-	found, err := l.look(ctx, []string{uuid})
+func (l *link) lookupOne(ctx context.Context, uuid string) (vm, error) {
+	found, err := l.lookup(ctx, []string{uuid})
 	if err != nil {
 		return vm{}, err
 	}
@@ -50,7 +50,7 @@ func (l *link) read(ctx context.Context, uuids []string, refs [][]types.ManagedO
 		if len(same) > 0 {
 			all = append(all, same[0])
 		}
-		if host := l.ran.host(uuids[i]); host != nowhere {
+		if host := l.ran.host(uuids[i]); host != noHost {
 			ran = append(ran, host)
 		}
 	}
@@ -68,8 +68,8 @@ func (l *link) read(ctx context.Context, uuids []string, refs [][]types.ManagedO
 			continue
 		}
 		if v, ok := read.machines[same[0]]; ok {
-			v.twice = len(same)
-			found[uuids[i]] = l.ran.see(uuids[i], v, read)
+			v.matches = len(same)
+			found[uuids[i]] = l.ran.observe(uuids[i], v, read)
 		}
 	}
 	return found, nil
@@ -83,7 +83,7 @@ func (l *link) instances(ctx context.Context, uuids []string, found map[string]v
 	})
 	var mu sync.Mutex
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(searches)
+	g.SetLimit(maxSearches)
 	for _, uuid := range missing {
 		g.Go(func() error {
 			v, ok, err := l.instance(ctx, uuid)
@@ -142,7 +142,7 @@ func (l *link) instance(ctx context.Context, uuid string) (v vm, ok bool, err er
 func (l *link) search(ctx context.Context, uuids []string) ([][]types.ManagedObjectReference, error) {
 	refs := make([][]types.ManagedObjectReference, len(uuids))
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(searches)
+	g.SetLimit(maxSearches)
 	for i, uuid := range uuids {
 		g.Go(func() error {
 			printed, err := l.findAll(ctx, uuid, false)

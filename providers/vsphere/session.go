@@ -19,13 +19,13 @@ import (
 
 const (
 	// logInTime bounds a log-in, also one whose callers have all gone.
-	logInTime = 30 * time.Second
+	loginTimeout = 30 * time.Second
 	// logOutTime bounds a log-out.
-	logOutTime = 3 * time.Second
+	logoutTimeout = 3 * time.Second
 	// refusedFor is how long a refused account is not tried again. All machines of a
 	// vCenter have the same account, and after 5 refusals within 3 minutes vCenter locks
 	// it, for everybody who uses it (the default lockout policy of vCenter Single Sign-On).
-	refusedFor = time.Minute
+	loginBackoff = time.Minute
 )
 
 // access is who asks, and where. Questions of one access go into one call.
@@ -40,7 +40,7 @@ type sessions struct {
 	tls  providers.TLS
 	keep time.Duration
 	now  func() time.Time
-	ran  places
+	ran  lastHosts
 
 	mu      sync.Mutex
 	open    map[access]*session
@@ -92,8 +92,8 @@ func (s *sessions) once(ctx context.Context, who access, do func(*link) error) (
 	if p := s.refusal(who); p != nil {
 		return false, p
 	}
-	e, kept := s.enter(who)
-	defer func() { s.leave(e, err) }()
+	e, kept := s.acquire(who)
+	defer func() { s.release(e, err) }()
 	select {
 	case <-e.ready:
 	case <-ctx.Done():
@@ -106,7 +106,7 @@ func (s *sessions) once(ctx context.Context, who access, do func(*link) error) (
 }
 
 // enter gives the session of an access, or begins one.
-func (s *sessions) enter(who access) (e *session, kept bool) {
+func (s *sessions) acquire(who access) (e *session, kept bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	e = s.open[who]
@@ -133,7 +133,7 @@ func (s *sessions) run(waited context.Context, e *session) {
 	l, err := dial(e.who, s.tls, s.now)
 	if err == nil {
 		l.ran = &s.ran
-		err = l.greet(waited)
+		err = l.loadServiceContent(waited)
 	}
 	if err == nil {
 		err = l.logIn(e.who.creds)
@@ -143,7 +143,7 @@ func (s *sessions) run(waited context.Context, e *session) {
 	var p *providers.Problem
 	if errors.As(err, &p) && p.Kind == fencing.Unauthorized {
 		maps.DeleteFunc(s.refused, func(_ access, r refusal) bool { return time.Now().After(r.until) })
-		s.refused[e.who] = refusal{time.Now().Add(refusedFor), p}
+		s.refused[e.who] = refusal{time.Now().Add(loginBackoff), p}
 	}
 	if err != nil {
 		s.end(e)
@@ -171,7 +171,7 @@ func (s *sessions) refusal(who access) *providers.Problem {
 
 // leave notes that a caller has done with a session. After a failure of the wire nobody
 // else gets it: its connections may lead nowhere.
-func (s *sessions) leave(e *session, err error) {
+func (s *sessions) release(e *session, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if err != nil && !reusable(err) {
@@ -198,7 +198,7 @@ func (s *sessions) leave(e *session, err error) {
 // knows the session.
 func reusable(err error) bool {
 	var p *providers.Problem
-	return errors.As(err, &p) && p.Code != lostOnTheWire && p.Code != notAuthenticated
+	return errors.As(err, &p) && p.Code != transportFailure && p.Code != notAuthenticated
 }
 
 func (s *sessions) end(e *session) {
@@ -231,12 +231,12 @@ func (s *sessions) retire(e *session, after time.Duration) {
 // logOut is called once for each session.
 func (s *sessions) logOut(e *session) {
 	if e.err == nil {
-		ctx, cancel := context.WithTimeout(context.Background(), logOutTime)
+		ctx, cancel := context.WithTimeout(context.Background(), logoutTimeout)
 		defer cancel()
 		_ = e.link.logOut(ctx) // vCenter ends it by itself after half an hour
 	}
 	if e.link != nil {
-		e.link.wire.CloseIdleConnections()
+		e.link.soapTransport.CloseIdleConnections()
 	}
 	s.mu.Lock()
 	delete(s.alive, e)
@@ -256,7 +256,7 @@ func (s *sessions) close() {
 	}
 	alive := slices.Collect(maps.Keys(s.alive))
 	s.mu.Unlock()
-	enough := time.After(logOutTime)
+	enough := time.After(logoutTimeout)
 	for _, e := range alive {
 		select {
 		case <-e.gone:
@@ -267,8 +267,8 @@ func (s *sessions) close() {
 }
 
 // greet asks what vCenter offers.
-func (l *link) greet(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, logInTime)
+func (l *link) loadServiceContent(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
 	err := l.do(context.WithValue(ctx, repeatable{}, true), "RetrieveServiceContent", func(ctx context.Context) error {
 		c, err := vim25.NewClient(ctx, l.client.Client)
@@ -288,7 +288,7 @@ func (l *link) greet(ctx context.Context) error {
 
 // logIn opens a session. It is sent once: vCenter locks accounts.
 func (l *link) logIn(creds providers.Credentials) error {
-	ctx, cancel := context.WithTimeout(context.Background(), logInTime)
+	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
 	defer cancel()
 	return l.do(ctx, "Login", func(ctx context.Context) error {
 		r, err := methods.Login(ctx, l.client, &types.Login{This: *l.client.ServiceContent.SessionManager, UserName: creds.Username, Password: creds.Password})

@@ -67,7 +67,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 			return said, err
 		}
 		defer h.Close()
-		a, web, err := d.ask(ctx, h, m, question{Action: "status"})
+		a, web, err := d.send(ctx, h, m, requestBody{Action: "status"})
 		if err != nil {
 			return said, err
 		}
@@ -105,13 +105,13 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 		}
 		defer h.Close()
 		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			a, _, err := d.ask(ctx, h, m, question{Action: "status"})
+			a, _, err := d.send(ctx, h, m, requestBody{Action: "status"})
 			power, _ := a.state()
 			return providers.Target{
 				Name: "the machine", Identity: a.identity(), Proof: "make the endpoint report the identity, or set identity.allowUnproved for the group",
 				Done: power == to, Repeat: true, // the endpoint may know better
 				Send: func(ctx context.Context) error {
-					_, _, err := d.ask(ctx, h, m, question{Action: action, Identity: a.Identity})
+					_, _, err := d.send(ctx, h, m, requestBody{Action: action, Identity: a.Identity})
 					return err
 				},
 			}, err
@@ -132,14 +132,14 @@ func (d *driver) connect(m providers.Machine) (*providers.HTTP, error) {
 }
 
 // ask sends one signed question, and accepts only the signed answer to it. It is never repeated.
-func (d *driver) ask(ctx context.Context, h *providers.HTTP, m providers.Machine, q question) (answer, providers.Answer, error) {
+func (d *driver) send(ctx context.Context, h *providers.HTTP, m providers.Machine, q requestBody) (responseBody, providers.Answer, error) {
 	q.Version = version
 	q.Machine = m.Address
 	q.Node = m.Node
 	nonce := rand.Text()
-	request, err := signed(d.opts.URL, q, m.Credentials, nonce, d.front.Now())
+	request, err := signRequest(d.opts.URL, q, m.Credentials, nonce, d.front.Now())
 	if err != nil {
-		return answer{}, providers.Answer{}, err
+		return responseBody{}, providers.Answer{}, err
 	}
 	web, err := h.Do(ctx, request)
 	if err != nil {
@@ -147,15 +147,15 @@ func (d *driver) ask(ctx context.Context, h *providers.HTTP, m providers.Machine
 		p := providers.Problemf(kind, "%s", providers.WithoutSecrets(words, m.Credentials.Password))
 		var failed *providers.SendError
 		p.Refused = errors.As(err, &failed) && !failed.Sent
-		return answer{}, web, p
+		return responseBody{}, web, p
 	}
 	if ctx.Err() != nil {
 		// An endpoint may end its half of an answer as the connection closes.
-		return answer{}, web, providers.Problemf(fencing.TimedOut, "no complete response within the deadline")
+		return responseBody{}, web, providers.Problemf(fencing.TimedOut, "no complete response within the deadline")
 	}
 	if web.Status != http.StatusOK {
-		return answer{}, web, refusal(web, m.Credentials, d.front.Now())
+		return responseBody{}, web, statusProblem(web, m.Credentials, d.front.Now())
 	}
-	a, err := verified(web, q, m.Credentials, nonce)
+	a, err := verifyResponse(web, q, m.Credentials, nonce)
 	return a, web, err
 }

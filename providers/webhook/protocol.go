@@ -22,7 +22,7 @@ const maxSkew = time.Minute
 
 // question is the body of a request. It does not say which identity is expected: an endpoint that
 // repeats what it is told would prove nothing.
-type question struct {
+type requestBody struct {
 	Version int    `json:"version"`
 	Action  string `json:"action"`
 	Machine string `json:"machine"`
@@ -38,7 +38,7 @@ type identity struct {
 }
 
 // answer is the body of an answer.
-type answer struct {
+type responseBody struct {
 	Version  int       `json:"version"`
 	Nonce    string    `json:"nonce"`
 	Machine  string    `json:"machine"`
@@ -52,7 +52,7 @@ type answer struct {
 	raw string
 }
 
-func signed(url string, q question, c providers.Credentials, nonce string, now time.Time) (providers.Request, error) {
+func signRequest(url string, q requestBody, c providers.Credentials, nonce string, now time.Time) (providers.Request, error) {
 	body, err := json.Marshal(q)
 	if err != nil {
 		return providers.Request{}, providers.Problemf(fencing.Misconfigured, "cannot encode the request: %v", err)
@@ -63,28 +63,28 @@ func signed(url string, q question, c providers.Credentials, nonce string, now t
 }
 
 // verified reads an answer, if it is the endpoint's to this very question.
-func verified(web providers.Answer, q question, c providers.Credentials, nonce string) (answer, error) {
+func verifyResponse(web providers.Answer, q requestBody, c providers.Credentials, nonce string) (responseBody, error) {
 	at := web.Header.Get(providers.HeaderTime)
 	want := providers.Sign(c.Password, "answer", at, nonce, web.Body)
 	if !hmac.Equal([]byte(want), []byte(web.Header.Get(providers.HeaderSignature))) {
-		return answer{}, untrusted("the response is not signed with the key for this request: another service responded, or an old response was replayed")
+		return responseBody{}, untrusted("the response is not signed with the key for this request: another service responded, or an old response was replayed")
 	}
 	seconds, err := strconv.ParseInt(at, 10, 64)
 	if skew := time.Unix(seconds, 0).Sub(web.AnsweredAt).Abs(); err != nil || skew > maxSkew {
-		return answer{}, untrusted("the response's timestamp (%s) is invalid or too far from the local time: synchronize the clocks of both ends", providers.CleanRaw(at))
+		return responseBody{}, untrusted("the response's timestamp (%s) is invalid or too far from the local time: synchronize the clocks of both ends", providers.CleanRaw(at))
 	}
-	a := answer{raw: string(web.Body)}
+	a := responseBody{raw: string(web.Body)}
 	d := json.NewDecoder(bytes.NewReader(web.Body))
 	if err := d.Decode(&a); err != nil {
-		return answer{}, malformed("the response does not follow the protocol: %v", err)
+		return responseBody{}, malformed("the response does not follow the protocol: %v", err)
 	}
 	switch _, err := d.Token(); {
 	case !errors.Is(err, io.EOF):
-		return answer{}, malformed("the response has more than one JSON value")
+		return responseBody{}, malformed("the response has more than one JSON value")
 	case a.Version != version:
-		return answer{}, malformed("the response has version %d, expected %d", a.Version, version)
+		return responseBody{}, malformed("the response has version %d, expected %d", a.Version, version)
 	case a.Nonce != nonce, a.Machine != q.Machine:
-		return answer{}, malformed("the response belongs to another request: it must repeat the nonce and machine fields")
+		return responseBody{}, malformed("the response belongs to another request: it must repeat the nonce and machine fields")
 	}
 	return a, nil
 }
@@ -102,7 +102,7 @@ var states = map[string]fencing.PowerState{
 	"On": fencing.On, "Off": fencing.Off, "PoweringOn": fencing.PoweringOn, "PoweringOff": fencing.PoweringOff, "Suspended": fencing.Suspended,
 }
 
-func (a answer) state() (fencing.PowerState, error) {
+func (a responseBody) state() (fencing.PowerState, error) {
 	power, ok := states[a.Power]
 	switch {
 	case a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds():
@@ -118,21 +118,21 @@ func (a answer) state() (fencing.PowerState, error) {
 // maxAge bounds what an endpoint may say of a state's age; long before, it counts for nothing.
 const maxAge = 24 * time.Hour
 
-func (a answer) age() time.Duration {
+func (a responseBody) age() time.Duration {
 	if a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds() {
 		return 0 // state refuses it
 	}
 	return time.Duration(*a.AgeSeconds * float64(time.Second))
 }
 
-func (a answer) identity() fencing.Identity {
+func (a responseBody) identity() fencing.Identity {
 	if a.Identity == nil {
 		return fencing.Identity{}
 	}
 	return fencing.Identity{UUID: providers.CleanRaw(a.Identity.UUID), Serial: providers.CleanRaw(a.Identity.Serial), InstanceID: providers.CleanRaw(a.Identity.InstanceID)}
 }
 
-func (a answer) permission() (fencing.Permission, string) {
+func (a responseBody) permission() (fencing.Permission, string) {
 	switch {
 	case a.MayPowerOff == nil:
 		return fencing.PermissionUnknown, ""
@@ -144,7 +144,7 @@ func (a answer) permission() (fencing.Permission, string) {
 
 // refusal reads an answer with another status than 200. It need not be signed, since nothing
 // follows from it but that it failed.
-func refusal(web providers.Answer, c providers.Credentials, now time.Time) *providers.Problem {
+func statusProblem(web providers.Answer, c providers.Credentials, now time.Time) *providers.Problem {
 	kinds := map[int]struct {
 		kind   fencing.FailureKind
 		advice string

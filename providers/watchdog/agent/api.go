@@ -46,7 +46,7 @@ func NewAPI(server, account string) (*API, error) {
 		}
 		// A fallback address must present a certificate for the configured name, as it does behind the Service.
 		cfg.ServerName = u.Hostname()
-		return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: callWithin}, Config: cfg}).DialContext(ctx, network, address)
+		return (&tls.Dialer{NetDialer: &net.Dialer{Timeout: requestTimeout}, Config: cfg}).DialContext(ctx, network, address)
 	}
 	if _, err := trust(account); err != nil {
 		return nil, err
@@ -70,9 +70,9 @@ const (
 	leases        = "/apis/coordination.k8s.io/v1/namespaces/" + protocol.Namespace + "/leases"
 	kubeletLeases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
 	// mostBytes bounds a response. The longest is a list of mostCandidates Leases.
-	mostBytes = 1 << 20
+	maxResponseBytes = 1 << 20
 	// callWithin bounds a request.
-	callWithin = 5 * time.Second
+	requestTimeout = 5 * time.Second
 )
 
 type lease struct {
@@ -114,7 +114,7 @@ func (a *Agent) call(ctx context.Context, method, path string, body *lease, answ
 // call sends one request, with a body unless that is nil. After a failure it drops its connections, so that a load
 // balancer can pick another API server for the next request.
 func (api *API) call(ctx context.Context, method, path string, body *lease, answer any) error {
-	ctx, cancel := context.WithTimeout(ctx, callWithin)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	r, err := api.request(ctx, method, path, body)
 	if err != nil {
@@ -163,7 +163,7 @@ func (api *API) send(r *http.Request, answer any) error {
 		return fmt.Errorf("%w: %w", errUnreachable, err)
 	}
 	defer resp.Body.Close()
-	text, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, mostBytes))
+	text, err := io.ReadAll(http.MaxBytesReader(nil, resp.Body, maxResponseBytes))
 	switch {
 	case err != nil:
 		return err

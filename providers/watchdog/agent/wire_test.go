@@ -37,7 +37,7 @@ func TestOnlyAnAnswerPermits(t *testing.T) {
 		"stores":        stores(func(*lease) {}),
 		"echoes":        stores(func(l *lease) { l.Metadata.ResourceVersion = "1" }),
 		"stores others": stores(func(l *lease) { l.Metadata.Annotations = nil }),
-		"too much":      stores(func(l *lease) { l.Spec.HolderIdentity = strings.Repeat("x", mostBytes) }),
+		"too much":      stores(func(l *lease) { l.Spec.HolderIdentity = strings.Repeat("x", maxResponseBytes) }),
 		"says OK":       func(w http.ResponseWriter, _ *http.Request) { _, _ = io.WriteString(w, "{}") },
 		"refuses":       func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusConflict) },
 		"redirects":     func(w http.ResponseWriter, r *http.Request) { http.Redirect(w, r, "/", http.StatusTemporaryRedirect) },

@@ -87,13 +87,13 @@ func (l *Linux) read(name string) string {
 	return l.readUpTo(name, 1<<20)
 }
 
-func (l *Linux) readUpTo(name string, most int64) string {
+func (l *Linux) readUpTo(name string, maxBytes int64) string {
 	f, err := l.open(name)
 	if err != nil {
 		return ""
 	}
 	defer f.Close()
-	text, _ := io.ReadAll(io.LimitReader(f, most))
+	text, _ := io.ReadAll(io.LimitReader(f, maxBytes))
 	return strings.TrimSpace(string(text))
 }
 

@@ -86,17 +86,17 @@ func (l *Linux) writer(point string) []string {
 // onRemoteDisk looks a disk up by its number, or by its name where the filesystem makes numbers up, as btrfs does.
 func (l *Linux) onRemoteDisk(number, source string) bool {
 	if !strings.HasPrefix(number, "0:") {
-		return remote(filepath.Join(l.Root, "sys/dev/block", number), deepest)
+		return remote(filepath.Join(l.Root, "sys/dev/block", number), maxDeviceDepth)
 	}
 	if !strings.HasPrefix(source, "/dev/") {
 		return false
 	}
 	target, _ := os.Readlink(filepath.Join(l.Root, source))
-	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(target, source))), deepest)
+	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(target, source))), maxDeviceDepth)
 }
 
 // deepest bounds how many devices may lie on each other: encryption on LVM on RAID on multipath.
-const deepest = 8
+const maxDeviceDepth = 8
 
 // remote reports whether a block device in sysfs, or one that it is made of, lies outside the machine.
 func remote(device string, depth int) bool {

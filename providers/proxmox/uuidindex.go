@@ -12,7 +12,7 @@ import (
 )
 
 // atOnce is how many configurations are asked for at the same time.
-const atOnce = 8
+const maxLookups = 8
 
 // index remembers which virtual machine has which UUID: the cluster's list does not tell, so
 // that each has to be asked once. What it remembers is only where to look; each reading asks
@@ -20,63 +20,65 @@ const atOnce = 8
 // may have its VM ID by now, such as a copy of the machine that is looked for, restored from a
 // backup and started in its place.
 type index struct {
-	turn chan struct{} // held by who asks, so that the others need not
+	searchLock chan struct{} // held by who asks, so that the others need not
 
 	mu    sync.Mutex
-	uuids map[place]known
+	uuids map[indexKey]indexEntry
 }
 
 // known is a UUID, and when it was asked for.
-type known struct {
+type indexEntry struct {
 	uuid string
 	at   time.Time
 }
 
-type place struct {
+type indexKey struct {
 	who  access
 	vmid int
 }
 
-func newIndex() *index { return &index{turn: make(chan struct{}, 1), uuids: map[place]known{}} }
+func newIndex() *index {
+	return &index{searchLock: make(chan struct{}, 1), uuids: map[indexKey]indexEntry{}}
+}
 
 // find gives the one virtual machine with a UUID. It must know those of all others: a copy
 // that was restored from a backup has the UUID of the machine that runs.
-func (x *index) find(ctx context.Context, t *talk, c cluster, w wanted) (vm, error) {
+func (x *index) find(ctx context.Context, api *client, c cluster, w selector) (vm, error) {
 	select {
-	case x.turn <- struct{}{}:
-		defer func() { <-x.turn }()
+	case x.searchLock <- struct{}{}:
+		defer func() { <-x.searchLock }()
 	case <-ctx.Done():
 		return vm{}, ctx.Err()
 	}
-	if err := x.learn(ctx, t, c); err != nil {
+	if err := x.refresh(ctx, api, c); err != nil {
 		return vm{}, err
 	}
 	var found []vm
 	for _, v := range c.vms {
-		if k, _ := x.get(t.who, v); fencing.SameUUID(k.uuid, w.uuid) {
+		if k, _ := x.get(api.who, v); fencing.SameUUID(k.uuid, w.uuid) {
 			found = append(found, v)
 		}
 	}
-	return only(found, w, len(c.vms))
+	return onlyMatch(found, w, len(c.vms))
 }
 
 // learn asks the virtual machines that are not known yet.
-func (x *index) learn(ctx context.Context, t *talk, c cluster) error {
+func (x *index) refresh(ctx context.Context, api *client, c cluster) error {
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(atOnce)
+	g.SetLimit(maxLookups)
 	for _, v := range c.vms {
-		if k, ok := x.get(t.who, v); ok && (v.Uptime == 0 || k.at.After(t.now().Add(-time.Duration(v.Uptime)*time.Second))) {
+		if k, ok := x.get(api.who, v); ok && (v.Uptime == 0 || k.at.After(api.now().Add(-time.Duration(v.Uptime)*time.Second))) {
 			continue
 		}
-		if err := c.mayBelieve(v); err != nil {
+		if err := c.checkOnline(v); err != nil {
 			_ = g.Wait()
 			return providers.Problemf(providers.KindOf(err), "virtual machine %d could not be ruled out as a match: %v; set `system` to the VM ID to skip the search", v.ID, err)
 		}
 		g.Go(func() error {
-			at := t.now()
-			id, err := t.uuid(ctx, v)
+			at := api.now()
+			id, err := api.uuid(ctx, v)
 			if err == nil {
-				x.put(t.who, v, known{id, at})
+				x.put(api.who, v, indexEntry{id, at})
 			}
 			return err
 		})
@@ -84,21 +86,21 @@ func (x *index) learn(ctx context.Context, t *talk, c cluster) error {
 	return g.Wait()
 }
 
-func (x *index) get(who access, v vm) (known, bool) {
+func (x *index) get(who access, v vm) (indexEntry, bool) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	k, ok := x.uuids[place{who, v.ID}]
+	k, ok := x.uuids[indexKey{who, v.ID}]
 	return k, ok
 }
 
-func (x *index) put(who access, v vm, k known) {
+func (x *index) put(who access, v vm, k indexEntry) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	x.uuids[place{who, v.ID}] = k
+	x.uuids[indexKey{who, v.ID}] = k
 }
 
 func (x *index) forget(who access, v vm) {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	delete(x.uuids, place{who, v.ID})
+	delete(x.uuids, indexKey{who, v.ID})
 }

@@ -11,13 +11,13 @@ import (
 
 // refused puts an answer that is no success into words. Proxmox VE says what is wrong beside
 // the status, and newer versions in the body, too.
-func refused(path string, a providers.Answer, now time.Time) *providers.Problem {
+func statusProblem(path string, a providers.Answer, now time.Time) *providers.Problem {
 	var body struct {
 		Message string `json:"message"`
 	}
-	words := a.Reason
+	message := a.Reason
 	if json.Unmarshal(a.Body, &body) == nil && body.Message != "" {
-		words = body.Message
+		message = body.Message
 	}
 	kind := fencing.Failed
 	advice := ""
@@ -37,12 +37,12 @@ func refused(path string, a providers.Answer, now time.Time) *providers.Problem 
 	case a.Status >= 300 && a.Status < 400, a.Status == 404:
 		kind = fencing.Malformed
 		advice = "; check that this address is the Proxmox VE API"
-	case strings.Contains(words, "does not exist"):
+	case strings.Contains(message, "does not exist"):
 		// The words change the kind of a failure, never whether it is one.
 		kind = fencing.NotFound
 		advice = "; the machine may have just moved to another node"
 	}
-	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.CleanRaw(words), advice)
+	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.CleanRaw(message), advice)
 	p.Refused, p.RetryAfter = a.Status < 500, providers.RetryAfter(a.Header, now)
 	return p
 }

@@ -53,7 +53,7 @@ var codes = map[uint32]struct {
 const notFoundAdvice = "check the host. A migrated or transient domain is no longer listed there. Not found does not mean powered off"
 
 // refused puts an error of the daemon into words.
-func refused(code uint32, message string) *providers.Problem {
+func daemonProblem(code uint32, message string) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "libvirt reports: %s (error %d)", providers.CleanRaw(message), code)
 	p.Code = strconv.FormatUint(uint64(code), 10)
 	p.Refused = true
@@ -84,7 +84,7 @@ func explain(ctx context.Context, at endpoint, err error, secret string) error {
 		return providers.Problemf(fencing.Untrusted, "%s: %s", at.host, words)
 	}
 	// Package ssh has no types for these.
-	says := func(words string) bool { return strings.Contains(err.Error(), words) }
+	contains := func(words string) bool { return strings.Contains(err.Error(), words) }
 	p := providers.Problemf(providers.ClassifyNetwork(err), "%s: %s", at.host, err)
 	switch {
 	case errors.As(err, &key) && len(key.Want) > 0:
@@ -93,11 +93,11 @@ func explain(ctx context.Context, at endpoint, err error, secret string) error {
 		p = providers.Problemf(fencing.Untrusted, "%s is not in options.knownHostsFile: verify the output of `ssh-keyscan` against the key on the host, then add it", at.host)
 	case errors.As(err, &file):
 		p = providers.Problemf(fencing.Misconfigured, "cannot read a file named in the options: %s", err)
-	case says("unable to authenticate"):
+	case contains("unable to authenticate"):
 		p = providers.Problemf(fencing.Unauthorized, "%s rejected the SSH login: correct the username, password or key", at.host)
-	case says("administratively prohibited"):
+	case contains("administratively prohibited"):
 		p = providers.Problemf(fencing.Forbidden, "%s does not forward to the daemon's socket: the SSH server needs AllowStreamLocalForwarding yes", at.host)
-	case says("connect failed"), says("open failed"):
+	case contains("connect failed"), contains("open failed"):
 		p = providers.Problemf(fencing.Unreachable, "%s accepted the SSH login, but the daemon's socket cannot be opened: check that libvirtd is running, "+
 			"that this user can open the socket, and that options.socket is correct: %s", at.host, err)
 	case errors.As(err, &noTLS):

@@ -14,8 +14,8 @@ import (
 
 const (
 	// noteEvery is how often a test notes that the machine still runs. leastSlack is added to the last note at least.
-	noteEvery  = 100 * time.Millisecond
-	leastSlack = time.Second
+	noteEvery = 100 * time.Millisecond
+	minSlack  = time.Second
 	// ignoredAfter is after how many timeouts a test gives up. Intel's TCO timer may take two.
 	ignoredAfter = 4
 	// bootsWithin is above what firmware needs. A later boot is not the watchdog's doing.
@@ -33,7 +33,7 @@ func (k *keeper) try(ctx context.Context) {
 		timeout = k.facts.Timeout
 	})
 	k.renewNow()
-	k.memory.Lived, k.memory.Slack = 0, leastSlack
+	k.memory.Lived, k.memory.Slack = 0, minSlack
 	if unsuited == "" {
 		unsuited = k.starve(ctx, timeout).Error()
 	}

@@ -15,28 +15,28 @@ import (
 // what stands there afterwards, together with the mark, is the answer.
 
 // asked is the type of the condition that marks a question.
-const asked = "nodefence.io/Asked"
+const markerCondition = "nodefence.io/Asked"
 
 // stampForm has a fixed width, so that later times are greater texts.
 const stampForm = "2006-01-02T15:04:05.000000000Z"
 
 // firstLook and longestPause say how often an answer is looked for.
 const (
-	firstLook    = 50 * time.Millisecond
-	longestPause = 400 * time.Millisecond
+	minPoll = 50 * time.Millisecond
+	maxPoll = 400 * time.Millisecond
 )
 
 // ask gives the status of a BMC that Rufio has found out after the call.
-func ask(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, error) {
+func refreshStatus(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, error) {
 	since := c.Now().UTC().Format(stampForm)
-	question := since
+	stamp := since
 	for again := true; ; {
 		if again {
-			if err := invalidate(ctx, c, bmc, question); err != nil {
+			if err := invalidate(ctx, c, bmc, stamp); err != nil {
 				return status{}, err
 			}
 		}
-		for pause := firstLook; ; pause = min(2*pause, longestPause) {
+		for pause := minPoll; ; pause = min(2*pause, maxPoll) {
 			select {
 			case <-ctx.Done():
 			case <-time.After(pause):
@@ -49,7 +49,7 @@ func ask(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, erro
 			if err != nil {
 				return status{}, err
 			}
-			answered, ours := m.Status.answers(since)
+			answered, ours := m.Status.refreshedSince(since)
 			if answered {
 				return m.Status, nil
 			}
@@ -58,7 +58,7 @@ func ask(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, erro
 				break // somebody else's question, or an answer to it, has taken the place of ours
 			}
 		}
-		question = c.Now().UTC().Format(stampForm)
+		stamp = c.Now().UTC().Format(stampForm)
 	}
 }
 
@@ -66,6 +66,6 @@ func ask(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, erro
 func invalidate(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, stamp string) error {
 	return c.Patch(ctx, machines, bmc.Namespace, bmc.Object, map[string]any{"status": map[string]any{
 		"powerState": nil,
-		"conditions": []any{map[string]any{"type": asked, "status": "True", "message": stamp}},
+		"conditions": []any{map[string]any{"type": markerCondition, "status": "True", "message": stamp}},
 	}}, "status")
 }

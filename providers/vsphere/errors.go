@@ -23,7 +23,7 @@ func notFound(uuid string) *providers.Problem {
 }
 
 // lostOnTheWire is the code of problems without an answer that could be understood.
-const lostOnTheWire = "-"
+const transportFailure = "-"
 
 // notAuthenticated is what vCenter answers in a session that has ended.
 const notAuthenticated = "NotAuthenticated"
@@ -60,9 +60,9 @@ func explain(what string, err error, secret string) *providers.Problem {
 	}
 	if soap.IsSoapFault(err) {
 		f := soap.ToSoapFault(err)
-		return faulted(what, f.VimFault(), f.String, secret)
+		return faultProblem(what, f.VimFault(), f.String, secret)
 	}
-	kind, words := providers.ExplainHTTP(err)
+	kind, text := providers.ExplainHTTP(err)
 	var status *statusError
 	var sent *url.Error // net/http's own failures are in one, govmomi's are not
 	switch {
@@ -72,9 +72,9 @@ func explain(what string, err error, secret string) *providers.Problem {
 		return p
 	case kind == fencing.Failed && !errors.As(err, &sent) && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF):
 		kind = fencing.Malformed
-		words = "the response is truncated, or came from a proxy or another service instead of vSphere's API: " + words
+		text = "the response is truncated, or came from a proxy or another service instead of vSphere's API: " + text
 	}
-	return &providers.Problem{Kind: kind, Text: what + ": " + providers.WithoutSecrets(words, secret), Code: lostOnTheWire}
+	return &providers.Problem{Kind: kind, Text: what + ": " + providers.WithoutSecrets(text, secret), Code: transportFailure}
 }
 
 // statusError is an HTTP status with which vCenter never answers a question.
@@ -87,7 +87,7 @@ type statusError struct {
 func (e *statusError) Error() string { return fmt.Sprintf("HTTP %d", e.status) }
 
 func (e *statusError) problem(what string) *providers.Problem {
-	p := &providers.Problem{Kind: fencing.Failed, Code: lostOnTheWire, RetryAfter: e.after, Text: fmt.Sprintf("%s: HTTP %d", what, e.status)}
+	p := &providers.Problem{Kind: fencing.Failed, Code: transportFailure, RetryAfter: e.after, Text: fmt.Sprintf("%s: HTTP %d", what, e.status)}
 	switch {
 	case e.status == http.StatusTooManyRequests, e.status >= http.StatusBadGateway:
 		p.Kind = fencing.Busy
@@ -102,11 +102,11 @@ func (e *statusError) problem(what string) *providers.Problem {
 }
 
 // refused is what a task says that has failed.
-func refused(what string, f types.LocalizedMethodFault, secret string) *providers.Problem {
-	return faulted(what, f.Fault, f.LocalizedMessage, secret)
+func taskProblem(what string, f types.LocalizedMethodFault, secret string) *providers.Problem {
+	return faultProblem(what, f.Fault, f.LocalizedMessage, secret)
 }
 
-func faulted(what string, fault any, message, secret string) *providers.Problem {
+func faultProblem(what string, fault any, message, secret string) *providers.Problem {
 	p := &providers.Problem{Kind: fencing.Failed, Code: "Fault", Refused: true, Text: what + ": "}
 	if fault != nil {
 		p.Code = reflect.Indirect(reflect.ValueOf(fault)).Type().Name()

@@ -26,39 +26,39 @@ type access struct {
 // talk is the exchange of one call of the driver. It goes through the client that all
 // drivers share, which bounds what an endpoint may send, hands redirects to nobody, and
 // repeats no command.
-type talk struct {
+type client struct {
 	http *providers.HTTP
 	who  access
 	now  func() time.Time
 }
 
-func (d *driver) talk(who access) (*talk, error) {
+func (d *driver) newClient(who access) (*client, error) {
 	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &talk{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, now: d.front.Now}, nil
 }
 
-func (t *talk) close() { t.http.Close() }
+func (api *client) close() { api.http.Close() }
 
 // ask makes one request and reads what it answers into data.
-func (t *talk) ask(ctx context.Context, method, path string, data any) (providers.Answer, error) {
-	r := providers.Request{Method: method, URL: "https://" + t.who.host + "/api2/json" + path, Header: http.Header{
+func (api *client) request(ctx context.Context, method, path string, data any) (providers.Answer, error) {
+	r := providers.Request{Method: method, URL: "https://" + api.who.host + "/api2/json" + path, Header: http.Header{
 		// https://pve.proxmox.com/wiki/Proxmox_VE_API#API_Tokens
-		"Authorization": {"PVEAPIToken=" + t.who.creds.Username + "=" + t.who.creds.Password},
+		"Authorization": {"PVEAPIToken=" + api.who.creds.Username + "=" + api.who.creds.Password},
 	}}
 	what, _, _ := strings.Cut(path, "?")
-	a, err := t.http.Do(ctx, r)
+	a, err := api.http.Do(ctx, r)
 	if err != nil {
 		if ctx.Err() != nil {
 			return a, ctx.Err()
 		}
-		kind, words := providers.ExplainHTTP(err)
-		return a, t.clean(providers.Problemf(kind, "%s: %s", what, words))
+		kind, message := providers.ExplainHTTP(err)
+		return a, api.redact(providers.Problemf(kind, "%s: %s", what, message))
 	}
 	if a.Status != http.StatusOK {
-		return a, t.clean(refused(what, a, t.now()))
+		return a, api.redact(statusProblem(what, a, api.now()))
 	}
 	answer := struct {
 		Data json.RawMessage `json:"data"`
@@ -67,25 +67,25 @@ func (t *talk) ask(ctx context.Context, method, path string, data any) (provider
 		return a, providers.Problemf(fencing.Malformed, "%s: the response is not a valid Proxmox VE response", what)
 	}
 	if err := json.Unmarshal(answer.Data, data); err != nil {
-		return a, t.clean(providers.Problemf(fencing.Malformed, "%s: the response is not a valid Proxmox VE response: %v", what, err))
+		return a, api.redact(providers.Problemf(fencing.Malformed, "%s: the response is not a valid Proxmox VE response: %v", what, err))
 	}
 	return a, nil
 }
 
 // clean takes the token's secret out of what an endpoint has said.
-func (t *talk) clean(p *providers.Problem) *providers.Problem {
-	p.Text = providers.WithoutSecrets(p.Text, t.who.creds.Password)
+func (api *client) redact(p *providers.Problem) *providers.Problem {
+	p.Text = providers.WithoutSecrets(p.Text, api.who.creds.Password)
 	return p
 }
 
 // cluster asks for the nodes and all virtual machines.
-func (t *talk) cluster(ctx context.Context) (cluster, error) {
+func (api *client) cluster(ctx context.Context) (cluster, error) {
 	var members []member
-	if _, err := t.ask(ctx, http.MethodGet, "/cluster/status", &members); err != nil {
+	if _, err := api.request(ctx, http.MethodGet, "/cluster/status", &members); err != nil {
 		return cluster{}, err
 	}
 	var vms []vm
-	if _, err := t.ask(ctx, http.MethodGet, "/cluster/resources?type=vm", &vms); err != nil {
+	if _, err := api.request(ctx, http.MethodGet, "/cluster/resources?type=vm", &vms); err != nil {
 		return cluster{}, err
 	}
 	return parseCluster(members, vms)
@@ -94,19 +94,19 @@ func (t *talk) cluster(ctx context.Context) (cluster, error) {
 func (v vm) path() string { return fmt.Sprintf("/nodes/%s/qemu/%d", url.PathEscape(v.Node), v.ID) }
 
 // uuid asks the virtual machine's node for the UUID that it runs with.
-func (t *talk) uuid(ctx context.Context, v vm) (string, error) {
+func (api *client) uuid(ctx context.Context, v vm) (string, error) {
 	var config struct {
 		SMBIOS1 string `json:"smbios1"`
 	}
-	_, err := t.ask(ctx, http.MethodGet, v.path()+"/config?current=1", &config)
+	_, err := api.request(ctx, http.MethodGet, v.path()+"/config?current=1", &config)
 	return uuidOf(config.SMBIOS1), err
 }
 
 // state asks the virtual machine's node for its state. The cluster's list has one, too, but
 // it is as old as the last broadcast, and that of a node that died stays for minutes.
-func (t *talk) state(ctx context.Context, v vm) (state, error) {
+func (api *client) state(ctx context.Context, v vm) (state, error) {
 	s := state{}
-	a, err := t.ask(ctx, http.MethodGet, v.path()+"/status/current", &s)
+	a, err := api.request(ctx, http.MethodGet, v.path()+"/status/current", &s)
 	s.vm = v
 	s.askedAt = a.AskedAt
 	s.answeredAt = a.AnsweredAt
@@ -115,10 +115,10 @@ func (t *talk) state(ctx context.Context, v vm) (state, error) {
 }
 
 // mayPowerOff asks what the token may do to a virtual machine.
-func (t *talk) mayPowerOff(ctx context.Context, v vm) fencing.Access {
+func (api *client) powerOffAccess(ctx context.Context, v vm) fencing.Access {
 	path := fmt.Sprintf("/vms/%d", v.ID)
 	var all map[string]map[string]int
-	if _, err := t.ask(ctx, http.MethodGet, "/access/permissions?path="+url.QueryEscape(path), &all); err != nil {
+	if _, err := api.request(ctx, http.MethodGet, "/access/permissions?path="+url.QueryEscape(path), &all); err != nil {
 		return fencing.Access{}
 	}
 	if _, may := all[path]["VM.PowerMgmt"]; may {
@@ -128,16 +128,16 @@ func (t *talk) mayPowerOff(ctx context.Context, v vm) fencing.Access {
 }
 
 // taskTime is how long a command's task is watched for a refusal.
-const taskTime = 3 * time.Second
+const taskTimeout = 3 * time.Second
 
 // command begins a task, and gives it a moment to fail: what stands in its way, such as a
 // lock, is told by the task alone.
-func (t *talk) command(ctx context.Context, v vm, verb string) error {
+func (api *client) command(ctx context.Context, v vm, verb string) error {
 	var id string
-	if _, err := t.ask(ctx, http.MethodPost, v.path()+"/status/"+verb, &id); err != nil {
+	if _, err := api.request(ctx, http.MethodPost, v.path()+"/status/"+verb, &id); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, taskTime)
+	ctx, cancel := context.WithTimeout(ctx, taskTimeout)
 	defer cancel()
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
 		select {
@@ -150,7 +150,7 @@ func (t *talk) command(ctx context.Context, v vm, verb string) error {
 			Exit   string `json:"exitstatus"`
 		}
 		path := fmt.Sprintf("/nodes/%s/tasks/%s/status", url.PathEscape(v.Node), url.PathEscape(id))
-		if _, err := t.ask(ctx, http.MethodGet, path, &task); err != nil {
+		if _, err := api.request(ctx, http.MethodGet, path, &task); err != nil {
 			return nil //nolint:nilerr // the command was accepted, and that is all that was asked
 		}
 		switch {
@@ -158,7 +158,7 @@ func (t *talk) command(ctx context.Context, v vm, verb string) error {
 		case task.Exit == "OK", strings.HasPrefix(task.Exit, "WARNINGS"):
 			return nil
 		default:
-			p := t.clean(providers.Problemf(fencing.Failed, "the task failed: %s", providers.CleanRaw(task.Exit)))
+			p := api.redact(providers.Problemf(fencing.Failed, "the task failed: %s", providers.CleanRaw(task.Exit)))
 			p.Refused = true
 			return p
 		}

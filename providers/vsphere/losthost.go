@@ -14,23 +14,23 @@ import (
 // running and writing on the host that nobody hears. vCenter tells of the new place only.
 
 // nowhere is the host of a machine that has none.
-var nowhere types.ManagedObjectReference
+var noHost types.ManagedObjectReference
 
 // places remembers on which host each machine last ran.
-type places struct {
+type lastHosts struct {
 	mu sync.Mutex
 	at map[string]types.ManagedObjectReference
 }
 
-func (p *places) host(uuid string) types.ManagedObjectReference {
+func (p *lastHosts) host(uuid string) types.ManagedObjectReference {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return p.at[uuid]
 }
 
 // see notes where a machine runs, and finds out of one that does not whether it may run elsewhere.
-func (p *places) see(uuid string, v vm, read inventory) vm {
-	if v.state == types.VirtualMachinePowerStatePoweredOn && v.on != nowhere {
+func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
+	if v.state == types.VirtualMachinePowerStatePoweredOn && v.on != noHost {
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.at == nil {
@@ -39,23 +39,23 @@ func (p *places) see(uuid string, v vm, read inventory) vm {
 		p.at[uuid] = v.on
 		return v
 	}
-	v.lost = read.lost(v, p.host(uuid))
+	v.lostHost = read.lostHost(v, p.host(uuid))
 	return v
 }
 
 // lost names a host that nobody hears and that may still run a machine which is called off, or
 // nobody. ran is where the machine ran last, as far as that is known. Where it is not, as after a
 // restart of nodefence, it may have been any host of the cluster.
-func (i inventory) lost(v vm, ran types.ManagedObjectReference) (name string) {
-	if v.clean || ran != nowhere && ran == v.on {
+func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) (name string) {
+	if v.clean || ran != noHost && ran == v.on {
 		return "" // it ended in order, or where it ran
 	}
-	if _, there := i.hosts[ran]; ran != nowhere && !there {
+	if _, there := i.hosts[ran]; ran != noHost && !there {
 		return ran.Value // it was taken out of vCenter
 	}
 	cluster := i.hosts[v.on].cluster
 	for ref, h := range i.hosts {
-		near := ref == ran || cluster != nowhere && h.cluster == cluster
+		near := ref == ran || cluster != noHost && h.cluster == cluster
 		if near && h.connection != types.HostSystemConnectionStateConnected && (name == "" || h.name < name) {
 			name = h.name
 		}
@@ -64,10 +64,10 @@ func (i inventory) lost(v vm, ran types.ManagedObjectReference) (name string) {
 }
 
 // elsewhere tells why a machine that is called off may run all the same.
-func (v vm) elsewhere() error {
-	if v.lost != "" {
+func (v vm) checkRunsElsewhere() error {
+	if v.lostHost != "" {
 		return providers.Problemf(fencing.Unreachable, "%s is powered off in vCenter, but may still be running on the unreachable host %s. Only if you have "+
-			"verified that this host is off, run nodefence confirm-off or start the machine", v.name, v.lost)
+			"verified that this host is off, run nodefence confirm-off or start the machine", v.name, v.lostHost)
 	}
 	for _, r := range v.replicas {
 		if power, _ := r.power(); power != fencing.Off {

@@ -24,7 +24,7 @@ const (
 	// Peers are chosen among enough in three failure domains, or else among many. Each lot is four times the one before.
 	enoughCandidates = 2 * protocol.MostPeers
 	manyCandidates   = 40
-	mostCandidates   = 256
+	maxCandidates    = 256
 )
 
 // lots are labels that a 256th of all agents share, a 64th, and so on up to all. By them an agent lists a few others
@@ -124,7 +124,7 @@ func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, er
 		}
 		others = others[:0]
 		domains := map[string]bool{}
-		for i := range list.Items[:min(len(list.Items), mostCandidates)] {
+		for i := range list.Items[:min(len(list.Items), maxCandidates)] {
 			m := &list.Items[i].Metadata
 			s, err := protocol.Parse(m.Annotations[protocol.StatementKey])
 			if err == nil && s.Self.Node == m.Name && m.Name != a.Node {
