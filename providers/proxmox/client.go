@@ -13,19 +13,17 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// maxBody bounds one answer: a cluster tells of each virtual machine in some 500 bytes.
+// maxBody bounds one response. The cluster's list has about 500 bytes per virtual machine.
 const maxBody = 16 << 20
 
-// access is an API, and who asks it.
+// access identifies an API endpoint and the credentials for it.
 type access struct {
 	host        string
 	creds       providers.Credentials
 	fingerprint string
 }
 
-// talk is the exchange of one call of the driver. It goes through the client that all
-// drivers share, which bounds what an endpoint may send, hands redirects to nobody, and
-// repeats no command.
+// client sends the requests of one driver call.
 type client struct {
 	http *providers.HTTP
 	who  access
@@ -42,7 +40,7 @@ func (d *driver) newClient(who access) (*client, error) {
 
 func (api *client) close() { api.http.Close() }
 
-// ask makes one request and reads what it answers into data.
+// request sends one request and decodes the response's data field into data.
 func (api *client) request(ctx context.Context, method, path string, data any) (providers.Answer, error) {
 	r := providers.Request{Method: method, URL: "https://" + api.who.host + "/api2/json" + path, Header: http.Header{
 		// https://pve.proxmox.com/wiki/Proxmox_VE_API#API_Tokens
@@ -72,13 +70,13 @@ func (api *client) request(ctx context.Context, method, path string, data any) (
 	return a, nil
 }
 
-// clean takes the token's secret out of what an endpoint has said.
+// redact removes the token's secret from the endpoint's message.
 func (api *client) redact(p *providers.Problem) *providers.Problem {
 	p.Text = providers.WithoutSecrets(p.Text, api.who.creds.Password)
 	return p
 }
 
-// cluster asks for the nodes and all virtual machines.
+// cluster lists the nodes and virtual machines.
 func (api *client) cluster(ctx context.Context) (cluster, error) {
 	var members []member
 	if _, err := api.request(ctx, http.MethodGet, "/cluster/status", &members); err != nil {
@@ -93,7 +91,7 @@ func (api *client) cluster(ctx context.Context) (cluster, error) {
 
 func (v vm) path() string { return fmt.Sprintf("/nodes/%s/qemu/%d", url.PathEscape(v.Node), v.ID) }
 
-// uuid asks the virtual machine's node for the UUID that it runs with.
+// uuid returns the UUID of the active configuration, ignoring pending changes.
 func (api *client) uuid(ctx context.Context, v vm) (string, error) {
 	var config struct {
 		SMBIOS1 string `json:"smbios1"`
@@ -102,8 +100,8 @@ func (api *client) uuid(ctx context.Context, v vm) (string, error) {
 	return uuidOf(config.SMBIOS1), err
 }
 
-// state asks the virtual machine's node for its state. The cluster's list has one, too, but
-// it is as old as the last broadcast, and that of a node that died stays for minutes.
+// state queries the node that hosts the virtual machine. The status in the cluster's list is only
+// the last broadcast, and outlives a dead node by minutes.
 func (api *client) state(ctx context.Context, v vm) (state, error) {
 	s := state{}
 	a, err := api.request(ctx, http.MethodGet, v.path()+"/status/current", &s)
@@ -114,7 +112,6 @@ func (api *client) state(ctx context.Context, v vm) (state, error) {
 	return s, err
 }
 
-// mayPowerOff asks what the token may do to a virtual machine.
 func (api *client) powerOffAccess(ctx context.Context, v vm) fencing.Access {
 	path := fmt.Sprintf("/vms/%d", v.ID)
 	var all map[string]map[string]int
@@ -127,11 +124,11 @@ func (api *client) powerOffAccess(ctx context.Context, v vm) fencing.Access {
 	return fencing.Access{PowerOff: fencing.Denied, Account: "the token lacks VM.PowerMgmt on " + path}
 }
 
-// taskTime is how long a command's task is watched for a refusal.
+// taskTimeout is how long a command's task is polled for a failure.
 const taskTimeout = 3 * time.Second
 
-// command begins a task, and gives it a moment to fail: what stands in its way, such as a
-// lock, is told by the task alone.
+// command starts a task and polls it briefly, because only the task reports obstacles such as a
+// lock.
 func (api *client) command(ctx context.Context, v vm, verb string) error {
 	var id string
 	if _, err := api.request(ctx, http.MethodPost, v.path()+"/status/"+verb, &id); err != nil {
@@ -142,7 +139,7 @@ func (api *client) command(ctx context.Context, v vm, verb string) error {
 	for wait := 100 * time.Millisecond; ; wait *= 2 {
 		select {
 		case <-ctx.Done():
-			return nil // it was accepted; only readings can tell the rest
+			return nil // accepted; only readings can confirm the result
 		case <-time.After(wait):
 		}
 		var task struct {

@@ -1,11 +1,7 @@
-// Package proxmox reads virtual machines of Proxmox VE, and stops and starts them, through
-// the API of their cluster.
+// Package proxmox is the driver for Proxmox VE virtual machines. It uses the cluster's API, and
+// never deletes, migrates or restarts a machine.
 //
-// What lives here: driver.go is the driver, api.go the requests, index.go finds machines by
-// UUID, options.go reads the configuration and addresses. All understanding of what the API
-// says is in parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, migrates or restarts.
+// parse.go and errors.go interpret responses in pure functions.
 package proxmox
 
 import (
@@ -17,10 +13,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "proxmox"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "Proxmox VE virtual machines", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "Sys.Audit on /, VM.Audit", ToPowerOff: "VM.PowerMgmt",
@@ -30,11 +25,11 @@ type driver struct {
 	front providers.Front
 	tls   providers.TLS
 	index *index
-	// clusters answers all that ask for the same cluster at the same time.
+	// clusters shares one cluster lookup among concurrent readings.
 	clusters *providers.Batch[access, struct{}, cluster]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := parseOptions(s.Options); err != nil {
 		return nil, err
@@ -54,27 +49,28 @@ func (d *driver) fetchCluster(ctx context.Context, who access, _ []struct{}) (ma
 	return map[struct{}]cluster{{}: c}, err
 }
 
-// TLSEndpoint is where the API shows its certificate.
+// TLSEndpoint returns the API's host and port.
 func (*driver) TLSEndpoint(address string) (string, error) { return parseAddress(address) }
 
-// Audit looks at how the API proves itself.
+// Audit reports weak TLS settings.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	return d.tls.Weaknesses(m), nil
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy names the service that reports on all machines.
 func (*driver) ManagedBy() string { return "the Proxmox cluster" }
 
-// LeastHold: a reboot through the API stops the virtual machine and starts it anew.
+// LeastHold returns the minimum proof window. A reboot through the API briefly stops the virtual
+// machine.
 func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
-// Read asks the cluster where the virtual machine is, and its node how it is.
+// Read locates the virtual machine in the cluster and queries its node.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.survey(ctx, m, false)
 	return r
 }
 
-// Survey reads as Read does, and asks what the token may do.
+// Survey is Read with a check of the token's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	return d.survey(ctx, m, powerOff)
 }
@@ -107,15 +103,14 @@ func (d *driver) survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, a
 }
 
-// sharedCluster asks together with others.
 func (d *driver) sharedCluster(ctx context.Context, api *client) (cluster, error) {
 	return d.clusters.Get(ctx, api.who, struct{}{})
 }
 
-// ownCluster asks over the connection of the command that follows (S5).
+// ownCluster queries over the connection that the command will use (S5).
 func ownCluster(ctx context.Context, api *client) (cluster, error) { return api.cluster(ctx) }
 
-// look finds the virtual machine, and asks its node for its identity and then its state.
+// lookup finds the virtual machine, then reads its identity and its state, in that order.
 func (d *driver) lookup(ctx context.Context, api *client, w selector, get func(context.Context, *client) (cluster, error)) (state, error) {
 	c, err := get(ctx, api)
 	if err != nil {
@@ -146,12 +141,12 @@ func (d *driver) lookup(ctx context.Context, api *client, w selector, get func(c
 	return s, err
 }
 
-// PowerOff stops the virtual machine at once: the guest is not asked.
+// PowerOff stops the virtual machine without a guest shutdown.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", "stop", fencing.Off)
 }
 
-// PowerOn starts it.
+// PowerOn starts the virtual machine.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", "start", fencing.On)
 }
@@ -179,7 +174,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, verb stri
 	})
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's configuration, and returns its endpoint and selector.
 func locate(m providers.Machine) (access, selector, error) {
 	host, err := parseAddress(m.Address)
 	var w selector
@@ -195,5 +190,5 @@ func locate(m providers.Machine) (access, selector, error) {
 	return access{host: host, creds: m.Credentials, fingerprint: m.Fingerprint}, w, nil
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress validates the syntax of an address.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// refused puts an answer that is no success into words. Proxmox VE says what is wrong beside
-// the status, and newer versions in the body, too.
+// statusProblem classifies an error response. The message is in the status line, and in newer
+// versions also in the body.
 func statusProblem(path string, a providers.Answer, now time.Time) *providers.Problem {
 	var body struct {
 		Message string `json:"message"`
@@ -31,14 +31,14 @@ func statusProblem(path string, a providers.Answer, now time.Time) *providers.Pr
 	case a.Status == 429, a.Status == 503:
 		kind = fencing.Busy
 	case a.Status >= 595 && a.Status <= 599:
-		// The node that was asked could not ask the virtual machine's.
+		// The responding node could not forward the request.
 		kind = fencing.Unreachable
 		advice = "; the Proxmox node that responded cannot reach the node that hosts the virtual machine"
 	case a.Status >= 300 && a.Status < 400, a.Status == 404:
 		kind = fencing.Malformed
 		advice = "; check that this address is the Proxmox VE API"
 	case strings.Contains(message, "does not exist"):
-		// The words change the kind of a failure, never whether it is one.
+		// Matching on text only refines the kind of a failure.
 		kind = fencing.NotFound
 		advice = "; the machine may have just moved to another node"
 	}

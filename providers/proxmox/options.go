@@ -12,22 +12,22 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// options are a provider entry's options: there are none so far.
+// options is empty, so that any option is rejected.
 type options struct{}
 
 func parseOptions(raw json.RawMessage) (o options, err error) {
 	return o, providers.DecodeOptions(raw, &o)
 }
 
-// apiPort is that of Proxmox VE's API (https://pve.proxmox.com/wiki/Proxmox_VE_API).
+// apiPort is the default port (https://pve.proxmox.com/wiki/Proxmox_VE_API).
 const apiPort = "8006"
 
-// parseAddress gives the host and port of Machine.Address.
+// parseAddress returns the host:port of Machine.Address.
 func parseAddress(address string) (string, error) {
 	return providers.ServerAddress(address, apiPort, "Proxmox VE", "pve-1.example.com")
 }
 
-// wanted names a virtual machine by one of its three names.
+// selector identifies a virtual machine. Exactly one field is set.
 type selector struct {
 	vmid int
 	name string
@@ -40,9 +40,8 @@ var (
 	nameForm = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9.-]*[A-Za-z0-9])?$`)
 )
 
-// parseSystem reads Machine.System: a VM ID, a name, a UUID, or the spec.providerID that a
-// cloud controller manager or Cluster API have set, proxmox://REGION/VMID or proxmox://UUID.
-// Without one the machine is that with the Node's UUID.
+// parseSystem parses Machine.System: a VM ID, a name, a UUID, or a provider ID
+// (proxmox://REGION/VMID or proxmox://UUID). The default is the Node's UUID.
 func parseSystem(system, nodeUUID string) (selector, error) {
 	if id, ok := strings.CutPrefix(system, "proxmox://"); ok {
 		system = id[strings.LastIndexByte(id, '/')+1:]

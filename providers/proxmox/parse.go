@@ -9,22 +9,22 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// cluster is what one node says of the whole cluster.
+// cluster is one node's view of the cluster.
 type cluster struct {
-	// quorate: the node belongs to the majority. What others say may be long out of date.
+	// quorate is set if the node is in the majority. Otherwise its view may be stale.
 	quorate bool
-	online  map[string]bool // by the node's name
+	online  map[string]bool // by node name
 	vms     []vm
 }
 
-// vm is where a virtual machine is.
+// vm is an entry of /cluster/resources.
 type vm struct {
 	ID       int    `json:"vmid"`
 	Name     string `json:"name"`
 	Node     string `json:"node"`
 	Type     string `json:"type"`
 	Template int    `json:"template"`
-	// Uptime is for how many seconds it has run, or zero.
+	// Uptime is in seconds, and zero for a stopped machine.
 	Uptime int64 `json:"uptime"`
 }
 
@@ -36,8 +36,7 @@ type member struct {
 	Online  *int   `json:"online"`
 }
 
-// parseCluster joins both lists. A node that stands alone has no entry for a cluster, and is
-// its own majority.
+// parseCluster combines both lists. A standalone node has no cluster entry, and counts as quorate.
 func parseCluster(members []member, vms []vm) (cluster, error) {
 	c := cluster{quorate: true, online: map[string]bool{}}
 	for _, m := range members {
@@ -59,7 +58,7 @@ func parseCluster(members []member, vms []vm) (cluster, error) {
 	return c, nil
 }
 
-// find gives the virtual machine with a VM ID or a name. Names may be there twice.
+// find returns the only virtual machine with a VM ID or name. Names need not be unique.
 func (c cluster) find(w selector) (vm, error) {
 	var found []vm
 	for _, v := range c.vms {
@@ -82,7 +81,7 @@ func onlyMatch(found []vm, w selector, total int) (vm, error) {
 
 const notFoundAdvice = "check that this is the right cluster and that the token has VM.Audit on the machine. Not found does not mean powered off"
 
-// mayBelieve tells what stands against believing a node's word about a virtual machine.
+// checkOnline returns an error unless the cluster has quorum and the machine's node is online.
 func (c cluster) checkOnline(v vm) error {
 	switch {
 	case !c.quorate:
@@ -93,7 +92,7 @@ func (c cluster) checkOnline(v vm) error {
 	return nil
 }
 
-// state is what a node says of a virtual machine of its own
+// state is a virtual machine's status according to its own node
 // (https://pve.proxmox.com/pve-docs/api-viewer/#/nodes/{node}/qemu/{vmid}/status/current).
 type state struct {
 	Status string `json:"status"`
@@ -110,21 +109,20 @@ type state struct {
 	trustedUntil        time.Time
 }
 
-// powers are QEMU's run states (https://www.qemu.org/docs/master/interop/qemu-qmp-ref.html,
-// RunState), as far as there is a process.
+// runStates maps the RunState of a live QEMU process
+// (https://www.qemu.org/docs/master/interop/qemu-qmp-ref.html).
 var runStates = map[string]fencing.PowerState{
 	"running": fencing.On, "colo": fencing.On,
-	// It stands still for good: a machine that hangs.
+	// A hung machine is still on.
 	"guest-panicked": fencing.On, "internal-error": fencing.On,
 	"prelaunch": fencing.PoweringOn,
 	"shutdown":  fencing.PoweringOff,
-	// It goes on with its old memory, here or on another node (S12).
+	// These can resume with their memory, here or on another node (S12).
 	"paused": fencing.Suspended, "suspended": fencing.Suspended, "io-error": fencing.Suspended, "watchdog": fencing.Suspended, "debug": fencing.Suspended,
 	"save-vm": fencing.Suspended, "restore-vm": fencing.Suspended,
 	"inmigrate": fencing.Suspended, "finish-migrate": fencing.Suspended, "postmigrate": fencing.Suspended,
 }
 
-// power gives the power state, or why there is none.
 func (s state) power() (fencing.PowerState, error) {
 	switch {
 	case s.Status == "running" && s.QMP == "":
@@ -143,17 +141,17 @@ func (s state) power() (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped but locked (%s): an operation is still running, or left a stale lock. Only if none is running, run qm unlock %d", s.vm.ID, s.Lock, s.vm.ID)
 }
 
-// ha is what the HA manager does with a stopped virtual machine, by the state in which it has it
-// ($valid_service_states in src/PVE/HA/Manager.pm of pve-ha-manager; the manual tells what they mean:
-// https://pve.proxmox.com/pve-docs/chapter-ha-manager.html). Those that are not here say nothing.
+// haStates maps the HA state of a stopped virtual machine. Other states are inconclusive. See
+// $valid_service_states in pve-ha-manager's src/PVE/HA/Manager.pm, and
+// https://pve.proxmox.com/pve-docs/chapter-ha-manager.html.
 var haStates = map[string]fencing.PowerState{
-	// It stays stopped until somebody asks for something else. In error HA has given up.
+	// HA leaves it stopped. In the error state, HA has given up.
 	"stopped": fencing.Off, "request_stop": fencing.Off, "error": fencing.Off,
-	// HA starts it, here or on another node, within some 20 seconds.
+	// HA starts it on some node within about 20 seconds.
 	"started": fencing.PoweringOn, "request_start": fencing.PoweringOn, "request_start_balance": fencing.PoweringOn, "recovery": fencing.PoweringOn,
 }
 
-// stopped judges a virtual machine that is stopped and not locked.
+// stopped returns the power state of a stopped, unlocked virtual machine.
 func (s state) stopped() (fencing.PowerState, error) {
 	if s.HA.Managed == 0 {
 		return fencing.Off, nil
@@ -161,18 +159,17 @@ func (s state) stopped() (fencing.PowerState, error) {
 	if power := haStates[s.HA.State]; power != fencing.Unknown {
 		return power, nil
 	}
-	// fence, freeze, migrate and relocate end in one of the others; none is there yet when HA has just
-	// been given the machine.
+	// fence, freeze, migrate and relocate are transitional. The state is empty just after HA adopts
+	// a machine.
 	return fencing.Unknown, providers.Problemf(fencing.Busy, "virtual machine %d is stopped, but HA may start it from its state %q. If this persists, check `ha-manager status`", s.vm.ID, s.HA.State)
 }
 
-// said is all that counts for a reading.
 func (s state) reading() providers.Said {
 	power, doubt := s.power()
 	return providers.Said{Identity: fencing.Identity{UUID: s.uuid}, Power: power, Doubt: doubt, Raw: s.raw(), AskedAt: s.askedAt, AnsweredAt: s.answeredAt}
 }
 
-// against finds why a command would fail, or do what nobody wants.
+// checkCommand returns why a command would fail or do harm, or nil.
 func (s state) checkCommand(to fencing.PowerState) error {
 	switch power, doubt := s.power(); {
 	case doubt != nil:
@@ -185,7 +182,7 @@ func (s state) checkCommand(to fencing.PowerState) error {
 	return nil
 }
 
-// raw says in one line what counted, and what may start the machine.
+// raw summarizes the state in one line.
 func (s state) raw() string {
 	text := fmt.Sprintf("VM %d %s on %s is %q", s.vm.ID, s.vm.Name, s.vm.Node, s.Status)
 	if s.QMP != "" && s.QMP != s.Status {
@@ -200,7 +197,7 @@ func (s state) raw() string {
 	return text
 }
 
-// uuidOf reads the UUID in a configuration's smbios1, such as uuid=…,manufacturer=….
+// uuidOf extracts the UUID from an smbios1 value, such as uuid=…,manufacturer=….
 func uuidOf(smbios1 string) string {
 	for _, part := range strings.Split(smbios1, ",") {
 		if id, ok := strings.CutPrefix(part, "uuid="); ok && uuidForm.MatchString(id) {

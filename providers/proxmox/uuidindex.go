@@ -11,22 +11,19 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// atOnce is how many configurations are asked for at the same time.
+// maxLookups bounds the concurrent configuration requests of a search.
 const maxLookups = 8
 
-// index remembers which virtual machine has which UUID: the cluster's list does not tell, so
-// that each has to be asked once. What it remembers is only where to look; each reading asks
-// the virtual machine itself for its UUID. One that was started since is asked again: another
-// may have its VM ID by now, such as a copy of the machine that is looked for, restored from a
-// backup and started in its place.
+// index caches the UUID of each virtual machine, which the cluster's list lacks. It only selects a
+// candidate: every reading verifies the UUID. An entry expires when its machine starts, because a
+// restored copy may have taken the VM ID.
 type index struct {
-	searchLock chan struct{} // held by who asks, so that the others need not
+	searchLock chan struct{} // held during a search, so that others reuse its results
 
 	mu    sync.Mutex
 	uuids map[indexKey]indexEntry
 }
 
-// known is a UUID, and when it was asked for.
 type indexEntry struct {
 	uuid string
 	at   time.Time
@@ -41,8 +38,8 @@ func newIndex() *index {
 	return &index{searchLock: make(chan struct{}, 1), uuids: map[indexKey]indexEntry{}}
 }
 
-// find gives the one virtual machine with a UUID. It must know those of all others: a copy
-// that was restored from a backup has the UUID of the machine that runs.
+// find returns the only virtual machine with a UUID. It needs the UUIDs of all machines, because a
+// restored copy has the UUID of its original.
 func (x *index) find(ctx context.Context, api *client, c cluster, w selector) (vm, error) {
 	select {
 	case x.searchLock <- struct{}{}:
@@ -62,7 +59,7 @@ func (x *index) find(ctx context.Context, api *client, c cluster, w selector) (v
 	return onlyMatch(found, w, len(c.vms))
 }
 
-// learn asks the virtual machines that are not known yet.
+// refresh fetches the missing and expired entries.
 func (x *index) refresh(ctx context.Context, api *client, c cluster) error {
 	g, ctx := errgroup.WithContext(ctx)
 	g.SetLimit(maxLookups)
