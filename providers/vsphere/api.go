@@ -14,21 +14,21 @@ import (
 )
 
 const (
-	// mostMachines is how many machines one call asks for.
+	// maxMachines bounds the machines of one call.
 	maxMachines = 200
-	// mostPages bounds an answer in parts. vCenter gives up to some 1,000 objects in one.
+	// maxPages bounds a paginated response. A page has up to about 1,000 objects.
 	maxPages = 20
-	// searches is how many are looked up at once.
+	// maxSearches bounds the concurrent searches of one call.
 	maxSearches = 8
-	// taskTime is how long a command waits to hear whether vCenter has carried it out.
+	// taskTimeout is how long a command's task is polled for a failure.
 	taskTimeout = 5 * time.Second
 
 	privilegeOff = "VirtualMachine.Interact.PowerOff"
 	privilegeOn  = "VirtualMachine.Interact.PowerOn"
 )
 
-// retrieve reads the machines, the hosts that could run them, those of more, and what is being done
-// with each machine.
+// retrieve reads the machines in refs, their recent tasks, the hosts of their clusters, and the
+// hosts in more.
 func (l *link) retrieve(ctx context.Context, refs, more []types.ManagedObjectReference) ([]types.ObjectContent, error) {
 	machine := []string{pName, pUUID, pPower, pClean, pConnection, pHost, pBooted, pProtection, pTasks}
 	if l.legacy.Load() {
@@ -52,7 +52,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 			{Type: "HostSystem", PathSet: []string{pName, pConnection, pParent}},
 			{Type: "Task", PathSet: []string{pTaskKind, pTaskState}},
 		},
-		// A machine that was deleted since must not hide the others.
+		// A machine that was just deleted must not fail the call for the others.
 		ReportMissingObjectsInResults: &yes,
 	}
 	for _, ref := range refs {
@@ -92,7 +92,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 	return objects, err
 }
 
-// permissions tells what the session may do with a machine.
+// permissions returns the session's power privileges on a machine.
 func (l *link) permissions(ctx context.Context, ref types.ManagedObjectReference) (fencing.Permission, string, error) {
 	manager := l.client.ServiceContent.AuthorizationManager
 	if manager == nil {
@@ -112,7 +112,7 @@ func (l *link) permissions(ctx context.Context, ref types.ManagedObjectReference
 	return p, account, err
 }
 
-// powerOff does not ask the guest
+// powerOff skips the guest shutdown
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.html#powerOff).
 func (l *link) powerOff(ctx context.Context, ref types.ManagedObjectReference) error {
 	return l.task(ctx, "PowerOffVM_Task", func(ctx context.Context) (types.ManagedObjectReference, error) {
@@ -134,8 +134,8 @@ func (l *link) powerOn(ctx context.Context, ref types.ManagedObjectReference) er
 	})
 }
 
-// task sends a command, and listens for a while whether vCenter refuses it after all. A
-// task goes on without us.
+// task sends a command and polls its task briefly for a failure. An unfinished task counts as
+// accepted.
 func (l *link) task(ctx context.Context, what string, send func(context.Context) (types.ManagedObjectReference, error)) error {
 	var task types.ManagedObjectReference
 	err := l.do(ctx, what, func(ctx context.Context) (err error) {
@@ -163,8 +163,7 @@ func (l *link) task(ctx context.Context, what string, send func(context.Context)
 	return nil
 }
 
-// outcome tells how far a task is, or nothing when it cannot find out: the command was
-// accepted, and what became of it, readings tell.
+// taskState returns a task's state, or "" if that cannot be read.
 func (l *link) taskState(ctx context.Context, task types.ManagedObjectReference) (state types.TaskInfoState, refusal types.LocalizedMethodFault) {
 	spec := types.PropertyFilterSpec{
 		PropSet:   []types.PropertySpec{{Type: "Task", PathSet: []string{pTaskState, pTaskError}}},

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Audit looks at the settings alone: what protects the way to vCenter is its certificate.
+// Audit reports weak TLS settings. It sends no request.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	if _, err := parseAddress(m.Address); err != nil {
 		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
@@ -15,5 +15,5 @@ func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weak
 	return d.tls.Weaknesses(m), nil
 }
 
-// TLSEndpoint gives host and port of an address.
+// TLSEndpoint returns vCenter's host and port.
 func (*driver) TLSEndpoint(address string) (string, error) { return parseAddress(address) }

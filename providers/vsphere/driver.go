@@ -1,11 +1,8 @@
-// Package vsphere reads virtual machines, and powers them off and on, through vCenter Server
-// or an ESXi host by itself.
+// Package vsphere is the driver for virtual machines of vCenter Server or a standalone ESXi host.
+// It never resets, suspends, moves or deletes a machine.
 //
-// What lives here: driver.go is the driver, session.go the log-ins, link.go the wire below
-// github.com/vmware/govmomi, api.go the calls, options.go the configuration and addresses.
-// All understanding of what vCenter says is in parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that resets, suspends, moves or deletes.
+// It uses github.com/vmware/govmomi over the bounded transport in link.go. parse.go and errors.go
+// interpret responses in pure functions.
 package vsphere
 
 import (
@@ -21,10 +18,9 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "vsphere"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "vSphere virtual machines (vCenter or ESXi)", Identity: "SMBIOS UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "the Read-only role", ToPowerOff: privilegeOff + ", " + privilegeOn,
@@ -37,7 +33,7 @@ type driver struct {
 	batch    *providers.Batch[access, string, vm]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -53,14 +49,14 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return d, nil
 }
 
-// Close logs out. The driver can be used all the same: it logs in again.
+// Close logs out. A later call logs in again.
 func (d *driver) Close() error {
 	d.sessions.close()
 	return nil
 }
 
-// InstanceID reads vsphere://UUID. The cloud controller writes the UUID in vCenter's own
-// byte order, whatever the guest sees.
+// InstanceID returns the UUID in vsphere://UUID. The cloud controller writes it in vCenter's byte
+// order, which may differ from the guest's.
 func (*driver) InstanceID(providerID string) string {
 	uuid, ok := strings.CutPrefix(providerID, scheme)
 	if !ok || !uuidForm.MatchString(uuid) {
@@ -69,8 +65,7 @@ func (*driver) InstanceID(providerID string) string {
 	return strings.ToLower(uuid)
 }
 
-// Read asks for the virtual machine, in one call with others that are asked for at the
-// same time.
+// Read queries the virtual machine. Concurrent readings share a call.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _, _ := d.read(ctx, m)
 	return r
@@ -94,7 +89,6 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, who, v
 }
 
-// ask makes one call for all machines of a batch.
 func (d *driver) fetchBatch(ctx context.Context, who access, uuids []string) (found map[string]vm, err error) {
 	err = d.sessions.with(ctx, who, func(l *link) error {
 		found, err = l.lookup(ctx, uuids)
@@ -103,7 +97,7 @@ func (d *driver) fetchBatch(ctx context.Context, who access, uuids []string) (fo
 	return found, err
 }
 
-// Survey reads as Read does, and asks vCenter what the account may do with the machine.
+// Survey is Read with a check of the account's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -122,7 +116,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, a
 }
 
-// PowerOff forces the machine off: the guest is not asked.
+// PowerOff stops the machine without a guest shutdown.
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", (*link).powerOff, fencing.Off)
 }
@@ -138,7 +132,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		if err != nil {
 			return err
 		}
-		// Sent again only when vCenter has refused it because the session had ended.
+		// The command is resent if vCenter rejected it for an expired session.
 		return d.sessions.with(ctx, who, func(l *link) error {
 			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 				v, err := l.lookupOne(ctx, uuid)
@@ -153,5 +147,5 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 	})
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress validates the syntax of an address.
 func (*driver) CheckAddress(address string) error { return checkAddress(address) }

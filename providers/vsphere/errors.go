@@ -22,16 +22,16 @@ func notFound(uuid string) *providers.Problem {
 		"account has the Read-only role. Not found does not mean powered off", uuid)
 }
 
-// lostOnTheWire is the code of problems without an answer that could be understood.
+// transportFailure is the Problem.Code of a call that got no SOAP response.
 const transportFailure = "-"
 
-// notAuthenticated is what vCenter answers in a session that has ended.
+// notAuthenticated is the fault for an expired session.
 const notAuthenticated = "NotAuthenticated"
 
-// unknownProperty is what an older vCenter answers when it is asked for what only newer ones have.
+// unknownProperty is an older vCenter's fault for a newer property.
 const unknownProperty = "InvalidProperty"
 
-// faults are those that say more than that it failed, with what to do
+// faults classifies the faults that have a specific remedy
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/index-faults.html).
 var faults = map[string]struct {
 	kind   fencing.FailureKind
@@ -52,7 +52,7 @@ var faults = map[string]struct {
 	"ManagedObjectNotFound":        {fencing.NotFound, "the machine has just been deleted or re-registered. Not found does not mean powered off"},
 }
 
-// explain puts an error of govmomi into words without secrets.
+// explain converts a govmomi error to a Problem without secrets.
 func explain(what string, err error, secret string) *providers.Problem {
 	var done *providers.Problem
 	if errors.As(err, &done) {
@@ -64,7 +64,7 @@ func explain(what string, err error, secret string) *providers.Problem {
 	}
 	kind, text := providers.ExplainHTTP(err)
 	var status *statusError
-	var sent *url.Error // net/http's own failures are in one, govmomi's are not
+	var sent *url.Error // wraps net/http's errors, but not govmomi's
 	switch {
 	case errors.As(err, &status):
 		p := status.problem(what)
@@ -77,7 +77,7 @@ func explain(what string, err error, secret string) *providers.Problem {
 	return &providers.Problem{Kind: kind, Text: what + ": " + providers.WithoutSecrets(text, secret), Code: transportFailure}
 }
 
-// statusError is an HTTP status with which vCenter never answers a question.
+// statusError is an HTTP status that SOAP does not use.
 type statusError struct {
 	status   int
 	location string
@@ -101,7 +101,6 @@ func (e *statusError) problem(what string) *providers.Problem {
 	return p
 }
 
-// refused is what a task says that has failed.
 func taskProblem(what string, f types.LocalizedMethodFault, secret string) *providers.Problem {
 	return faultProblem(what, f.Fault, f.LocalizedMessage, secret)
 }

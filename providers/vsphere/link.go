@@ -19,18 +19,18 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// maxBody bounds one answer: what is asked of a machine and its host has some 3 kB.
+// maxBody bounds one response. A machine and its host take about 3 kB.
 const maxBody = 8 << 20
 
-// link is a connection to one vCenter with one account. It may be used by many at once.
+// link is one account's connection to one vCenter. It is safe for concurrent use.
 type link struct {
 	client        *vim25.Client
 	soapTransport *soapTransport
 	now           func() time.Time
 	secret        string
-	// key names the session.
+	// key is the session's ID.
 	key string
-	// older: this vCenter does not know all properties.
+	// legacy is set once vCenter has rejected pFailover as an unknown property.
 	legacy atomic.Bool
 	ran    *lastHosts
 }
@@ -44,28 +44,28 @@ func dial(who access, t providers.TLS, now func() time.Time) (*link, error) {
 	w := &soapTransport{now: now, transport: &http.Transport{
 		DialContext:            (&net.Dialer{}).DialContext,
 		TLSClientConfig:        cfg,
-		DisableCompression:     true, // a small body cannot unfold to a large one
+		DisableCompression:     true, // prevents decompression bombs
 		MaxResponseHeaderBytes: 64 << 10,
 		MaxIdleConnsPerHost:    maxSearches,
 		IdleConnTimeout:        30 * time.Second,
 	}}
 	c := soap.NewClient(&url.URL{Scheme: "https", Host: who.host, Path: vim25.Path}, false)
-	// Ours honours the context also while it connects, knows no proxy of the environment,
-	// and trusts by the rules of package providers alone.
+	// Unlike govmomi's, this transport honours the context while dialing, ignores proxy variables
+	// and uses only the provider's TLS settings.
 	c.Transport = w
-	// A redirected log-in would carry the password elsewhere.
+	// A redirected login would leak the password.
 	c.CheckRedirect = func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }
 	c.UserAgent = "nodefence"
 	return &link{client: &vim25.Client{Client: c, RoundTripper: c}, soapTransport: w, now: now, secret: who.creds.Password}, nil
 }
 
-// trustedUntil is when the first certificate expires that the trust in vCenter rests on.
+// trustedUntil returns when vCenter's verified certificate chain expires.
 func (l *link) trustedUntil() time.Time { return providers.TrustedUntil(l.soapTransport.tls.Load()) }
 
-// do makes one call, and explains what went wrong.
+// do makes one call, and converts an error or a panic to a Problem.
 func (l *link) do(ctx context.Context, what string, call func(context.Context) error) (err error) {
 	defer func() {
-		// govmomi decodes by reflection what the other end says that it is.
+		// govmomi decodes by reflection into types that the server names.
 		if p := recover(); p != nil {
 			err = providers.Problemf(fencing.Malformed, "%s: the response is incomplete or has an unexpected format: %s", what, providers.WithoutSecrets(fmt.Sprint(p), l.secret))
 		}
@@ -75,24 +75,23 @@ func (l *link) do(ctx context.Context, what string, call func(context.Context) e
 		return nil
 	}
 	if ctx.Err() != nil {
-		return ctx.Err() // what the deadline cuts off looks like half an answer
+		return ctx.Err() // a response cut off by the deadline would look malformed
 	}
 	return explain(what, err, l.secret)
 }
 
-// wire carries govmomi's requests.
+// soapTransport carries govmomi's requests.
 type soapTransport struct {
 	now       func() time.Time
 	transport *http.Transport
 	tls       atomic.Pointer[tls.ConnectionState]
 }
 
-// repeatable marks the context of a call that may be sent a second time when the server
-// closed the connection just before it: a reading must not fail for that, and a command or
-// a log-in must not be sent twice.
+// repeatable is a context key that lets net/http resend a request if the server has closed an idle
+// connection. Queries set it; commands and logins must not.
 type repeatable struct{}
 
-// RoundTrip sends one request, and bounds the answer.
+// RoundTrip sends one request and bounds the response.
 func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	if r.Body == nil {
 		return w.transport.RoundTrip(r)
@@ -107,7 +106,8 @@ func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 	r.GetBody = func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(body)), nil }
 	r.Body, _ = r.GetBody()
 	if r.Context().Value(repeatable{}) != nil {
-		// Without a value it is not sent, and tells net/http that it may (http.Transport).
+		// A nil value marks the request as idempotent without sending the header (see
+		// http.Transport).
 		r.Header["Idempotency-Key"] = nil
 	}
 	resp, err := w.transport.RoundTrip(r)
@@ -115,7 +115,7 @@ func (w *soapTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	w.tls.Store(resp.TLS)
-	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusInternalServerError { // as SOAP has them
+	if resp.StatusCode != http.StatusOK && resp.StatusCode != http.StatusInternalServerError { // SOAP uses only these two
 		_ = resp.Body.Close()
 		return nil, &statusError{resp.StatusCode, resp.Header.Get("Location"), providers.RetryAfter(resp.Header, w.now())}
 	}

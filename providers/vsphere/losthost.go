@@ -9,14 +9,13 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// When vCenter hears nothing of a host, vSphere HA registers its machines on others, and so may a
-// person. There they are powered off until somebody starts them, while their old selves may go on
-// running and writing on the host that nobody hears. vCenter tells of the new place only.
+// When vCenter loses a host, vSphere HA or an operator can register its machines on other hosts.
+// vCenter then reports them as powered off there, while they may still be running on the lost host.
+// This file detects that.
 
-// nowhere is the host of a machine that has none.
 var noHost types.ManagedObjectReference
 
-// places remembers on which host each machine last ran.
+// lastHosts records on which host each machine was last seen running.
 type lastHosts struct {
 	mu sync.Mutex
 	at map[string]types.ManagedObjectReference
@@ -28,7 +27,7 @@ func (p *lastHosts) host(uuid string) types.ManagedObjectReference {
 	return p.at[uuid]
 }
 
-// see notes where a machine runs, and finds out of one that does not whether it may run elsewhere.
+// observe records the host of a running machine. For any other machine, it sets lostHost.
 func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
 	if v.state == types.VirtualMachinePowerStatePoweredOn && v.on != noHost {
 		p.mu.Lock()
@@ -43,15 +42,14 @@ func (p *lastHosts) observe(uuid string, v vm, read inventory) vm {
 	return v
 }
 
-// lost names a host that nobody hears and that may still run a machine which is called off, or
-// nobody. ran is where the machine ran last, as far as that is known. Where it is not, as after a
-// restart of nodefence, it may have been any host of the cluster.
+// lostHost returns the name of an unreachable host that may still be running v, or "". ran is v's
+// last known host. It is unknown after a restart of nodefence, so every host of the cluster counts.
 func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) (name string) {
 	if v.clean || ran != noHost && ran == v.on {
-		return "" // it ended in order, or where it ran
+		return "" // it stopped cleanly, or has not moved
 	}
 	if _, there := i.hosts[ran]; ran != noHost && !there {
-		return ran.Value // it was taken out of vCenter
+		return ran.Value // the host was removed from vCenter
 	}
 	cluster := i.hosts[v.on].cluster
 	for ref, h := range i.hosts {
@@ -63,7 +61,8 @@ func (i inventory) lostHost(v vm, ran types.ManagedObjectReference) (name string
 	return name
 }
 
-// elsewhere tells why a machine that is called off may run all the same.
+// checkRunsElsewhere returns an error if a powered-off machine may be running on a lost host or as
+// a replica.
 func (v vm) checkRunsElsewhere() error {
 	if v.lostHost != "" {
 		return providers.Problemf(fencing.Unreachable, "%s is powered off in vCenter, but may still be running on the unreachable host %s. Only if you have "+

@@ -35,11 +35,11 @@ func parseOptions(raw json.RawMessage) (options, error) {
 }
 
 func (o options) keep() time.Duration {
-	d, _ := time.ParseDuration(o.KeepSession) // parseOptions has looked at it
+	d, _ := time.ParseDuration(o.KeepSession) // validated by parseOptions
 	return d
 }
 
-// scheme begins the spec.providerID of a Node on vSphere.
+// scheme is the prefix of a vSphere Node's spec.providerID.
 const scheme = "vsphere://"
 
 var (
@@ -49,8 +49,8 @@ var (
 	errAddress = errors.New("use the vCenter or ESXi host, host:port or https://host, such as vcenter.example.com")
 )
 
-// parseAddress reads Machine.Address, and gives host:port. Its errors do not repeat the
-// address: it may hold a password that somebody put there.
+// parseAddress returns the host:port of Machine.Address. Its errors never quote the address, which
+// may contain a password.
 func parseAddress(address string) (string, error) {
 	if strings.HasPrefix(address, scheme) {
 		return "", fmt.Errorf("the address is a Node's spec.providerID, which names the virtual machine instead of vCenter: %w", errAddress)
@@ -84,8 +84,8 @@ func parseAddress(address string) (string, error) {
 	return net.JoinHostPort(u.Hostname(), port), nil
 }
 
-// locate finds where to ask, and for which virtual machine: the one that the configuration
-// names, that of the Node's spec.providerID, or the one with the Node's system UUID.
+// locate returns the endpoint and the machine's UUID, from Machine.System, the provider ID or the
+// system UUID, in that order.
 func (d *driver) locate(m providers.Machine) (access, string, error) {
 	host, err := parseAddress(m.Address)
 	if err != nil {
@@ -110,8 +110,8 @@ func (d *driver) locate(m providers.Machine) (access, string, error) {
 	return who, "", providers.Problemf(fencing.Misconfigured, "cannot identify the virtual machine: the Node has no spec.providerID that begins with %s and no usable system UUID; set the machine's system", scheme)
 }
 
-// swapped is a UUID with the first three fields in the other byte order, as guests see it
-// since virtual hardware version 13.
+// swapped reverses the byte order of a UUID's first three fields. Guests see that form since
+// virtual hardware version 13.
 func swapped(uuid string) string {
 	reverse := func(s string) string {
 		var b strings.Builder

@@ -12,7 +12,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The properties that are read.
+// Property paths.
 const (
 	pName       = "name"
 	pUUID       = "config.uuid"
@@ -30,56 +30,55 @@ const (
 	pTaskError  = "info.error"
 )
 
-// vm is what vCenter says of one virtual machine, as far as it counts.
+// vm is vCenter's record of a virtual machine.
 type vm struct {
 	ref        types.ManagedObjectReference
 	name, uuid string
-	// state and connection are vCenter's own words.
 	state      types.VirtualMachinePowerState
 	connection types.VirtualMachineConnectionState
-	// on is the host that runs it, or would, and host what is known of that. Its connection is empty
-	// when the account may not read it.
+	// on refers to the machine's host, and host is that host's record. host.connection is empty if
+	// the account cannot read it.
 	on   types.ManagedObjectReference
 	host host
-	// unassigned: it has no host.
+	// unassigned is set if the machine has no host.
 	unassigned bool
-	// clean: it was powered off in order, by a command or by its guest, and did not end with its host.
+	// clean is set if a command or the guest powered the machine off, as opposed to a host failure.
 	clean bool
-	// lost is a host that nobody hears, and that may still run it.
+	// lostHost names an unreachable host that may still be running the machine.
 	lostHost string
 	booted   time.Time
-	// failover: vSphere HA is about to start it on another host.
+	// failover is set if vSphere HA is about to start the machine on another host.
 	failover bool
-	// protected: vSphere HA would start it again after a failure of its host.
+	// protected is set if vSphere HA would restart the machine after a host failure.
 	protected bool
-	// doing are the tasks that have not ended.
+	// doing lists the unfinished tasks.
 	doing []string
-	// twice is how many machines have the UUID by which it was looked for.
+	// matches counts the machines with the UUID that was searched for.
 	matches int
-	// replicas are the others with its BIOS UUID, where it was looked for by its instance UUID.
+	// replicas are the other machines with its BIOS UUID. It is set only after a search by instance
+	// UUID.
 	replicas []vm
 
 	askedAt, answeredAt time.Time
 }
 
-// host is what vCenter says of an ESXi host.
+// host is vCenter's record of an ESXi host.
 type host struct {
 	name       string
 	connection types.HostSystemConnectionState
-	// cluster is what the host belongs to. One that stands alone has its own.
+	// cluster is the host's parent. A standalone host has its own.
 	cluster types.ManagedObjectReference
 }
 
-// inventory is what one answer tells of.
+// inventory is the content of one response.
 type inventory struct {
 	machines map[types.ManagedObjectReference]vm
 	hosts    map[types.ManagedObjectReference]host
 }
 
-// properties are those of one object.
 type properties map[string]any
 
-// unreadable stands for a property that exists, and that the account may not read.
+// unreadable is the value of a property that the account may not read.
 type unreadable struct{}
 
 func propertiesOf(o types.ObjectContent) properties {
@@ -93,13 +92,13 @@ func propertiesOf(o types.ObjectContent) properties {
 	return p
 }
 
-// value gives a property, or nothing when it is missing or of another type.
+// value returns a property, or the zero value if it is missing or has another type.
 func value[T any](p properties, name string) T {
 	v, _ := p[name].(T)
 	return v
 }
 
-// parseObjects puts the machines of an answer together with their hosts and tasks.
+// parseObjects joins the machines of a response with their hosts and tasks.
 func parseObjects(objects []types.ObjectContent) inventory {
 	all := map[types.ManagedObjectReference]properties{}
 	out := inventory{map[types.ManagedObjectReference]vm{}, map[types.ManagedObjectReference]host{}}
@@ -133,16 +132,14 @@ func parseObjects(objects []types.ObjectContent) inventory {
 	return out
 }
 
-// starting are the tasks that may lead from poweredOff to poweredOn. vCenter changes the
-// power state only when a task is complete
+// startingTasks can power a machine on. vCenter changes the power state only when a task completes
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.PowerState.html).
 var startingTasks = []string{
 	"VirtualMachine.powerOn", "Datacenter.powerOnVm", "Datacenter.ExecuteVmPowerOnLRO", "Drm.ExecuteVmPowerOnLRO", "VirtualApp.powerOn",
 	"VirtualMachine.reset", "VirtualMachine.revertToCurrentSnapshot", "vm.Snapshot.revert",
 }
 
-// power gives the power state, or says why vCenter does not know it. The states are those
-// of the page above; a word that is not among them is Unknown.
+// power returns the power state, or why it is unknown.
 func (v vm) power() (fencing.PowerState, error) {
 	if err := v.checkConnected(); err != nil {
 		return fencing.Unknown, err
@@ -165,13 +162,13 @@ func (v vm) power() (fencing.PowerState, error) {
 		}
 		return fencing.On, nil
 	case types.VirtualMachinePowerStateSuspended:
-		return fencing.Suspended, nil // it resumes with its old memory (S12)
+		return fencing.Suspended, nil // it can resume with its memory (S12)
 	}
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "%s has the unrecognized power state %q; update nodefence", v.name, v.state)
 }
 
-// doubt tells why what vCenter says of the machine's power proves nothing: it goes on
-// showing the last state that it knew of a machine whose host it has lost
+// checkConnected returns an error if the record is ambiguous or may be stale. vCenter keeps
+// reporting the last known state of a machine on a lost host
 // (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.VirtualMachine.ConnectionState.html,
 // https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.HostSystem.ConnectionState.html).
 func (v vm) checkConnected() error {
@@ -208,7 +205,7 @@ func (v vm) describeHost() string {
 
 func (v vm) identity() fencing.Identity { return fencing.Identity{UUID: v.uuid, InstanceID: v.uuid} }
 
-// raw says in one line what counted.
+// raw summarizes the record in one line.
 func (v vm) raw() string {
 	text := fmt.Sprintf("%s (%s) is %q and %q, on %s", v.name, v.ref.Value, v.state, v.connection, v.describeHost())
 	if v.protected {
@@ -220,8 +217,8 @@ func (v vm) raw() string {
 	return text
 }
 
-// permission reads whether a machine may be powered off. Whether it may be powered on, too,
-// is told in words.
+// permission returns whether a machine may be powered off, and a description of both power
+// privileges.
 func permission(privileges []types.EntityPrivilege, ref types.ManagedObjectReference) (p fencing.Permission, account string) {
 	var text []string
 	for _, e := range privileges {
@@ -245,7 +242,6 @@ func permission(privileges []types.EntityPrivilege, ref types.ManagedObjectRefer
 	return p, strings.Join(text, ", ")
 }
 
-// said is all that counts for a reading.
 func (v vm) reading() providers.Said {
 	power, doubt := v.power()
 	return providers.Said{
@@ -253,11 +249,11 @@ func (v vm) reading() providers.Said {
 	}
 }
 
-// against finds why a command would fail, or do what nobody wants.
+// checkCommand returns why a command would fail or do harm, or nil.
 func (v vm) checkCommand(off bool) error {
 	power, doubt := v.power()
 	if doubt != nil {
-		return doubt // stale, or one of several: vCenter could not do it either
+		return doubt // stale or ambiguous
 	}
 	if power == fencing.Suspended && !off {
 		return providers.Problemf(fencing.Failed, "%s is suspended, and would resume with its previous memory: power it off first", v.name)

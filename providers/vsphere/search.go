@@ -10,9 +10,9 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// look finds machines by their UUIDs and reads them. Those that are not there are left out.
+// lookup finds and reads machines by UUID. It omits those that do not exist.
 func (l *link) lookup(ctx context.Context, uuids []string) (map[string]vm, error) {
-	asked := l.now() // a second machine may have come with the same UUID since
+	asked := l.now() // the search is part of the reading, because a duplicate may appear later
 	refs, err := l.search(ctx, uuids)
 	if err != nil {
 		return nil, err
@@ -43,7 +43,7 @@ func (l *link) lookupOne(ctx context.Context, uuid string) (vm, error) {
 	return v, nil
 }
 
-// read asks for the first machine that each UUID has, and notes how many have it.
+// read retrieves the first match of each UUID, and records the number of matches.
 func (l *link) read(ctx context.Context, uuids []string, refs [][]types.ManagedObjectReference) (map[string]vm, error) {
 	var all, ran []types.ManagedObjectReference
 	for i, same := range refs {
@@ -75,7 +75,7 @@ func (l *link) read(ctx context.Context, uuids []string, refs [][]types.ManagedO
 	return found, nil
 }
 
-// instances looks for those that nobody has found by their BIOS UUIDs.
+// instances retries the missing UUIDs as instance UUIDs, and adds the results to found.
 func (l *link) instances(ctx context.Context, uuids []string, found map[string]vm) error {
 	missing := slices.DeleteFunc(slices.Clone(uuids), func(uuid string) bool {
 		_, ok := found[uuid]
@@ -98,10 +98,10 @@ func (l *link) instances(ctx context.Context, uuids []string, found map[string]v
 	return g.Wait()
 }
 
-// instance looks for the machine whose instance UUID it is. vCenter keeps those unique, while the
-// replica of a machine must keep the BIOS UUID of its original
-// (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.vm.ConfigInfo.html).
-// The others with the same BIOS UUID are read as well: the Node may run on one of them by now.
+// instance finds a machine by its instance UUID, which is unique, whereas a replica keeps the BIOS
+// UUID of its original
+// (https://developer.broadcom.com/xapis/vsphere-web-services-api/latest/vim.vm.ConfigInfo.html). It
+// also reads the replicas, because the Node may have moved to one.
 func (l *link) instance(ctx context.Context, uuid string) (v vm, ok bool, err error) {
 	refs, err := l.findAll(ctx, uuid, true)
 	if err != nil || len(refs) == 0 {
@@ -128,17 +128,16 @@ func (l *link) instance(ctx context.Context, uuid string) (v vm, ok bool, err er
 	for _, ref := range others {
 		r, there := read.machines[ref]
 		if !there {
-			r.name = ref.Value // it went away just now, and proves nothing
+			r.name = ref.Value // just deleted, which proves nothing
 		}
 		v.replicas = append(v.replicas, r)
 	}
 	return v, true, nil
 }
 
-// search looks the machines up in vCenter's index, anew for each reading: where a machine
-// was restored beside its old self, the old one is off, and the new one runs. Both byte
-// orders are asked for: a guest may see its UUID with the first three fields swapped, and
-// whoever may create machines can give one that is off the UUID of another in either.
+// search looks up BIOS UUIDs in vCenter's index. The result is never cached, because a restored
+// copy may be running while the original is off. Both byte orders are searched: a guest may see
+// either, and anyone who can create machines can give a stopped one another's UUID in either.
 func (l *link) search(ctx context.Context, uuids []string) ([][]types.ManagedObjectReference, error) {
 	refs := make([][]types.ManagedObjectReference, len(uuids))
 	g, ctx := errgroup.WithContext(ctx)
@@ -156,7 +155,7 @@ func (l *link) search(ctx context.Context, uuids []string) ([][]types.ManagedObj
 	return refs, g.Wait()
 }
 
-// findAll gives the machines with a BIOS UUID, or the one with an instance UUID.
+// findAll returns the machines with a BIOS UUID or an instance UUID.
 func (l *link) findAll(ctx context.Context, uuid string, instance bool) (refs []types.ManagedObjectReference, err error) {
 	err = l.do(context.WithValue(ctx, repeatable{}, true), "FindAllByUuid", func(ctx context.Context) error {
 		r, err := methods.FindAllByUuid(ctx, l.client, &types.FindAllByUuid{

@@ -18,24 +18,22 @@ import (
 )
 
 const (
-	// logInTime bounds a log-in, also one whose callers have all gone.
-	loginTimeout = 30 * time.Second
-	// logOutTime bounds a log-out.
+	// loginTimeout bounds a login, even after all callers have left.
+	loginTimeout  = 30 * time.Second
 	logoutTimeout = 3 * time.Second
-	// refusedFor is how long a refused account is not tried again. All machines of a
-	// vCenter have the same account, and after 5 refusals within 3 minutes vCenter locks
-	// it, for everybody who uses it (the default lockout policy of vCenter Single Sign-On).
+	// loginBackoff is the pause after a rejected login. All machines share the account, and by
+	// default vCenter Single Sign-On locks it after 5 failures in 3 minutes.
 	loginBackoff = time.Minute
 )
 
-// access is who asks, and where. Questions of one access go into one call.
+// access identifies a vCenter and the credentials for it.
 type access struct {
 	host, fingerprint string
 	creds             providers.Credentials
 }
 
-// sessions keeps one session for each access while it is of use. A log-in costs vCenter
-// more than all that follows, and each is an event in its log.
+// sessions shares one session per access, because a login is vCenter's most expensive call and is
+// logged as an event.
 type sessions struct {
 	tls  providers.TLS
 	keep time.Duration
@@ -45,37 +43,37 @@ type sessions struct {
 	mu      sync.Mutex
 	open    map[access]*session
 	refused map[access]refusal
-	alive   map[*session]bool // until they are logged out
+	alive   map[*session]bool // until logout
 }
 
-// refusal is a log-in that vCenter refused.
+// refusal is a rejected login.
 type refusal struct {
 	until time.Time
 	why   *providers.Problem
 }
 
-// session is one log-in, from its beginning to the log-out.
+// session is the state of one session, from before login until logout.
 type session struct {
 	who   access
 	ready chan struct{} // closed when link or err is set
 	link  *link
 	err   error
-	gone  chan struct{} // closed after the log-out
+	gone  chan struct{} // closed after logout
 
-	// abandon ends what is done before the log-in is sent.
+	// abandon cancels the steps before the login.
 	abandon context.CancelFunc
 
 	users int
-	idle  *time.Timer // the log-out that is due
-	ended bool        // nobody new may use it
+	idle  *time.Timer // the pending logout
+	ended bool        // closed to new users
 }
 
 func newSessions(t providers.TLS, keep time.Duration, now func() time.Time) *sessions {
 	return &sessions{tls: t, keep: keep, now: now, open: map[access]*session{}, refused: map[access]refusal{}, alive: map[*session]bool{}}
 }
 
-// with does something in a session. When vCenter has ended a session that was kept, it is
-// done anew in another: what was refused for that reason was not carried out.
+// with calls do in a session. If vCenter has expired a reused session, nothing was executed, so do
+// is called again in a new one.
 func (s *sessions) with(ctx context.Context, who access, do func(*link) error) error {
 	kept, err := s.once(ctx, who, do)
 	var p *providers.Problem
@@ -105,7 +103,8 @@ func (s *sessions) once(ctx context.Context, who access, do func(*link) error) (
 	return kept, do(e.link)
 }
 
-// enter gives the session of an access, or begins one.
+// acquire returns the open session of an access, or starts one. kept reports that it already
+// existed.
 func (s *sessions) acquire(who access) (e *session, kept bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -126,8 +125,8 @@ func (s *sessions) acquire(who access) (e *session, kept bool) {
 	return e, false
 }
 
-// run logs in. Once the log-in is sent, it goes on when nobody waits any more: an answer
-// that comes late has opened a session all the same, which must be closed.
+// run logs in. A login that was sent continues without callers, because it may open a session that
+// must be closed.
 func (s *sessions) run(waited context.Context, e *session) {
 	defer e.abandon()
 	l, err := dial(e.who, s.tls, s.now)
@@ -156,7 +155,7 @@ func (s *sessions) run(waited context.Context, e *session) {
 	}
 }
 
-// refusal tells what vCenter said to the account a moment ago.
+// refusal returns the recent login failure of an access, or nil.
 func (s *sessions) refusal(who access) *providers.Problem {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,8 +168,8 @@ func (s *sessions) refusal(who access) *providers.Problem {
 		Text: fmt.Sprintf("nothing was sent: the login was just rejected, and nodefence waits %s before retrying so that vCenter does not lock the account: %s", left, r.why.Text)}
 }
 
-// leave notes that a caller has done with a session. After a failure of the wire nobody
-// else gets it: its connections may lead nowhere.
+// release ends a caller's use of a session. A transport failure ends the session, because its
+// connections may be dead.
 func (s *sessions) release(e *session, err error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -185,7 +184,7 @@ func (s *sessions) release(e *session, err error) {
 	case <-e.ready:
 	default:
 		e.abandon()
-		return // run sees to the rest
+		return // run retires it
 	}
 	if e.ended {
 		s.retire(e, 0)
@@ -194,8 +193,7 @@ func (s *sessions) release(e *session, err error) {
 	}
 }
 
-// reusable tells whether a session can be used after an error: vCenter has answered, and
-// knows the session.
+// reusable reports whether an error shows that vCenter responded and still knows the session.
 func reusable(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code != transportFailure && p.Code != notAuthenticated
@@ -208,7 +206,7 @@ func (s *sessions) end(e *session) {
 	}
 }
 
-// retire logs out of a session that nobody uses, if nobody does within a time.
+// retire logs out after the delay, unless the session is used again. s.mu must be held.
 func (s *sessions) retire(e *session, after time.Duration) {
 	if after == 0 {
 		s.end(e)
@@ -233,7 +231,7 @@ func (s *sessions) logOut(e *session) {
 	if e.err == nil {
 		ctx, cancel := context.WithTimeout(context.Background(), logoutTimeout)
 		defer cancel()
-		_ = e.link.logOut(ctx) // vCenter ends it by itself after half an hour
+		_ = e.link.logOut(ctx) // otherwise it expires after 30 minutes
 	}
 	if e.link != nil {
 		e.link.soapTransport.CloseIdleConnections()
@@ -244,8 +242,8 @@ func (s *sessions) logOut(e *session) {
 	close(e.gone)
 }
 
-// close logs out of all sessions, those in use when their callers have done with them, and
-// waits for it a while.
+// close ends all sessions, and waits up to logoutTimeout for their logouts. A session in use logs
+// out after its last caller.
 func (s *sessions) close() {
 	s.mu.Lock()
 	for _, e := range s.open {
@@ -266,7 +264,6 @@ func (s *sessions) close() {
 	}
 }
 
-// greet asks what vCenter offers.
 func (l *link) loadServiceContent(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
@@ -286,7 +283,7 @@ func (l *link) loadServiceContent(ctx context.Context) error {
 	return nil
 }
 
-// logIn opens a session. It is sent once: vCenter locks accounts.
+// logIn opens a session. It is never retried, because vCenter locks accounts.
 func (l *link) logIn(creds providers.Credentials) error {
 	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
 	defer cancel()
