@@ -9,14 +9,13 @@ import (
 
 const transientAdvice = "the domain is transient, so it would disappear when powered off and could not be proved off; make it persistent (virsh define)"
 
-// PowerOff ends the domain's process at once, as if its plug were pulled
-// (https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainDestroy). Its definition and
-// its disks stay.
+// PowerOff kills the domain's process, and keeps its definition and disks
+// (https://libvirt.org/html/libvirt-libvirt-domain.html#virDomainDestroy).
 func (d *driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", procDomainDestroy, fencing.Off)
 }
 
-// PowerOn starts the domain, on the host that defines it.
+// PowerOn starts the domain on the host that defines it.
 func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", procDomainCreate, fencing.On)
 }
@@ -55,7 +54,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 	})
 }
 
-// find looks for the domain over an open connection.
+// find looks up the domain in an open session.
 func (d *driver) find(s *session, w selector) (domain, error) {
 	listed, err := s.list()
 	if err != nil {
@@ -68,7 +67,7 @@ func (d *driver) find(s *session, w selector) (domain, error) {
 	return s.describe(one, d.front.Now)
 }
 
-// against finds why a command would fail, or do what nobody wants.
+// checkCommand returns why a command would fail or do harm, or nil.
 func (d domain) checkCommand(to fencing.PowerState, allHostsKnown bool) error {
 	switch power, doubt := d.power(allHostsKnown); {
 	case doubt != nil:

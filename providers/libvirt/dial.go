@@ -16,29 +16,27 @@ import (
 	"github.com/nodefence/nodefence/providers/textfile"
 )
 
-// access is a daemon, and who asks it. Questions of one access go over one connection.
+// access identifies a daemon and the credentials for it.
 type access struct {
 	endpoint
 	creds       providers.Credentials
 	fingerprint string
 }
 
-// dialer opens connections to daemons.
 type dialer struct {
 	opts options
 	tls  providers.TLS
 }
 
-// connection closes everything below it at once, and waits for no farewell.
+// connection is a stream to a daemon. end closes its socket without a shutdown handshake.
 type connection struct {
 	io.ReadWriter
 	end func()
-	// until is when the trust in the host ends, if it rests on a certificate.
+	// until is when the host's certificate chain expires, or zero.
 	until time.Time
 }
 
-// dial connects to the daemon's socket. When the context ends the connection is closed,
-// which ends whatever waits on it.
+// dial connects to the daemon. The end of ctx closes the connection, which interrupts any call.
 func (d dialer) dial(ctx context.Context, who access) (c connection, err error) {
 	network := "tcp"
 	if who.by == overUnix {
@@ -62,8 +60,7 @@ func (d dialer) dial(ctx context.Context, who access) (c connection, err error) 
 	return c, err
 }
 
-// overTLS proves the host, and then waits for the byte by which libvirtd says that it
-// accepts the client's certificate, or needs none.
+// overTLS verifies the host, then reads the byte with which libvirtd accepts the client.
 func (d dialer) overTLS(ctx context.Context, who access, raw net.Conn) (io.ReadWriter, time.Time, error) {
 	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
 	if err != nil {
@@ -90,8 +87,7 @@ func (d dialer) overTLS(ctx context.Context, who access, raw net.Conn) (io.ReadW
 	return secure, providers.TrustedUntil(&state), nil
 }
 
-// overSSH logs in and has the SSH server connect to the daemon's socket. Nothing is run on
-// the host.
+// overSSH logs in and forwards to the daemon's socket. It runs no command on the host.
 func (d dialer) overSSH(who access, raw net.Conn) (io.ReadWriter, error) {
 	cfg, err := d.sshConfig(who)
 	if err != nil {
@@ -151,7 +147,7 @@ func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {
 	return cfg, nil
 }
 
-// parseKey reads a private key; the password, if any, is what it is encrypted with.
+// parseKey parses a private key, and decrypts it with the password if necessary.
 func parseKey(key []byte, password string) (ssh.Signer, error) {
 	signer, err := ssh.ParsePrivateKey(key)
 	var locked *ssh.PassphraseMissingError

@@ -1,11 +1,8 @@
-// Package libvirt reads domains, and stops and starts them, through the daemon of their
-// hypervisor host: libvirtd, or virtqemud.
+// Package libvirt is the driver for domains of libvirtd or virtqemud. It never deletes, saves or
+// restarts a domain.
 //
-// What lives here: driver.go is the driver, options.go its configuration and addresses,
-// dial.go the ways to a daemon, session.go the questions, rpc.go libvirt's protocol. All
-// understanding of what a daemon says is in parse.go and problem.go, in pure functions.
-//
-// What must not live here: judgement, and any call that deletes, saves or restarts.
+// rpc.go implements the wire protocol, and session.go the calls. parse.go and errors.go interpret
+// replies in pure functions.
 package libvirt
 
 import (
@@ -19,13 +16,12 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "libvirt"
 
-// mostDomains is how many domains one connection asks for.
+// maxDomains bounds the domains of one batch.
 const maxDomains = 50
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "libvirt virtual machines on KVM or Xen hosts", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
 	ToRead: "the read-only socket", ToPowerOff: "the read-write socket",
@@ -38,7 +34,7 @@ type driver struct {
 	batch  *providers.Batch[access, selector, domain]
 }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It opens no connection.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -50,12 +46,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return d, nil
 }
 
-// AmbientCredentials: a password is needed for SSH without a key alone.
+// AmbientCredentials describes the login without credentials. Only SSH without a key needs a
+// password.
 func (*driver) AmbientCredentials() string {
 	return "the client certificate or SSH key in its options, or permission to open the local socket"
 }
 
-// TLSEndpoint is where a daemon shows its certificate.
+// TLSEndpoint returns the host and port of a TLS address.
 func (d *driver) TLSEndpoint(address string) (string, error) {
 	e, err := parseAddress(address, d.opts.Socket)
 	if err == nil && e.by != overTLS {
@@ -64,14 +61,14 @@ func (d *driver) TLSEndpoint(address string) (string, error) {
 	return e.host, err
 }
 
-// Audit looks at how the hosts prove themselves.
+// Audit reports weak TLS settings.
 func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
 	return d.dialer.tls.Weaknesses(m), nil
 }
 
-// LeastHold: some hypervisors stop a domain to reboot it, and what looks after domains from above starts
-// those that have failed. QEMU keeps its process through a reboot and a reset, and its daemon has no record
-// that could lag. What remains there is a stop that a start follows at once, as in a revert to a snapshot.
+// LeastHold returns the minimum proof window. Some hypervisors stop a domain to reboot it, and
+// managers restart failed domains. QEMU keeps its process through a reboot or reset, and its
+// daemon's state does not lag, so only a stop and immediate start remains, as in a snapshot revert.
 func (d *driver) LeastHold() time.Duration {
 	if d.opts.PlainQEMU {
 		return 10 * time.Second
@@ -79,7 +76,7 @@ func (d *driver) LeastHold() time.Duration {
 	return 30 * time.Second
 }
 
-// Read asks for the domain on every host where it may be.
+// Read queries every host that can run the domain.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.read(ctx, m)
 	return r
@@ -98,13 +95,13 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, one
 }
 
-// seesAll tells whether no host that is not asked can run a machine.
+// allHostsKnown reports whether the driver queries every host that can run a machine.
 func (d *driver) allHostsKnown() bool { return d.opts.FixedHost || len(d.opts.Hosts) > 0 }
 
 type lookupFunc func(context.Context, access, selector) (domain, error)
 
-// everywhere asks all hosts. When none runs the domain it asks once more: it may have moved to
-// one that had answered already.
+// findOnHosts queries all hosts. If none runs the domain, it queries them again, because the domain
+// may have migrated to a host that had already replied.
 func findOnHosts(ctx context.Context, hosts []access, w selector, get lookupFunc) (domain, error) {
 	first, err := queryHosts(ctx, hosts, w, get)
 	if err != nil || first.active() || len(hosts) == 1 {
@@ -133,8 +130,8 @@ func queryHosts(ctx context.Context, hosts []access, w selector, get lookupFunc)
 	return merge(results)
 }
 
-// ask tells of several domains of one host, over one connection: a host that fails takes
-// all its machines with it, and a daemon or SSH server lets in only so many at once.
+// queryHost reads several domains over one connection. A host's machines fail together, and daemons
+// and SSH servers limit concurrent connections.
 func (d *driver) queryHost(ctx context.Context, who access, all []selector) (map[selector]domain, error) {
 	s, err := d.open(ctx, who)
 	if err != nil {
@@ -159,13 +156,12 @@ func (d *driver) queryHost(ctx context.Context, who access, all []selector) (map
 	return results, nil
 }
 
-// alone asks for one domain over a connection of its own.
 func (d *driver) queryUnbatched(ctx context.Context, who access, w selector) (domain, error) {
 	results, err := d.queryHost(ctx, who, []selector{w})
 	return results[w], err
 }
 
-// Survey reads as Read does, and finds out whether the connection may change anything.
+// Survey is Read with a check for write access.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -177,7 +173,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if powerOff && one.transient {
 		a = fencing.Access{PowerOff: fencing.Denied, Account: transientAdvice}
 	} else if powerOff {
-		hosts, _, _ := d.locate(m) // it was good for the reading
+		hosts, _, _ := d.locate(m) // the reading has validated m
 		if s, err := d.open(ctx, hostOf(hosts, one)); err == nil {
 			a = s.writeAccess()
 			s.close()
@@ -187,12 +183,12 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, a
 }
 
-// at gives the host that has told of the domain.
+// hostOf returns the host that reported the domain.
 func hostOf(hosts []access, one domain) access {
 	return hosts[slices.IndexFunc(hosts, func(h access) bool { return h.endpoint == one.at })]
 }
 
-// locate finds what cannot work before anything is sent.
+// locate validates the machine's configuration, and returns its possible hosts and selector.
 func (d *driver) locate(m providers.Machine) ([]access, selector, error) {
 	first, err := d.opts.endpoint(m.Address)
 	w := selector{system: m.System, uuid: m.Expected.UUID}
@@ -204,16 +200,16 @@ func (d *driver) locate(m providers.Machine) ([]access, selector, error) {
 	}
 	hosts := []access{{endpoint: first, creds: m.Credentials, fingerprint: m.Fingerprint}}
 	for _, h := range d.opts.Hosts {
-		e, _ := parseAddress(h, d.opts.Socket) // parseOptions has read it
+		e, _ := parseAddress(h, d.opts.Socket) // validated by parseOptions
 		if e != first {
-			// The machine's own pin is for the host at its address.
+			// The machine's fingerprint applies only to the host in its address.
 			hosts = append(hosts, access{endpoint: e, creds: m.Credentials})
 		}
 	}
 	return hosts, w, nil
 }
 
-// CheckAddress tells what is wrong with the form of an address.
+// CheckAddress validates the syntax of an address.
 func (d *driver) CheckAddress(address string) error {
 	_, err := d.opts.endpoint(address)
 	return err

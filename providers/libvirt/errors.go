@@ -15,8 +15,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// Codes of virterror.h that say more than that it failed
-// (https://libvirt.org/html/libvirt-virterror.html#virErrorNumber).
+// Error codes of virterror.h (https://libvirt.org/html/libvirt-virterror.html#virErrorNumber).
 const (
 	codeNoSupport        = 3
 	codeOperationDenied  = 29
@@ -30,7 +29,7 @@ const (
 	codeAuthUnavailable  = 94
 )
 
-// Two of them as problems have them.
+// Two of the codes as Problem.Code.
 const (
 	operationDenied = "29"
 	accessDenied    = "88"
@@ -52,7 +51,7 @@ var codes = map[uint32]struct {
 
 const notFoundAdvice = "check the host. A migrated or transient domain is no longer listed there. Not found does not mean powered off"
 
-// refused puts an error of the daemon into words.
+// daemonProblem classifies an error that the daemon returned.
 func daemonProblem(code uint32, message string) *providers.Problem {
 	p := providers.Problemf(fencing.Failed, "libvirt reports: %s (error %d)", providers.CleanRaw(message), code)
 	p.Code = strconv.FormatUint(uint64(code), 10)
@@ -64,8 +63,7 @@ func daemonProblem(code uint32, message string) *providers.Problem {
 	return p
 }
 
-// explain puts any error into words without secrets. The context's own error says best
-// what happened.
+// explain converts an error to a Problem without secrets. The context's error takes precedence.
 func explain(ctx context.Context, at endpoint, err error, secret string) error {
 	var done *providers.Problem
 	var noTLS tls.RecordHeaderError
@@ -83,7 +81,7 @@ func explain(ctx context.Context, at endpoint, err error, secret string) error {
 	if words, ok := providers.ExplainTLS(err); ok {
 		return providers.Problemf(fencing.Untrusted, "%s: %s", at.host, words)
 	}
-	// Package ssh has no types for these.
+	// Package ssh has no types for these errors.
 	contains := func(words string) bool { return strings.Contains(err.Error(), words) }
 	p := providers.Problemf(providers.ClassifyNetwork(err), "%s: %s", at.host, err)
 	switch {

@@ -11,10 +11,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// keyOrder says which of its keys a host shows. It must stay as it is: that key is the one that people have pinned.
+// hostKeyAlgorithms determines which key a host presents. Changing the order would break users'
+// pins.
 var hostKeyAlgorithms = []string{ssh.KeyAlgoED25519, ssh.KeyAlgoECDSA256, ssh.KeyAlgoECDSA384, ssh.KeyAlgoECDSA521, ssh.KeyAlgoRSASHA512, ssh.KeyAlgoRSASHA256}
 
-// ShownHostKey ends the handshake at the key, before anybody logs in.
+// ShownHostKey returns a host's SSH key. It aborts the handshake before authentication.
 func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, fingerprint string, err error) {
 	e, err := parseAddress(address, d.opts.Socket)
 	switch {
@@ -43,7 +44,8 @@ func (d *driver) ShownHostKey(ctx context.Context, address string) (kind, finger
 	}
 }
 
-// PinnedHostKeys gives options.hostKeys. With a key file the password is that of the key, and no host may get it.
+// PinnedHostKeys returns options.hostKeys. With a key file it returns nil, because the password is
+// then the key's passphrase, which no host may receive.
 func (d *driver) PinnedHostKeys() map[string]string {
 	if d.opts.KeyFile != "" || d.opts.Socket != defaultSocket {
 		return nil
@@ -51,11 +53,11 @@ func (d *driver) PinnedHostKeys() map[string]string {
 	return d.opts.HostKeys
 }
 
-// pinned lets a host in whose key options.hostKeys has for it.
+// verifyPinned checks a host's key against options.hostKeys.
 func (o options) verifyPinned(host string, _ net.Addr, key ssh.PublicKey) error {
 	shown := ssh.FingerprintSHA256(key)
 	for address, fingerprint := range o.HostKeys {
-		e, _ := parseAddress(address, o.Socket) // parseOptions has read it
+		e, _ := parseAddress(address, o.Socket) // validated by parseOptions
 		if e.host == host && fingerprint == shown {
 			return nil
 		}

@@ -42,7 +42,7 @@ const (
 	defaultSocket = "/run/libvirt/libvirt-sock"
 )
 
-// The forms are narrow so that a password in the wrong place is refused (S13).
+// The patterns are narrow, so that a misplaced password is rejected (S13).
 var (
 	fileForm = regexp.MustCompile(`^(/[A-Za-z0-9_.+@-]+)+$`)
 	userForm = regexp.MustCompile(`^[a-z_][a-z0-9_.-]*$`)
@@ -91,7 +91,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	return o, nil
 }
 
-// endpoint reads an address that the options allow.
+// endpoint parses an address and checks it against the options.
 func (o options) endpoint(address string) (endpoint, error) {
 	e, err := parseAddress(address, o.Socket)
 	if err == nil && o.PlainQEMU && !strings.HasPrefix(e.uri, "qemu://") {
@@ -100,7 +100,6 @@ func (o options) endpoint(address string) (endpoint, error) {
 	return e, err
 }
 
-// transport is the way to a daemon.
 type transport string
 
 const (
@@ -109,12 +108,12 @@ const (
 	overUnix transport = "unix"
 )
 
-// endpoint is a daemon, and what it is to open.
+// endpoint is a parsed address.
 type endpoint struct {
 	by transport
 	// host is host:port, or the socket's path.
 	host string
-	// uri is what the daemon itself opens, such as qemu:///system.
+	// uri is the URI that the daemon opens, such as qemu:///system.
 	uri string
 }
 
@@ -123,11 +122,11 @@ var (
 	schemeForm = regexp.MustCompile(`^([a-z]+)(?:\+([a-z0-9]+))?$`)
 )
 
-// ports are those at which libvirt's own clients ask
-// (https://libvirt.org/uri.html#remote-uris).
+// ports are libvirt's defaults (https://libvirt.org/uri.html#remote-uris).
 var ports = map[transport]string{overTLS: "16514", overSSH: "22"}
 
-// parseAddress reads Machine.Address. Its errors do not repeat it: it may hold a password.
+// parseAddress parses Machine.Address. Its errors never quote the address, which may contain a
+// password.
 func parseAddress(address, socket string) (endpoint, error) {
 	if !strings.Contains(address, "://") {
 		address = "qemu+tls://" + address + "/system"

@@ -10,23 +10,23 @@ import (
 
 type uuid [16]byte
 
-// domain is what one daemon says of one domain.
+// domain is one daemon's record of a domain.
 type domain struct {
 	name string
 	uuid uuid
-	id   int32 // of the running domain; -1 when there is none
+	id   int32 // -1 if the domain is inactive
 
 	state, reason uint32
-	// saved: there is a managed save image, from which the next start resumes.
+	// saved is set if the next start resumes from a managed save image.
 	saved bool
-	// transient domains have no lasting definition: they vanish when they end.
+	// transient is set if the domain has no persistent definition, and disappears when it stops.
 	transient bool
 
 	at endpoint
-	// until is when the trust in the host ends.
+	// until is when the host's certificate chain expires, or zero.
 	until               time.Time
 	askedAt, answeredAt time.Time
-	// err is why nothing is known of it, though the daemon answers.
+	// err is why the domain could not be read.
 	err error
 }
 
@@ -58,8 +58,7 @@ const (
 	shutoffDaemon       = 8
 )
 
-// words are libvirt's own names of states and of the reasons for shutoff, as virsh
-// domstate prints them.
+// The names of the states and shutoff reasons, as virsh domstate prints them.
 var (
 	stateNames   = []string{"no state", "running", "idle", "paused", "in shutdown", "shut off", "crashed", "pmsuspended"}
 	shutoffNames = []string{"unknown", "shutdown", "destroyed", "crashed", "migrated", "saved", "failed", "from snapshot", "daemon"}
@@ -72,8 +71,8 @@ func nameOf(words []string, n uint32) string {
 	return fmt.Sprintf("number %d", n)
 }
 
-// power gives the power state, or why there is none. everywhere says that no other host can
-// run the domain: either none may, or all have been asked.
+// power returns the power state, or why it is unknown. allHostsKnown means that no unqueried host
+// can run the domain.
 func (d domain) power(allHostsKnown bool) (fencing.PowerState, error) {
 	switch d.state {
 	case running, blocked:
@@ -83,8 +82,7 @@ func (d domain) power(allHostsKnown bool) (fencing.PowerState, error) {
 	case pmSuspended:
 		return fencing.Suspended, nil
 	case crashed:
-		// The guest stands still, its process and memory are kept, and libvirt would
-		// resume it when asked to: a machine that hangs.
+		// The process and its memory remain, and libvirt can resume it. A hung machine is still on.
 		return fencing.On, nil
 	case shutdown:
 		return fencing.PoweringOff, nil
@@ -106,10 +104,10 @@ func pausedPower(reason uint32) fencing.PowerState {
 	return fencing.Suspended // S12
 }
 
-// shutoffPower tells a domain that is off from one that has only left its host's memory.
+// shutoffPower distinguishes a domain that is off from one that was saved or migrated.
 func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
 	if d.saved {
-		return fencing.Suspended, nil // S12: the next start resumes its old memory
+		return fencing.Suspended, nil // S12: the next start restores its memory
 	}
 	switch d.reason {
 	case shutoffShutdown, shutoffDestroyed, shutoffCrashed, shutoffFailed, shutoffFromSnapshot, shutoffDaemon:
@@ -117,12 +115,11 @@ func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
 	case shutoffSaved:
 		return fencing.Suspended, nil
 	case shutoffMigrated:
-		// Also when all hosts were asked: had one of them got it, that one would have the last word.
+		// If a queried host had received the domain, merge would have chosen that host's record.
 		return fencing.Unknown, providers.Problemf(fencing.NotFound, "the domain %s was migrated to a host that nodefence did not query, and may be running "+
 			"there: correct the address, or list all hosts in options.hosts instead of options.fixedHost", d.name)
 	case shutoffUnknown:
-		// A daemon that restarts forgets the reason, and with it that a domain was
-		// migrated away.
+		// A restarted daemon forgets the reason, which may have been a migration.
 		if allHostsKnown {
 			return fencing.Off, nil
 		}
@@ -132,16 +129,15 @@ func (d domain) shutoffPower(allHostsKnown bool) (fencing.PowerState, error) {
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the domain %s is shut off with the unrecognized reason %d; update nodefence", d.name, d.reason)
 }
 
-// active tells whether a process of the domain lives on the host.
+// active reports whether the domain has a process on the host.
 func (d domain) active() bool { return d.state != shutoff }
 
-// said is all that counts for a reading.
 func (d domain) reading(allHostsKnown bool) providers.Said {
 	power, doubt := d.power(allHostsKnown)
 	return providers.Said{Identity: fencing.Identity{UUID: d.uuid.String()}, Power: power, Doubt: doubt, Raw: d.raw(), AskedAt: d.askedAt, AnsweredAt: d.answeredAt}
 }
 
-// raw says in one line what counted.
+// raw summarizes the record in one line.
 func (d domain) raw() string {
 	s := fmt.Sprintf("%s on %s is %s", d.name, d.at.host, nameOf(stateNames, d.state))
 	switch {
@@ -159,9 +155,8 @@ func (d domain) raw() string {
 	return s
 }
 
-// join makes one out of what several hosts say of the same domain: one that is active
-// somewhere is there, wherever else it is defined. Only when every host has answered is it
-// known that none runs it (S2).
+// merge combines the hosts' records of one domain. An active record takes precedence. The domain
+// counts as inactive only if every host has replied (S2).
 func merge(results []domain) (domain, error) {
 	var found *domain
 	var hostErr error
@@ -185,7 +180,7 @@ func merge(results []domain) (domain, error) {
 		case found == nil, d.weight() > found.weight():
 			found = d
 		case d.weight() == runningWeight && found.weight() == runningWeight:
-			// Two copies write to the same disks, or two machines have one UUID.
+			// Either two copies share the disks, or two machines share a UUID.
 			return domain{}, providers.Problemf(fencing.Ambiguous, "the domain %s is running on both %s and %s", d.name, found.at.host, d.at.host)
 		}
 	}
@@ -202,11 +197,10 @@ func merge(results []domain) (domain, error) {
 	return *found, nil
 }
 
-// runs is the weight of a domain that runs.
 const runningWeight = 4
 
-// weight orders what hosts say of one domain by how much it speaks against off. One that a host has
-// handed on is the others' matter.
+// weight ranks a record by how strongly it contradicts Off. A migrated domain ranks lowest, because
+// its new host's record counts.
 func (d *domain) weight() int {
 	switch {
 	case d.state == running, d.state == blocked:
@@ -221,7 +215,7 @@ func (d *domain) weight() int {
 	return 1
 }
 
-// find gives the domain that is wanted. What nobody names it does not guess.
+// find returns the only domain that matches the selector.
 func find(at endpoint, all []domain, w selector) (domain, error) {
 	var found []domain
 	for _, d := range all {

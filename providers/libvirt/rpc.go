@@ -11,13 +11,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// The remote protocol of libvirt (https://libvirt.org/kbase/internals/rpc.html): packets of
-// a length, a header and a body in XDR. The numbers are those of remote_protocol.x, which
-// never change.
+// libvirt's remote protocol (https://libvirt.org/kbase/internals/rpc.html). A packet is a length, a
+// header and an XDR body. The numbers are from remote_protocol.x, and never change.
 //
-// It is spoken here and not by a library because a controller cannot live with what the one
-// that does without C makes of a bad answer: a length below the header's ends the whole
-// process, and a call has no deadline.
+// The only library without cgo is unsuitable: a length shorter than the header crashes the process,
+// and calls have no deadline.
 const (
 	program = 0x20008086
 	version = 1
@@ -34,7 +32,7 @@ const (
 	procListAllDomains = 273
 )
 
-// Types of a packet, and the status of a reply.
+// Packet types and reply statuses.
 const (
 	typeCall  = 0
 	typeReply = 1
@@ -45,15 +43,13 @@ const (
 
 const (
 	headerSize = 28
-	// maxPacket bounds one answer: the longest is the list of domains, with some 100 bytes
-	// each.
+	// maxPacket bounds one reply. The longest is the domain list, with about 100 bytes per domain.
 	maxPacket = 4 << 20
-	// maxStray bounds packets that answer nothing, such as events that nobody asked for.
+	// maxStray bounds the unrelated packets, such as events, before a reply.
 	maxStray = 100
 )
 
-// link is a connection to a libvirt daemon. It makes one call after the other; who closes
-// the connection ends a call that waits.
+// link makes calls to a daemon, one at a time. Closing the connection interrupts a call.
 type link struct {
 	out    io.Writer
 	in     *bufio.Reader
@@ -62,7 +58,7 @@ type link struct {
 
 func newLink(conn io.ReadWriter) *link { return &link{out: conn, in: bufio.NewReader(conn)} }
 
-// call makes one call and gives the body of its reply.
+// call makes one call and returns the body of its reply.
 func (l *link) call(procedure uint32, args body) (*reply, error) {
 	l.serial++
 	packet := body(nil).uint(headerSize + uint32(len(args))).
@@ -95,7 +91,7 @@ type header struct{ procedure, kind, serial, status uint32 }
 
 var errNotLibvirt = providers.Problemf(fencing.Malformed, "the endpoint does not use the libvirt protocol")
 
-// readPacket reads one packet whole, if it is one.
+// readPacket reads and validates one packet.
 func readPacket(in io.Reader) (header, []byte, error) {
 	var b [headerSize]byte
 	if _, err := io.ReadFull(in, b[:]); err != nil {
@@ -114,7 +110,7 @@ func readPacket(in io.Reader) (header, []byte, error) {
 	return header{procedure: field(3), kind: field(4), serial: field(5), status: field(6)}, rest, err
 }
 
-// body is what follows a packet's header, in XDR (RFC 4506).
+// body is an XDR encoder (RFC 4506).
 type body []byte
 
 func (b body) uint(v uint32) body { return binary.BigEndian.AppendUint32(b, v) }
@@ -124,15 +120,15 @@ func (b body) text(s string) body {
 	return append(b, make([]byte, padding(len(s)))...)
 }
 
-// domain is how calls name a domain. The daemon goes by its UUID.
+// domain appends a domain reference. The daemon uses only its UUID.
 func (b body) domain(d domain) body {
 	return append(b.text(d.name), d.uuid[:]...).uint(uint32(d.id))
 }
 
 func padding(n int) int { return (4 - n%4) % 4 }
 
-// reply is a body that is read. A field that is not there makes it short, and everything
-// after it is zero: who reads it looks at ended once.
+// reply is an XDR decoder. After a missing field it returns zero values, so callers need only one
+// checkLength at the end.
 type reply struct {
 	rest  []byte
 	short bool
@@ -174,7 +170,7 @@ func (r *reply) domain() (d domain) {
 	return d
 }
 
-// ended tells whether the reply was exactly as long as what was read of it.
+// checkLength returns an error unless exactly the whole reply was read.
 func (r *reply) checkLength() error {
 	if r.short || len(r.rest) > 0 {
 		return providers.Problemf(fencing.Malformed, "the reply has an unexpected length")
@@ -182,7 +178,7 @@ func (r *reply) checkLength() error {
 	return nil
 }
 
-// parseError reads the beginning of a remote_error: code, domain and message.
+// parseError decodes the first fields of a remote_error: code, domain and message.
 func parseError(b []byte) error {
 	r := &reply{rest: b}
 	code := r.uint()

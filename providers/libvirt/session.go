@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// wanted names a domain: by name or UUID if the configuration does, else by the Node's UUID.
+// selector identifies a domain by the configured name or UUID (system), or else by the Node's UUID.
 type selector struct{ system, uuid string }
 
 // session is an open connection to one daemon.
@@ -19,7 +19,7 @@ type session struct {
 	conn connection
 }
 
-// open connects, says who asks, and opens the hypervisor's driver.
+// open connects, authenticates and opens the hypervisor's URI.
 func (d *driver) open(ctx context.Context, who access) (*session, error) {
 	conn, err := d.dialer.dial(ctx, who)
 	if err != nil {
@@ -41,7 +41,6 @@ const (
 	authPolkit = 2
 )
 
-// greet does what the daemon wants to hear first.
 func (s *session) handshake() error {
 	r, err := s.call(procAuthList, nil)
 	if err != nil {
@@ -67,7 +66,7 @@ func (s *session) handshake() error {
 	return err
 }
 
-// list gives all domains that the daemon defines or runs.
+// list returns all defined or running domains.
 func (s *session) list() ([]domain, error) {
 	r, err := s.call(procListAllDomains, body(nil).uint(1).uint(0))
 	if err != nil {
@@ -80,11 +79,11 @@ func (s *session) list() ([]domain, error) {
 			break
 		}
 	}
-	r.uint() // their number once more
+	r.uint() // the count, repeated
 	return all, r.checkLength()
 }
 
-// look asks for all that counts of one domain.
+// describe reads the state of one domain.
 func (s *session) describe(d domain, now func() time.Time) (domain, error) {
 	d.at, d.until, d.askedAt = s.at, s.conn.until, now()
 	r, err := s.call(procGetState, body(nil).domain(d).uint(0))
@@ -106,7 +105,6 @@ func (s *session) describe(d domain, now func() time.Time) (domain, error) {
 	return d, err
 }
 
-// ask makes a call that is answered by yes or no.
 func (s *session) callBool(procedure uint32, args body) (bool, error) {
 	r, err := s.call(procedure, args)
 	if err != nil {
@@ -122,10 +120,9 @@ func (s *session) callBool(procedure uint32, args body) (bool, error) {
 	return yes == 1, nil
 }
 
-// mayWrite finds out whether the connection may change anything, by a call that changes
-// nothing: to translate a configuration, of a format that does not exist. A read-only
-// connection is refused before the daemon looks at it. Rules for single domains
-// (access_drivers) cannot be asked for; then nothing is known.
+// writeAccess tests for write access with a harmless call: converting a configuration from a
+// nonexistent format. The daemon rejects a read-only connection before it checks the format.
+// Per-domain rules (access_drivers) cannot be queried, and leave the result unknown.
 func (s *session) writeAccess() fencing.Access {
 	_, err := s.call(procXMLFromNative, body(nil).text("nodefence-asks").text("").uint(0))
 	var p *providers.Problem
