@@ -1,10 +1,5 @@
-// Package kubeapi is what the drivers share that know machines by the objects of an operator:
-// the way to its Kubernetes API, which may be another cluster's, and how one reading or one
-// command goes.
-//
-// What lives here: client.go is the connection, kubeconfig.go what may be in a kubeconfig,
-// problem.go the words for errors, driver.go the exchange. What must not: anything of one
-// operator; its driver has that behind the interface API.
+// Package kubeapi contains the code shared by drivers that read an operator's Kubernetes objects,
+// possibly in another cluster. Each driver implements API for its operator.
 package kubeapi
 
 import (
@@ -29,13 +24,12 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// maxBody bounds one answer: the largest objects that drivers read have some 100 kB.
+// maxBody bounds one response. The largest objects that drivers read have about 100 kB.
 const maxBody = 4 << 20
 
-// manager is who changes objects, as their managedFields tell.
 const fieldManager = "nodefence"
 
-// Client asks one API server with one account.
+// Client is one account's client for one API server.
 type Client struct {
 	objects   dynamic.Interface
 	raw       rest.Interface
@@ -43,18 +37,16 @@ type Client struct {
 	now       func() time.Time
 }
 
-// newClient makes a client. Nobody is asked anything yet.
 func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
 	cfg = rest.CopyConfig(cfg)
-	cfg.QPS = -1 // how often machines are read is decided elsewhere, and the API server defends itself
+	cfg.QPS = -1 // the controller paces readings, and the API server has its own limits
 	cfg.WarningHandler = rest.NoWarnings{}
 	cfg.UserAgent = fieldManager
 	tlsConfig, err := rest.TLSConfigFor(cfg)
 	if err != nil {
 		return nil, err
 	}
-	// HTTP/1.1, and no shared transport of client-go's: a request that hangs then takes its
-	// own connection with it, and no other request.
+	// A private HTTP/1.1 transport, so that a hung request blocks only its own connection.
 	t := &http.Transport{
 		TLSClientConfig: tlsConfig, Proxy: http.ProxyFromEnvironment, DisableCompression: true,
 		MaxIdleConnsPerHost: 8, IdleConnTimeout: 30 * time.Second, MaxResponseHeaderBytes: 64 << 10,
@@ -83,10 +75,10 @@ func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
 	return &Client{objects: objects, raw: raw, transport: t, now: now}, nil
 }
 
-// Now is the clock of the driver.
+// Now returns the time by the driver's clock.
 func (c *Client) Now() time.Time { return c.now() }
 
-// In gives the objects of a kind in a namespace, or those of no namespace.
+// In returns the client for a resource. namespace is empty for a cluster-scoped one.
 func (c *Client) In(kind schema.GroupVersionResource, namespace string) dynamic.ResourceInterface {
 	if namespace == "" {
 		return c.objects.Resource(kind)
@@ -94,7 +86,7 @@ func (c *Client) In(kind schema.GroupVersionResource, namespace string) dynamic.
 	return c.objects.Resource(kind).Namespace(namespace)
 }
 
-// Get reads one object into what has the fields that count, by their names in JSON.
+// Get reads one object and decodes it by the JSON tags of into.
 func (c *Client) Get(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, into any) error {
 	what := kind.Resource + " " + objectName(namespace, name)
 	o, err := c.In(kind, namespace).Get(ctx, name, metav1.GetOptions{})
@@ -104,21 +96,21 @@ func (c *Client) Get(ctx context.Context, kind schema.GroupVersionResource, name
 	return Decode(what, o, into)
 }
 
-// Create makes an object.
+// Create creates an object.
 func (c *Client) Create(ctx context.Context, kind schema.GroupVersionResource, namespace string, object map[string]any) error {
 	_, err := c.In(kind, namespace).Create(ctx, &unstructured.Unstructured{Object: object}, metav1.CreateOptions{FieldManager: fieldManager})
 	return Explain("create "+kind.Resource+" in "+namespace, err)
 }
 
-// Delete removes an object.
+// Delete deletes an object.
 func (c *Client) Delete(ctx context.Context, kind schema.GroupVersionResource, namespace, name string) error {
 	return Explain("delete "+kind.Resource+" "+objectName(namespace, name), c.In(kind, namespace).Delete(ctx, name, metav1.DeleteOptions{}))
 }
 
-// page is how many objects a list gives at once, so that an answer stays within maxBody.
+// pageSize keeps a page of a list within maxBody.
 const pageSize = 100
 
-// List gives each object that has a label to see.
+// List calls visit for each object that matches a label selector.
 func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, namespace, label string, visit func(*unstructured.Unstructured) error) error {
 	o := metav1.ListOptions{LabelSelector: label, Limit: pageSize}
 	for {
@@ -138,7 +130,7 @@ func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, nam
 	}
 }
 
-// Decode reads an object that came with another answer.
+// Decode converts an object by the JSON tags of into.
 func Decode(what string, o *unstructured.Unstructured, into any) error {
 	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(o.Object, into); err != nil {
 		return providers.Problemf(fencing.Malformed, "%s: a field has an unexpected type: %v", what, err)
@@ -146,7 +138,7 @@ func Decode(what string, o *unstructured.Unstructured, into any) error {
 	return nil
 }
 
-// Patch changes fields of an object, or of one of its subresources, by a merge patch.
+// Patch applies a merge patch to an object or its subresource.
 func (c *Client) Patch(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, fields map[string]any, subresources ...string) error {
 	patch, err := json.Marshal(fields)
 	if err == nil {
@@ -155,16 +147,16 @@ func (c *Client) Patch(ctx context.Context, kind schema.GroupVersionResource, na
 	return Explain("patch "+strings.Join(append([]string{kind.Resource}, subresources...), "/")+" "+objectName(namespace, name), err)
 }
 
-// Put sends a body to a subresource that has no object to answer with.
+// Put sends a body to a subresource that returns no object.
 func (c *Client) Put(ctx context.Context, path, body string) error {
 	return Explain("PUT "+path, c.raw.Put().AbsPath(path).SetHeader("Content-Type", "application/json").
 		Body([]byte(body)).MaxRetries(0).Do(ctx).Error())
 }
 
-// reviews is where an account asks what it may do. Every account may ask.
+// reviews can be created by every account.
 var reviews = schema.GroupVersionResource{Group: "authorization.k8s.io", Version: "v1", Resource: "selfsubjectaccessreviews"}
 
-// may asks whether the account may do something.
+// permission checks whether the account may perform an action.
 func (c *Client) permission(ctx context.Context, what authorizationv1.ResourceAttributes) fencing.Permission {
 	answer, err := c.In(reviews, "").Create(ctx, &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "authorization.k8s.io/v1", "kind": "SelfSubjectAccessReview",
@@ -185,7 +177,7 @@ func (c *Client) permission(ctx context.Context, what authorizationv1.ResourceAt
 	return fencing.Denied
 }
 
-// Clients holds the client for the credentials in use, so that connections are kept.
+// Clients caches the client for the current credentials, to reuse its connections.
 type Clients struct {
 	now func() time.Time
 
@@ -194,7 +186,7 @@ type Clients struct {
 	current *Client
 }
 
-// NewClients refuses settings that a kubeconfig has its own of.
+// NewClients returns an empty cache. It rejects TLS settings, which belong in the kubeconfig.
 func NewClients(s providers.Settings) (*Clients, error) {
 	if s.TLS.Insecure || s.TLS.Fingerprint != "" || len(s.TLS.CA) > 0 {
 		return nil, errors.New("tls: is not used by this driver, because the kubeconfig specifies how to verify the API server")
@@ -202,7 +194,7 @@ func NewClients(s providers.Settings) (*Clients, error) {
 	return &Clients{now: s.Now}, nil
 }
 
-// Get gives the client for a kubeconfig, or without one that of the pod.
+// Get returns the client for a kubeconfig, or for the pod's ServiceAccount if creds is empty.
 func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -226,8 +218,8 @@ func (c *Clients) Get(creds providers.Credentials) (*Client, error) {
 	return made, nil
 }
 
-// careful bounds answers, and keeps client-go from asking again and again, for as long as
-// there is time, when a server asks to be left alone: that is an answer, too.
+// boundedTransport bounds responses. It turns a response with Retry-After into an error, because
+// client-go would otherwise retry until the deadline.
 type boundedTransport struct {
 	to  http.RoundTripper
 	now func() time.Time
@@ -240,7 +232,7 @@ func (t boundedTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		return nil, err
 	}
 	if resp.Header.Get("Retry-After") != "" && (resp.StatusCode == http.StatusTooManyRequests || resp.StatusCode >= 500) {
-		_ = resp.Body.Close() // nothing of it is needed
+		_ = resp.Body.Close() // the body is not needed
 		return nil, &busyError{resp.StatusCode, providers.RetryAfter(resp.Header, t.now())}
 	}
 	resp.Body = http.MaxBytesReader(nil, resp.Body, maxBody)

@@ -13,48 +13,47 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// API is what a driver knows of one operator's objects.
+// API is the operator-specific part of a driver.
 type API interface {
-	// Find reads a machine and says what its objects mean. What they say may be old: only
-	// when the operator is sure to look may it be believed.
+	// Find reads and interprets a machine's objects. They may be stale, so it must set Doubt unless
+	// the operator is keeping them current.
 	Find(ctx context.Context, c *Client, at Name) (Machine, error)
-	// Switch has the operator power the machine off, hard, or on. It sends a command once.
+	// Switch has the operator force the machine off, or power it on. It sends the command once.
 	Switch(ctx context.Context, c *Client, m Machine, on bool) error
-	// PowerOffNeeds is the right without which Switch cannot power off.
+	// PowerOffNeeds returns the permission that Switch needs to power off.
 	PowerOffNeeds(at Name) authorizationv1.ResourceAttributes
 }
 
-// Prover is an API that reads more of a machine that is off than of one that runs.
+// Prover is an API that needs extra permissions to read a machine that is off.
 type Prover interface {
-	// OffNeeds are the rights that it takes. Without them nobody can prove a machine off, and that must
-	// be known before it matters (S14).
+	// OffNeeds returns those permissions, so that a missing one is found before a failure (S14).
 	OffNeeds(at Name) []authorizationv1.ResourceAttributes
 }
 
-// Machine is what an operator's objects say of one machine.
+// Machine is a machine's state according to an operator's objects.
 type Machine struct {
 	Name
 	Identity fencing.Identity
-	// Power counts only without a Doubt. It is Unknown only with one.
+	// Power is valid only if Doubt is nil, and is never Unknown then.
 	Power fencing.PowerState
-	// Doubt is why the objects cannot be believed. Nothing is sent to such a machine.
+	// Doubt is why the objects are unreliable. It also blocks commands.
 	Doubt *providers.Problem
-	// Raw is what they say, in short.
+	// Raw summarizes the objects.
 	Raw string
 }
 
-// Name is an object, and what else a provider ID tells.
+// Name identifies an object. More is the optional third part of a provider ID.
 type Name struct{ Namespace, Object, More string }
 
 func (n Name) String() string { return objectName(n.Namespace, n.Object) }
 
 func objectName(namespace, name string) string { return strings.TrimPrefix(namespace+"/"+name, "/") }
 
-// nameForm: names of objects are DNS subdomains, and nothing else gets into a URL.
+// nameForm matches a DNS subdomain, which is safe in a URL.
 var nameForm = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$`)
 
-// ParseName reads NAMESPACE/NAME, or SCHEME://NAMESPACE/NAME as in a spec.providerID, which
-// may go on with /MORE. others are what else such an ID may begin with.
+// ParseName parses NAMESPACE/NAME, or the provider ID SCHEME://NAMESPACE/NAME[/MORE]. prefixes are
+// alternatives to SCHEME://.
 func ParseName(scheme, address string, prefixes ...string) (Name, error) {
 	rest, whole := strings.CutPrefix(address, scheme+"://")
 	for _, prefix := range prefixes {
@@ -74,8 +73,7 @@ func ParseName(scheme, address string, prefixes ...string) (Name, error) {
 	return Name{parts[0], parts[1], strings.Join(parts[2:], "")}, nil
 }
 
-// Driver is a driver but for what it asks. It implements all of providers that follows from
-// an API alone.
+// Driver implements providers.Driver on top of an API.
 type Driver struct {
 	name     string
 	prefixes []string
@@ -84,8 +82,8 @@ type Driver struct {
 	clients  *Clients
 }
 
-// New makes a driver of that name, which is also the scheme of its provider IDs. others are what
-// else those may begin with.
+// New returns a driver. name is also the scheme of its provider IDs, and prefixes are as for
+// ParseName.
 func New(name string, s providers.Settings, api API, prefixes ...string) (*Driver, error) {
 	clients, err := NewClients(s)
 	if err != nil {
@@ -101,16 +99,16 @@ func New(name string, s providers.Settings, api API, prefixes ...string) (*Drive
 	}, nil
 }
 
-// AmbientCredentials: without a kubeconfig, the machines' objects are in the cluster itself.
+// AmbientCredentials describes the login without a kubeconfig.
 func (*Driver) AmbientCredentials() string { return "the pod's own ServiceAccount" }
 
-// CredentialsKey is where a Secret holds the kubeconfig of another cluster.
+// CredentialsKey returns the Secret key of another cluster's kubeconfig.
 func (*Driver) CredentialsKey() string { return credentialsKey }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy names the service that reports on all machines.
 func (*Driver) ManagedBy() string { return "the management cluster's API server" }
 
-// Read asks for the machine's objects.
+// Read reads the machine's objects.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
 		_, found, err := d.find(ctx, m)
@@ -118,7 +116,6 @@ func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading 
 	})
 }
 
-// find reads the machine that the address names.
 func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machine, error) {
 	name, err := ParseName(d.name, m.Address, d.prefixes...)
 	switch {
@@ -136,14 +133,13 @@ func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machin
 	found, err := d.api.Find(ctx, c, name)
 	var p *providers.Problem
 	if errors.As(err, &p) && ctx.Err() != nil && p.Kind != fencing.TimedOut {
-		err = ctx.Err() // what the deadline cuts off looks like half an answer
+		err = ctx.Err() // a response cut off by the deadline would look malformed
 	}
 	found.Name = name
 	return c, found, err
 }
 
-// Survey reads as Read does, and asks the API server whether the account has the rights to prove the
-// machine off, and to power it off.
+// Survey is Read with a check of the permissions for a proof and a power-off.
 func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -174,7 +170,6 @@ func (d *Driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	return r, fencing.Access{}
 }
 
-// mayProve finds a right that is missing.
 func (d *Driver) checkProofPermissions(ctx context.Context, c *Client, at Name) error {
 	p, ok := d.api.(Prover)
 	if !ok {
@@ -188,7 +183,7 @@ func (d *Driver) checkProofPermissions(ctx context.Context, c *Client, at Name) 
 	return nil
 }
 
-// PowerOff has the operator power the machine off, hard.
+// PowerOff has the operator force the machine off.
 func (d *Driver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power off", false)
 }
@@ -206,7 +201,8 @@ func (d *Driver) command(ctx context.Context, m providers.Machine, op string, on
 			return providers.Target{
 				Name: found.String(), Identity: found.Identity, Against: doubt,
 				Done: doubt == nil && (on && (found.Power == fencing.On || found.Power == fencing.PoweringOn) || !on && found.Power == fencing.Off),
-				// Some operators have to be told all the same: to look again, or to keep it so.
+				// Some operators need the command anyway, to check the power again or to keep it
+				// off.
 				Repeat: true,
 				Send:   func(ctx context.Context) error { return d.api.Switch(ctx, c, found, on) },
 			}, err
@@ -214,7 +210,7 @@ func (d *Driver) command(ctx context.Context, m providers.Machine, op string, on
 	})
 }
 
-// doubt is nil where there is none.
+// doubt returns m.Doubt as an error, avoiding a typed nil.
 func (m Machine) doubt() error {
 	if m.Doubt == nil {
 		return nil

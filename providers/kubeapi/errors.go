@@ -14,30 +14,28 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// conflict is the Code of a problem that the API server answers with this status.
+// conflict is the Problem.Code for 409 Conflict.
 const conflict = "409"
 
-// IsConflict tells whether somebody else has changed the object in between, so that nothing
-// was done.
+// IsConflict reports whether a request was rejected because the object had changed.
 func IsConflict(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code == conflict
 }
 
-// IsLost tells whether no answer came that could be understood, so that what was asked for may
-// have been done.
+// IsLost reports whether a failed request may have been executed.
 func IsLost(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && !p.Refused
 }
 
-// IsNotFound tells whether the API server knows no such object.
+// IsNotFound reports whether the object does not exist.
 func IsNotFound(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Kind == fencing.NotFound
 }
 
-// busyError is an answer that asks to be left alone.
+// busyError is a 429 or 5xx response with Retry-After.
 type busyError struct {
 	status int
 	after  time.Duration
@@ -47,7 +45,7 @@ func (e *busyError) Error() string {
 	return fmt.Sprintf("the API server returned %d and requested a retry after %s", e.status, e.after)
 }
 
-// Explain puts an error of client-go into words.
+// Explain converts a client-go error to a *providers.Problem.
 func Explain(what string, err error) error {
 	var (
 		done    *providers.Problem
@@ -74,14 +72,14 @@ func Explain(what string, err error) error {
 	}
 	kind, words := providers.ExplainHTTP(err)
 	if kind == fencing.Failed {
-		// It came, and it is no object.
+		// A response arrived, but it is not an object.
 		kind = fencing.Malformed
 		words = "the response is truncated, or came from a proxy or another service instead of a Kubernetes API server"
 	}
 	return providers.Problemf(kind, "%s: %s", what, words)
 }
 
-// explainStatus is for what the API server itself says.
+// explainStatus classifies a Status response.
 func explainStatus(what string, answer apierrors.APIStatus) *providers.Problem {
 	s := answer.Status()
 	p := providers.Problemf(fencing.Failed, "%s: %s", what, s.Message)

@@ -11,11 +11,11 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// credentialsKey is where people keep a kubeconfig in a Secret.
+// credentialsKey is the conventional Secret key for a kubeconfig.
 const credentialsKey = "kubeconfig"
 
-// configFor says where the API server is and how to log in: as the kubeconfig says, or
-// without one as kubectl would find out, which in a pod is its own ServiceAccount.
+// configFor returns the configuration from the kubeconfig in creds. Without one it uses kubectl's
+// loading rules, which select the ServiceAccount in a pod.
 func configFor(creds providers.Credentials) (*rest.Config, error) {
 	if creds != (providers.Credentials{}) {
 		return parseKubeconfig(creds.Password)
@@ -28,9 +28,8 @@ func configFor(creds providers.Credentials) (*rest.Config, error) {
 	return cfg, nil
 }
 
-// parseKubeconfig reads a kubeconfig that came out of a Secret. Whoever can write that Secret
-// must not gain more by it than another API server to ask: no program is run, and no file of
-// the pod is read. No message holds anything of the text (S13).
+// parseKubeconfig parses a kubeconfig from a Secret. It rejects programs and file references, so
+// that write access to the Secret grants nothing in the pod. Its errors never quote the text (S13).
 func parseKubeconfig(text string) (*rest.Config, error) {
 	invalid := func(what string) (*rest.Config, error) {
 		return nil, providers.Problemf(fencing.Misconfigured, "the kubeconfig %s", what)

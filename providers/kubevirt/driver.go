@@ -1,9 +1,7 @@
-// Package kubevirt reads the power of virtual machines that KubeVirt runs in another cluster,
-// and has it stop and start them: for clusters whose nodes are such machines.
+// Package kubevirt is the driver for nodes that are KubeVirt virtual machines in another cluster.
+// It never deletes or restarts a machine.
 //
-// What lives here: driver.go is the driver, parse.go understands the objects, in pure
-// functions. What must not live here: judgement, and any change that deletes or restarts a
-// machine.
+// parse.go and launcher.go interpret the objects in pure functions.
 package kubevirt
 
 import (
@@ -20,10 +18,9 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "kubevirt"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "KubeVirt virtual machines in another cluster", Identity: "SMBIOS UUID",
 	SteadyOff: true, PowerOff: true, PowerOn: true,
@@ -37,7 +34,7 @@ var (
 	pods      = schema.GroupVersionResource{Version: "v1", Resource: "pods"}
 )
 
-// commands is the API that stops and starts (https://kubevirt.io/api-reference/).
+// subresourceGroup serves stop and start (https://kubevirt.io/api-reference/).
 const subresourceGroup = "subresources.kubevirt.io"
 
 // options are a provider entry's options.
@@ -49,7 +46,7 @@ type options struct {
 
 type driver struct{ *kubeapi.Driver }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	var o options
 	if err := providers.DecodeOptions(s.Options, &o); err != nil {
@@ -62,14 +59,13 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return driver{d}, nil
 }
 
-// LeastHold: a node that was just cut off reads Ready until its grace period is over, and for so long a
-// machine on it may be called gone (see doubt).
+// LeastHold returns the minimum proof window. An isolated host node stays Ready for its grace
+// period, during which checkNodes cannot detect it.
 func (driver) LeastHold() time.Duration { return time.Minute }
 
 type api struct{ opts options }
 
-// Find reads the virtual machine, the instance of it that runs, if any, and the node that
-// runs it.
+// Find reads the virtual machine, its instance and the host nodes.
 func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	var v vm
 	if err := c.Get(ctx, machines, at.Namespace, at.Object, &v); err != nil {
@@ -86,7 +82,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 		if err == nil {
 			m.Power = p
 		} else if i != nil || providers.KindOf(err) != fencing.Forbidden {
-			return m, err // without an instance, the nodes alone are good evidence, too
+			return m, err // without an instance, the node check suffices if pods are forbidden
 		}
 	}
 	if m.Doubt == nil && !a.opts.TrustNodes {
@@ -95,7 +91,7 @@ func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kube
 	return m, err
 }
 
-// instance gives what runs, or nil.
+// instance returns the machine's instance, or nil if there is none.
 func instance(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (*vmi, error) {
 	i := new(vmi)
 	err := c.Get(ctx, instances, at.Namespace, at.Object, i)
@@ -105,8 +101,8 @@ func instance(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (*vmi, er
 	return i, err
 }
 
-// launched looks whether anything of a machine is left that KubeVirt calls over: QEMU runs in its pods,
-// and is over with them. They outlive their instance where somebody has removed that by force.
+// launcherPower returns PoweringOff if a launcher pod of the machine has not terminated, and Off
+// otherwise. QEMU runs in these pods, which outlive a force-deleted instance.
 func launcherPower(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fencing.PowerState, error) {
 	p := fencing.Off
 	err := c.List(ctx, pods, at.Namespace, launcherLabel, func(o *unstructured.Unstructured) error {
@@ -122,10 +118,9 @@ func launcherPower(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (fen
 	return p, err
 }
 
-// doubt looks at the nodes, because only a node that speaks tells what becomes of its virtual
-// machines. Kubernetes and KubeVirt give up on them when somebody deletes the pod of one by
-// force: its instance is then called Failed, and soon gone, while the machine may still run
-// and write. So while any node is silent and nobody has declared it off, nothing is off.
+// checkNodes returns a Problem if an unresponsive host node makes the state unreliable. After a pod
+// is force-deleted, its instance fails and disappears while the machine may still be running. Off
+// therefore requires every host node to be responsive or declared off.
 func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i *vmi) (*providers.Problem, error) {
 	if p != fencing.Off {
 		if i == nil || i.Status.NodeName == "" {
@@ -158,12 +153,12 @@ func checkNodes(ctx context.Context, c *kubeapi.Client, p fencing.PowerState, i 
 	return found, err
 }
 
-// PowerOffNeeds is the right to stop the machine.
+// PowerOffNeeds implements kubeapi.API.
 func (api) PowerOffNeeds(at kubeapi.Name) authorizationv1.ResourceAttributes {
 	return authorizationv1.ResourceAttributes{Verb: "update", Group: subresourceGroup, Resource: "virtualmachines", Subresource: "stop", Namespace: at.Namespace, Name: at.Object}
 }
 
-// OffNeeds are the rights to see what else may run the machine.
+// OffNeeds implements kubeapi.Prover.
 func (a api) OffNeeds(at kubeapi.Name) []authorizationv1.ResourceAttributes {
 	needs := []authorizationv1.ResourceAttributes{{Verb: "list", Resource: pods.Resource, Namespace: at.Namespace}}
 	if !a.opts.TrustNodes {
@@ -172,9 +167,8 @@ func (a api) OffNeeds(at kubeapi.Name) []authorizationv1.ResourceAttributes {
 	return needs
 }
 
-// Switch stops or starts the machine as virtctl does. Stopping with a grace period of zero
-// does not ask the guest, and turns the run strategy Always into Halted, or KubeVirt would
-// start it again at once.
+// Switch stops or starts the machine as virtctl does. A stop with a zero grace period skips the
+// guest shutdown, and changes the run strategy Always to Halted, which prevents a restart.
 func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, on bool) error {
 	path := fmt.Sprintf("/apis/%s/v1/namespaces/%s/virtualmachines/%s/", subresourceGroup, m.Namespace, m.Object)
 	if on {
@@ -187,7 +181,7 @@ func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, o
 	}
 	err := c.Put(ctx, path+"stop", `{"gracePeriod":0}`)
 	if kubeapi.IsConflict(err) {
-		// It refuses to stop what is being stopped without a grace period already.
+		// KubeVirt rejects a second forced stop.
 		if i, again := instance(ctx, c, m.Name); again == nil && i != nil && i.forceStopping() {
 			return nil
 		}

@@ -1,13 +1,13 @@
 package kubevirt
 
 const (
-	// launchers is the label of the pods in which QEMU runs, and domain their annotation with the
-	// machine's name. While a machine moves to another node it has two.
+	// launcherLabel selects the pods that run QEMU, and domainAnnotation has their machine's name.
+	// A migrating machine has two.
 	launcherLabel    = "kubevirt.io=virt-launcher"
 	domainAnnotation = "kubevirt.io/domain"
 )
 
-// launcher is such a pod.
+// launcher is a virt-launcher pod.
 type launcher struct {
 	Metadata struct {
 		Annotations map[string]string `json:"annotations"`
@@ -22,8 +22,8 @@ type launcher struct {
 	} `json:"status"`
 }
 
-// over tells whether nothing of the pod runs any more. The phase is not enough: Kubernetes itself
-// writes Failed where it gives a pod up, and then what the kubelet said of its containers stays.
+// terminated reports whether all containers have stopped. The phase is not enough: the control
+// plane sets Failed on an abandoned pod without changing the container statuses.
 func (l launcher) terminated() bool {
 	if l.Status.Phase != "Succeeded" && l.Status.Phase != "Failed" {
 		return false

@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// vm is a VirtualMachine, as far as it counts (https://kubevirt.io/api-reference/).
+// vm is the relevant part of a VirtualMachine (https://kubevirt.io/api-reference/).
 type vm struct {
 	Metadata struct {
 		Name string `json:"name"`
@@ -27,7 +27,7 @@ type vm struct {
 		StateChangeRequests []struct {
 			Action string `json:"action"`
 		} `json:"stateChangeRequests"`
-		// SavedState is there when the machine is hibernated, or was.
+		// SavedState is set if the machine is or was hibernated.
 		SavedState map[string]any `json:"savedState"`
 	} `json:"status"`
 }
@@ -72,23 +72,23 @@ type condition struct {
 	Status string `json:"status"`
 }
 
-// dies tells whether it is being stopped without asking the guest.
+// forceStopping reports whether the instance is being deleted without a grace period.
 func (i *vmi) forceStopping() bool {
 	return i.Metadata.DeletionTimestamp != "" && i.Spec.GracePeriod != nil && *i.Spec.GracePeriod == 0
 }
 
-// left tells whether it has become another instance, in another namespace or cluster.
+// migratedAway reports whether the instance has migrated to another namespace or cluster.
 func (i *vmi) migratedAway() bool {
 	m := i.Status.Migration
 	return m.Completed && !m.Failed && m.Target.UID != "" && m.Target.UID != i.Metadata.UID
 }
 
-// nameSpace is that of the UUIDs which KubeVirt makes from a machine's name, where none is
-// given (pkg/virt-controller/watch/vm/firmware.go in its source).
+// uuidNamespace is what KubeVirt uses to derive a default UUID from a machine's name
+// (pkg/virt-controller/watch/vm/firmware.go).
 var uuidNamespace = uuid.MustParse("6a1a24a1-4061-4607-8bf4-a3963d0c5895")
 
-// identity is the firmware's, as the guest sees it. A UUID that was made from the name is the
-// same for all machines of that name, whichever their namespace, and so it is not told.
+// identity returns the firmware identity that the guest sees. It omits a UUID derived from the
+// name, which is the same in every namespace.
 func identity(v vm, i *vmi) fencing.Identity {
 	f := v.Spec.Template.Spec.Domain.Firmware
 	if i != nil {
@@ -101,7 +101,7 @@ func identity(v vm, i *vmi) fencing.Identity {
 	return id
 }
 
-// strategy is the run strategy, also of machines that still have the older spec.running.
+// strategy returns the run strategy, translating the older spec.running.
 func (v vm) strategy() string {
 	switch {
 	case v.Spec.Running == nil:
@@ -112,9 +112,8 @@ func (v vm) strategy() string {
 	return "Halted"
 }
 
-// power says what the objects mean, as long as the node that runs the machine speaks. The
-// phases, states and strategies are those of kubevirt.io/api/core/v1; a word that is not
-// among them is Unknown.
+// power returns the power state, assuming that the host node is responsive. The phases, statuses
+// and strategies are those of kubevirt.io/api/core/v1; any other is Unknown.
 func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 	if i == nil {
 		return v.stopped()
@@ -149,8 +148,8 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 	return fencing.Unknown, providers.Problemf(fencing.Malformed, "the instance has the unrecognized phase %q; update nodefence", i.Status.Phase)
 }
 
-// stopped says what a machine is of which nothing runs. It is off only when KubeVirt will not
-// start it again by itself.
+// stopped returns the state of a machine without a running instance. It is Off only if KubeVirt
+// will not restart it.
 func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
 	for _, r := range v.Status.StateChangeRequests {
 		if r.Action == "Start" {
@@ -167,20 +166,20 @@ func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
 	switch s := v.Status.PrintableStatus; s {
 	case "Stopped":
 		if len(v.Status.SavedState) > 0 {
-			return fencing.Suspended, nil // it may resume with its old memory (S12)
+			return fencing.Suspended, nil // it can resume with its memory (S12)
 		}
 		return fencing.Off, nil
 	case "Running", "Paused", "Migrating", "Stopping", "Terminating":
-		return fencing.PoweringOff, nil // not all of KubeVirt has seen it yet
+		return fencing.PoweringOff, nil // the status has not caught up yet
 	case "Starting", "Provisioning", "WaitingForVolumeBinding", "WaitingForReceiver", "CrashLoopBackOff",
 		"ErrorUnschedulable", "ErrImagePull", "ImagePullBackOff", "ErrorPvcNotFound", "DataVolumeError":
-		return fencing.PoweringOn, nil // it runs as soon as it can
+		return fencing.PoweringOn, nil // it starts as soon as it can
 	default:
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine has the status %q, which does not indicate a power state", s)
 	}
 }
 
-// raw says in one line what counted.
+// raw summarizes the objects in one line.
 func raw(v vm, i *vmi) string {
 	words := fmt.Sprintf("%s, run strategy %s", v.Status.PrintableStatus, v.strategy())
 	if i != nil {
@@ -208,17 +207,17 @@ type node struct {
 }
 
 const (
-	// handled is the label of nodes that run virtual machines, or have.
+	// virtNodeLabel marks the nodes that run or have run virtual machines.
 	virtNodeLabel = "kubevirt.io/schedulable"
-	// heartbeat is when KubeVirt's part on the node gave its last sign: it gives one a minute.
+	// heartbeat is the annotation that virt-handler updates every minute.
 	heartbeat       = "kubevirt.io/heartbeat"
 	maxHeartbeatAge = 3 * time.Minute
-	// outOfService is how somebody declares a node off
+	// outOfService is the taint that declares a node off
 	// (https://kubernetes.io/docs/concepts/cluster-administration/node-shutdown/).
 	outOfService = "node.kubernetes.io/out-of-service"
 )
 
-// silent says why a node cannot tell of its machines, or nothing.
+// unresponsive returns why the node's reports may be stale, or "".
 func (n node) unresponsive(now time.Time) string {
 	ready := "missing"
 	for _, c := range n.Status.Conditions {
@@ -242,7 +241,6 @@ func (n node) unresponsive(now time.Time) string {
 	return ""
 }
 
-// declaredOff tells whether somebody vouches that the node is off.
 func (n node) declaredOff() bool {
 	for _, t := range n.Spec.Taints {
 		if t.Key == outOfService {

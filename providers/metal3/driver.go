@@ -1,9 +1,7 @@
-// Package metal3 reads the power of bare-metal hosts from Metal3's BareMetalHost objects, and
-// has the baremetal-operator power them off and on.
+// Package metal3 is the driver for Metal3's BareMetalHosts, which the baremetal-operator powers off
+// and on. It never provisions, deprovisions or deletes a host.
 //
-// What lives here: driver.go is the driver, parse.go understands the objects, in pure
-// functions. What must not live here: judgement, and any change that provisions, deprovisions
-// or deletes a host.
+// parse.go interprets the objects in pure functions.
 package metal3
 
 import (
@@ -19,15 +17,14 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// name is the driver's name in configuration and readings, and the scheme of provider IDs.
+// name is also the scheme of provider IDs.
 const name = "metal3"
 
-// openshift begins the provider IDs that OpenShift's machine API writes:
-// baremetalhost:///NAMESPACE/HOST/UID, with the UID of the host's object
-// (https://github.com/openshift/cluster-api-provider-baremetal).
+// openshift is the prefix of OpenShift's provider IDs, baremetalhost:///NAMESPACE/HOST/UID, where
+// UID is that of the BareMetalHost (https://github.com/openshift/cluster-api-provider-baremetal).
 const openshift = "baremetalhost:///"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "bare-metal hosts managed by Metal3", Identity: "host and machine in the provider ID, serial number",
 	SteadyOff: true, PowerOff: true, PowerOn: true,
@@ -60,7 +57,7 @@ func parseOptions(raw []byte) (options, kubeapi.Name, error) {
 
 type driver struct{ *kubeapi.Driver }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	_, lease, err := parseOptions(s.Options)
 	if err != nil {
@@ -73,15 +70,14 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return driver{d}, nil
 }
 
-// InstanceID is NAMESPACE/HOST/MACHINE, as Metal3's cluster API provider writes it into
-// spec.providerID, or NAMESPACE/HOST/UID, as OpenShift's machine API does. A host that serves another
-// Machine now is another Node's.
+// InstanceID returns NAMESPACE/HOST/MACHINE for Cluster API, or NAMESPACE/HOST/UID for OpenShift.
+// The last part detects a host that now serves another Node.
 func (driver) InstanceID(providerID string) string {
 	if id, ok := strings.CutPrefix(providerID, openshift); ok {
 		if n, err := kubeapi.ParseName(name, providerID, openshift); err == nil && n.More != "" {
 			return id
 		}
-		return "" // of years ago, when it had no UID
+		return "" // an old provider ID without a UID
 	}
 	id, ours := strings.CutPrefix(providerID, name+"://")
 	if _, err := kubeapi.ParseName(name, providerID); err != nil || !ours {
@@ -90,12 +86,13 @@ func (driver) InstanceID(providerID string) string {
 	return id
 }
 
-// LeastHold: the operator looks at a host once a minute, and at a record that is a minute old itself.
+// LeastHold returns the minimum proof window. The operator polls once a minute, and its source can
+// be a minute old.
 func (driver) LeastHold() time.Duration { return 2 * time.Minute }
 
 type api struct{ lease kubeapi.Name }
 
-// Find reads the host, and whether the operator that keeps it up to date is alive.
+// Find reads the host, and checks that the operator is running.
 func (a api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	h, err := a.host(ctx, c, at)
 	if err != nil {
@@ -123,13 +120,13 @@ func (api) host(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (host, 
 	return h, err
 }
 
-// PowerOffNeeds is the right to patch the host.
+// PowerOffNeeds implements kubeapi.API.
 func (api) PowerOffNeeds(at kubeapi.Name) authorizationv1.ResourceAttributes {
 	return authorizationv1.ResourceAttributes{Verb: "patch", Group: hosts.Group, Resource: hosts.Resource, Namespace: at.Namespace, Name: at.Object}
 }
 
-// Switch says how the host shall be. The operator writes into the same object all the time:
-// a patch of a state that has changed since is refused, and then nothing was done.
+// Switch patches the desired power state. The operator updates the object often, so Switch retries
+// after a conflict, which changes nothing.
 func (a api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, on bool) error {
 	for {
 		h, err := a.host(ctx, c, m.Name)

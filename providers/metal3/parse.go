@@ -14,7 +14,7 @@ import (
 
 var errLease = errors.New("options.operatorLease: must be the NAMESPACE/NAME of the Lease that the baremetal-operator renews")
 
-// host is a BareMetalHost, as far as it counts
+// host is the relevant part of a BareMetalHost
 // (https://github.com/metal3-io/baremetal-operator/blob/main/docs/api.md).
 type host struct {
 	Metadata struct {
@@ -53,24 +53,23 @@ type host struct {
 	} `json:"status"`
 }
 
-// The annotations that count.
+// Annotations of a BareMetalHost.
 const (
 	paused   = "baremetalhost.metal3.io/paused"
 	detached = "baremetalhost.metal3.io/detached"
-	// reboot asks for a power-off; the operator removes it when it has seen the host off.
-	// With a suffix, the host is held off for as long as it is there
+	// reboot requests a power-off, and the operator removes it once the host is off. With a suffix,
+	// it keeps the host off until its owner removes it
 	// (https://book.metal3.io/bmo/reboot_annotation).
 	reboot = "reboot.metal3.io"
 	hard   = `{"mode":"hard"}`
 )
 
-// monitored are the provisioning states in which the operator compares the host's power with
-// spec.online again and again
-// (https://github.com/metal3-io/baremetal-operator/blob/main/docs/baremetalhost-states.md). In
-// others it provisions or cleans the host, and switches it as it needs to.
+// monitored are the provisioning states in which the operator enforces spec.online. In other states
+// it switches the power as provisioning requires
+// (https://github.com/metal3-io/baremetal-operator/blob/main/docs/baremetalhost-states.md).
 var monitored = map[string]bool{"provisioned": true, "externally provisioned": true, "available": true, "ready": true}
 
-// identity names the host with the Machine that it serves, and the hardware.
+// identity returns the host's name, consumer and serial number.
 func (h host) identity(at kubeapi.Name) fencing.Identity {
 	id := fencing.Identity{InstanceID: at.String(), Serial: h.Status.Hardware.SystemVendor.SerialNumber}
 	switch c := h.Spec.ConsumerRef; {
@@ -80,14 +79,13 @@ func (h host) identity(at kubeapi.Name) fencing.Identity {
 	case c.Kind == "Machine" && strings.HasPrefix(c.APIVersion, "machine.openshift.io/"):
 		id.InstanceID += "/" + h.Metadata.UID // OpenShift's provider IDs do not name the Machine
 	default:
-		id.InstanceID = "" // whose it is, another kind of object knows
+		id.InstanceID = "" // an unknown kind of consumer
 	}
 	return id
 }
 
-// power says what the host's record means. It is a record: the operator looks at the host's
-// power every minute, and writes only what has changed. So Off is what it says of a host that
-// it also keeps off: one that it would switch on is about to come on.
+// power returns the power state. The operator polls only once a minute, so a host counts as Off
+// only if the operator also keeps it off.
 func (h host) power() (fencing.PowerState, *providers.Problem) {
 	if doubt := h.checkStatus(); doubt != nil {
 		return fencing.Unknown, doubt
@@ -105,7 +103,7 @@ func (h host) power() (fencing.PowerState, *providers.Problem) {
 	return fencing.PoweringOn, nil
 }
 
-// doubt finds why the record may be old, or the operator may not do as it is told.
+// checkStatus returns why the status may be stale or the operator may ignore a command, or nil.
 func (h host) checkStatus() *providers.Problem {
 	s := h.Status
 	_, isPaused := h.Metadata.Annotations[paused]
@@ -134,7 +132,7 @@ func (h host) checkStatus() *providers.Problem {
 	return nil
 }
 
-// heldBy names who holds a provisioned host off by an annotation, or nobody.
+// keptOffBy returns the suffix of a reboot annotation that keeps a provisioned host off, or "".
 func (h host) keptOffBy() (who string) {
 	if !strings.HasSuffix(h.Status.Provisioning.State, "provisioned") {
 		return ""
@@ -147,7 +145,7 @@ func (h host) keptOffBy() (who string) {
 	return who
 }
 
-// raw says in one line what counted.
+// raw summarizes the host in one line.
 func (h host) raw() string {
 	on := "missing"
 	if h.Status.PoweredOn != nil {
@@ -160,8 +158,7 @@ func (h host) raw() string {
 	return words
 }
 
-// change gives the fields to write so that the operator powers the host off or on, or none
-// when it is so already.
+// powerPatch returns the patch that powers the host off or on, or nil if none is needed.
 func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
 	metadata := map[string]any{"resourceVersion": h.Metadata.ResourceVersion}
 	fields := map[string]any{"metadata": metadata, "spec": map[string]any{"online": on}}
@@ -172,7 +169,8 @@ func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
 		if h.Spec.DisablePowerOff {
 			return nil, providers.Refusedf(fencing.Failed, "nothing was sent: the host has spec.disablePowerOff, and would only be restarted")
 		}
-		// Also when it is off already: then the operator looks once more, and removes it.
+		// If the host is already off, this makes the operator check again and remove the
+		// annotation.
 		metadata["annotations"] = map[string]any{reboot: hard}
 		return fields, nil
 	}
@@ -186,7 +184,7 @@ func (h host) powerPatch(m kubeapi.Machine, on bool) (map[string]any, error) {
 	return fields, nil
 }
 
-// lease is the operator's sign of life.
+// lease is the operator's leader election Lease.
 type lease struct {
 	Spec struct {
 		HolderIdentity string `json:"holderIdentity"`
@@ -194,11 +192,10 @@ type lease struct {
 	} `json:"spec"`
 }
 
-// silentFor is how long the operator may go without a sign: it gives one every few seconds,
-// and its clock may differ from ours.
+// maxLeaseAge allows for clock skew. The operator renews every few seconds.
 const maxLeaseAge = time.Minute
 
-// stale tells whether the operator is silent, so that nobody keeps the host's record.
+// stale returns a Problem unless the operator has recently renewed the Lease.
 func (l lease) stale(at kubeapi.Name, now time.Time) *providers.Problem {
 	renewed, err := time.Parse(time.RFC3339, l.Spec.RenewTime)
 	switch age := now.Sub(renewed); {

@@ -1,9 +1,8 @@
-// Package tinkerbell reads the power of machines through Tinkerbell, whose part Rufio speaks
-// to their BMCs, and has it power them off and on.
+// Package tinkerbell is the driver for machines whose BMCs Tinkerbell's Rufio component manages. It
+// never restarts a machine.
 //
-// What lives here: driver.go is the driver, ask.go how it gets an answer that is no older than
-// the question, job.go the power actions, parse.go understands the objects, in pure functions.
-// What must not live here: judgement, and any action that restarts a machine.
+// refresh.go obtains a current power state, job.go runs power actions, and parse.go interprets the
+// objects in pure functions.
 package tinkerbell
 
 import (
@@ -18,10 +17,10 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// name is the driver's name in configuration and readings, and the scheme of provider IDs.
+// name is also the scheme of provider IDs.
 const name = "tinkerbell"
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "servers managed by Tinkerbell", Identity: "hardware in the provider ID", PowerOff: true, PowerOn: true,
 	ToRead: "get hardware and machines, patch machines/status", ToPowerOff: "create, get and delete jobs",
@@ -43,7 +42,7 @@ type options struct {
 
 type driver struct{ *kubeapi.Driver }
 
-// New makes the driver from one provider entry. It asks nobody anything.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	a := &api{}
 	if err := providers.DecodeOptions(s.Options, &a.opts); err != nil {
@@ -56,8 +55,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return driver{d}, nil
 }
 
-// InstanceID is the NAMESPACE/HARDWARE that Tinkerbell's cluster API provider writes into
-// spec.providerID.
+// InstanceID returns the NAMESPACE/HARDWARE of a provider ID.
 func (driver) InstanceID(providerID string) string {
 	id, ours := strings.CutPrefix(providerID, name+"://")
 	if n, err := kubeapi.ParseName(name, providerID); err != nil || !ours || n.More != "" {
@@ -71,7 +69,7 @@ type api struct {
 	forced forced
 }
 
-// Find has Rufio ask the machine's BMC, and gives the answer.
+// Find has Rufio query the machine's BMC.
 func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Machine, error) {
 	bmc, err := a.bmc(ctx, c, at)
 	if err != nil {
@@ -93,7 +91,7 @@ func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kub
 	return m, nil
 }
 
-// bmc finds the Machine, which in Tinkerbell is a BMC, of a piece of hardware.
+// bmc returns the name of the hardware's Machine, which is Tinkerbell's object for a BMC.
 func (*api) bmc(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeapi.Name, error) {
 	var h struct {
 		Spec struct {
@@ -111,12 +109,12 @@ func (*api) bmc(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kubeap
 	return kubeapi.Name{Namespace: at.Namespace, Object: h.Spec.BMCRef.Name}, nil
 }
 
-// PowerOffNeeds is the right to create Jobs.
+// PowerOffNeeds implements kubeapi.API.
 func (*api) PowerOffNeeds(at kubeapi.Name) authorizationv1.ResourceAttributes {
 	return authorizationv1.ResourceAttributes{Verb: "create", Group: jobs.Group, Resource: jobs.Resource, Namespace: at.Namespace}
 }
 
-// Switch makes a Job for Rufio.
+// Switch runs a Rufio Job.
 func (a *api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, on bool) error {
 	bmc, err := a.bmc(ctx, c, m.Name)
 	if err != nil {
@@ -134,8 +132,8 @@ func (a *api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, 
 	return err
 }
 
-// wasForced tells whether the machine is off because it was forced to: then it does not shut
-// down any more.
+// wasForced reports whether our forced power-off has completed, so that the machine cannot still be
+// shutting down.
 func (a *api) wasForced(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) bool {
 	job, ok := a.forced.last(bmc, c.Now())
 	if !ok {

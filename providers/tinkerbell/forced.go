@@ -7,12 +7,12 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// unseenFor is for how long a machine that was forced off may go unseen: in more time it could
-// have been started, and be shutting down by now.
+// maxUnobserved is the longest gap between Off readings. In a longer one, the machine could have
+// started and begun to shut down.
 const maxUnobserved = 2 * time.Minute
 
-// forced remembers the Job of the last hard power-off of each machine, as long as nothing is
-// known to have followed it.
+// forced records the Job of each machine's last forced power-off, until the machine may have
+// started again.
 type forced struct {
 	mu   sync.Mutex
 	jobs map[kubeapi.Name]powerOff
@@ -20,7 +20,7 @@ type forced struct {
 
 type powerOff struct {
 	job  string
-	seen time.Time // when the machine last read off
+	seen time.Time // the last Off reading
 }
 
 func (f *forced) note(bmc kubeapi.Name, job string, now time.Time) {
@@ -38,8 +38,8 @@ func (f *forced) forget(bmc kubeapi.Name) {
 	delete(f.jobs, bmc)
 }
 
-// last gives the Job, if the machine has been off since. It is called whenever the machine reads
-// off, and never else.
+// last returns the Job if the machine has stayed off since. Call it for every Off reading, and for
+// no other.
 func (f *forced) last(bmc kubeapi.Name, now time.Time) (job string, ok bool) {
 	f.mu.Lock()
 	defer f.mu.Unlock()

@@ -11,11 +11,10 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// run makes a Job with one power action and waits until Rufio has taken it up. One that it does
-// not take up is withdrawn: Rufio would power the machine off whenever it comes back, long
-// after the reason is gone. It gives the Job's name.
+// runJob creates a Job with one power action, waits until Rufio starts it, and returns its name. It
+// deletes a Job that does not start, which Rufio would otherwise run at some later time.
 func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action string) (string, error) {
-	// The name is ours, so that the Job can be withdrawn also when the answer was lost.
+	// A client-side name lets us delete the Job even if the response is lost.
 	name := "nodefence-" + action + "-" + rand.String(10)
 	err := c.Create(ctx, jobs, bmc.Namespace, map[string]any{
 		"apiVersion": jobs.GroupVersion().String(), "kind": "Job",
@@ -50,9 +49,9 @@ func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action str
 	}
 }
 
-// withdraw deletes a Job that was not taken up.
+// withdraw deletes a Job that has not started.
 func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name string) error {
-	// Also who has no time left takes a moment for it.
+	// Try briefly even after the deadline.
 	end, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(end), 100*time.Millisecond))
 	defer cancel()
@@ -62,7 +61,7 @@ func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name str
 	return providers.Refusedf(fencing.TimedOut, "Tinkerbell did not start the Job %s in time, so nodefence deleted it: check that Tinkerbell's Rufio component is running", name)
 }
 
-// patience leaves time to withdraw.
+// jobTimeout returns how long to wait for a Job, leaving time to withdraw it.
 func jobTimeout(ctx context.Context) time.Duration {
 	end, _ := ctx.Deadline() // every call has one
 	left := time.Until(end)

@@ -5,13 +5,12 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// machine is a Machine of bmc.tinkerbell.org: a BMC, as far as it counts
+// machine is the relevant part of a bmc.tinkerbell.org Machine
 // (https://github.com/tinkerbell/tinkerbell/tree/main/crd).
 type machine struct {
 	Status status `json:"status"`
 }
 
-// status is what Rufio has found out.
 type status struct {
 	PowerState string      `json:"powerState"`
 	Conditions []condition `json:"conditions"`
@@ -32,9 +31,9 @@ func find(conditions []condition, kind string) (condition, bool) {
 	return condition{}, false
 }
 
-// answers tells whether the status was found out after a question of that time, and if not,
-// whether such a question still stands there. Rufio writes Contactable each time when it was
-// taken away, in one step with the power state.
+// refreshedSince reports whether Rufio has responded to a marker no older than since, and whether
+// such a marker is present. Rufio restores a missing Contactable condition in the same write as the
+// power state.
 func (s status) refreshedSince(since string) (answered, pending bool) {
 	_, contactable := find(s.Conditions, "Contactable")
 	mark, marked := find(s.Conditions, markerCondition)
@@ -42,7 +41,7 @@ func (s status) refreshedSince(since string) (answered, pending bool) {
 	return late && contactable, late
 }
 
-// power gives the power state. The words are those of the CRD's enum; any other is Unknown.
+// power maps the CRD's enum. Any other value is Unknown.
 func (s status) power() (fencing.PowerState, *providers.Problem) {
 	if c, _ := find(s.Conditions, "Contactable"); c.Status != "True" {
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "Tinkerbell cannot reach the BMC: %s", c.Message)
@@ -63,7 +62,7 @@ type job struct {
 	Conditions []condition `json:"conditions"`
 }
 
-// is tells whether a condition is true.
+// is reports whether a condition is true.
 func (j job) is(kind string) bool {
 	c, _ := find(j.Conditions, kind)
 	return c.Status == "True"

@@ -9,24 +9,23 @@ import (
 	"github.com/nodefence/nodefence/providers/kubeapi"
 )
 
-// Rufio asks a BMC every few minutes, and writes only what has changed: a state may be as old
-// as that, or older when Rufio is down, and nothing shows it. But it also asks as soon as the
-// Machine changes. So a question takes the known state away and leaves a mark with its time:
-// what stands there afterwards, together with the mark, is the answer.
+// Rufio polls a BMC every few minutes and writes only changes, so a status has an unknown age. It
+// also polls whenever the Machine changes. A reading therefore replaces the status with a
+// timestamped marker, and accepts only a state that Rufio then adds to the marker.
 
-// asked is the type of the condition that marks a question.
+// markerCondition is the condition type of the marker.
 const markerCondition = "nodefence.io/Asked"
 
-// stampForm has a fixed width, so that later times are greater texts.
+// stampForm has a fixed width, so that timestamps sort as strings.
 const stampForm = "2006-01-02T15:04:05.000000000Z"
 
-// firstLook and longestPause say how often an answer is looked for.
+// The bounds of the polling interval.
 const (
 	minPoll = 50 * time.Millisecond
 	maxPoll = 400 * time.Millisecond
 )
 
-// ask gives the status of a BMC that Rufio has found out after the call.
+// refreshStatus returns a status that Rufio read from the BMC after the call began.
 func refreshStatus(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (status, error) {
 	since := c.Now().UTC().Format(stampForm)
 	stamp := since
@@ -55,14 +54,14 @@ func refreshStatus(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (st
 			}
 			again = !ours
 			if again {
-				break // somebody else's question, or an answer to it, has taken the place of ours
+				break // another writer has replaced the marker
 			}
 		}
 		stamp = c.Now().UTC().Format(stampForm)
 	}
 }
 
-// invalidate takes the known state away.
+// invalidate replaces the status with a marker.
 func invalidate(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, stamp string) error {
 	return c.Patch(ctx, machines, bmc.Namespace, bmc.Object, map[string]any{"status": map[string]any{
 		"powerState": nil,
