@@ -1,10 +1,5 @@
-// Package webhook asks an HTTPS endpoint of the user's own about machines, by a small protocol of
-// signed JSON that docs/providers/webhook.md describes.
-//
-// What lives here: driver.go is the driver, options.go the configuration, and protocol.go questions,
-// answers and their signatures, in pure functions.
-//
-// What must not live here: anything of a machine. That is the endpoint's.
+// Package webhook is the driver for a user's own HTTPS endpoint. It uses the signed JSON protocol
+// of docs/providers/webhook.md, which protocol.go implements in pure functions.
 package webhook
 
 import (
@@ -17,15 +12,14 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// name is the driver's name in configuration and readings.
 const name = "webhook"
 
 const (
-	// maxBody bounds an answer, which has some hundred bytes.
+	// maxBody bounds a response, which normally has a few hundred bytes.
 	maxBody = 64 << 10
 )
 
-// About is for those who choose a driver.
+// About describes the driver.
 var About = providers.About{
 	Machines: "any machine that your own HTTPS service controls", Identity: "the UUID, serial number or instance ID that the service reports", PowerOff: true, PowerOn: true,
 	ToRead: "a key for the service", ToPowerOff: "a key that allows power commands",
@@ -37,7 +31,7 @@ type driver struct {
 	tls   providers.TLS
 }
 
-// New makes the driver from one provider entry.
+// New returns the driver for a provider. It sends no request.
 func New(s providers.Settings) (providers.Driver, error) {
 	o, err := parseOptions(s.Options)
 	if err != nil {
@@ -49,16 +43,16 @@ func New(s providers.Settings) (providers.Driver, error) {
 	return &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now}, opts: o, tls: s.TLS}, nil
 }
 
-// ManagedBy names what speaks for all machines.
+// ManagedBy names the service that reports on all machines.
 func (*driver) ManagedBy() string { return "the endpoint" }
 
-// Read asks for the machine's state and identity.
+// Read queries the machine's state and identity.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	r, _ := d.Survey(ctx, m, false)
 	return r
 }
 
-// Survey reads, and takes the endpoint's word for what the key may do.
+// Survey is Read with the permission that the endpoint reports for the key.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	var access fencing.Access
 	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
@@ -71,7 +65,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if err != nil {
 			return said, err
 		}
-		// A state that the endpoint has kept is as old as it was then.
+		// A cached state is dated by when the endpoint read it.
 		said = providers.Said{Identity: a.identity(), Raw: a.raw, AskedAt: web.AskedAt.Add(-a.age()), AnsweredAt: web.AnsweredAt}
 		said.Power, said.Doubt = a.state()
 		if said.Doubt == nil {
@@ -95,8 +89,8 @@ func (d *driver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.command(ctx, m, "power on", "on", fencing.On)
 }
 
-// command asks who the machine is, and then gives the command, on the same connection and for that
-// identity only (S5).
+// command reads the machine's identity, then sends the command for that identity on the same
+// connection (S5).
 func (d *driver) command(ctx context.Context, m providers.Machine, op, action string, to fencing.PowerState) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
 		h, err := d.connect(m)
@@ -109,7 +103,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			power, _ := a.state()
 			return providers.Target{
 				Name: "the machine", Identity: a.identity(), Proof: "make the endpoint report the identity, or set identity.allowUnproved for the group",
-				Done: power == to, Repeat: true, // the endpoint may know better
+				Done: power == to, Repeat: true, // the state may be cached
 				Send: func(ctx context.Context) error {
 					_, _, err := d.send(ctx, h, m, requestBody{Action: action, Identity: a.Identity})
 					return err
@@ -119,7 +113,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 	})
 }
 
-// connect checks what can be checked before anything is sent.
+// connect validates the configuration and returns a client. It sends nothing.
 func (d *driver) connect(m providers.Machine) (*providers.HTTP, error) {
 	if err := checkMachine(m); err != nil {
 		return nil, err
@@ -131,7 +125,7 @@ func (d *driver) connect(m providers.Machine) (*providers.HTTP, error) {
 	return providers.NewHTTP(cfg, maxBody, d.front.Now), nil
 }
 
-// ask sends one signed question, and accepts only the signed answer to it. It is never repeated.
+// send sends one signed request, once, and verifies the response.
 func (d *driver) send(ctx context.Context, h *providers.HTTP, m providers.Machine, q requestBody) (responseBody, providers.Answer, error) {
 	q.Version = version
 	q.Machine = m.Address
@@ -150,7 +144,7 @@ func (d *driver) send(ctx context.Context, h *providers.HTTP, m providers.Machin
 		return responseBody{}, web, p
 	}
 	if ctx.Err() != nil {
-		// An endpoint may end its half of an answer as the connection closes.
+		// A response cut off by the deadline can look complete.
 		return responseBody{}, web, providers.Problemf(fencing.TimedOut, "no complete response within the deadline")
 	}
 	if web.Status != http.StatusOK {

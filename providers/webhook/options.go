@@ -27,7 +27,7 @@ func parseOptions(raw json.RawMessage) (options, error) {
 	return o, nil
 }
 
-// checkMachine finds what cannot work before anything is sent.
+// checkMachine validates the machine's configuration.
 func checkMachine(m providers.Machine) error {
 	switch {
 	case m.Address == "":

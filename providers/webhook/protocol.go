@@ -14,20 +14,20 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// version is that of the protocol. It is in each message and in what is signed.
+// version is the protocol version, which is part of each message and signature.
 const version = 1
 
-// maxSkew is how far the clocks of both ends may be apart.
+// maxSkew bounds the difference between both ends' clocks.
 const maxSkew = time.Minute
 
-// question is the body of a request. It does not say which identity is expected: an endpoint that
-// repeats what it is told would prove nothing.
+// requestBody omits the expected identity, because an endpoint that echoed it would prove nothing.
 type requestBody struct {
 	Version int    `json:"version"`
 	Action  string `json:"action"`
 	Machine string `json:"machine"`
 	Node    string `json:"node"`
-	// Identity is with commands what the endpoint has just said: it must refuse them for any other.
+	// Identity is set in commands to what the endpoint just reported. The endpoint must reject a
+	// mismatch.
 	Identity *identity `json:"identity,omitempty"`
 }
 
@@ -37,16 +37,15 @@ type identity struct {
 	InstanceID string `json:"instanceID,omitempty"`
 }
 
-// answer is the body of an answer.
 type responseBody struct {
 	Version  int       `json:"version"`
 	Nonce    string    `json:"nonce"`
 	Machine  string    `json:"machine"`
 	Power    string    `json:"power"`
 	Identity *identity `json:"identity"`
-	// AgeSeconds is how long ago the endpoint asked the machine itself.
+	// AgeSeconds is how long ago the endpoint queried the machine.
 	AgeSeconds *float64 `json:"ageSeconds"`
-	// MayPowerOff tells whether the key may switch the machine.
+	// MayPowerOff is whether the key permits power commands.
 	MayPowerOff *bool `json:"mayPowerOff"`
 
 	raw string
@@ -62,7 +61,7 @@ func signRequest(url string, q requestBody, c providers.Credentials, nonce strin
 	return providers.Request{Method: http.MethodPost, URL: url, Body: body, Header: header}, nil
 }
 
-// verified reads an answer, if it is the endpoint's to this very question.
+// verifyResponse decodes a response if it is signed for this request.
 func verifyResponse(web providers.Answer, q requestBody, c providers.Credentials, nonce string) (responseBody, error) {
 	at := web.Header.Get(providers.HeaderTime)
 	want := providers.Sign(c.Password, "answer", at, nonce, web.Body)
@@ -97,7 +96,7 @@ func malformed(format string, args ...any) *providers.Problem {
 	return providers.Problemf(fencing.Malformed, format, args...)
 }
 
-// states are the words for the power state. Any other is Unknown.
+// states maps the protocol's power states. Any other is Unknown.
 var states = map[string]fencing.PowerState{
 	"On": fencing.On, "Off": fencing.Off, "PoweringOn": fencing.PoweringOn, "PoweringOff": fencing.PoweringOff, "Suspended": fencing.Suspended,
 }
@@ -115,12 +114,12 @@ func (a responseBody) state() (fencing.PowerState, error) {
 	return power, nil
 }
 
-// maxAge bounds what an endpoint may say of a state's age; long before, it counts for nothing.
+// maxAge bounds ageSeconds. A proof needs far fresher states.
 const maxAge = 24 * time.Hour
 
 func (a responseBody) age() time.Duration {
 	if a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds() {
-		return 0 // state refuses it
+		return 0 // state rejects it
 	}
 	return time.Duration(*a.AgeSeconds * float64(time.Second))
 }
@@ -142,8 +141,8 @@ func (a responseBody) permission() (fencing.Permission, string) {
 	return fencing.Denied, "the endpoint does not let this key power the machine off"
 }
 
-// refusal reads an answer with another status than 200. It need not be signed, since nothing
-// follows from it but that it failed.
+// statusProblem classifies an error response. It needs no signature, because it can only cause a
+// failure.
 func statusProblem(web providers.Answer, c providers.Credentials, now time.Time) *providers.Problem {
 	kinds := map[int]struct {
 		kind   fencing.FailureKind
