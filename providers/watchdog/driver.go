@@ -1,5 +1,5 @@
-// Package watchdog proves by the Lease of a node's agent that its machine's watchdog has ended a boot. The rule is in
-// package protocol, the agent in package agent.
+// Package watchdog is the driver that proves from an agent's Lease that the machine's watchdog has
+// ended a boot. Package protocol has the rules, and package agent the program on the node.
 package watchdog
 
 import (
@@ -28,22 +28,23 @@ type options struct {
 	AllowVirtualForTests bool `json:"allowVirtualForTests"`
 }
 
-// Driver reads the Leases of agents. A new one restarts every proof.
+// Driver reads the agents' Leases. A new Driver restarts every proof.
 type Driver struct {
 	options
 	front providers.Front
 	lease LeaseReader
 
 	mu sync.Mutex
-	// proofs are those that no reading has at present. old ones were not read since turned, and are dropped at the next turn.
+	// proofs has the proofs that no reading is using. old has those unread since the rotation at
+	// turned; the next rotation drops them.
 	proofs, old map[string]*protocol.Proof
 	turned      time.Time
 }
 
-// keptFor is above the time between two readings of a case, and below that between two of a healthy node.
+// keptFor is longer than the reading interval of a case, and shorter than that of a healthy node.
 const keptFor = 2 * time.Minute
 
-// New makes a driver.
+// New returns the driver for a provider.
 func New(s providers.Settings) (providers.Driver, error) {
 	clients, err := kubeapi.NewClients(s)
 	if err != nil {
@@ -80,29 +81,29 @@ func checkName(name string) error {
 	return nil
 }
 
-// ProvesEnded makes it a providers.Watchdog.
+// ProvesEnded implements providers.Watchdog.
 func (*Driver) ProvesEnded() {}
 
-// AmbientCredentials: the Leases are in the cluster itself.
+// AmbientCredentials describes the login without a kubeconfig.
 func (*Driver) AmbientCredentials() string { return "the pod's own ServiceAccount" }
 
-// CredentialsKey is where a Secret holds the kubeconfig of a controller that runs outside of it.
+// CredentialsKey returns the Secret key of the kubeconfig for a controller outside the cluster.
 func (*Driver) CredentialsKey() string { return "kubeconfig" }
 
 var errNoPower = errors.New("a watchdog cannot switch power; add a provider to the group that can")
 
-// PowerOff refuses.
+// PowerOff always fails.
 func (d *Driver) PowerOff(_ context.Context, m providers.Machine) error {
 	return d.front.Fail(m, "power off", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
 }
 
-// PowerOn refuses.
+// PowerOn always fails.
 func (d *Driver) PowerOn(_ context.Context, m providers.Machine) error {
 	return d.front.Fail(m, "power on", providers.Refusedf(fencing.Misconfigured, "%v", errNoPower))
 }
 
-// Read carries the proof about a machine on by one look. One that fails loses nothing: a Lease that is the same afterwards
-// was so all the time.
+// Read advances the machine's proof by one observation. A failed reading does not restart the
+// proof, because a Lease that is unchanged afterwards was unchanged throughout.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	ctx, cancel := providers.Bounded(ctx)
 	defer cancel()
@@ -138,7 +139,7 @@ func (d *Driver) read(ctx context.Context, m providers.Machine, r *fencing.Readi
 	times := make([]time.Time, len(peers))
 	var reading sync.WaitGroup
 	for i, p := range peers {
-		reading.Go(func() { sights[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // a peer that cannot be read is no witness
+		reading.Go(func() { sights[i], times[i], _ = d.look(ctx, m.Credentials, p.Node) }) // an unreadable peer is not a witness
 	}
 	reading.Wait()
 	renewals := map[string]protocol.Renewal{}
@@ -180,7 +181,8 @@ func (d *Driver) look(ctx context.Context, creds providers.Credentials, node str
 	return &protocol.Sight{AskedAt: asked, AnsweredAt: d.front.Now(), UID: string(l.UID), ResourceVersion: l.ResourceVersion, Statement: s}, l.Spec.RenewTime.UTC(), nil
 }
 
-// take returns a node's proof to one reading. Another at the same time begins its own, which costs time at worst.
+// take removes a node's proof for one reading's exclusive use. A concurrent reading starts a new
+// proof, which can only cost time.
 func (d *Driver) take(node string) *protocol.Proof {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -1,8 +1,10 @@
-// Package agent runs on a node, and feeds its hardware watchdog for as long as package protocol permits.
+// Package agent runs on a node, and feeds its hardware watchdog for as long as package protocol
+// permits.
 //
-// Six loops share one Agent: renew.go writes the Lease, keep.go alone touches the device, plea.go has one loop that asks
-// peers and one that answers them, excuse.go watches the peers that ask, and look.go finds peers and inspects the machine.
-// None waits for another, so a slow disk or API server does not delay a feed.
+// Six loops share one Agent. renew.go writes the Lease, keep.go drives the device, plea.go sends
+// and answers pleas (two loops), excuse.go watches pleading peers, and discovery.go finds peers and
+// inspects the machine. No loop waits for another, so a slow disk or API server does not delay a
+// feed.
 package agent
 
 import (
@@ -21,17 +23,18 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// Machine is the computer that the agent runs on; host.Linux is the real one.
+// Machine is the computer that the agent runs on. host.Linux implements it.
 type Machine interface {
-	// Uptime keeps counting while the machine sleeps.
+	// Uptime keeps counting during suspend.
 	Uptime() time.Duration
 	Inspect() host.Facts
-	// Open starts the watchdog, or takes over one that runs.
+	// Open starts the watchdog, or takes over a running one.
 	Open() (host.Watchdog, error)
-	// Load and Save keep one value over restarts and resets. Load leaves it alone where none was saved.
+	// Load and Save persist one value across restarts and resets. Load leaves into unchanged if
+	// none was saved.
 	Load(into any) error
 	Save(value any) error
-	// Sync writes what the machine has cached to its disks.
+	// Sync flushes the machine's caches to its disks.
 	Sync()
 }
 
@@ -42,7 +45,7 @@ type Socket interface {
 	Close() error
 }
 
-// Settings are what an agent is made from.
+// Settings configure an agent.
 type Settings struct {
 	Node string
 	// Address is where other agents reach Socket.
@@ -65,7 +68,7 @@ type Agent struct {
 	Settings
 	key  ed25519.PrivateKey
 	self protocol.Peer
-	// news has the Lease renewed now.
+	// news triggers an immediate renewal.
 	news chan struct{}
 
 	mu     sync.Mutex
@@ -74,12 +77,12 @@ type Agent struct {
 	facts  host.Facts
 	node   metadata
 	peers  []protocol.Peer
-	// chosen is set once peers were looked for.
+	// chosen is set after the first search for peers.
 	chosen  bool
 	caution string
 	test    protocol.Test
 	order   protocol.Order
-	// why the watchdog is not to be relied on; empty while it is armed.
+	// why is the reason that the watchdog is not armed, or empty.
 	why string
 	// renewed is when the last acknowledged renewal was sent, troubled when a renewal was last overdue, and reached when a
 	// request last ended in anything but errUnreachable.
@@ -90,7 +93,7 @@ type Agent struct {
 	denied   denial
 }
 
-// memory is what the machine keeps for its agent.
+// memory is the agent's persistent state.
 type memory struct {
 	Seed string `json:"seed"`
 	// RunsIn is the boot in which the watchdog was started and not stopped.
@@ -101,8 +104,8 @@ type memory struct {
 	Slack time.Duration `json:"slackNanoseconds,omitempty"`
 }
 
-// Run works until ctx has ended and the watchdog is stopped. That takes an answer of the API server, so it continues for as
-// long as there is none. It closes the socket.
+// Run runs the agent until ctx has ended and the watchdog is stopped. Stopping needs a response
+// from the API server, so Run continues until it gets one. It closes the socket.
 func Run(ctx context.Context, s Settings) error {
 	var answering, loops sync.WaitGroup
 	defer answering.Wait()
@@ -115,7 +118,7 @@ func Run(ctx context.Context, s Settings) error {
 	if err := k.remember(); err != nil {
 		return fmt.Errorf("node %s: %w", s.Node, err)
 	}
-	// Machines that were made from one image have the same seed.
+	// Machines cloned from one image share a seed.
 	seed := sha256.Sum256([]byte(k.memory.Seed + "/" + a.facts.SystemUUID + "/" + s.Node))
 	a.key = ed25519.NewKeyFromSeed(seed[:])
 	a.self = protocol.Peer{Node: s.Node, Address: s.Address.String(), Key: base64.StdEncoding.EncodeToString(a.key[ed25519.SeedSize:])}
@@ -131,14 +134,14 @@ func Run(ctx context.Context, s Settings) error {
 	return nil
 }
 
-// locked runs what reads or changes the state that the loops share.
+// locked calls do with a.mu held.
 func (a *Agent) locked(do func()) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	do()
 }
 
-// pause waits, and reports whether to continue.
+// pause sleeps for d, and returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
 	select {
 	case <-ctx.Done():

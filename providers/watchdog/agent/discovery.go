@@ -17,18 +17,20 @@ import (
 const (
 	// lookEvery is how often the machine is inspected and the peers are greeted.
 	lookEvery = 10 * time.Second
-	// chooseSeldom is how often peers are chosen again although all answer, and chooseAlone while there are too few. At first
-	// it is more often: other agents are only starting.
+	// The longest intervals between choices of peers: chooseSeldom while all respond, and
+	// chooseAlone while there are too few. The first intervals are shorter, because other agents
+	// are still starting.
 	chooseSeldom = 15 * time.Minute
 	chooseAlone  = time.Minute
-	// Peers are chosen among enough in three failure domains, or else among many. Each lot is four times the one before.
+	// A sample needs enoughCandidates in three failure domains, or else manyCandidates. Each lot is
+	// four times the previous one.
 	enoughCandidates = 2 * protocol.MostPeers
 	manyCandidates   = 40
 	maxCandidates    = 256
 )
 
-// lots are labels that a 256th of all agents share, a 64th, and so on up to all. By them an agent lists a few others
-// from all over a cluster of any size.
+// lots returns labels shared by 1/256 of all agents, 1/64, and so on up to all. They let an agent
+// list a small sample of a cluster of any size.
 func lots(node string) iter.Seq2[string, string] {
 	return func(yield func(string, string) bool) {
 		lot := int(sha256.Sum256([]byte(node))[0])
@@ -40,7 +42,7 @@ func lots(node string) iter.Seq2[string, string] {
 	}
 }
 
-// look keeps what is known of the machine and of the peers up to date.
+// look periodically refreshes the machine's facts and the peers.
 func (a *Agent) look(ctx context.Context) {
 	var peers []protocol.Peer
 	var due, wait time.Duration
@@ -77,7 +79,7 @@ func (a *Agent) look(ctx context.Context) {
 	}
 }
 
-// greet returns those that answer, at the second try at the latest.
+// greet returns the peers that respond within two attempts.
 func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []protocol.Peer) {
 	for try := 0; try < 2 && len(there) < len(peers); try++ {
 		missing := slices.DeleteFunc(slices.Clone(peers), func(p protocol.Peer) bool { return slices.Contains(there, p) })
@@ -86,7 +88,7 @@ func (a *Agent) greet(ctx context.Context, peers []protocol.Peer) (there []proto
 	return there
 }
 
-// choose finds peers among the agents that answer: a firewall between them shows now, and not in an outage.
+// choose picks peers among the agents that respond, so that a firewall is noticed before an outage.
 func (a *Agent) choose(ctx context.Context) (peers []protocol.Peer, caution string, _ error) {
 	node, err := a.readNode(ctx)
 	if err != nil {
@@ -117,7 +119,7 @@ func (a *Agent) readNode(ctx context.Context) (metadata, error) {
 func (a *Agent) candidates(ctx context.Context) (others []protocol.Statement, err error) {
 	for label, lot := range lots(a.Node) {
 		var list struct{ Items []lease }
-		// From the API server's cache: etcd would have to give it all Leases.
+		// Use the API server's cache, because etcd would have to return all Leases.
 		path := fmt.Sprintf("%s?resourceVersion=0&labelSelector=%s", leases, url.QueryEscape(label+"="+lot))
 		if err := a.call(ctx, http.MethodGet, path, nil, &list); err != nil {
 			return nil, err

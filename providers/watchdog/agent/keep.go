@@ -14,20 +14,20 @@ import (
 const (
 	// feedEvery is a tenth of the shortest timeout.
 	feedEvery = 500 * time.Millisecond
-	// armAgain is when a device is tried again that could not be used.
+	// armAgain is the delay before retrying a device that failed.
 	armAgain = 30 * time.Second
 
 	starting = "the agent is looking for its peers"
 )
 
-// keeper is the one who touches the watchdog and the machine's memory.
+// keeper is the only user of the watchdog device and the persistent state.
 type keeper struct {
 	*Agent
 	boot   string
 	memory memory
 	// dog is nil while the device is not open.
 	dog host.Watchdog
-	// trouble is why the device could not be used, and counts until again.
+	// trouble is the device's last error, which applies until the uptime again.
 	trouble string
 	again   time.Duration
 	starved bool
@@ -61,7 +61,8 @@ func (k *keeper) keep(ctx context.Context) {
 	}
 }
 
-// obstacle says why the watchdog is not to be armed, or nothing; and whether that is because a person wants it tested.
+// obstacle returns why the watchdog must not be armed, or "". ordered is set if the reason is a
+// test order.
 func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -78,7 +79,7 @@ func (k *keeper) obstacle(ctx context.Context) (why string, ordered bool) {
 	return cmp.Or(k.unsuited(), k.statement(k.peers).Unfit(k.AllowVirtual)), false
 }
 
-// unsuited says what stands in the way whatever a test finds, or nothing. It needs the lock.
+// unsuited returns an obstacle that no test can remove, or "". a.mu must be held.
 func (a *Agent) unsuited() string {
 	if a.facts.Virtual != "" && !a.AllowVirtual {
 		return protocol.IsVirtual
@@ -86,7 +87,7 @@ func (a *Agent) unsuited() string {
 	return a.facts.Obstacle
 }
 
-// say has the Lease tell why the watchdog is not to be relied on; without a reason, that it is.
+// say publishes in the Lease why the watchdog is not armed. An empty why declares it armed.
 func (k *keeper) say(why string) {
 	var before string
 	k.locked(func() { before, k.why = k.why, why })
@@ -119,7 +120,8 @@ func (k *keeper) feed() {
 	k.starved = !may
 }
 
-// open starts the watchdog. That is written down first: if this agent is killed, the next one has to stop it.
+// open starts the watchdog. It saves that fact first, because the next agent must stop the watchdog
+// if this one is killed.
 func (k *keeper) open() (err error) {
 	k.memory.RunsIn = k.boot
 	err = k.Machine.Save(k.memory)
@@ -144,7 +146,7 @@ func (k *keeper) arm() error {
 	return nil
 }
 
-// disarm stops the watchdog, also one that an agent before has left running.
+// disarm stops the watchdog, even if a previous agent started it.
 func (k *keeper) disarm() (err error) {
 	if k.dog == nil {
 		k.dog, err = k.Machine.Open()

@@ -15,9 +15,9 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// A datagram is its kind, a nonce, a signature, and the name of the node that sends it. A question has zeros for a
-// signature, which makes it as long as its answer: nobody gains by asking in another's name. An answer signs the whole
-// question.
+// A datagram consists of a kind, a nonce, a signature and the sender's node name. A request has a
+// zero signature, which makes it as long as its response and prevents amplification. A response
+// signs the whole request.
 const (
 	// greeting asks whether the peer is there, and plea asks for an excuse. longPlea asks for one after the API server has been
 	// unreachable for longer than patience; only that can be denied.
@@ -38,13 +38,14 @@ const (
 	// patience is how long an agent that cannot reach the API server is excused unconditionally: it may have lost one of
 	// several servers, or be the last to reconnect after an outage. The proof does not depend on it.
 	patience = time.Minute
-	// answerWithin is how long answers are waited for, and the time between pleas.
+	// answerWithin is the response timeout, and the interval between pleas.
 	answerWithin = time.Second
-	// breather follows each datagram: a flood must not have a real-time process take a whole processor.
+	// breather is a pause after each datagram, so that a flood cannot make this real-time process
+	// occupy a CPU.
 	breather = 100 * time.Microsecond
 )
 
-// round is one question to several peers.
+// round is one request to several peers.
 type round struct {
 	question        []byte
 	asked, answered []protocol.Peer
@@ -74,7 +75,7 @@ func (a *Agent) plead(ctx context.Context) {
 	}
 }
 
-// ask takes answerWithin, and gives who has answered.
+// ask sends a request, waits for answerWithin, and returns the peers that responded.
 func (a *Agent) ask(ctx context.Context, kind byte, peers []protocol.Peer) []protocol.Peer {
 	var id nonce
 	_, _ = rand.Read(id[:]) // it never fails
@@ -83,7 +84,7 @@ func (a *Agent) ask(ctx context.Context, kind byte, peers []protocol.Peer) []pro
 	for _, p := range peers {
 		to, err := netip.ParseAddrPort(p.Address)
 		if err == nil {
-			_, _ = a.Socket.WriteToUDPAddrPort(r.question, to) // as good as lost
+			_, _ = a.Socket.WriteToUDPAddrPort(r.question, to) // an error is like a lost datagram
 		}
 	}
 	pause(ctx, answerWithin)
@@ -106,12 +107,13 @@ func (a *Agent) answer() {
 		if kind == granted {
 			a.heard(nonce(id), node, buffer[signatureAt:nameAt])
 		} else if a.grants(kind, node) {
-			_, _ = a.Socket.WriteToUDPAddrPort(slices.Concat([]byte{granted}, id, ed25519.Sign(a.key, buffer[:n]), []byte(a.Node)), from) // it asks again
+			_, _ = a.Socket.WriteToUDPAddrPort(slices.Concat([]byte{granted}, id, ed25519.Sign(a.key, buffer[:n]), []byte(a.Node)), from) // the peer retries
 		}
 	}
 }
 
-// grants reports whether to answer a question. It records an excuse in the ledger before the answer is sent.
+// grants reports whether to answer a request. It records an excuse in the ledger before the
+// response is sent.
 func (a *Agent) grants(kind byte, node string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -122,7 +124,7 @@ func (a *Agent) grants(kind byte, node string) bool {
 	return kind == greeting
 }
 
-// heard takes in an answer, if one who was asked has signed it.
+// heard records a response if a peer of that round signed it.
 func (a *Agent) heard(id nonce, node string, signature []byte) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -54,7 +54,8 @@ func (a *Agent) renewNow() {
 	}
 }
 
-// renewOnce replaces the stored Lease, which is read first where it is nil, and gives the new one.
+// renewOnce replaces the stored Lease and returns the new one. If stored is nil, it reads the Lease
+// first.
 func (a *Agent) renewOnce(ctx context.Context, stored *lease) (*lease, error) {
 	method, path := http.MethodPut, leases+"/"+a.Node
 	if stored == nil {
@@ -102,7 +103,8 @@ func (a *Agent) owners(ctx context.Context) []map[string]any {
 
 var errNoLease = errors.New("the response is not the Lease that the agent wrote; a proxy or a webhook is interfering")
 
-// successor makes the Lease that can replace exactly the stored one, and takes over the order that it drops.
+// successor builds a Lease that can replace only the stored one. It moves any test order from the
+// Lease to a.order.
 func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -110,11 +112,11 @@ func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error)
 	if json.Unmarshal([]byte(stored.Annotations[protocol.OrderKey]), &order) == nil {
 		a.order = order
 	}
-	before, _ := protocol.Parse(stored.Annotations[protocol.StatementKey]) // what is none begins the count
+	before, _ := protocol.Parse(stored.Annotations[protocol.StatementKey]) // an invalid statement restarts the sequence
 	peers := a.permit.Peers(a.peers)
 	s := a.statement(peers)
 	s.Sequence = before.Sequence + 1
-	// A creation replaces nothing in particular, and could arrive after the watchdog was stopped.
+	// A create has no precondition, and could arrive after the watchdog was stopped.
 	s.Armed = a.why == "" && stored.ResourceVersion != ""
 	a.permit.Sending(s.Armed, peers)
 
@@ -129,7 +131,7 @@ func (a *Agent) successor(stored *metadata) (next *lease, armed bool, err error)
 	return next, s.Armed, err
 }
 
-// statement says how things stand. It needs the lock for as long as it is used.
+// statement returns the current statement. a.mu must be held while it is in use.
 func (a *Agent) statement(peers []protocol.Peer) *protocol.Statement {
 	f := &a.facts
 	s := &protocol.Statement{

@@ -13,16 +13,18 @@ import (
 )
 
 const (
-	// noteEvery is how often a test notes that the machine still runs. leastSlack is added to the last note at least.
+	// noteEvery is how often a test records that the machine is still running. At least minSlack is
+	// added to the last record.
 	noteEvery = 100 * time.Millisecond
 	minSlack  = time.Second
-	// ignoredAfter is after how many timeouts a test gives up. Intel's TCO timer may take two.
+	// ignoredAfter is the number of timeouts after which a test fails. Intel's TCO timer may take
+	// two.
 	ignoredAfter = 4
-	// bootsWithin is above what firmware needs. A later boot is not the watchdog's doing.
+	// bootsWithin exceeds any firmware's boot time. The watchdog did not cause a later boot.
 	bootsWithin = 30 * time.Minute
 )
 
-// try lets the watchdog fire. It returns only if that has failed.
+// try runs the reset test. It returns only if the test fails.
 func (k *keeper) try(ctx context.Context) {
 	var unsuited string
 	var timeout time.Duration
@@ -42,8 +44,8 @@ func (k *keeper) try(ctx context.Context) {
 	k.locked(func() { k.test = k.memory.Test })
 }
 
-// starve waits for the reset, and says why none has come. The device is closed first: some drivers stop then, and would
-// do so when an agent is killed.
+// starve waits for the reset, and returns why none came. It closes the device first, because some
+// drivers then stop the timer, as they would when an agent is killed.
 func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 	k.Machine.Sync()
 	if err := k.stops(ctx, timeout); err != nil {
@@ -58,7 +60,7 @@ func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 	k.dog = nil
 	for err == nil {
 		lived := k.Machine.Uptime() - fed
-		// A note is as old as its writing took, and the reset may cut the next one short.
+		// A record is stale by the time its write took, and the reset may interrupt the next write.
 		k.memory.Slack = max(k.memory.Slack, 2*(lived-k.memory.Lived))
 		switch {
 		case k.memory.Slack > timeout/2:
@@ -75,7 +77,7 @@ func (k *keeper) starve(ctx context.Context, timeout time.Duration) error {
 	return err
 }
 
-// stops sees that the machine outlives a watchdog that was stopped. No driver says so when it is not.
+// stops verifies that the machine survives a stopped watchdog. No driver reports a failure to stop.
 func (k *keeper) stops(ctx context.Context, timeout time.Duration) error {
 	k.memory.Test.Failure = "the machine or the agent went down while the watchdog was stopped; if the watchdog cannot be stopped, load its driver with nowayout=0"
 	if err := k.open(); err != nil {
@@ -97,7 +99,8 @@ func (k *keeper) stops(ctx context.Context, timeout time.Duration) error {
 
 const interrupted = "the agent exited before the machine was reset; test it again"
 
-// remember loads the machine's memory, and judges the test that the last agent has not outlived.
+// remember loads the persistent state, and evaluates a test that the previous agent left
+// unfinished.
 func (k *keeper) remember() error {
 	m := &k.memory
 	if err := k.Machine.Load(m); err != nil {
@@ -116,7 +119,7 @@ func (k *keeper) remember() error {
 	}
 	k.test = m.Test
 	if *m == before {
-		return nil // a full disk must not keep it from stopping a watchdog that runs
+		return nil // a full disk must not prevent stopping a running watchdog
 	}
 	return k.Machine.Save(*m)
 }

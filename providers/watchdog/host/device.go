@@ -8,24 +8,25 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Watchdog is a timer that runs, and resets the machine unless it is fed.
+// Watchdog is a running timer that resets the machine unless it is fed.
 type Watchdog interface {
-	// Identity is what it calls itself.
+	// Identity returns the name that the device reports.
 	Identity() string
 	Feed() error
-	// Disarm stops it and lets go of it.
+	// Disarm stops the timer and closes the device.
 	Disarm() error
-	// Close lets go of it while it runs, which feeds it once more.
+	// Close closes the device and leaves the timer running, which feeds it once more.
 	Close() error
 }
 
-// device is one by Linux's Documentation/watchdog/watchdog-api.rst.
+// device implements Watchdog by Linux's Documentation/watchdog/watchdog-api.rst.
 type device struct {
 	fd       int
 	identity string
 }
 
-// Open starts the watchdog and sets its timeout. After an error it is stopped, or another program's.
+// Open starts the watchdog and sets its timeout. After an error, the watchdog is stopped or belongs
+// to another program.
 func (l *Linux) Open() (Watchdog, error) {
 	fd, err := unix.Open(l.Device, unix.O_WRONLY|unix.O_CLOEXEC, 0)
 	if errors.Is(err, unix.EBUSY) {
@@ -36,17 +37,18 @@ func (l *Linux) Open() (Watchdog, error) {
 	}
 	info, err := unix.IoctlGetWatchdogInfo(fd)
 	if err != nil {
-		_ = unix.Close(fd) // nothing is written to what may be a disk
+		_ = unix.Close(fd) // write nothing, because it may be a disk
 		return nil, fmt.Errorf("%s is not a watchdog: %w", l.Device, err)
 	}
 	d := &device{fd: fd, identity: unix.ByteSliceToString(info.Identity[:])}
-	// HPE's has the kernel panic nine seconds ahead. Most have no such thing, and say so.
+	// HPE's pretimeout panics the kernel 9 seconds early. Most devices have none, and return an
+	// error.
 	_ = unix.IoctlSetPointerInt(fd, unix.WDIOC_SETPRETIMEOUT, 0)
-	// A driver may round it, and a chip ignore it: what counts is measured.
+	// A driver may round the timeout and a chip may ignore it, so the reset test measures it.
 	if err := unix.IoctlSetPointerInt(fd, unix.WDIOC_SETTIMEOUT, int(l.Timeout/time.Second)); err != nil {
 		return nil, errors.Join(fmt.Errorf("%s (%s) rejected a timeout of %s; choose another --timeout: %w", l.Device, d.identity, l.Timeout, err), d.Disarm())
 	}
-	// Some start only with the first feed.
+	// Some devices start only with the first feed.
 	if err := d.Feed(); err != nil {
 		return nil, errors.Join(err, d.Disarm())
 	}
@@ -68,11 +70,11 @@ func (d *device) write(what string, b byte) error {
 	return nil
 }
 
-// Uptime is the time since the boot, sleep included.
+// Uptime returns the time since boot, including suspend.
 func (*Linux) Uptime() time.Duration {
 	var t unix.Timespec
 	if err := unix.ClockGettime(unix.CLOCK_BOOTTIME, &t); err != nil {
-		panic("CLOCK_BOOTTIME, which Linux has had since 2.6.39: " + err.Error()) // a clock that stood still would feed for ever
+		panic("CLOCK_BOOTTIME, which Linux has had since 2.6.39: " + err.Error()) // a stopped clock would permit feeding forever
 	}
 	return time.Duration(t.Nano())
 }

@@ -1,4 +1,5 @@
-// Package host is the Linux machine below an agent: its watchdog, and all that would keep that from proving anything.
+// Package host gives an agent access to its Linux machine's watchdog, and detects conditions that
+// would invalidate a proof.
 package host
 
 import (
@@ -19,34 +20,35 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// Linux is a machine.
+// Linux is the machine that the agent runs on.
 type Linux struct {
-	// Root is where its files are seen, with /proc and /sys.
+	// Root is where the host's files are mounted, including /proc and /sys.
 	Root string
-	// Device is the path of its watchdog, and Timeout what that is set to, in whole seconds.
+	// Device is the watchdog's path, and Timeout its timeout in whole seconds.
 	Device  string
 	Timeout time.Duration
-	// State is a directory that outlasts a reset.
+	// State is a directory that survives a reset.
 	State string
-	// Unshared are mount points on the network that no other machine takes over, as a person says.
+	// Unshared are network mount points that, according to the operator, no other machine takes
+	// over.
 	Unshared []string
-	// NeverSleeps: nothing suspends it, as a person says.
+	// NeverSleeps is the operator's declaration that nothing suspends the machine.
 	NeverSleeps bool
 }
 
-// Facts are what is known of a machine without opening its watchdog, which would start it.
+// Facts describe a machine without opening its watchdog, which would start it.
 type Facts struct {
 	BootID, SystemUUID string
 	Device             string
 	Timeout            time.Duration
 	// Virtual and Settings are those of protocol.Statement.
 	Virtual, Settings string
-	// Obstacle says why the watchdog must not be armed, and what to do; empty when nothing is found. What cannot be looked
-	// at is one.
+	// Obstacle is the reason and remedy if the watchdog must not be armed. A check that cannot be
+	// made is an obstacle.
 	Obstacle string
 }
 
-// Inspect looks at the machine.
+// Inspect returns the machine's current facts.
 func (l *Linux) Inspect() Facts {
 	f := Facts{
 		BootID: l.read("proc/sys/kernel/random/boot_id"), SystemUUID: l.systemUUID(),
@@ -82,7 +84,7 @@ func (l *Linux) exists(name string) bool {
 	return !errors.Is(err, fs.ErrNotExist)
 }
 
-// read returns the text of a file of the machine, or nothing.
+// read returns the content of a host file, or "" on any error.
 func (l *Linux) read(name string) string {
 	return l.readUpTo(name, 1<<20)
 }
@@ -97,7 +99,8 @@ func (l *Linux) readUpTo(name string, maxBytes int64) string {
 	return strings.TrimSpace(string(text))
 }
 
-// open follows links as the host would, and not into the container; a kernel before 5.6 cannot.
+// open resolves symbolic links within the host's root instead of the container's. Kernels before
+// 5.6 cannot do that.
 func (l *Linux) open(name string) (*os.File, error) {
 	root, err := os.Open(l.Root)
 	if err != nil {
@@ -111,7 +114,7 @@ func (l *Linux) open(name string) (*os.File, error) {
 	return os.NewFile(uintptr(fd), name), nil
 }
 
-// glob returns the names of files of the machine, sorted.
+// glob returns the sorted names of the matching host files.
 func (l *Linux) glob(pattern string) []string {
 	names, _ := fs.Glob(os.DirFS(l.Root), pattern)
 	return names
@@ -124,7 +127,7 @@ var (
 )
 
 func (l *Linux) virtual() string {
-	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // the first processor of hundreds
+	if hypervisorFlag.MatchString(l.readUpTo("proc/cpuinfo", 8<<10)) { // there may be hundreds of CPUs; the first suffices
 		return "according to its CPU flags"
 	}
 	for _, name := range []string{
@@ -144,7 +147,7 @@ func (l *Linux) virtual() string {
 	return ""
 }
 
-// class is where sysfs describes the device. Drivers of the old kind have no such place.
+// class returns the device's sysfs directory. Legacy drivers have none.
 func (l *Linux) class() string {
 	name := filepath.Base(l.Device)
 	if name == "watchdog" {
@@ -163,7 +166,7 @@ func (l *Linux) settings() string {
 		l.class() + "identity", l.class() + "device/driver/module/parameters/*",
 	} {
 		for _, name := range l.glob(pattern) {
-			if base := filepath.Base(name); base != "timeout" && base != "heartbeat" { // some drivers show there what the agent has set
+			if base := filepath.Base(name); base != "timeout" && base != "heartbeat" { // some drivers reflect the agent's own timeout there
 				fmt.Fprintf(sum, "%s %q\n", name, l.read(name))
 			}
 		}

@@ -13,7 +13,7 @@ import (
 
 func (l *Linux) stateFile() string { return filepath.Join(l.State, "state.json") }
 
-// Load reads what was saved, if anything was.
+// Load decodes the saved value, if there is one.
 func (l *Linux) Load(into any) error {
 	text, err := os.ReadFile(l.stateFile())
 	switch {
@@ -25,7 +25,8 @@ func (l *Linux) Load(into any) error {
 	return err
 }
 
-// Save returns when the value is on the disk. A reset at any moment leaves it, or the one before.
+// Save writes the value durably. A reset at any moment leaves either this value or the previous
+// one.
 func (l *Linux) Save(value any) error {
 	text, err := json.Marshal(value)
 	if err != nil {
@@ -49,11 +50,11 @@ func (l *Linux) Save(value any) error {
 	return errors.Join(dir.Sync(), dir.Close())
 }
 
-// Sync writes all that the machine has cached to its disks.
+// Sync flushes the machine's caches to its disks.
 func (*Linux) Sync() { unix.Sync() }
 
-// Lock keeps a second agent off the machine until this process ends: it would excuse in the first one's name, and not in
-// its ledger.
+// Lock excludes other agents until this process exits. A second agent would grant excuses that are
+// missing from this one's ledger.
 func (l *Linux) Lock() error {
 	fd, err := unix.Open(l.State, unix.O_RDONLY|unix.O_DIRECTORY|unix.O_CLOEXEC, 0)
 	if err != nil {

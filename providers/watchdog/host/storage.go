@@ -11,18 +11,20 @@ import (
 	"strings"
 )
 
-// A machine that was reset starts again, and so does all that needs no API server: its own services, and static pods.
+// After a reset, the host's services and static pods restart without the API server, and could
+// write to shared storage again.
 
 var (
 	sharedFilesystem = regexp.MustCompile(`^(nfs4?|cifs|smb3|ceph|glusterfs|gfs2|ocfs2|lustre|gpfs|beegfs|wekafs|fuse\.(glusterfs|ceph|ceph-fuse|sshfs|s3fs|juicefs|rclone|mfs))$`)
-	// remoteDisk is the place in sysfs of a disk that comes by iSCSI, Fibre Channel, NVMe over fabrics, Ceph, DRBD or NBD.
+	// remoteDisk matches the sysfs path of an iSCSI, Fibre Channel, NVMe over fabrics, Ceph, DRBD
+	// or NBD disk.
 	remoteDisk = regexp.MustCompile(`/(session\d+|rport-[^/]+|nvme-fabrics|(rbd|drbd|nbd)\d+)(/|$)`)
-	// A static pod's UID is a hash, without the hyphens of all others.
+	// A static pod's UID is a hash, and the only kind without hyphens.
 	ofStaticPod = regexp.MustCompile(`/pods/([0-9a-f]{32})/volume`)
 	ofKubelet   = regexp.MustCompile(`/pods/[-0-9a-f]{36}/volume|/plugins/kubernetes\.io/|/kubelet/plugins/`)
 )
 
-// storageObstacle names who would write to shared storage again after a reset.
+// storageObstacle names the writers that would use shared storage after a reset, or returns "".
 func (l *Linux) storageObstacle() string {
 	writers, err := l.mountedShared()
 	if err != nil {
@@ -45,7 +47,8 @@ func hasOption(options, option string) bool {
 	return slices.Contains(strings.Split(options, ","), option)
 }
 
-// mountedShared goes through the mounts of the host (proc_pid_mountinfo(5)).
+// mountedShared returns the writers of shared storage among the host's mounts
+// (proc_pid_mountinfo(5)).
 func (l *Linux) mountedShared() (writers []string, err error) {
 	file, err := os.Open(filepath.Join(l.Root, "proc/1/mountinfo"))
 	if err != nil {
@@ -67,7 +70,7 @@ func (l *Linux) mountedShared() (writers []string, err error) {
 	return writers, lines.Err()
 }
 
-// writer names whose a mount point is, unless a person answers for it.
+// writer names the owner of a mount point, unless it is in Unshared.
 func (l *Linux) writer(point string) []string {
 	if slices.Contains(l.Unshared, point) {
 		return nil
@@ -83,7 +86,8 @@ func (l *Linux) writer(point string) []string {
 	return []string{"the static pod " + name}
 }
 
-// onRemoteDisk looks a disk up by its number, or by its name where the filesystem makes numbers up, as btrfs does.
+// onRemoteDisk looks up a disk by its device number, or by name if the filesystem uses anonymous
+// numbers, as btrfs does.
 func (l *Linux) onRemoteDisk(number, source string) bool {
 	if !strings.HasPrefix(number, "0:") {
 		return remote(filepath.Join(l.Root, "sys/dev/block", number), maxDeviceDepth)
@@ -95,10 +99,10 @@ func (l *Linux) onRemoteDisk(number, source string) bool {
 	return remote(filepath.Join(l.Root, "sys/class/block", filepath.Base(cmp.Or(target, source))), maxDeviceDepth)
 }
 
-// deepest bounds how many devices may lie on each other: encryption on LVM on RAID on multipath.
+// maxDeviceDepth bounds a stack of devices, such as encryption on LVM on RAID on multipath.
 const maxDeviceDepth = 8
 
-// remote reports whether a block device in sysfs, or one that it is made of, lies outside the machine.
+// remote reports whether a block device in sysfs, or any device below it, is outside the machine.
 func remote(device string, depth int) bool {
 	place, err := filepath.EvalSymlinks(device)
 	if err != nil || depth == 0 {
@@ -112,7 +116,7 @@ func remote(device string, depth int) bool {
 	}
 	parts, _ := filepath.Glob(filepath.Join(place, "slaves/*"))
 	if strings.HasPrefix(filepath.Base(filepath.Dir(place)), "nvme-subsys") {
-		// A namespace with several paths lies beside the links to its controllers.
+		// A multipath namespace is a sibling of the links to its controllers.
 		beside, _ := filepath.Glob(filepath.Join(filepath.Dir(place), "nvme*/transport"))
 		for _, transport := range beside {
 			parts = append(parts, filepath.Dir(transport))

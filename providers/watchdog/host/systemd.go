@@ -8,7 +8,8 @@ import (
 	"strings"
 )
 
-// systemdObstacle finds what systemd would do to the watchdog behind the agent's back.
+// systemdObstacle describes the systemd settings that would interfere with the watchdog, or returns
+// "".
 func (l *Linux) systemdObstacle() string {
 	if !l.hasSystemd() {
 		return ""
@@ -37,8 +38,9 @@ func (l *Linux) sleepObstacle() string {
 	return "the machine can be suspended, which stops the watchdog; run systemctl mask sleep.target, or prevent suspension another way and set --never-sleeps"
 }
 
-// managerSettings reads as systemd-system.conf(5) says: the first main file that is there, then the drop-ins by their
-// names, of which an earlier directory hides a later one's; the kernel's command line wins.
+// managerSettings follows systemd-system.conf(5): the first existing main file, then the drop-ins
+// by name. A drop-in hides one of the same name in a later directory. The kernel command line
+// overrides all.
 func (l *Linux) managerSettings() map[string]string {
 	files := map[string]string{}
 	for _, dir := range slices.Backward([]string{"etc", "run", "usr/local/lib", "usr/lib"}) {

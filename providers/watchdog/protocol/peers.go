@@ -6,26 +6,27 @@ import (
 	"slices"
 )
 
-// An agent has so many peers. With fewer, the loss of the one machine that runs the API server would reset it; with
-// itself, the most are three in each of three failure domains.
+// The bounds on an agent's peers. With fewer, losing the only API server's machine would reset the
+// agent's machine. The maximum, with the agent itself, is three in each of three failure domains.
 const (
 	LeastPeers = 2
 	MostPeers  = 8
 )
 
-// Peer is an agent as others know it.
+// Peer identifies an agent to other agents.
 type Peer struct {
 	Node string `json:"node"`
-	// Address is its IP address and UDP port. Statement.Peers go without.
+	// Address is the IP address and UDP port. Statement.Peers omits it.
 	Address string `json:"address,omitempty"`
-	// Key is the Ed25519 key, in base64, that its answers are signed with. Another machine of the same name has another.
+	// Key is the base64 Ed25519 key that verifies its responses. A replacement machine with the
+	// same name has a different key.
 	Key string `json:"key"`
 }
 
-// ToExcuse is how many of its peers an agent needs to live on without the API server: with itself, a majority.
+// ToExcuse returns how many peers must excuse an agent: with the agent itself, a majority.
 func ToExcuse(peers int) int { return (peers + 1) / 2 }
 
-// ToProve is how many of them must have excused nothing: so many that too few are left.
+// ToProve returns how many peers must have granted no excuse, so that fewer than ToExcuse remain.
 func ToProve(peers int) int { return peers - ToExcuse(peers) + 1 }
 
 func distinct(peers []Peer) bool {
@@ -36,16 +37,16 @@ func distinct(peers []Peer) bool {
 	return len(seen) == len(peers)
 }
 
-// Choose picks an agent's peers among others, from each failure domain in turn and from its own last: so a rack that is
-// cut off cannot excuse itself, and one without power leaves enough to bear witness. Safety holds with any choice;
-// caution says what else does not with this one.
+// Choose picks an agent's peers round-robin from the failure domains, its own last. An isolated
+// rack then cannot excuse itself, and a rack without power leaves enough witnesses. Any choice is
+// safe; caution describes what else this one risks.
 func Choose(node, domain string, others []Statement) (peers []Peer, caution string) {
 	rank := func(s Statement) string {
-		sum := sha256.Sum256([]byte(node + "/" + s.Self.Node)) // each agent another order, which spreads the load
+		sum := sha256.Sum256([]byte(node + "/" + s.Self.Node)) // a different order for each agent spreads the load
 		return string(sum[:])
 	}
 	left := slices.SortedFunc(slices.Values(others), func(a, b Statement) int { return cmp.Compare(rank(a), rank(b)) })
-	taken := map[string]float64{domain: 0.5} // last in each round: of two domains, neither needs the other to live on
+	taken := map[string]float64{domain: 0.5} // last in each round, so that neither of two domains depends on the other
 	for len(left) > 0 && len(peers) < MostPeers {
 		next := slices.MinFunc(left, func(a, b Statement) int { return cmp.Compare(taken[a.Domain], taken[b.Domain]) })
 		peers = append(peers, next.Self)
@@ -66,19 +67,20 @@ func Choose(node, domain string, others []Statement) (peers []Peer, caution stri
 
 const spread = "; use a --domain-label that has at least three values"
 
-// Ledger is whom an agent has excused. Each excuse changes it before it is given, and it never looks the same again.
+// Ledger records an agent's excuses. It changes before each excuse is sent, and never repeats an
+// earlier value.
 type Ledger struct {
-	// Run is drawn when the agent starts, which forgets all.
+	// Run is a random ID for this run of the agent, which starts with an empty ledger.
 	Run string `json:"run"`
-	// Page counts how often Excused was full.
+	// Page counts how often Excused was full and has been cleared.
 	Page    uint64            `json:"page,omitempty"`
 	Excused map[string]uint64 `json:"excused,omitempty"`
 }
 
-// pageSize keeps a Lease small. An agent is the peer of MostPeers others on average.
+// pageSize keeps a Lease small. On average, an agent is the peer of MostPeers others.
 const pageSize = 4 * MostPeers
 
-// Excuse writes one excuse down.
+// Excuse records one excuse.
 func (l *Ledger) Excuse(node string) {
 	if l.Excused[node] == 0 && len(l.Excused) >= pageSize {
 		l.Page++

@@ -5,22 +5,23 @@ import (
 	"time"
 )
 
-// Permit is the agent's half of the rule: what it may do with its watchdog. Times are those of a clock that keeps counting
-// while the machine sleeps. Without more than its Limit it permits nothing.
+// Permit is the agent's half of the protocol: it decides what the agent may do with the watchdog.
+// Its clock must keep counting during suspend. With only Limit set, it permits nothing.
 //
-// Statements are sent one at a time, and each replaces exactly the one before: so once one is answered, no earlier one
-// can be stored any more.
+// Statements are sent one at a time, and each replaces exactly its predecessor. Once one is
+// acknowledged, no earlier one can be stored.
 type Permit struct {
 	Limit time.Duration
 
 	until time.Duration
-	// answered are the peers of the newest statement that was answered, and sent those of all that were sent since.
+	// answered are the peers of the last acknowledged statement, and sent those of all later ones.
 	answered, sent []Peer
-	// disarmed: the stored statement does not say Armed, and none that does is on its way.
+	// disarmed is set if neither the stored statement nor any in flight is Armed.
 	disarmed bool
 }
 
-// Peers returns those that the next statement may name: the wanted ones, unless an earlier change is still in doubt.
+// Peers returns the peers for the next statement: wanted, unless an earlier change is
+// unacknowledged.
 func (p *Permit) Peers(wanted []Peer) []Peer {
 	if slices.Equal(p.sent, p.answered) {
 		return wanted
@@ -28,20 +29,22 @@ func (p *Permit) Peers(wanted []Peer) []Peer {
 	return p.sent
 }
 
-// Sending is called before a statement leaves. It may be stored from then on, whether or not an answer comes.
+// Sending must be called before a statement is sent. From then on it may be stored, with or without
+// a response.
 func (p *Permit) Sending(armed bool, peers []Peer) {
 	p.sent = peers
 	p.disarmed = p.disarmed && !armed
 }
 
-// Answered takes in that the newest statement is stored. It counts from when it was sent: the answer may be late.
+// Answered records that the last statement is stored. The permit counts from when it was sent,
+// because the response may be late.
 func (p *Permit) Answered(armed bool, sent time.Duration) {
 	p.answered = p.sent
 	p.disarmed = !armed
 	p.until = max(p.until, sent+p.Limit)
 }
 
-// Asks returns whom to ask for an excuse.
+// Asks returns the peers to ask for an excuse.
 func (p *Permit) Asks() []Peer {
 	all := slices.Clone(p.answered)
 	for _, peer := range p.sent {
@@ -52,7 +55,8 @@ func (p *Permit) Asks() []Peer {
 	return all
 }
 
-// Excused takes in who has granted one plea, and reports whether these are enough: by each statement that may be stored.
+// Excused records the peers that granted one plea. It reports whether they suffice for every
+// statement that may be stored.
 func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 	enough := func(peers []Peer) bool {
 		granted := slices.DeleteFunc(slices.Clone(peers), func(peer Peer) bool { return !slices.Contains(by, peer) })
@@ -68,6 +72,6 @@ func (p *Permit) Excused(by []Peer, sent time.Duration) bool {
 // MayFeed reports whether the watchdog may be fed now.
 func (p *Permit) MayFeed(now time.Duration) bool { return now < p.until }
 
-// Free reports whether nobody can rely on the watchdog. Only then it may be stopped, or opened: that feeds it, and with
-// whatever timeout it had.
+// Free reports whether no proof can rely on the watchdog. Only then may the agent stop the device,
+// or open it, which feeds it with its previous timeout.
 func (p *Permit) Free() bool { return p.disarmed }

@@ -5,16 +5,17 @@ import (
 	"time"
 )
 
-// Sight is an agent's Lease as the API server's store had it at some moment between AskedAt and AnsweredAt. All times
-// of a proof are those of one monotonic clock.
+// Sight is an agent's Lease as stored at some moment between AskedAt and AnsweredAt. All times of a
+// proof come from one monotonic clock.
 type Sight struct {
 	AskedAt, AnsweredAt  time.Time
 	UID, ResourceVersion string
 	Statement            Statement
 }
 
-// Proof is the prover's half of the rule. A boot has ended when there is a span as long as the Bound in which its agent
-// got no Permit: its Lease did not change, and ToProve of its peers excused it for nothing. The zero value has seen nothing.
+// Proof is the controller's half of the protocol. A boot has ended if its agent got no Permit for a
+// span of Bound: its Lease did not change, and ToProve of its peers granted it no excuse. The zero
+// value is an empty proof.
 type Proof struct {
 	last   Sight
 	silent span
@@ -22,22 +23,22 @@ type Proof struct {
 	ended  time.Time
 }
 
-// span is a time in which something is known not to have happened.
+// span is an interval in which an event is known not to have happened.
 type span struct{ from, to time.Time }
 
 func (s span) covers(from time.Time, length time.Duration) bool {
 	return !s.from.After(from) && s.to.Sub(from) >= length
 }
 
-// testimony is in which span a peer has not excused the node.
+// testimony is the span in which a peer has not excused the node.
 type testimony struct {
 	span
 	entry entry
-	// waiting are sights after which the peer has yet to renew, oldest first.
+	// waiting are the sights that the peer's later renewals have yet to confirm, oldest first.
 	waiting []moment
 }
 
-// entry is what a peer's Ledger has of one node.
+// entry is the part of a peer's Ledger that concerns one node.
 type entry struct {
 	uid, run    string
 	page, count uint64
@@ -48,11 +49,13 @@ type moment struct {
 	sequence uint64
 }
 
-// Renewals is how many statements after a sight it takes for one that was written after it. The first may have been on
-// its way for any time; the second replaces the first, so its agent knew that to be stored.
+// Renewals is how many new statements guarantee one that was written after a sight. The first may
+// have been in flight for any time. The second replaces the first, so its agent knew that the first
+// was stored.
 const Renewals = 2
 
-// See takes in the node's own Lease, whose statement must not be Uncovered. One that has changed restarts the proof.
+// See records the node's own Lease, whose statement must not be Uncovered. A changed Lease restarts
+// the proof.
 func (p *Proof) See(s *Sight) {
 	if !p.Watches(s) {
 		*p = Proof{silent: span{from: s.AnsweredAt}, peers: map[string]*testimony{}}
@@ -67,7 +70,8 @@ func (p *Proof) Watches(s *Sight) bool {
 	return s.UID == p.last.UID && s.ResourceVersion == p.last.ResourceVersion
 }
 
-// Wanted returns the peers whose Leases are worth reading now: until a span has begun, and from its end on.
+// Wanted returns the peers whose Leases should be read now: until their span has begun, and again
+// once it can be complete.
 func (p *Proof) Wanted() (peers []Peer) {
 	for _, peer := range p.last.Statement.Peers {
 		t := p.peers[peer.Node]
@@ -78,11 +82,11 @@ func (p *Proof) Wanted() (peers []Peer) {
 	return peers
 }
 
-// Hear takes in the Lease of one that was Wanted.
+// Hear records the Lease of a peer that Wanted returned.
 func (p *Proof) Hear(peer Peer, s *Sight) {
 	said := &s.Statement
 	if said.Self.Key != peer.Key {
-		return // the machine that had this name may run on, and excuse
+		return // the previous machine of this name may still be granting excuses
 	}
 	now := entry{s.UID, said.Run, said.Page, said.Excused[p.last.Statement.Self.Node]}
 	t := p.peers[peer.Node]
@@ -108,7 +112,8 @@ func (p *Proof) conclude() {
 	}
 }
 
-// best finds the span without a renewal for which most peers bear witness. It has to be the same one for all of them.
+// best returns the span without a renewal that the most peers witness. All must witness the same
+// span.
 func (p *Proof) best() (from time.Time, witnesses int) {
 	bound := p.last.Statement.Bound()
 	for _, begins := range p.peers {
@@ -125,13 +130,13 @@ func (p *Proof) best() (from time.Time, witnesses int) {
 	return from, witnesses
 }
 
-// EndedBy is when the boot had ended at the latest; zero while that is not proved.
+// EndedBy returns the latest time at which the boot can have ended, or zero if that is not proved.
 func (p *Proof) EndedBy() time.Time { return p.ended }
 
-// Silent is for how long the node's Lease is known not to have changed.
+// Silent returns how long the node's Lease is known to have been unchanged.
 func (p *Proof) Silent() time.Duration { return max(0, p.silent.to.Sub(p.silent.from)) }
 
-// String says how far the proof is.
+// String describes the proof's progress.
 func (p *Proof) String() string {
 	s := &p.last.Statement
 	if p.Silent() < s.Bound() {

@@ -1,5 +1,6 @@
-// Package protocol is what the agent on a node and the prover in the controller agree on: when a watchdog may be fed
-// (Permit), and when it must have fired (Proof). docs/decisions/0022-watchdog.md says why both cannot hold at once.
+// Package protocol defines when an agent may feed its watchdog (Permit), and when the controller
+// knows that it has fired (Proof). docs/decisions/0022-watchdog.md shows why these exclude each
+// other.
 //
 // It does no I/O and reads no clock.
 package protocol
@@ -13,14 +14,14 @@ import (
 )
 
 const (
-	// Namespace has a Lease for each agent, with the name of its node.
+	// Namespace contains each agent's Lease, named after its node.
 	Namespace = "nodefence-watchdog"
-	// StatementKey is the annotation of that Lease with the agent's Statement, and OrderKey that with a person's Order.
+	// StatementKey and OrderKey are the Lease's annotations for the Statement and an Order.
 	StatementKey = "nodefence.io/watchdog"
 	OrderKey     = "nodefence.io/watchdog-test"
-	// Version changes when the rules do. A statement of another one proves nothing.
+	// Version changes with the rules. A statement of another version proves nothing.
 	Version = 1
-	// Longest bounds each span that a statement may name.
+	// Longest bounds each duration in a statement.
 	Longest = time.Hour
 )
 
@@ -31,66 +32,69 @@ type Statement struct {
 	Sequence   uint64 `json:"sequence"`
 	BootID     string `json:"bootID"`
 	SystemUUID string `json:"systemUUID"`
-	// Self is how others ask this agent, and Domain the failure domain of its node.
+	// Self identifies this agent, and Domain is its node's failure domain.
 	Self   Peer   `json:"self"`
 	Domain string `json:"domain,omitempty"`
 	Ledger
 
-	// Armed is a promise: the watchdog runs, and is fed by a Permit alone, until another statement is stored.
+	// Armed promises that the watchdog is running, and is fed only under a Permit, until another
+	// statement is stored.
 	Armed bool `json:"armed"`
-	// Why says why it is not armed, and what to do.
+	// Why is the reason and remedy if the watchdog is not armed.
 	Why string `json:"why,omitempty"`
-	// Unsuited: no test would change that.
+	// Unsuited is set if no test could change that.
 	Unsuited bool `json:"unsuited,omitempty"`
-	// Caution is what Choose says of the peers.
+	// Caution is the warning from Choose.
 	Caution string `json:"caution,omitempty"`
-	// Limit is for how long a Permit lasts, and Peers are who can give one in the API server's place.
+	// Limit is the duration of a Permit. Peers can grant one in place of the API server.
 	Limit Seconds `json:"limitSeconds"`
 	Peers []Peer  `json:"peers,omitempty"`
 
 	Device  string  `json:"device"`
 	Timeout Seconds `json:"timeoutSeconds"`
-	// Virtual says what shows that the machine is a virtual one; empty for a physical one.
+	// Virtual is the evidence that the machine is virtual, or empty.
 	Virtual string `json:"virtual,omitempty"`
-	// Settings is a digest of all that a test holds for: machine, kernel, firmware, device and timeout.
+	// Settings is a digest of what a test is valid for: machine, kernel, firmware, device and
+	// timeout.
 	Settings string `json:"settings"`
 	Test     Test   `json:"test,omitzero"`
 }
 
-// Seconds is a span as people can read it in a Lease.
+// Seconds is a duration that is readable in a Lease.
 type Seconds float64
 
-// Duration returns the span.
+// Duration converts s to a time.Duration.
 func (s Seconds) Duration() time.Duration { return time.Duration(float64(s) * float64(time.Second)) }
 
 func (s Seconds) plausible() bool { return s > 0 && float64(s) <= Longest.Seconds() }
 
-// Order asks an agent to let its watchdog fire. It counts in one boot, and until a time by the machine's clock.
+// Order asks an agent to let its watchdog fire. It is valid in one boot, and expires by the
+// machine's clock.
 type Order struct {
 	ID     string    `json:"id"`
 	BootID string    `json:"bootID"`
 	Until  time.Time `json:"until"`
 }
 
-// Test is how the last Order went. The device is closed as by an agent that is killed, and the agent notes on the disk
-// for how long it lives on.
+// Test is the result of the last Order. The agent closes the device as a killed process would, and
+// records on disk how long the machine keeps running.
 type Test struct {
 	// ID is that of the Order.
 	ID       string    `json:"id"`
 	At       time.Time `json:"at"`
 	Settings string    `json:"settings"`
-	// Identity is what the device calls itself.
+	// Identity is the name that the device reports.
 	Identity string `json:"identity,omitempty"`
 	// ResetWithin is the time from the last feed to the reset, rounded up; zero unless the test has passed.
 	ResetWithin Seconds `json:"resetWithinSeconds,omitempty"`
-	// Failure says why it has not; empty while it runs.
+	// Failure is why the test failed. It is empty while the test is running.
 	Failure string `json:"failure,omitempty"`
 }
 
 // Over reports whether the test has passed or failed.
 func (t Test) Over() bool { return t.ResetWithin > 0 || t.Failure != "" }
 
-// Parse reads a statement. One of another Version is an error.
+// Parse decodes a statement, and rejects other versions.
 func Parse(text string) (Statement, error) {
 	var s Statement
 	if json.Unmarshal([]byte(text), &s) != nil {
@@ -102,8 +106,8 @@ func Parse(text string) (Statement, error) {
 	return s, nil
 }
 
-// Unreliable says why a device of that identity proves nothing although it would pass a test, or nothing. The names are
-// those of Linux's softdog.c and ipmi_watchdog.c.
+// Unreliable returns why a device with this identity proves nothing even if it passes a test, or
+// "". The names are from Linux's softdog.c and ipmi_watchdog.c.
 func Unreliable(identity string) string {
 	switch identity {
 	case "Software Watchdog":
@@ -114,13 +118,14 @@ func Unreliable(identity string) string {
 	return ""
 }
 
-// What is said of machines that no test can help.
+// Reasons for being uncovered that no test can remove.
 const (
 	NoAgent   = "no agent has run on the node; install it with: nodefence watchdog manifests --image IMAGE | kubectl apply -f -"
 	IsVirtual = "the machine is virtual, and its watchdog stops while it is paused; use its hypervisor's driver"
 )
 
-// Unfit says why the watchdog would prove nothing even if it were armed, or nothing. virtual lets a virtual machine pass.
+// Unfit returns why the watchdog would prove nothing even if armed, or "". virtual allows virtual
+// machines.
 func (s *Statement) Unfit(virtual bool) string {
 	again := "; to test it, which resets the machine, run: nodefence watchdog test " + s.Self.Node
 	switch t := s.Test; {
@@ -146,7 +151,7 @@ func (s *Statement) Unfit(virtual bool) string {
 	return ""
 }
 
-// Uncovered says why nothing can be proved from the statement, or nothing.
+// Uncovered returns why the statement cannot support a proof, or "".
 func (s *Statement) Uncovered(virtual bool) string {
 	if !s.Armed {
 		return cmp.Or(s.Why, "the agent has disarmed the watchdog")
@@ -155,16 +160,18 @@ func (s *Statement) Uncovered(virtual bool) string {
 }
 
 const (
-	// Timeouts is how often a watchdog may run down after a Permit has ended. An agent may stall between its look at the
-	// clock and the feed; the kernel feeds once more when the agent is killed; and then it runs down for good.
+	// Timeouts is how many watchdog timeouts can pass after a Permit expires. The agent may stall
+	// between reading the clock and feeding, the kernel feeds once more when the agent is killed,
+	// and then the timer runs out.
 	Timeouts = 3
-	// drift is a hundredth, by which clocks may differ: twenty times what NTP may slew. margin is for the reset itself.
+	// drift allows clocks to differ by 1/100, twenty times NTP's maximum slew. margin covers the
+	// reset itself.
 	drift  = 100
 	margin = 2 * time.Second
 )
 
-// Bound is for how long the boot can outlive the beginning of its last Permit, in whole seconds of anybody's clock. It
-// means something only where Unfit says nothing.
+// Bound returns how long the boot can outlive the start of its last Permit, in whole seconds on any
+// clock. It is valid only if Unfit returns "".
 func (s *Statement) Bound() time.Duration {
 	worst := s.Limit.Duration() + Timeouts*max(s.Timeout, s.Test.ResetWithin).Duration()
 	return (worst + worst/drift + margin + time.Second - 1).Truncate(time.Second)
