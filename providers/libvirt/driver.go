@@ -42,7 +42,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 	}
 	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
-	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Divides: func(error) bool { return false }, Most: maxDomains}
+	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Most: maxDomains}
 	return d, nil
 }
 

@@ -17,11 +17,9 @@ import (
 
 // Error codes of virterror.h (https://libvirt.org/html/libvirt-virterror.html#virErrorNumber).
 const (
-	codeNoSupport        = 3
 	codeOperationDenied  = 29
 	codeNoDomain         = 42
 	codeAuthFailed       = 45
-	codeOperationInvalid = 55
 	codeOperationTimeout = 68
 	codeAuthCancelled    = 79
 	codeResourceBusy     = 87

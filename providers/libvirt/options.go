@@ -1,6 +1,7 @@
 package libvirt
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -166,13 +167,9 @@ func parseAddress(address, socket string) (endpoint, error) {
 	if e.by == overUnix {
 		return e, nil
 	}
-	port := u.Port()
-	if port == "" {
-		port = ports[e.by]
-	}
 	if u.Hostname() == "" || strings.HasSuffix(u.Host, ":") {
 		return endpoint{}, fmt.Errorf("the address has no host, or an empty port: %w", errAddress)
 	}
-	e.host = net.JoinHostPort(u.Hostname(), port)
+	e.host = net.JoinHostPort(u.Hostname(), cmp.Or(u.Port(), ports[e.by]))
 	return e, nil
 }

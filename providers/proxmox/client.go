@@ -103,12 +103,9 @@ func (api *client) uuid(ctx context.Context, v vm) (string, error) {
 // state queries the node that hosts the virtual machine. The status in the cluster's list is only
 // the last broadcast, and outlives a dead node by minutes.
 func (api *client) state(ctx context.Context, v vm) (state, error) {
-	s := state{}
+	s := state{vm: v}
 	a, err := api.request(ctx, http.MethodGet, v.path()+"/status/current", &s)
-	s.vm = v
-	s.askedAt = a.AskedAt
-	s.answeredAt = a.AnsweredAt
-	s.trustedUntil = a.TrustedUntil
+	s.askedAt, s.answeredAt, s.trustedUntil = a.AskedAt, a.AnsweredAt, a.TrustedUntil
 	return s, err
 }
 

@@ -34,8 +34,9 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := parseOptions(s.Options); err != nil {
 		return nil, err
 	}
-	d := &driver{front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, index: newIndex()}
-	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Divides: func(error) bool { return false }, Most: 2}
+	d := &driver{tls: s.TLS, index: newIndex()}
+	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.clusters = &providers.Batch[access, struct{}, cluster]{Ask: d.fetchCluster, Most: 2}
 	return d, nil
 }
 
@@ -66,16 +67,12 @@ func (*driver) LeastHold() time.Duration { return 30 * time.Second }
 
 // Read locates the virtual machine in the cluster and queries its node.
 func (d *driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
-	r, _ := d.survey(ctx, m, false)
+	r, _ := d.Survey(ctx, m, false)
 	return r
 }
 
 // Survey is Read with a check of the token's privileges.
 func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
-	return d.survey(ctx, m, powerOff)
-}
-
-func (d *driver) survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	var a fencing.Access
 	r := d.front.Read(ctx, m, func(ctx context.Context) (said providers.Said, err error) {
 		who, w, err := locate(m)
@@ -191,4 +188,7 @@ func locate(m providers.Machine) (access, selector, error) {
 }
 
 // CheckAddress validates the syntax of an address.
-func (*driver) CheckAddress(address string) error { return checkAddress(address) }
+func (*driver) CheckAddress(address string) error {
+	_, err := parseAddress(address)
+	return err
+}

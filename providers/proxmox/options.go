@@ -74,8 +74,3 @@ func (w selector) String() string {
 	}
 	return "the UUID " + w.uuid
 }
-
-func checkAddress(address string) error {
-	_, err := parseAddress(address)
-	return err
-}

@@ -44,8 +44,7 @@ func (l *link) retrieve(ctx context.Context, refs, more []types.ManagedObjectRef
 }
 
 func (l *link) properties(ctx context.Context, machine []string, refs, more []types.ManagedObjectReference) (objects []types.ObjectContent, err error) {
-	yes := true
-	no := false
+	yes, no := true, false
 	spec := types.PropertyFilterSpec{
 		PropSet: []types.PropertySpec{
 			{Type: "VirtualMachine", PathSet: machine},
@@ -69,7 +68,7 @@ func (l *link) properties(ctx context.Context, machine []string, refs, more []ty
 		spec.ObjectSet = append(spec.ObjectSet, types.ObjectSpec{Obj: ref, Skip: &no})
 	}
 	collector := l.client.ServiceContent.PropertyCollector
-	err = l.do(context.WithValue(ctx, repeatable{}, true), "RetrievePropertiesEx", func(ctx context.Context) error {
+	err = l.query(ctx, "RetrievePropertiesEx", func(ctx context.Context) error {
 		r, err := methods.RetrievePropertiesEx(ctx, l.client, &types.RetrievePropertiesEx{This: collector, SpecSet: []types.PropertyFilterSpec{spec}})
 		if err != nil || r.Returnval == nil {
 			return err
@@ -100,7 +99,7 @@ func (l *link) permissions(ctx context.Context, ref types.ManagedObjectReference
 	}
 	var p fencing.Permission
 	var account string
-	err := l.do(context.WithValue(ctx, repeatable{}, true), "HasPrivilegeOnEntities", func(ctx context.Context) error {
+	err := l.query(ctx, "HasPrivilegeOnEntities", func(ctx context.Context) error {
 		r, err := methods.HasPrivilegeOnEntities(ctx, l.client, &types.HasPrivilegeOnEntities{
 			This: *manager, Entity: []types.ManagedObjectReference{ref}, SessionId: l.key, PrivId: []string{privilegeOff, privilegeOn},
 		})
@@ -169,7 +168,7 @@ func (l *link) taskState(ctx context.Context, task types.ManagedObjectReference)
 		PropSet:   []types.PropertySpec{{Type: "Task", PathSet: []string{pTaskState, pTaskError}}},
 		ObjectSet: []types.ObjectSpec{{Obj: task}},
 	}
-	_ = l.do(context.WithValue(ctx, repeatable{}, true), "RetrievePropertiesEx", func(ctx context.Context) error {
+	_ = l.query(ctx, "RetrievePropertiesEx", func(ctx context.Context) error {
 		r, err := methods.RetrievePropertiesEx(ctx, l.client, &types.RetrievePropertiesEx{This: l.client.ServiceContent.PropertyCollector, SpecSet: []types.PropertyFilterSpec{spec}})
 		if err != nil || r.Returnval == nil {
 			return err

@@ -42,10 +42,9 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if _, err := s.TLS.Config(providers.Machine{}); err != nil {
 		return nil, fmt.Errorf("tls: %w", err)
 	}
-	d := &driver{
-		front: providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: checkAddress}, tls: s.TLS, sessions: newSessions(s.TLS, o.keep(), s.Now),
-	}
-	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Divides: func(error) bool { return false }, Most: maxMachines}
+	d := &driver{tls: s.TLS, sessions: newSessions(s.TLS, o.keep(), s.Now)}
+	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
+	d.batch = &providers.Batch[access, string, vm]{Ask: d.fetchBatch, Most: maxMachines}
 	return d, nil
 }
 
@@ -148,4 +147,18 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 }
 
 // CheckAddress validates the syntax of an address.
-func (*driver) CheckAddress(address string) error { return checkAddress(address) }
+func (*driver) CheckAddress(address string) error {
+	_, err := parseAddress(address)
+	return err
+}
+
+// Audit reports weak TLS settings. It sends no request.
+func (d *driver) Audit(_ context.Context, m providers.Machine) ([]providers.Weakness, error) {
+	if _, err := parseAddress(m.Address); err != nil {
+		return nil, d.front.Fail(m, "check for weaknesses", providers.Problemf(fencing.Misconfigured, "%v", err))
+	}
+	return d.tls.Weaknesses(m), nil
+}
+
+// TLSEndpoint returns vCenter's host and port.
+func (*driver) TLSEndpoint(address string) (string, error) { return parseAddress(address) }

@@ -80,6 +80,11 @@ func (l *link) do(ctx context.Context, what string, call func(context.Context) e
 	return explain(what, err, l.secret)
 }
 
+// query is do for a call that changes nothing, and may therefore be repeated.
+func (l *link) query(ctx context.Context, what string, call func(context.Context) error) error {
+	return l.do(context.WithValue(ctx, repeatable{}, true), what, call)
+}
+
 // soapTransport carries govmomi's requests.
 type soapTransport struct {
 	now       func() time.Time

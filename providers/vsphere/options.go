@@ -1,6 +1,7 @@
 package vsphere
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -74,10 +75,7 @@ func parseAddress(address string) (string, error) {
 	case net.ParseIP(u.Hostname()) == nil && !hostForm.MatchString(u.Hostname()):
 		return "", fmt.Errorf("the address has an invalid host: %w", errAddress)
 	}
-	port := u.Port()
-	if port == "" {
-		port = "443"
-	}
+	port := cmp.Or(u.Port(), "443")
 	if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 || strings.HasSuffix(u.Host, ":") {
 		return "", fmt.Errorf("the address has an invalid port: %w", errAddress)
 	}
@@ -121,9 +119,4 @@ func swapped(uuid string) string {
 		return b.String()
 	}
 	return reverse(uuid[:8]) + "-" + reverse(uuid[9:13]) + "-" + reverse(uuid[14:18]) + uuid[18:]
-}
-
-func checkAddress(address string) error {
-	_, err := parseAddress(address)
-	return err
 }

@@ -157,7 +157,7 @@ func (l *link) search(ctx context.Context, uuids []string) ([][]types.ManagedObj
 
 // findAll returns the machines with a BIOS UUID or an instance UUID.
 func (l *link) findAll(ctx context.Context, uuid string, instance bool) (refs []types.ManagedObjectReference, err error) {
-	err = l.do(context.WithValue(ctx, repeatable{}, true), "FindAllByUuid", func(ctx context.Context) error {
+	err = l.query(ctx, "FindAllByUuid", func(ctx context.Context) error {
 		r, err := methods.FindAllByUuid(ctx, l.client, &types.FindAllByUuid{
 			This: *l.client.ServiceContent.SearchIndex, Uuid: uuid, VmSearch: true, InstanceUuid: &instance,
 		})

@@ -267,7 +267,7 @@ func (s *sessions) close() {
 func (l *link) loadServiceContent(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, loginTimeout)
 	defer cancel()
-	err := l.do(context.WithValue(ctx, repeatable{}, true), "RetrieveServiceContent", func(ctx context.Context) error {
+	err := l.query(ctx, "RetrieveServiceContent", func(ctx context.Context) error {
 		c, err := vim25.NewClient(ctx, l.client.Client)
 		if err == nil {
 			l.client = c

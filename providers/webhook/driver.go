@@ -14,10 +14,8 @@ import (
 
 const name = "webhook"
 
-const (
-	// maxBody bounds a response, which normally has a few hundred bytes.
-	maxBody = 64 << 10
-)
+// maxBody bounds a response, which normally has a few hundred bytes.
+const maxBody = 64 << 10
 
 // About describes the driver.
 var About = providers.About{

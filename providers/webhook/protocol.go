@@ -104,7 +104,7 @@ var states = map[string]fencing.PowerState{
 func (a responseBody) state() (fencing.PowerState, error) {
 	power, ok := states[a.Power]
 	switch {
-	case a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds():
+	case !a.hasAge():
 		return fencing.Unknown, malformed("the response has no valid ageSeconds: set it to 0 if the machine was just queried")
 	case a.Power == "Unknown":
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "the endpoint reports the state as Unknown")
@@ -117,8 +117,12 @@ func (a responseBody) state() (fencing.PowerState, error) {
 // maxAge bounds ageSeconds. A proof needs far fresher states.
 const maxAge = 24 * time.Hour
 
+func (a responseBody) hasAge() bool {
+	return a.AgeSeconds != nil && *a.AgeSeconds >= 0 && *a.AgeSeconds <= maxAge.Seconds()
+}
+
 func (a responseBody) age() time.Duration {
-	if a.AgeSeconds == nil || *a.AgeSeconds < 0 || *a.AgeSeconds > maxAge.Seconds() {
+	if !a.hasAge() {
 		return 0 // state rejects it
 	}
 	return time.Duration(*a.AgeSeconds * float64(time.Second))
