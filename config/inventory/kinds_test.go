@@ -79,6 +79,7 @@ func TestTables(t *testing.T) {
 		{in: "n1,10.0.0.1,\nn2,,10.0.0.102\n", want: "!--column address=2 or --column address=3"},
 		{in: "Rack 1:\nlogin 10.0.0.101\nstorage 10.0.0.102\n", want: "login=10.0.0.101 storage=10.0.0.102", skipped: 1},
 		{in: "Host,IPMI\nlogin,10.0.0.101\n", want: "login=10.0.0.101"},
+		{in: "one\ntwo\nthree\nfour\n10.0.0.1\n", want: "!--column address=1"},
 		{in: "Some text\nabout this\nand that\nand more\nsee 10.0.0.1\n", want: "!lists no machines"},
 	} {
 		c.check(t, nil)

@@ -130,10 +130,11 @@ func addressCells(row row) (found []int) {
 		return found
 	case namesBMC(host(1)):
 		return []int{1}
-	case namesBMC(host(0)), row.filled() == 1:
+	case namesBMC(host(0)):
 		return []int{0}
-	case row.filled() == 2 && (isQualifiedName(host(1)) || mistypedIP.MatchString(host(1))):
-		return []int{1}
+	}
+	if last := row.filled() - 1; (last == 0 || last == 1) && (isQualifiedName(host(last)) || mistypedIP.MatchString(host(last))) {
+		return []int{last}
 	}
 	return nil
 }

@@ -93,7 +93,7 @@ func TestSecretsWhereNoTitleProtectsThem(t *testing.T) {
 		"§\n", "admin §\n", "username: admin\npassword: §\n", "username=admin\npassword=§\n", `{"username": "admin", "password": "§"}`, "[default]\npassword = §\n", "- §\n",
 		"node-1: 192.0.2.1\nadmin: §\nbmc_password: §\n", "passwords:\n  idrac: §\n  ilo: §\n", "users:\n  bmc: §\n", "all:\n  hosts:\n    node-1: {bmc_ip: 192.0.2.1}\nlogins: [§]\n",
 		"192.0.2.1,root,§\n", "192.0.2.1 § root\n", "192.0.2.1 §\n192.0.2.2 §\n", "node-1,§,192.0.2.1\n", "root,§\nnode-1,192.0.2.1\nnode-2,192.0.2.2\n",
-		"node,§,§\nnode-1,192.0.2.1,192.0.2.101\n", "server,ipmi,§\nnode-1,192.0.2.1,192.0.2.101\n",
+		"node,§,§\nnode-1,192.0.2.1,192.0.2.101\n", "node,§,x\nnode-1,192.0.2.1,192.0.2.101\n", "node,password-§,ipmi\nnode-1,x,192.0.2.101\n", "server,ipmi,§\nnode-1,192.0.2.1,192.0.2.101\n",
 		"Hostname,BMC IP\nnode-1,192.0.2.1\nroot,§\n", "Hostname,BMC IP\nnode-1,192.0.2.1\n\nUser,Password\nroot,§\n", "Hostname,BMC IP\nnode-1,bmc-a\nPassword:,§\n",
 		"Hostname,BMC IP\nnode-1,192.0.2.1\n§\n", "Hostname,BMC IP,Password\nnode-1,192.0.2.1,x\nnode-2,§\n", "Password,Hostname,BMC IP\nx,node-1,192.0.2.1\nx,§,§,node-2,192.0.2.2\n",
 		"[a]\nnode-1 bmc_password=§ bmc_address='{{ bmc_password }}'\n", "[a]\nnode-1 bmc_address=192.0.2.1\npassword=§\n",
