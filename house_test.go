@@ -55,7 +55,7 @@ var layers = []layer{
 	// The loop imports no view, no command-line package and no driver.
 	{loop, slices.Concat(base, loop)},
 	{outputs, slices.Concat(base, outputs, []string{"controller/internal/..."})},
-	{[]string{"controller/impact", "controller/picture"}, []string{"fencing"}},
+	{[]string{"controller/impact", "controller/picture"}, []string{"fencing", "controller/internal/..."}},
 	{views, slices.Concat(base, views, []string{"fencing/scenario", "controller/kube", "controller/internal/..."})},
 	{cliOnly, slices.Concat(base, loop, views, cliOnly, []string{"fencing/scenario", "config/inventory", "providers/watchdog/protocol"})},
 	{[]string{"cmd/..."}, []string{"cmd/...", "config/...", "controller/...", "fencing/...", "providers/..."}},

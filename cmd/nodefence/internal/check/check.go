@@ -77,7 +77,8 @@ With --file-only, it only validates the file.
 
 With --cluster, it queries no machines. It checks that the cluster has what nodefence needs:
 resources, the controller's permissions, admission policies, Secrets and Leases. For anything
-that is missing, it prints the command that fixes it.
+that is missing, it prints the command that fixes it. It also warns about other tools that
+fail over without proof that a machine is off, such as Longhorn or Stork (see docs/storage.md).
 
 With --capture, it evaluates a file from nodefence capture as if it were the machine, and
 contacts nothing. If the file has an expected result and the result differs, the status is 2.

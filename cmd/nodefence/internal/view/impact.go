@@ -33,8 +33,8 @@ func NewImpactCommand() *cobra.Command {
 For workloads that could not run anywhere else, it shows why, and what their owners can change.
 DaemonSet pods do not count as lost.
 
-Placement follows the rules of the Kubernetes scheduler. It does not consider devices (resource
-claims), per-node volume limits or other schedulers.
+Placement follows the rules of the Kubernetes scheduler. If a pod depends on something else, such
+as a device (resource claim) or another scheduler, the output says that it cannot judge.
 
 The command changes nothing, and works even if nodefence is not installed. It needs the role
 nodefence-impact. With --each, the JSON and YAML output is a list.` + cli.ViewExitHelp,
