@@ -22,7 +22,8 @@ func (c *Controller) act(ctx context.Context, seen *observed, dec fencing.Decisi
 	ctx = withUrgency(ctx, dec)
 	err = errors.Join(c.runActions(ctx, node, seen.assignment, dec), c.revokeTaint(ctx, seen, dec.Case), c.requests.Answer(ctx, seen.pending, dec.Answers))
 	c.memory.Planned.Set(node, !dec.NextAt.IsZero())
-	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists
+	// A node with orders stays scheduled, because its heartbeats decide their answer.
+	onlyLease := dec.Case.State == fencing.NoCase && seen.assignment.Policy.WatchEvery == 0 && seen.Lease.Exists && len(seen.Orders) == 0
 	if err == nil && onlyLease && dec.NextAt.Equal(seen.Lease.LateAt(seen.assignment.Policy.SuspectAfter)) {
 		c.memory.Renewals.Await(node, seen.assignment.Policy.SuspectAfter)
 		return time.Time{}, nil

@@ -132,7 +132,7 @@ func (k *checker) checkPowerOff() {
 	k.requireUnresponsive()
 	k.requireNoStorm()
 	silent := min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))
-	waited := asked || k.ordered()
+	waited := asked || k.ordered(silent)
 	k.require(!k.c.NotReadySince.IsZero() && (waited || silent >= k.p.PowerOffAfter), "S5", "the node has been NotReady for %s of the required %s", silent, k.p.PowerOffAfter)
 	k.require(k.o.Lease.Late(k.o.Now, k.p.SuspectAfter), "S5", "the Lease was renewed %s ago", k.o.Lease.Age(k.o.Now))
 	if !asked {

@@ -60,8 +60,18 @@ func TestCheckOrdered(t *testing.T) {
 	for _, v := range []violation{
 		{"nobody asks", "S5", "NotReady for", func(_ pol, _ cas, o obse) { o.Orders = nil }},
 		{"nobody asks, and the Lease is held", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Orders = nil }},
-		{"it asked in an earlier outage", "S5", "NotReady for", func(_ pol, _ cas, o obse) {
+		{"it asked in an earlier outage", "S5", "NotReady for", func(_ pol, c cas, o obse) {
 			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
+			c.NotReadySince = o.Now.Add(-59 * time.Second)
+		}},
+		{"it asked before the case, and the leader is new", "S5", "NotReady for", func(_ pol, _ cas, o obse) {
+			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
+			o.Node.NotReadySeenAt = o.Now.Add(-59 * time.Second)
+		}},
+		{"a remediator may be at work", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-remediation"}} }},
+		{"maintenance is no earlier step", "S8", "claims the node", func(_ pol, _ cas, o obse) {
+			o.Node.Claims = []fencing.Claim{{By: "medik8s-maintenance"}}
+			o.Orders = []fencing.Order{{At: at(60), CurrentStep: true}}
 		}},
 		{"it restarts", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.Verdict.Kind = fencing.Rebooting }},
 		{"another one's Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "somebody"}} }},

@@ -96,6 +96,7 @@ func (k *checker) requireUnclaimed() {
 		ignored := timedOut
 		for _, r := range k.o.Orders {
 			ignored = ignored || r.Holder != "" && r.Holder == c.Holder
+			ignored = ignored || r.CurrentStep && c.By == "medik8s-remediation"
 		}
 		for _, name := range k.p.IgnoreClaims {
 			ignored = ignored || name == c.By
@@ -105,12 +106,12 @@ func (k *checker) requireUnclaimed() {
 	k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned, "S5", "the node is cordoned")
 }
 
-// ordered reports whether a detector has made an order during this case, and the machine is running
-// (S5).
-func (k *checker) ordered() bool {
+// ordered reports whether the machine is running and a detector's order counts (S5). One from before
+// the case counts once the node has been NotReady for a minute.
+func (k *checker) ordered(notReady time.Duration) bool {
 	asks := false
 	for _, r := range k.o.Orders {
-		asks = asks || r.At.After(k.c.OpenedAt)
+		asks = asks || r.At.After(k.c.OpenedAt) || notReady >= time.Minute
 	}
 	return asks && k.c.Verdict.Kind == Running
 }

@@ -41,6 +41,7 @@ func Decide(p Policy, c Case, o Observation) Decision {
 		d.advance()
 	}
 	d.refuseUnanswered()
+	d.scheduleAnswer()
 	return Decision{Case: d.c, Actions: d.actions, NextAt: d.nextAt, Entries: d.entries, Waiting: d.waiting, Answers: d.answers, Started: d.started, ChassisOn: d.chassisOn}
 }
 
@@ -58,6 +59,8 @@ type decider struct {
 	chassisOn []string
 	// splitBrain is set while ReasonSplitBrain takes precedence over every other hold.
 	splitBrain bool
+	// blocker is the last reason for which this decision held the case, whatever took precedence.
+	blocker Reason
 }
 
 // openIfNeeded opens a case if the node has an orphaned or foreign taint, is unresponsive, or its

@@ -14,16 +14,34 @@ type Order struct {
 	By string `json:"By"`
 	// Holder is the detector's holder identity in the node's remediation Lease, or empty.
 	Holder string `json:"Holder"`
-	// At is when the order was made, by the controller's clock. An order from before the case
-	// opened is about an earlier failure, because a detector may keep it for a while after the node
-	// is back.
+	// At is when the order was made, by the controller's clock.
 	At time.Time `json:"At"`
+	// CurrentStep is set if the detector runs Medik8s' remediators one at a time, and is known to be
+	// waiting for nodefence. Their taints are then left from earlier steps, and claim nothing (S8).
+	CurrentStep bool `json:"CurrentStep,omitzero"`
 }
 
-// ordered reports whether a detector has made an order during this case, and the machine is
-// running, not rebooting.
-func (d *decider) ordered() bool {
-	return d.c.Verdict.Kind == Running && slices.ContainsFunc(d.o.Orders, func(r Order) bool { return r.At.After(d.c.OpenedAt) })
+// earlyOrderAfter is how long a node must be NotReady before an order from before its case counts.
+// The order may be left from an earlier outage, so the detector may not have waited at all (S5).
+const earlyOrderAfter = time.Minute
+
+// powerOffAfter returns how long the node must be NotReady before a power-off. Orders shorten that
+// only for a machine that is running, not rebooting.
+func (d *decider) powerOffAfter() time.Duration {
+	switch {
+	case d.c.Verdict.Kind != Running || len(d.o.Orders) == 0:
+		return d.p.PowerOffAfter
+	case d.o.lastOrderAt().After(d.c.OpenedAt):
+		return 0
+	}
+	return min(d.p.PowerOffAfter, earlyOrderAfter)
+}
+
+func (o *Observation) lastOrderAt() (at time.Time) {
+	for _, r := range o.Orders {
+		at = latest(at, r.At)
+	}
+	return at
 }
 
 // describeOrders returns a message suffix that names the detectors.
@@ -35,8 +53,100 @@ func (d *decider) describeOrders() string {
 	return words
 }
 
-// foreign reports whether a claim is from another fencer, and not from a detector that has made an
-// order.
+// foreign reports whether a claim is from another fencer. The Lease of a detector that has made an
+// order is not, and neither is the taint of one of its earlier steps.
 func (o *Observation) foreign(c Claim) bool {
-	return c.Holder == "" || !slices.ContainsFunc(o.Orders, func(r Order) bool { return r.Holder == c.Holder })
+	return !slices.ContainsFunc(o.Orders, func(r Order) bool {
+		return c.Holder != "" && r.Holder == c.Holder || r.CurrentStep && c.By == medik8sRemediation
+	})
+}
+
+// JudgeOrders returns the answer to a node's orders, for a case that Decide has returned for o. fenced
+// means that the node is tainted and its workloads have left. declined means that nodefence will do
+// nothing more by itself. A detector may start another remediator after either, so neither is set in a
+// passing state.
+//
+//nolint:gocritic // by value on purpose, as Decide
+func JudgeOrders(p Policy, c Case, o Observation) (fenced, declined bool) {
+	d := &decider{p: p, c: c.shallowClone(), o: o, splitBrain: c.Hold.Reason == ReasonSplitBrain}
+	switch {
+	case c.State == Distrusted:
+		return false, true
+	case d.evacuated():
+		return !o.Now.Before(d.successAt()), false
+	case c.Open():
+		// A hold stays on the case until something replaces it, even if its cause is gone. The step
+		// finds what blocks the case now.
+		d.step()
+	}
+	at, declines := d.declineAt()
+	return false, declines && !o.Now.Before(at)
+}
+
+// scheduleAnswer schedules a decision for when the result of JudgeOrders changes.
+func (d *decider) scheduleAnswer() {
+	if d.evacuated() {
+		d.wake(d.successAt())
+	} else if at, declines := d.declineAt(); declines {
+		d.wake(at)
+	}
+}
+
+// evacuated reports whether the node is tainted and its workloads have left.
+func (d *decider) evacuated() bool {
+	t := d.c.Taint
+	return d.c.Open() && !t.AppliedAt.IsZero() && t.RemovedAt.IsZero() && !t.EvacuatedAt.IsZero()
+}
+
+// successAt returns when an evacuation may be reported, or zero if it need not wait. It waits for a
+// pending power-on, for MaxWait at most, because a success turns the detector's Lease and the taints
+// of its earlier steps into claims, which forbid the power-on.
+func (d *decider) successAt() time.Time {
+	pending := d.c.State == Tainted && d.p.Mode == Fence && d.p.Recover == PowerOnAgain && d.c.PowerOff.Attempts > 0 && !d.wantedOff() &&
+		d.c.Hold.Reason != ReasonPowerOnFailed && d.c.Hold.Reason != ReasonOffByWhom
+	if !pending || !slices.ContainsFunc(d.o.Orders, func(r Order) bool { return r.Holder != "" }) {
+		return time.Time{}
+	}
+	return d.c.Taint.EvacuatedAt.Add(d.p.MaxWait)
+}
+
+const (
+	// declineAfter outlasts a brief provider fault, and a new leader's first readings.
+	declineAfter = time.Minute
+	// declineLateAfter is twice the time for which pods tolerate an unreachable node by default, and
+	// far longer than a proof.
+	declineLateAfter = 10 * time.Minute
+)
+
+// declineAt returns when to decline the node's orders if nothing changes, or false if nodefence will
+// continue by itself. It must be called after step.
+func (d *decider) declineAt() (time.Time, bool) {
+	ordered := d.o.lastOrderAt()
+	switch {
+	case len(d.o.Orders) == 0, d.c.State == Closed:
+		return time.Time{}, false
+	case d.c.State == NoCase && !d.o.Lease.Exists:
+		return ordered.Add(declineAfter), true
+	case d.c.State == NoCase:
+		// The lack of a case is no proof of heartbeats, because a new leader finds every Lease fresh.
+		return ordered.Add(declineAfter), d.o.Lease.renewalsSince(ordered) == keptRenewals
+	case d.c.State == PoweringOffMachine: // It ends within outcomeWithin.
+		return time.Time{}, false
+	case !d.c.Held(), d.blocker == ReasonClaimed && d.claimTimesOut():
+		return time.Time{}, false
+	}
+	since := latest(d.c.Hold.Since, d.o.Node.NotReadySeenAt)
+	if d.blocker == d.c.Verdict.Reason {
+		since = latest(since, d.c.Verdict.Since) // The hold may be left from an earlier fault of the same kind.
+	}
+	if d.splitBrain {
+		since = latest(since, ordered) // That hold's start says nothing about the blocker.
+	}
+	switch reasonTable[d.blocker].answer {
+	case declines:
+		return since.Add(declineAfter), true
+	case declinesLate:
+		return since.Add(declineLateAfter), true
+	}
+	return time.Time{}, false
 }

@@ -9,6 +9,7 @@ import (
 // hold blocks the case immediately. If it is already held for the same reason, only the message
 // changes. A possible split brain replaces any other reason, whose message it includes.
 func (d *decider) hold(r Reason, message string) {
+	d.blocker = r
 	if d.splitBrain {
 		r, message = ReasonSplitBrain, d.c.Exposure.describe()+"; "+message
 	}

@@ -66,15 +66,12 @@ func (d *decider) graceLasts() bool {
 
 // graceEnds returns the earliest time for any power-off attempt. PowerOffAfter must have passed
 // both by the case's record, which may be another leader's, and by this controller's (S5). After a
-// request or an order, a late Lease is enough.
+// request, a late Lease is enough.
 func (d *decider) graceEnds() time.Time {
 	if _, asked := d.c.validRequest(RequestPowerOff, d.o); asked {
 		return d.leaseLate()
 	}
-	if d.ordered() {
-		return d.leaseLate()
-	}
-	return latest(latest(d.c.NotReadySince, d.o.Node.NotReadySeenAt).Add(d.p.PowerOffAfter), d.leaseLate())
+	return latest(latest(d.c.NotReadySince, d.o.Node.NotReadySeenAt).Add(d.powerOffAfter()), d.leaseLate())
 }
 
 // powerOffNow intends a power-off through the next usable source, unless something forbids it. If

@@ -41,11 +41,14 @@ type Claimant struct {
 	Source string
 }
 
+// medik8sRemediation is the claimant that NodeHealthCheck may run before or after nodefence.
+const medik8sRemediation = "medik8s-remediation"
+
 // Claimants lists the known claimants. docs/claims.md is generated from it.
 var Claimants = []Claimant{
 	{Name: "medik8s-lease", Who: "Medik8s (node maintenance or node health check)", LeaseNamespace: "medik8s-leases",
 		Source: "medik8s/common, pkg/lease"},
-	{Name: "medik8s-remediation", Who: "Medik8s (self-node-remediation or fence-agents-remediation)", TaintKey: "medik8s.io/remediation", TaintPrefix: "remediation.medik8s.io/",
+	{Name: medik8sRemediation, Who: "Medik8s (self-node-remediation or fence-agents-remediation)", TaintKey: "medik8s.io/remediation", TaintPrefix: "remediation.medik8s.io/",
 		Source: "medik8s/self-node-remediation and medik8s/fence-agents-remediation (older versions share one taint; newer versions have one each)"},
 	{Name: "medik8s-maintenance", Who: "Medik8s (node maintenance operator)", TaintKey: "medik8s.io/drain",
 		Source: "medik8s/node-maintenance-operator, controllers/taint.go"},
@@ -180,7 +183,7 @@ func (d *decider) claimedBy() (who string, until time.Time) {
 // count, because the claimant may have restarted the machine since.
 func (d *decider) blockingClaim() (who string, until time.Time) {
 	who, until = d.claimedBy()
-	if who == "" || d.p.ClaimTimeout == 0 || d.c.ProvedOffAt.IsZero() || d.c.Verdict.Reason == ReasonConfirmedOff || d.c.Taint.on() {
+	if who == "" || !d.claimTimesOut() {
 		return who, until
 	}
 	due := d.c.ProvedOffAt.Add(d.p.ClaimTimeout)
@@ -189,6 +192,11 @@ func (d *decider) blockingClaim() (who string, until time.Time) {
 	}
 	d.wake(due)
 	return who + "; the machine is proved off, so nodefence will apply the taint at " + clock(due) + " if the workloads are still there", until
+}
+
+// claimTimesOut reports whether ClaimTimeout is running.
+func (d *decider) claimTimesOut() bool {
+	return d.p.ClaimTimeout > 0 && !d.c.ProvedOffAt.IsZero() && d.c.Verdict.Reason != ReasonConfirmedOff && !d.c.Taint.on()
 }
 
 func (c Claim) describe() string {

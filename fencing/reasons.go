@@ -15,6 +15,7 @@ type reasonRow struct {
 	severity holdSeverity
 	grouping holdGrouping
 	alert    holdAlert
+	answer   holdAnswer
 	// holdRule is the safety rule that a hold for this reason enforces.
 	holdRule safetyRule
 	// doubtRule is the safety rule that an Unverifiable or Rebooting verdict with this reason fails.
@@ -51,6 +52,16 @@ const (
 	alertWaits         holdAlert = "NodefenceCaseWaits" // for expected holds, only after a long wait
 	alertStorm         holdAlert = "NodefenceStorm"
 	alertContradiction holdAlert = "NodefenceContradiction"
+)
+
+// holdAnswer says what a detector's order is told while a hold blocks the case.
+type holdAnswer uint8
+
+const (
+	noAnswer     holdAnswer = iota + 1 // The reason never holds a case.
+	waits                              // nodefence continues by itself.
+	declines                           // The hold needs an operator or another remediator.
+	declinesLate                       // The hold usually ends by itself, but may never do so.
 )
 
 // safetyRule is the number of a rule in docs/safety.md, or noRule.

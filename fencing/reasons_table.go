@@ -132,319 +132,319 @@ const (
 
 // reasonTable has one row per reason. The rows are unkeyed, so that one without a column does not compile:
 //
-//	severity, grouping, alert, holdRule, doubtRule, wording
+//	severity, grouping, alert, answer, holdRule, doubtRule, wording
 var reasonTable = map[Reason]reasonRow{
-	ReasonUnaddressed: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonUnaddressed: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "nodefence does not know how to reach the node's machine.",
 		why:          "Without an address for the machine, nodefence has no evidence and takes no action.",
 		first:        "Correct the node's group, address or credentials in the configuration.",
 		then:         "To see the result for each node, run nodefence check --config FILE.",
 		unresponsive: confirmManually,
 	}},
-	ReasonNoReading: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonNoReading: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The machine's provider has not responded yet.",
 		why:          "The first reading is in progress. This is normal for the first few seconds of a case. A case that is held for this reason needs your attention.",
 		first:        "If the case is held, check the connection to the machine's provider.",
 		then:         "To test it, run nodefence check --config FILE.",
 		unresponsive: confirmManually,
 	}},
-	ReasonStateUnknown: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonStateUnknown: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider reports a power state that nodefence does not recognise.",
 		why:          "nodefence never treats an unknown state as off.",
 		first:        "Check the provider's raw response in the message.",
 		then:         "If the response is valid for this device, report it as a nodefence bug.",
 		unresponsive: confirmManually,
 	}},
-	ReasonUnreachable: {warning, perOutage, alertHeld, noRule, "S2", wording{
+	ReasonUnreachable: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The machine's provider is unreachable.",
 		why:          "A BMC without power looks the same as a broken network, so neither proves that the machine is off.",
 		first:        "Check that the BMC or provider has power and a network connection.",
 		unresponsive: confirmManually,
 	}},
-	ReasonUntrusted: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonUntrusted: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider's TLS certificate is not trusted.",
 		why:          "An endpoint that cannot be authenticated may belong to another machine.",
 		first:        "Verify the certificate, then set the provider's CA bundle or pin the fingerprint.",
 		unresponsive: confirmManually,
 	}},
-	ReasonRefused: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonRefused: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider rejects the credentials.",
 		why:          "nodefence retries slowly, so that the BMC does not lock the account.",
 		first:        "Correct the credentials in the provider's Secret or file.",
 		unresponsive: confirmManually,
 	}},
-	ReasonForbidden: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonForbidden: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider account lacks a required privilege.",
 		why:          "The provider is reachable, but denies the request for this account.",
 		first:        "Grant the account the privilege that the provider's documentation page lists.",
 		unresponsive: confirmManually,
 	}},
-	ReasonBusy: {warning, perOutage, alertHeld, noRule, "S2", wording{
+	ReasonBusy: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider is busy and cannot report the power state.",
 		why:          "A BMC that is starting, or has no free session, gives no information about its machine.",
 		first:        "If the provider stays busy, restart the BMC or close its open sessions.",
 		unresponsive: confirmManually,
 	}},
-	ReasonNotFound: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonNotFound: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider cannot find the machine.",
 		why:          "The account, region or chassis may be wrong, so nodefence never treats \"not found\" as off.",
 		first:        "Correct the machine's address in the configuration.",
 		unresponsive: confirmManually,
 	}},
-	ReasonAmbiguous: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonAmbiguous: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The address leads to several machines, and none is identified as the node's.",
 		why:          "nodefence does not guess which of them runs the node.",
 		first:        "Set the node's system, serial or uuid in the configuration.",
 		unresponsive: confirmManually,
 	}},
-	ReasonMalformed: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonMalformed: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider's response does not follow its protocol.",
 		why:          "nodefence does not trust a response that it cannot parse.",
 		first:        "Check the provider's raw response in the message.",
 		then:         "Update the BMC's firmware, or report the response as a nodefence bug.",
 		unresponsive: confirmManually,
 	}},
-	ReasonMisconfigured: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonMisconfigured: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider's configuration or Secret is not usable.",
 		why:          "nodefence cannot query the machine, so it has no evidence.",
 		first:        "Correct the setting or Secret that the message names.",
 		unresponsive: confirmManually,
 	}},
-	ReasonProviderFailed: {warning, perOutage, alertHeld, noRule, "S2", wording{
+	ReasonProviderFailed: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The provider returned an error.",
 		why:          "nodefence never treats an error as off.",
 		first:        "Fix the provider error that the message reports.",
 		then:         "To repeat the reading, run nodefence check --config FILE.",
 		unresponsive: confirmManually,
 	}},
-	ReasonWrongMachine: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonWrongMachine: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "A different machine responds at the configured address.",
 		why:          "That machine's power state says nothing about the node's machine. The address may have been reassigned, or a cable swapped.",
 		first:        "Correct the machine's address, or check for a swapped cable.",
 		then:         "Only if the machine or its mainboard was replaced, reset its recorded identity: kubectl delete fencingmachine NODE.",
 		unresponsive: confirmManually,
 	}},
-	ReasonIdentityUnproved: {warning, perCase, alertHeld, noRule, "S3", wording{
+	ReasonIdentityUnproved: {warning, perCase, alertHeld, declines, noRule, "S3", wording{
 		sentence:     "nodefence cannot verify that this machine belongs to the node.",
 		why:          "An identifier that is missing, shared or a vendor default does not identify a machine.",
 		first:        "Configure the machine's serial number or UUID.",
 		then:         "If you are certain of the group's addresses, you can set identity.allowUnproved instead.",
 		unresponsive: confirmManually,
 	}},
-	ReasonWitnessConflict: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonWitnessConflict: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The machine's power readings conflict with each other.",
 		why:          "For example, the system reads Off while its chassis reads On. The machine is not proved off while any reading says that it is on. Some chassis always report On. nodefence learns this after a manual confirmation, once the node is back.",
 		first:        "Check the machine's power state yourself.",
 		then:         "If the machine is running, restart its BMC.",
 		unresponsive: "Only if it is off, override the conflicting reading: nodefence confirm-off NODE --force --reason WHY",
 	}},
-	ReasonSuspended: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonSuspended: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "The machine is suspended.",
 		why:      "A suspended machine resumes with its memory and open files intact, so it does not count as off.",
 		first:    "Resume the machine or power it off.",
 	}},
-	ReasonTransitional: {warning, perCase, alertHeld, noRule, "S2", wording{
+	ReasonTransitional: {warning, perCase, alertHeld, declines, noRule, "S2", wording{
 		sentence: "The machine is powering on or off.",
 		why:      "It may still be writing to its volumes, or it may be starting.",
 		first:    "If the machine stays in this state, power it off.",
 	}},
-	ReasonRestarted: {warning, perOutage, alertHeld, noRule, "S2", wording{
+	ReasonRestarted: {warning, perOutage, alertHeld, declinesLate, noRule, "S2", wording{
 		sentence: "The machine has restarted.",
 		why:      "It is powered on, and its kubelet should send heartbeats soon.",
 		first:    "If the node does not become Ready, check the machine's console.",
 	}},
-	ReasonPoweredOn: {warning, perOutage, alertHeld, noRule, noRule, wording{
+	ReasonPoweredOn: {warning, perOutage, alertHeld, declines, noRule, noRule, wording{
 		sentence:     "The node is unresponsive, but its machine is powered on.",
 		why:          "The machine may be hung, or only disconnected from the network. It may still be writing to its volumes.",
 		first:        "Repair the machine or power it off.",
 		then:         "nodefence continues automatically once it is off.",
 		unresponsive: "Unless the node is tainted, its kubelet is sending heartbeats or its mode is Observe, you can request a power-off: nodefence fence NODE --reason WHY",
 	}},
-	ReasonOffNotProved: {warning, perOutage, alertHeld, noRule, "S1", wording{
+	ReasonOffNotProved: {warning, perOutage, alertHeld, declinesLate, noRule, "S1", wording{
 		sentence:     "The machine is reported as off, but is not proved off yet.",
 		why:          "A machine also reads Off briefly during a power cycle, so nodefence needs several readings that span the proof window. The window is longer if the provider has failed since it last reported On. If several machines read Off together, or one server reports on many, the same management path must also report a healthy machine as on.",
 		first:        "If the case is held, check the machine's BMC or provider.",
 		then:         "Otherwise, wait for the proof to finish. The message says what the proof still lacks.",
 		unresponsive: confirmManually,
 	}},
-	ReasonEnded: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonEnded: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The hardware watchdog has stopped everything that ran on the machine.",
 		why:      "The agent could not feed the watchdog for the whole bound (the longest time the watchdog needs to fire). The machine was reset or has no power, and it may start again.",
 		first:    nothingToDo,
 	}},
-	ReasonNotEnded: {warning, perOutage, alertHeld, noRule, "S1", wording{
+	ReasonNotEnded: {warning, perOutage, alertHeld, declinesLate, noRule, "S1", wording{
 		sentence:     "It is not proved yet that the machine's watchdog has fired.",
 		why:          "The agent must send no heartbeat for the whole bound (the longest time the watchdog needs to fire), and enough of its peers must confirm that they did not keep it alive. If the agent is renewing its Lease, its machine is running.",
 		first:        "If the case is held, check the watchdog agents on this node and its peers.",
 		then:         "Otherwise, wait for the proof to finish.",
 		unresponsive: confirmManually,
 	}},
-	ReasonNotCovered: {warning, perOutage, alertHeld, noRule, "S2", wording{
+	ReasonNotCovered: {warning, perOutage, alertHeld, declines, noRule, "S2", wording{
 		sentence:     "The machine's watchdog cannot be used as proof.",
 		why:          "A watchdog counts only on a physical machine where it was tested, and only while its agent is armed and renewing its Lease in the node's current boot.",
 		first:        "Fix the watchdog problem that the message names.",
 		unresponsive: confirmManually,
 	}},
-	ReasonProvedOff: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonProvedOff: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The machine is proved off.",
 		why:      "Consecutive readings of the correct machine reported Off for the whole proof window.",
 		first:    nothingToDo,
 	}},
-	ReasonContradiction: {critical, perCase, alertContradiction, "S11", noRule, wording{
+	ReasonContradiction: {critical, perCase, alertContradiction, declines, "S11", noRule, wording{
 		sentence: "Possible split brain: a machine reported as off may have been running.",
 		why:      "Other evidence contradicts the provider's Off reading or the manual confirmation. nodefence removes its taint, if it had applied one.",
 		impact:   "Workloads that failed over may have run twice and corrupted their data. nodefence will not fence this node until you restore trust.",
 		first:    "Make sure that no workload is running twice.",
 		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. Then find out why the machine was wrongly reported or confirmed as off. Only after you have fixed that, restore trust (the provider's name is optional): nodefence trust PROVIDER/NODE --reason WHY",
 	}},
-	ReasonSupplied: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonSupplied: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence:     "The machine's outlet is on, but its power state is unknown.",
 		why:          "Only the provider that switches the power supply responds. A machine that has power may be running.",
 		first:        "Restore the connection to the machine's BMC.",
 		unresponsive: confirmManually,
 	}},
-	ReasonConfirmedOff: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonConfirmedOff: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "An operator has confirmed that the machine is off.",
 		why:      "The manual confirmation replaces a provider's proof. It is valid for 15 minutes, and becomes void if the kubelet sends a heartbeat.",
 		first:    nothingToDo,
 	}},
-	ReasonWordRefuted: {neverHolds, perCase, noAlert, "S11", noRule, wording{
+	ReasonWordRefuted: {neverHolds, perCase, noAlert, noAnswer, "S11", noRule, wording{
 		sentence: "Possible split brain: a machine manually confirmed off was running.",
 		why:      "The kubelet sent heartbeats from the same boot, or the provider shows that the machine was never reset. nodefence removes the taint.",
 		impact:   "Workloads that failed over may have run twice and corrupted their data. nodefence will not fence this node until you restore trust.",
 		first:    "Make sure that no workload is running twice.",
 		then:     "If you cannot tell, power the machine off. Check the data of any workloads that failed over. Only after that, run: nodefence trust NODE --reason WHY",
 	}},
-	ReasonWordDoubted: {critical, perCase, alertHeld, "S11", noRule, wording{
+	ReasonWordDoubted: {critical, perCase, alertHeld, declines, "S11", noRule, wording{
 		sentence: "Possible split brain: a machine manually confirmed off is now on.",
 		why:      "No provider proved the machine off, so it may have been running ever since the manual confirmation. Either its last reset was before the failure, or it has had enough time to boot. The taint stays until the node returns or the confirmation is refuted.",
 		impact:   "The node is tainted, so its workloads may be running both there and on other nodes.",
 		first:    "Unless you know that it was off when confirmed, power the machine off now.",
 		then:     "You must do this yourself, because nodefence does not power off the machine of a tainted node. Then check the workloads' data.",
 	}},
-	ReasonRetireWaits: {warning, perCase, alertHeld, "S15", noRule, wording{
+	ReasonRetireWaits: {warning, perCase, alertHeld, declines, "S15", noRule, wording{
 		sentence:     "The Node cannot be deleted yet.",
 		why:          "nodefence deletes a Node only with proof that its machine is off.",
 		impact:       "The Node object stays in the cluster.",
 		first:        "Restore the connection to the machine's BMC or provider.",
 		unresponsive: "Alternatively, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonProvidersDisagree: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonProvidersDisagree: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence:     "Two providers disagree about whether the machine is off.",
 		why:          "One of them is wrong or delayed. nodefence cannot tell which, so it relies on neither.",
 		first:        "If they keep disagreeing, check the machine and fix the provider that is wrong.",
 		unresponsive: "To fail over now, check the machine's power state yourself. Only if it is off, override the provider that reports it as on: nodefence confirm-off NODE --force --reason WHY",
 	}},
-	ReasonObserveOnly: {info, perCase, alertHeld, "S5", noRule, wording{
+	ReasonObserveOnly: {info, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence would act on this node now, but its group is in mode Observe.",
 		why:      "In mode Observe, nodefence only reads power states and reports what it would do.",
 		first:    "To let nodefence act, set the group's mode to Confirm or Fence.",
 		then:     "Confirm taints automatically and does not power off by itself. Fence also powers off.",
 	}},
-	ReasonBudget: {warning, perOutage, alertWaits, "S6", noRule, wording{
+	ReasonBudget: {warning, perOutage, alertWaits, waits, "S6", noRule, wording{
 		sentence:     "The machine's power-off is delayed, because the power-off budget is used up.",
 		why:          "nodefence limits concurrent power-offs, so that a mistake affects few machines. A machine that is already off does not wait for the budget.",
 		first:        "Wait for the other power-offs to finish, or raise budget.maxConcurrent.",
 		unresponsive: "To fail over sooner, power the machine off yourself. nodefence taints the node once the machine is proved off.",
 	}},
-	ReasonStorm: {info, perStorm, alertStorm, "S6", noRule, wording{
+	ReasonStorm: {info, perStorm, alertStorm, waits, "S6", noRule, wording{
 		sentence:     "Many nodes are unresponsive, so nodefence is not powering off any machine.",
 		why:          "When many nodes fail together, the likely cause is the network or the control plane. On a flapping network, nodes can also look healthy between outages. Machines that nodefence has powered off count too, until their nodes are back or deleted. nodefence still taints a node whose machine is proved off, unless it cannot tell which nodes are unresponsive, for example just after it lost its connection to the API server. One alert covers all affected cases.",
 		impact:       "Workloads on the affected nodes fail over only if their machines are proved or confirmed off.",
 		first:        "Check the network, the control plane and the kubelets.",
 		unresponsive: "Only for machines that you have verified are off, run: nodefence confirm-off -l LABEL=VALUE --reason WHY",
 	}},
-	ReasonPauseVoid: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPauseVoid: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The pause annotation on the Node has no effect.",
 		why:      "The time in the annotation nodefence.io/paused-until is in the past. It may be left over from an earlier pause.",
 		impact:   "The node is not paused, so nodefence can still fence it.",
 		first:    "Set nodefence.io/paused-until to a future RFC 3339 time, or remove it.",
 		then:     "To remove it, run: kubectl annotate node NODE nodefence.io/paused-until-",
 	}},
-	ReasonStormOver: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonStormOver: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The multi-node outage is over.",
 		why:      "The cooldown has passed, and no case is held for the outage. nodefence may power off hung machines again.",
 		first:    nothingToDo,
 	}},
-	ReasonQuorum: {warning, perCase, alertHeld, "S7", noRule, wording{
+	ReasonQuorum: {warning, perCase, alertHeld, declines, "S7", noRule, wording{
 		sentence: "Powering off this machine would endanger the control plane.",
 		why:      "Without the machine, etcd might lose quorum or the cluster might have no API server. nodefence powers off at most one control plane machine at a time, and none if the state of the others is unknown.",
 		first:    "Restore the other control plane machines first.",
 		then:     "Only if the control plane can survive it, power this machine off yourself. nodefence continues automatically once it is off.",
 	}},
-	ReasonPaused: {warning, perCase, alertWaits, "S5", noRule, wording{
+	ReasonPaused: {warning, perCase, alertWaits, declines, "S5", noRule, wording{
 		sentence: "Fencing is paused for this node.",
 		why:      "An operator asked nodefence to leave the node alone.",
 		first:    "When it is safe to fence the node again, end the pause.",
 		then:     "If the message names an annotation, remove it. If a group or all nodes are paused, use nodefence resume with --group or --all. For a single node, run: nodefence resume NODE",
 	}},
-	ReasonOwnNode: {warning, perCase, alertHeld, "S8", noRule, wording{
+	ReasonOwnNode: {warning, perCase, alertHeld, declines, "S8", noRule, wording{
 		sentence: "The nodefence leader is running on the unresponsive node.",
 		why:      "The leader could not finish fencing its own node. It gives up leadership, but no other replica has taken over.",
 		first:    "Run a second replica of nodefence on another node.",
 	}},
-	ReasonForeignTaint: {warning, perCase, alertHeld, "S10", noRule, wording{
+	ReasonForeignTaint: {warning, perCase, alertHeld, declines, "S10", noRule, wording{
 		sentence: "The node has an out-of-service taint that nodefence did not apply.",
 		why:      "Whoever applied the taint must remove it. nodefence does not.",
 		impact:   "While the taint stays, Kubernetes force-detaches volumes from the node, even if it is healthy.",
 		first:    "Find out who applied the taint.",
 		then:     "Only once the node is Ready again, remove it: kubectl taint node NODE node.kubernetes.io/out-of-service-",
 	}},
-	ReasonTaintRemoved: {warning, perCase, alertHeld, "S10", noRule, wording{
+	ReasonTaintRemoved: {warning, perCase, alertHeld, declines, "S10", noRule, wording{
 		sentence: "The taint that nodefence applied was removed before the node recovered.",
 		why:      "nodefence does not reapply a taint that someone else removed.",
 		impact:   "Workloads that are still on the node cannot fail over.",
 		first:    "Only if the machine is off and workloads are still stuck, apply the out-of-service taint yourself.",
 		then:     "You must also remove that taint yourself when the node is Ready again. To apply it: kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 	}},
-	ReasonLeaseMissing: {warning, perCase, alertHeld, "S4", noRule, wording{
+	ReasonLeaseMissing: {warning, perCase, alertHeld, declines, "S4", noRule, wording{
 		sentence:     "The node has no Lease.",
 		why:          "Without the Lease, nodefence cannot tell whether the kubelet is running, so it does not act, even on a manual confirmation.",
 		first:        "Find out why the node's Lease is missing from the namespace kube-node-lease.",
 		unresponsive: "Only if you have verified that the machine is off, apply the out-of-service taint yourself. You must also remove that taint yourself when the node is Ready again. To apply it: kubectl taint node NODE node.kubernetes.io/out-of-service=nodeshutdown:NoExecute",
 	}},
-	ReasonSilentButReady: {warning, perCase, alertHeld, "S4", noRule, wording{
+	ReasonSilentButReady: {warning, perCase, alertHeld, declines, "S4", noRule, wording{
 		sentence: "The node has stopped sending heartbeats, but Kubernetes still shows it as Ready.",
 		why:      "nodefence does not act on a Ready node. The node lifecycle controller should mark it NotReady, but may be down or have a very long grace period.",
 		first:    "Check that kube-controller-manager is running.",
 		then:     "Then check its --node-monitor-grace-period.",
 	}},
-	ReasonPowerOffFailed: {warning, perCase, alertHeld, "S5", noRule, wording{
+	ReasonPowerOffFailed: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence:     "nodefence could not power off the machine.",
 		why:          "All attempts have failed, or no provider that may power off the machine can reach it.",
 		first:        "Power the machine off at its console or outlet.",
 		then:         "nodefence continues automatically once a provider proves that it is off.",
 		unresponsive: "If no provider can prove it, and only if you have verified that it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonPowerOnFailed: {warning, perCase, alertHeld, "S5", noRule, wording{
+	ReasonPowerOnFailed: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence could not power the machine back on.",
 		why:      "nodefence powered the machine off, and has stopped trying to start it.",
 		impact:   "The node stays out of service. Its workloads have already left it.",
 		first:    "Power the machine on yourself when you need the node.",
 		then:     "nodefence removes the taint once the node is back.",
 	}},
-	ReasonOffByWhom: {warning, perCase, alertHeld, "S5", noRule, wording{
+	ReasonOffByWhom: {warning, perCase, alertHeld, declines, "S5", noRule, wording{
 		sentence: "nodefence cannot tell who powered the machine off, so it will not power it on.",
 		why:      "nodefence starts only machines that it has definitely powered off itself, because someone may be working on the machine.",
 		impact:   "The node stays out of service.",
 		first:    "Make sure that nobody is working on the machine, then power it on yourself.",
 		then:     "nodefence removes the taint once the node is back.",
 	}},
-	ReasonWorkloadsStuck: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonWorkloadsStuck: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "Pods or volumes are stuck on the tainted node.",
 		why:      "Kubernetes cannot remove them, because a finalizer blocks a pod or a volume cannot be detached.",
 		impact:   "These workloads may be unable to start on another node.",
 		first:    "Check the pods and volumes in the message for finalizers and detach errors.",
 		then:     "Use kubectl describe pod and kubectl get volumeattachments.",
 	}},
-	ReasonVolumeKept: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonVolumeKept: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "A pod that tolerates the taint stays down on the unresponsive node.",
 		why:      "The out-of-service taint evicts only pods that do not tolerate it.",
 		impact:   "The pod and any volume that it uses do not fail over until you delete the pod.",
 		first:    "Delete the pods that the message names with kubectl delete pod, without --force.",
 		then:     "Their volumes are detached once the machine is proved off. To make these pods fail over automatically, remove tolerations that they do not need.",
 	}},
-	ReasonSplitBrain: {critical, perCase, alertHeld, "S18", noRule, wording{
+	ReasonSplitBrain: {critical, perCase, alertHeld, waits, "S18", noRule, wording{
 		sentence:     "Possible split brain: workloads left a machine that is not proved off.",
 		why:          "Something other than nodefence removed pods or volume attachments from the unresponsive node, applied the out-of-service taint, or deleted the Node. In Fence mode, nodefence powers this machine off before any other, within the usual safety rules.",
 		impact:       "The workloads in the message may be running twice and corrupting their data.",
@@ -452,290 +452,290 @@ var reasonTable = map[Reason]reasonRow{
 		then:         "Then check the data of those workloads, and stop whatever removed them from doing so without a proof.",
 		unresponsive: "If no provider can read the machine, end this alert only once it is off: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonActionStuck: {warning, perCase, alertHeld, noRule, noRule, wording{
+	ReasonActionStuck: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "nodefence is unable to change the Node.",
 		why:      "nodefence retries every second, but the API server rejects the change or the final safety check blocks it each time.",
 		impact:   "The failover or recovery of this node is stalled.",
 		first:    "Check nodefence's log for the error.",
 		then:     "Then check its RBAC permissions, your admission webhooks and the metric nodefence_last_look_refusals_total.",
 	}},
-	ReasonClaimed: {warning, perCase, alertWaits, "S8", noRule, wording{
+	ReasonClaimed: {warning, perCase, alertWaits, declines, "S8", noRule, wording{
 		sentence: "Another controller is handling this node.",
 		why:      "Two fencing controllers on one machine undo each other's work, so nodefence leaves the node to the controller that claimed it.",
 		impact:   "nodefence will not power off the machine. If it is proved off, the taint waits for leaveAlone.claimTimeout.",
 		first:    "Let the other controller finish, or remove its claim.",
 		then:     "Only if that controller does not fence these nodes, add its name to the group's leaveAlone.ignoreClaims.",
 	}},
-	ReasonCordoned: {warning, perCase, alertWaits, "S5", noRule, wording{
+	ReasonCordoned: {warning, perCase, alertWaits, declines, "S5", noRule, wording{
 		sentence: "The node is cordoned, so nodefence is not fencing it.",
 		why:      "The group sets leaveAlone.cordoned, which leaves a cordoned node to whoever cordoned it.",
 		first:    "Find out whether someone is working on the node.",
 		then:     "Without the cordon, nodefence can taint the node and, in mode Fence, power off its machine. Only if nobody is working on it, set the group's leaveAlone.cordoned to false, or run: kubectl uncordon NODE",
 	}},
-	ReasonCrashDump: {infoOnce, perCase, alertHeld, "S5", noRule, wording{
+	ReasonCrashDump: {infoOnce, perCase, alertHeld, waits, "S5", noRule, wording{
 		sentence: "The machine reports that it is writing a crash dump.",
 		why:      "A power-off would destroy the dump. The report is not authenticated, so it proves nothing and delays the power-off by at most powerOff.dumpWait.",
 		first:    nothingToDo,
 		then:     "After the dump, the machine restarts by itself or nodefence powers it off.",
 	}},
-	ReasonNothingLeaving: {infoOnce, perCase, alertHeld, noRule, noRule, wording{
+	ReasonNothingLeaving: {infoOnce, perCase, alertHeld, declinesLate, noRule, noRule, wording{
 		sentence: "No pod on the node is being deleted yet.",
 		why:      "The group's taint has the effect NoSchedule, which helps only pods that are being deleted. The case continues as soon as there is such a pod.",
 		first:    nothingToDo,
 		then:     "Kubernetes deletes the pods when their tolerations for the unresponsive node expire, after 5 minutes by default. To fail over sooner, delete the pods without --force, or set the group's taint.effect to NoExecute.",
 	}},
-	ReasonNothingToMove: {infoOnce, perCase, alertHeld, noRule, noRule, wording{
+	ReasonNothingToMove: {infoOnce, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "The node has no workloads that need to fail over.",
 		why:      "A taint would have no effect. No volume is attached, and every pod tolerates the taint, has finished or belongs to a DaemonSet. The case continues if that changes.",
 		first:    nothingToDo,
 	}},
-	ReasonOffWhileReady: {warning, perOutage, alertHeld, "S11", "S2", wording{
+	ReasonOffWhileReady: {warning, perOutage, alertHeld, declines, "S11", "S2", wording{
 		sentence:     "The provider reported the machine as off while its node was healthy.",
 		why:          "The address leads to another machine, or the provider or its management path is faulty. Its Off readings prove nothing until it reports the machine as on again.",
 		first:        "Check that the configured address leads to this node's machine.",
 		then:         "If it does, restart or update the BMC. To repeat the reading, run nodefence check --config FILE.",
 		unresponsive: "If the node has become unresponsive, check the machine's power state yourself. Only if it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonTrustEnds: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTrustEnds: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The provider's TLS certificate expires soon.",
 		impact:   "After it expires, nodefence cannot use this provider to fence the machine.",
 		first:    "Renew the certificate, or the CA certificate that signed it.",
 	}},
-	ReasonSetting: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonSetting: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The provider needs an additional setting for this machine.",
 		impact:   "Readings work now, but nodefence could not prove the machine off after a failure.",
 		first:    "Add the setting that the message names.",
 		then:     "To verify it, run nodefence check --config FILE.",
 	}},
-	ReasonOpened: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonOpened: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node has become unresponsive.",
 		why:      "nodefence opens a case and queries the machine's power state.",
 		first:    nothingToDo,
 	}},
-	ReasonWentOff: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonWentOff: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The machine went off before its node missed a heartbeat.",
 		why:      "The power watch detected this, so the proof starts immediately. nodefence does not act until the node is unresponsive too.",
 		first:    nothingToDo,
 	}},
-	ReasonOutlived: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonOutlived: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The kubelet is sending heartbeats, although the machine was reported as off.",
 		why:      "The reading was false, which can happen while a BMC restarts. nodefence had not acted on it.",
 		first:    "If this happens often, update the BMC's firmware.",
 	}},
-	ReasonNodeNotReady: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonNodeNotReady: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "Kubernetes has marked the node NotReady.",
 		why:      "From now on, nodefence may act on the node if it has the required proof.",
 		first:    nothingToDo,
 	}},
-	ReasonVerdict: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonVerdict: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The verdict on the machine has changed.",
 		why:      "nodefence records every change of verdict.",
 		first:    nothingToDo,
 	}},
-	ReasonReleased: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonReleased: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The case is no longer held.",
 		why:      "The condition that blocked it has cleared.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOffIntended: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOffIntended: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is about to power off the machine.",
 		why:      "nodefence records its intent before it sends the command.",
 		impact:   "Everything that still runs on the machine stops. Its workloads fail over once it is proved off.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOffAccepted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOffAccepted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The provider accepted the power-off.",
 		why:      "This does not mean that the machine is off. nodefence proves that next.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOffRefused: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOffRefused: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The power-off command failed.",
 		why:      "nodefence retries, up to the configured number of attempts.",
 		impact:   "Failover is delayed until the machine is off.",
 		first:    "If the retries fail too, fix the error in the message or power the machine off yourself.",
 	}},
-	ReasonPowerOffLost: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOffLost: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence does not know whether its power-off command was sent.",
 		why:      "The controller that was sending the command stopped. nodefence reads the power state before it retries.",
 		impact:   "Failover may be delayed.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOnIntended: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOnIntended: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is about to power the machine back on.",
 		why:      "nodefence powered it off, and its workloads have left. nodefence records its intent before it sends the command.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOnAccepted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOnAccepted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The provider accepted the power-on.",
 		why:      "The node should send heartbeats soon.",
 		first:    nothingToDo,
 	}},
-	ReasonPowerOnRefused: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOnRefused: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The power-on command failed.",
 		why:      "nodefence retries, up to the configured number of attempts.",
 		impact:   "The node stays out of service until its machine starts.",
 		first:    "If the retries fail too, fix the error in the message or power the machine on yourself.",
 	}},
-	ReasonPowerOnLost: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonPowerOnLost: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence does not know whether its power-on command was sent.",
 		why:      "The controller that was sending the command stopped. nodefence reads the power state before it retries.",
 		impact:   "The node's return may be delayed.",
 		first:    nothingToDo,
 	}},
-	ReasonTaintIntended: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTaintIntended: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is about to taint the node.",
 		why:      "nodefence records its intent before it changes the Node.",
 		first:    nothingToDo,
 	}},
-	ReasonTaintWithdrawn: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTaintWithdrawn: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence cancelled the taint before applying it.",
 		why:      "The proof, or another condition for the taint, was no longer satisfied at the final safety check.",
 		impact:   "The node's workloads are not failing over yet.",
 		first:    nothingToDo,
 	}},
-	ReasonTaintApplied: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTaintApplied: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is fenced, and its workloads are failing over.",
 		why:      "nodefence applied the out-of-service taint. Kubernetes now deletes the node's pods and detaches its volumes.",
 		first:    nothingToDo,
 	}},
-	ReasonTaintAdopted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTaintAdopted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence found one of its taints without a case.",
 		why:      "The original case was deleted. A new case manages the taint, and removes it once the node is back.",
 		impact:   "The evidence for the taint is lost.",
 		first:    nothingToDo,
 	}},
-	ReasonFastLane: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonFastLane: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is speeding up the failover.",
 		why:      "The machine is proved off and the group sets taint.fast. nodefence immediately does what Kubernetes would do after its timeouts.",
 		first:    nothingToDo,
 	}},
-	ReasonEvacuated: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonEvacuated: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The workloads have left the node.",
 		why:      "Every pod that had to leave is gone, and its volumes are detached.",
 		first:    nothingToDo,
 	}},
-	ReasonMachineOn: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonMachineOn: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The machine is on again.",
 		why:      "Someone or something started it, and recovery begins.",
 		first:    nothingToDo,
 	}},
-	ReasonNodeReady: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonNodeReady: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is Ready again.",
 		why:      "The taint stays until the node is stable and no pod or volume needs the taint.",
 		first:    nothingToDo,
 	}},
-	ReasonRelapsed: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonRelapsed: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node became unresponsive again before the taint was removed.",
 		why:      "nodefence keeps the taint until the node is back and stable.",
 		impact:   "The node stays out of service.",
 		first:    "If the node does not come back, check the machine's console.",
 	}},
-	ReasonUntaintIntended: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonUntaintIntended: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is about to remove the taint.",
 		why:      "Either an operator requested it, or the node has rebooted and is stable, and no pod or volume needs the taint any more.",
 		impact:   "Pods can be scheduled on the node again once it is Ready.",
 		first:    nothingToDo,
 	}},
-	ReasonUntaintOverdue: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonUntaintOverdue: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is removing the taint although the cleanup is not verified.",
 		why:      "The node has been back for untaint.maxWait. Keeping the taint on a running node is dangerous too, because Kubernetes force-detaches its volumes.",
 		impact:   "Pods or volumes from before the failure may remain on the node, and their data may be inconsistent.",
 		first:    "Check the pods and volumes in the message before you rely on their data.",
 	}},
-	ReasonUntaintWithdrawn: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonUntaintWithdrawn: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence cancelled the removal of the taint.",
 		why:      "The node is no longer Ready, or the operator withdrew the request to remove the taint.",
 		impact:   "The node stays tainted and out of service.",
 		first:    nothingToDo,
 	}},
-	ReasonTaintGone: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonTaintGone: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The taint has been removed.",
 		why:      "Pods can be scheduled on the node again.",
 		first:    nothingToDo,
 	}},
-	ReasonClosedRecovered: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonClosedRecovered: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is back.",
 		why:      "The case is closed.",
 		first:    nothingToDo,
 	}},
-	ReasonClosedNodeDeleted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonClosedNodeDeleted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The Node object was deleted.",
 		why:      "There is no Node left to taint, so the case is closed.",
 		impact:   "Kubernetes force-deletes the node's pods even if the machine is running, so they could run twice.",
 		first:    "If the machine is still on, power it off now, before its volumes are used elsewhere.",
 	}},
-	ReasonClosedReplaced: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonClosedReplaced: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The Node was replaced by another with the same name.",
 		why:      "The evidence applied to the old Node, so the case is closed.",
 		first:    nothingToDo,
 	}},
-	ReasonClosedRestarted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonClosedRestarted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node has rebooted, but is not Ready.",
 		why:      "The evidence applied to the previous boot. nodefence opens a new case if the node is unresponsive.",
 		first:    nothingToDo,
 	}},
-	ReasonRequestGranted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonRequestGranted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence accepted an operator's request.",
 		why:      "The case records who made the request and why.",
 		impact:   "nodefence will act on the request.",
 		first:    "No action is needed if you expected this request.",
 	}},
-	ReasonRequestRefused: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonRequestRefused: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence refused an operator's request.",
 		why:      "The request conflicts with the evidence or with the state of the case.",
 		impact:   "The requested action was not taken.",
 		first:    "Read the reason for the refusal before you repeat the request.",
 		then:     "The message says whether --force can override it.",
 	}},
-	ReasonDeletionIntended: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonDeletionIntended: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "nodefence is about to delete the Node object.",
 		why:      "Its machine is off and is not expected to return, and no pod or volume needs the Node.",
 		impact:   "The node leaves the cluster.",
 		first:    nothingToDo,
 	}},
-	ReasonClosedTrusted: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonClosedTrusted: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node's provider is trusted again.",
 		why:      "The case is closed, or continues with new evidence if the node is still unresponsive.",
 		impact:   "nodefence can fence this node again.",
 		first:    nothingToDo,
 	}},
-	ReasonShutdownAnnounced: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonShutdownAnnounced: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The kubelet announced a graceful shutdown.",
 		why:      "The shutdown is planned. nodefence handles any remaining pods and volumes as it would after a failure.",
 		first:    nothingToDo,
 	}},
-	ReasonIll: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonIll: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is degraded, and nodefence is not draining it.",
 		why:      "The message says why the node is not being drained.",
 		impact:   "Its pods keep running on a node that has a problem.",
 		first:    "Repair the node.",
 		then:     "If other nodes have room for its pods, you can drain it yourself.",
 	}},
-	ReasonIllCordoned: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonIllCordoned: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is degraded, and nodefence has cordoned it.",
 		impact:   "Its pods are evicted for as long as the problem lasts.",
 		first:    "Repair the node.",
 		then:     "nodefence then uncordons it automatically. To override the cordon, run: kubectl uncordon NODE",
 	}},
-	ReasonIllDrainStuck: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonIllDrainStuck: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "Some pods have not left the degraded node.",
 		why:      "A PodDisruptionBudget blocks their eviction, or they do not terminate, have no owner or were created after the cordon.",
 		impact:   "These pods keep running on a node that has a problem.",
 		first:    "Move the pods yourself, or power the machine off.",
 		then:     "Deleting a pod moves it only if it has an owner that recreates it. Do not force-delete pods, because they may still be writing to their volumes.",
 	}},
-	ReasonWell: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonWell: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "The node is no longer degraded.",
 		why:      "nodefence has removed its cordon, if it had set one.",
 		first:    nothingToDo,
 	}},
-	ReasonDrainWaits: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonDrainWaits: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "This node's failure is blocking the drain of another node.",
 		why:      "Pods on the unresponsive node count as disrupted. If a PodDisruptionBudget covers pods on both nodes, Kubernetes refuses further evictions until it allows disruptions again.",
 		first:    "Do not force the drain, because that would evict the remaining replicas.",
 		then:     "The drain continues once the pods are running elsewhere. If this node's case is held, resolve the hold.",
 	}},
-	ReasonDetachAhead: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonDetachAhead: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence:     "Kubernetes is about to detach a volume from a machine that may be running.",
 		why:          "Six minutes after the last pod that uses a volume is gone, Kubernetes detaches the volume from a NotReady node, whatever the machine's state.",
 		impact:       "If the machine is running, two nodes could write to the volume and corrupt it.",
@@ -743,7 +743,7 @@ var reasonTable = map[Reason]reasonRow{
 		then:         "nodefence continues automatically once it is proved off.",
 		unresponsive: "If no provider can prove it, and only if you have verified that it is off, run: nodefence confirm-off NODE --reason WHY",
 	}},
-	ReasonDetachedUnproved: {neverHolds, perCase, noAlert, noRule, noRule, wording{
+	ReasonDetachedUnproved: {neverHolds, perCase, noAlert, noAnswer, noRule, noRule, wording{
 		sentence: "Kubernetes detached a volume from a machine that was not proved off.",
 		why:      "Kubernetes' timeout for the volume expired.",
 		impact:   "If the machine was running, two nodes may have written to the volume and corrupted it.",

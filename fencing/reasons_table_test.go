@@ -29,6 +29,9 @@ func TestReasonColumns(t *testing.T) {
 		if holds := row.severity != neverHolds; holds != (row.alert != noAlert) || !holds && row.grouping != perCase {
 			t.Errorf("%s: a reason has an alert if and only if it can hold a case, and only a hold can be grouped", r)
 		}
+		if row.answer < noAnswer || row.answer > declinesLate || (row.answer == noAnswer) != (row.severity == neverHolds) {
+			t.Errorf("%s: a reason has an answer for detectors if and only if it can hold a case", r)
+		}
 		// Entry.ToldForAll recognises a shared hold in a timeline by its lowered severity.
 		if row.grouping == perOutage && row.severity != warning {
 			t.Errorf("%s: only a warning can be grouped per outage", r)

@@ -177,7 +177,7 @@ func (b *Book) updateManagement(ctx context.Context, all []machineRequest, withM
 			continue
 		}
 		err := b.setConditions(ctx, b.Management.remediations(), a.remediation, to, withMessages)
-		if err != nil && !apierrors.IsNotFound(err) {
+		if err != nil && !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
 			failed = cmp.Or(failed, fmt.Errorf("update the FencingRemediation %s: %w", a.GetName(), err))
 		}
 	}
@@ -193,8 +193,8 @@ func (b *Book) managementOrders(node string) (orders []fencing.Order) {
 		if a.machine.node != node || !b.fresh(a) || b.mismatch(a) != "" {
 			continue
 		}
-		at := a.order(b.Clock.Ours).At
-		if at.After(a.firstRead) { // A fast clock must not carry a request into the next outage.
+		at := b.Clock.Ours(a.createdAt())
+		if at.After(a.firstRead) { // A fast clock must not make an old request look new.
 			at = a.firstRead
 		}
 		orders = append(orders, fencing.Order{By: "the MachineHealthCheck of Machine " + a.GetName(), At: at})

@@ -42,9 +42,10 @@ type Book struct {
 	Again     *zap.Logger // logs retried failures
 	// Wake queues a node.
 	Wake func(node string)
-	// Management is nil without Cluster API. Node looks up the Node that a Machine names.
+	// Management is nil without Cluster API.
 	Management *Management
-	Node       func(name string) (*corev1.Node, bool)
+	// Node looks up a cached Node.
+	Node func(name string) (*corev1.Node, bool)
 
 	informer cache.SharedIndexInformer
 	dirty    chan struct{}
@@ -86,15 +87,35 @@ func (b *Book) changed(o any) {
 	}
 }
 
-// updated ignores nodefence's own writes.
+// updated queues the node only if the change affects its orders. Any change may have made a status
+// update conflict, so that is repeated.
 func (b *Book) updated(was, is any) {
-	before, ok := was.(*unstructured.Unstructured)
-	after, too := is.(*unstructured.Unstructured)
-	if !ok || !too || (remediation{before}).active() == (remediation{after}).active() && (remediation{before}).node() == (remediation{after}).node() {
+	x, ok := was.(*unstructured.Unstructured)
+	y, too := is.(*unstructured.Unstructured)
+	if !ok || !too {
 		return
 	}
-	b.changed(was)
-	b.changed(is)
+	before, after := remediation{x}, remediation{y}
+	if before.active() != after.active() || before.node() != after.node() || hasAnswer(before.conditions()) != hasAnswer(after.conditions()) {
+		b.changed(was)
+		b.changed(is)
+	}
+	b.scheduleUpdate()
+}
+
+func (b *Book) scheduleUpdate() {
+	select {
+	case b.dirty <- struct{}{}:
+	default: // already signalled
+	}
+}
+
+func (b *Book) order(r remediation) fencing.Order {
+	var n *corev1.Node
+	if b.Node != nil {
+		n, _ = b.Node(r.node())
+	}
+	return r.order(n, b.Clock.Ours)
 }
 
 // Begin watches for requests until ctx ends. It returns once they are loaded, or after syncTimeout.
@@ -165,7 +186,7 @@ func (b *Book) forNode(node string) []remediation {
 func (b *Book) Orders(node string) (orders []fencing.Order) {
 	for _, r := range b.forNode(node) {
 		if r.active() {
-			orders = append(orders, r.order(b.Clock.Ours))
+			orders = append(orders, b.order(r))
 		}
 	}
 	return append(orders, b.managementOrders(node)...)
@@ -184,7 +205,7 @@ func (b *Book) Live(ctx context.Context, node string) (orders []fencing.Order) {
 			continue
 		}
 		if now := (remediation{u}); now.active() && now.node() == node {
-			orders = append(orders, now.order(b.Clock.Ours))
+			orders = append(orders, b.order(now))
 		}
 	}
 	return append(orders, b.managementOrders(node)...)
@@ -200,10 +221,7 @@ func (b *Book) Tell(node string, outcome func() Outcome) {
 		return
 	}
 	b.outcomes[node] = outcome()
-	select {
-	case b.dirty <- struct{}{}:
-	default: // already signalled
-	}
+	b.scheduleUpdate()
 }
 
 func (b *Book) outcome(node string) (to Outcome, known bool) {

@@ -25,8 +25,8 @@ type Outcome struct {
 	Reason, Message string
 	// Deletes is set if the Node may be deleted.
 	Deletes bool
-	// keepsSuccess leaves an earlier success in place.
-	keepsSuccess bool
+	// refuted is set if the case's proof was wrong. Nothing else revokes a success.
+	refuted bool
 	// keepsFinalizer is set while the node is Ready but still has nodefence's taint.
 	keepsFinalizer bool
 }
@@ -34,59 +34,89 @@ type Outcome struct {
 // Refused returns the outcome for a node that nodefence does not manage.
 func Refused(exists bool, why string) Outcome {
 	if !exists {
-		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name", keepsSuccess: true}
+		return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NodeNotFound", Message: "there is no Node with that name"}
 	}
 	return Outcome{Succeeded: metav1.ConditionFalse, Reason: "NotLookedAfter", Message: why}
 }
 
 // Of returns the outcome of a case. Success means that the node is fenced and its workloads have
-// left.
+// left. c must be the case that Decide returned for o.
 func Of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
 	if !o.Node.Exists {
 		return Refused(false, "")
 	}
-	to := of(p, c)
+	to := of(p, c, o)
 	to.Deletes = p.DeleteNodeAfter > 0 || slices.ContainsFunc(c.Requests, func(g fencing.Granted) bool { return g.Kind == fencing.RequestRetire && !g.Void })
 	to.keepsFinalizer = o.Node.Taint.Case != "" && o.Node.Ready == fencing.ReadyTrue
 	return to
 }
 
-func of(p fencing.Policy, c fencing.Case) Outcome {
-	tainted := !c.Taint.AppliedAt.IsZero() && c.Taint.RemovedAt.IsZero()
+func of(p fencing.Policy, c fencing.Case, o fencing.Observation) Outcome {
+	fenced, declined := fencing.JudgeOrders(p, c, o)
 	switch {
-	case c.Open() && tainted && !c.Taint.EvacuatedAt.IsZero() && c.State != fencing.Distrusted:
+	case fenced:
 		return Outcome{Succeeded: metav1.ConditionTrue, Reason: string(fencing.ReasonEvacuated), Message: "the node is fenced, and its workloads have left; see fencingcase " + c.Name}
+	case c.State == fencing.Distrusted:
+		return Outcome{Succeeded: metav1.ConditionFalse, Reason: c.State.String(), Message: c.Verdict.Message + "; see fencingcase " + c.Name, refuted: true}
 	case p.Mode == fencing.Observe:
 		return Outcome{Succeeded: metav1.ConditionFalse, Reason: string(fencing.ReasonObserveOnly), Message: fmt.Sprintf("group %s is in mode Observe, so nodefence changes nothing", p.Group)}
-	case c.Open() && c.Held():
-		return inProgress(string(c.Hold.Reason), "held: "+c.Hold.Message)
-	case c.Open() && tainted:
-		return inProgress(c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase "+c.Name)
-	case c.Open():
-		n := len(c.Timeline)
-		if n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn { // That entry says when the wait ends.
-			return inProgress(c.State.String(), c.Timeline[n-1].Message)
-		}
-		text, _ := c.Verdict.Reason.Text()
-		return inProgress(c.State.String(), fmt.Sprintf("%s See fencingcase %s.", text.Sentence, c.Name))
 	}
-	to := inProgress("KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes")
-	to.keepsSuccess = true
+	to := Outcome{Succeeded: metav1.ConditionUnknown}
+	if declined {
+		to.Succeeded = metav1.ConditionFalse
+	}
+	to.Reason, to.Message = progress(c, o)
 	return to
 }
 
-func inProgress(reason, message string) Outcome {
-	return Outcome{Succeeded: metav1.ConditionUnknown, Reason: reason, Message: message}
+// progress returns what the node is waiting for.
+func progress(c fencing.Case, o fencing.Observation) (reason, message string) {
+	n := len(c.Timeline)
+	switch {
+	case !c.Open() && !o.Lease.Exists:
+		return string(fencing.ReasonLeaseMissing), "the node has no Lease, so nodefence cannot tell whether its kubelet is running"
+	case !c.Open():
+		return "KubeletSpeaks", "the node's kubelet is sending heartbeats, and nodefence fences only unresponsive nodes"
+	case c.Held():
+		return string(c.Hold.Reason), fencing.HeldPrefix + c.Hold.Message
+	case !c.Taint.EvacuatedAt.IsZero():
+		return c.State.String(), "the node's workloads have left, and nodefence is powering its machine on; see fencingcase " + c.Name
+	case !c.Taint.AppliedAt.IsZero() && c.Taint.RemovedAt.IsZero():
+		return c.State.String(), "the node is fenced, and its workloads are failing over; see fencingcase " + c.Name
+	case n > 0 && c.Timeline[n-1].Reason == fencing.ReasonPoweredOn: // That entry says when the wait ends.
+		return c.State.String(), c.Timeline[n-1].Message
+	}
+	text, _ := c.Verdict.Reason.Text()
+	return c.State.String(), fmt.Sprintf("%s See fencingcase %s.", text.Sentence, c.Name)
 }
 
 // timedOutOutcome is reported to a detector that has stopped waiting.
-var timedOutOutcome = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it", keepsSuccess: true}
+var timedOutOutcome = Outcome{Succeeded: metav1.ConditionFalse, Reason: "TimedOut", Message: "the detector timed out; nodefence continues to handle the node according to its group, unless another fencing controller claims it"}
 
-// conditions returns a copy of has, updated with the outcome.
+// revoked is the reason of a success that was taken back.
+const revoked = string(fencing.ReasonContradiction)
+
+// hasSucceeded reports whether the conditions show a success, or one that was taken back.
+func hasSucceeded(conditions []metav1.Condition) bool {
+	c := apimeta.FindStatusCondition(conditions, succeeded)
+	return c != nil && (c.Status == metav1.ConditionTrue || c.Status == metav1.ConditionFalse && c.Reason == revoked)
+}
+
+// hasAnswer reports whether the conditions show a success or a failure.
+func hasAnswer(conditions []metav1.Condition) bool {
+	return apimeta.IsStatusConditionTrue(conditions, succeeded) || apimeta.IsStatusConditionFalse(conditions, succeeded)
+}
+
+// conditions returns a copy of has, updated with the outcome. Succeeded never returns to Unknown, and
+// a success is never forgotten, because they are the only record that NodeHealthCheck may have started
+// another remediator (S8).
 func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.Condition {
 	next := append([]metav1.Condition(nil), has...)
-	if to.keepsSuccess && apimeta.IsStatusConditionTrue(has, succeeded) {
-		return next
+	if hasSucceeded(has) {
+		if !to.refuted {
+			return next
+		}
+		to.Reason = revoked
 	}
 	set := func(kind string, status metav1.ConditionStatus, reason, message string) {
 		apimeta.SetStatusCondition(&next, metav1.Condition{Type: kind, Status: status, Reason: reason, Message: message, LastTransitionTime: now})
@@ -96,7 +126,9 @@ func (to Outcome) conditions(has []metav1.Condition, now metav1.Time) []metav1.C
 		under = metav1.ConditionTrue
 	}
 	set(processing, under, to.Reason, to.Message)
-	set(succeeded, to.Succeeded, to.Reason, to.Message)
+	if to.Succeeded != metav1.ConditionUnknown || !hasAnswer(has) {
+		set(succeeded, to.Succeeded, to.Reason, to.Message)
+	}
 	if to.Deletes {
 		set(deletion, metav1.ConditionTrue, "GroupDeletesNodes", "nodefence deletes the Node if its machine does not come back")
 	} else {

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -19,10 +20,12 @@ const (
 	timedOutAnnotation = "remediation.medik8s.io/nhc-timed-out"
 	// finalizer keeps a resource until nodefence has removed its taint.
 	finalizer = "nodefence.io/fencing-remediation"
+	// nodeHealthCheck is the only kind of owner that escalates from one remediator to the next.
+	nodeHealthCheck = "NodeHealthCheck"
 )
 
 // leaseHolderKinds are the owners that take the node's Lease, as KIND-NAME, before a request.
-var leaseHolderKinds = []string{"NodeHealthCheck", "MachineHealthCheck"}
+var leaseHolderKinds = []string{nodeHealthCheck, "MachineHealthCheck"}
 
 // remediation is a FencingRemediation.
 type remediation struct{ *unstructured.Unstructured }
@@ -44,15 +47,40 @@ func (r remediation) timedOut() bool { return r.GetAnnotations()[timedOutAnnotat
 
 func (r remediation) hasFinalizer() bool { return slices.Contains(r.GetFinalizers(), finalizer) }
 
-// order converts the request. ours maps API server time to the controller's clock.
-func (r remediation) order(ours func(time.Time) time.Time) fencing.Order {
-	at := ours(r.GetCreationTimestamp().Add(time.Second)) // The API server truncates to seconds.
-	for _, owner := range r.GetOwnerReferences() {
-		if slices.Contains(leaseHolderKinds, owner.Kind) {
-			return fencing.Order{By: owner.Kind + " " + owner.Name, Holder: owner.Kind + "-" + owner.Name, At: at}
-		}
+// createdAt returns the latest time at which the resource can have been created. The API server
+// truncates to seconds.
+func (r remediation) createdAt() time.Time { return r.GetCreationTimestamp().Add(time.Second) }
+
+// order converts the request for n, which may be nil. ours maps API server time to the controller's
+// clock.
+//
+// NodeHealthCheck runs one remediator at a time, under one Lease. It sets timedOutAnnotation before
+// it starts the next, unless the last one has succeeded (medik8s/node-healthcheck-operator dd444329,
+// internal/controller/nodehealthcheck_controller.go). After a success, its Lease may therefore
+// belong to another remediator (S8).
+func (r remediation) order(n *corev1.Node, ours func(time.Time) time.Time) fencing.Order {
+	order := fencing.Order{By: "FencingRemediation " + r.GetName(), At: ours(r.createdAt())}
+	owners := r.GetOwnerReferences()
+	i := slices.IndexFunc(owners, func(o metav1.OwnerReference) bool { return slices.Contains(leaseHolderKinds, o.Kind) })
+	if i < 0 {
+		return order
 	}
-	return fencing.Order{By: "FencingRemediation " + r.GetName(), At: at}
+	owner, conditions := owners[i], r.conditions()
+	escalates := owner.Kind == nodeHealthCheck
+	order.By = owner.Kind + " " + owner.Name
+	if !escalates || !hasSucceeded(conditions) {
+		order.Holder = owner.Kind + "-" + owner.Name
+	}
+	order.CurrentStep = escalates && !hasAnswer(conditions) && !claimedSince(n, r.createdAt())
+	return order
+}
+
+// claimedSince reports whether another controller has claimed n with a taint after the given time.
+// Such a taint is not left from an earlier step. Medik8s' remediators set timeAdded.
+func claimedSince(n *corev1.Node, since time.Time) bool {
+	return n != nil && slices.ContainsFunc(n.Spec.Taints, func(t corev1.Taint) bool {
+		return t.TimeAdded != nil && t.TimeAdded.After(since) && len(fencing.Recognise(map[string]string{t.Key: t.Value}, nil)) > 0
+	})
 }
 
 // conditions returns the status conditions, or nil if they are malformed.

@@ -51,11 +51,10 @@ func (b *Book) updateOne(ctx context.Context, r remediation, withMessages bool) 
 		if r.hasFinalizer() && !to.keepsFinalizer {
 			err = b.setFinalizers(ctx, r, slices.DeleteFunc(slices.Clone(r.GetFinalizers()), func(f string) bool { return f == finalizer }))
 		}
-	case !r.hasFinalizer():
+	case !r.hasFinalizer(): // The conditions follow when the watch delivers this change.
 		err = b.setFinalizers(ctx, r, append(slices.Clone(r.GetFinalizers()), finalizer))
-	}
-	if err == nil && r.GetDeletionTimestamp() == nil {
-		if r.timedOut() {
+	default:
+		if r.timedOut() && !to.refuted {
 			to = timedOutOutcome
 		}
 		err = b.setConditions(ctx, b.remediations(), r, to, withMessages)
@@ -71,13 +70,14 @@ func (b *Book) setFinalizers(ctx context.Context, r remediation, finalizers []st
 	return patch(ctx, b.remediations(), r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion(), "finalizers": finalizers}})
 }
 
+// setConditions writes the outcome, unless the resource has changed: a stale copy may lack an answer.
 func (b *Book) setConditions(ctx context.Context, in dynamic.ResourceInterface, r remediation, to Outcome, withMessages bool) error {
 	has := r.conditions()
 	next := to.conditions(has, metav1.NewTime(b.Clock.Now()))
 	if reflect.DeepEqual(has, next) || !withMessages && equalExceptMessages(has, next) {
 		return nil
 	}
-	return patch(ctx, in, r, map[string]any{"status": map[string]any{"conditions": next}}, "status")
+	return patch(ctx, in, r, map[string]any{"metadata": map[string]any{"resourceVersion": r.GetResourceVersion()}, "status": map[string]any{"conditions": next}}, "status")
 }
 
 func equalExceptMessages(has, next []metav1.Condition) bool {

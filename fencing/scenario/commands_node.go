@@ -2,6 +2,7 @@ package scenario
 
 import (
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
@@ -80,7 +81,7 @@ func (w *World) cmdNode(a *args) {
 		}
 	}
 	if by := ""; a.string("ordered", &by) {
-		w.orders = append(w.orders, fencing.Order{By: by, Holder: by, At: w.now})
+		w.orders = append(w.orders, fencing.Order{By: by, Holder: by, At: w.now, CurrentStep: strings.HasPrefix(by, "NodeHealthCheck")})
 	}
 	paused := a.string("paused", &w.node.Paused)
 	switch what := a.word(); what {

@@ -52,7 +52,8 @@ func (w *World) checkExempt(c fencing.Case, what string) {
 	}
 	claimed := slices.ContainsFunc(w.node.Claims, func(cl fencing.Claim) bool {
 		asks := slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.Holder != "" && o.Holder == cl.Holder })
-		return !asks && !slices.Contains(w.policy.IgnoreClaims, cl.By)
+		earlierStep := cl.By == "medik8s-remediation" && slices.ContainsFunc(w.orders, func(o fencing.Order) bool { return o.CurrentStep })
+		return !asks && !earlierStep && !slices.Contains(w.policy.IgnoreClaims, cl.By)
 	})
 	timedOut := c.State == fencing.Tainting && w.policy.ClaimTimeout > 0 && !c.ProvedOffAt.IsZero() && w.now.Sub(c.ProvedOffAt) >= w.policy.ClaimTimeout
 	if claimed && !forced(c) && !timedOut {

@@ -85,7 +85,7 @@ func TestClusterAPIAsks(t *testing.T) {
 	}
 }
 
-// What was asked before the node fell silent does not count, also by a clock that is ahead of ours.
+// A request from before the case counts only after a minute of NotReady, even if its cluster's clock is ahead.
 func TestClusterAPIAskedEarlier(t *testing.T) {
 	inWorld(t, func(w *world) {
 		w.skew = -time.Hour
@@ -93,10 +93,7 @@ func TestClusterAPIAskedEarlier(t *testing.T) {
 		ask()
 		w.run(time.Minute)
 		w.hang("node-1")
-		w.run(5 * time.Minute)
-		if w.state("node-1") != "Suspected" {
-			t.Error(w.describe())
-		}
+		w.expectEarlyOrderCounts()
 	})
 }
 

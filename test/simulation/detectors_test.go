@@ -19,8 +19,8 @@ import (
 // patientConfig leaves a machine that hangs alone for so long that only a detector makes the difference.
 var patientConfig = fenceConfig + "  powerOff: {startWithin: 0s, after: 1h}\n"
 
-// asksFor is what Medik8s' NodeHealthCheck does for an unhealthy node: it takes the node's Lease, and makes a
-// resource from the template (its internal/controller/resources/manager.go).
+// asksFor takes the node's Lease and creates a resource from the template, as medik8s/node-healthcheck-operator
+// dd444329 does for an unhealthy node (internal/controller/resources/manager.go).
 func (w *world) asksFor(node, detector string) {
 	now := metav1.NewMicroTime(time.Now())
 	holder, seconds := "NodeHealthCheck-"+detector, int32(660)
@@ -124,10 +124,9 @@ func TestDetectorAsks(t *testing.T) {
 	})
 }
 
-// In mode Confirm the order changes nothing, and its condition says what it waits for; in mode Observe it is refused, so
-// that the detector can try its next remediator.
+// Modes Confirm and Observe decline the order, so that the detector can try its next remediator.
 func TestDetectorIsForbidden(t *testing.T) {
-	for mode, want := range map[string]string{"Confirm": "Unknown PoweredOn", "Observe": "False ObserveOnly"} {
+	for mode, want := range map[string]string{"Confirm": "False PoweredOn", "Observe": "False ObserveOnly"} {
 		inWorld(t, func(w *world) {
 			w.config = strings.Replace(patientConfig, "mode: Fence", "mode: "+mode, 1)
 			w.onPowerOff = func(string, *machine) { t.Errorf("powered off in mode %s", mode) }
@@ -275,6 +274,6 @@ func TestDetectorsComeLater(t *testing.T) {
 		}
 		w.intercept(nil)
 		w.create(v1alpha1.FencingRemediations, remediationOf("node-2", "node-2"))
-		w.awaitTold(6*time.Minute, "node-2", "Succeeded", "Unknown KubeletSpeaks")
+		w.awaitTold(7*time.Minute, "node-2", "Succeeded", "False KubeletSpeaks")
 	})
 }

@@ -71,7 +71,8 @@ metadata: {name: node-healthcheck-operator-aggregation}
 roleRef: {apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: node-healthcheck-operator-aggregation}
 subjects: [{kind: ServiceAccount, name: node-healthcheck, namespace: default}]`
 
-// healthCheck plays NodeHealthCheck for one node, with the rights that it would have.
+// healthCheck simulates one step of medik8s/node-healthcheck-operator dd444329 for one node, with that operator's
+// permissions. test/simulation covers escalation.
 type healthCheck struct {
 	w      *World
 	node   string
