@@ -14,7 +14,7 @@ const maxManagementPaths = 8
 // Way is a management path to the machines of a group: a provider, and each machine's address for
 // that provider.
 type Way struct {
-	path       string // The path in the file of the mapping with provider and machine.
+	path       string // locates this entry in the configuration file
 	group      string
 	name       string
 	addressing *Addressing

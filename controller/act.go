@@ -82,8 +82,8 @@ func laneOf(dec fencing.Decision) queue.Lane {
 	return queue.Others
 }
 
-// runActions performs the actions in order. Alerts come first, so that they are raised even if a
-// later action fails.
+// runActions performs the actions in order. A failure does not stop the later ones, so alerts are
+// raised regardless.
 func (c *Controller) runActions(ctx context.Context, node string, a fleet.Assignment, dec fencing.Decision) error {
 	var errs []error
 	done := 0

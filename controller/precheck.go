@@ -155,7 +155,7 @@ func (c *Controller) stillIntended(kase fencing.Case) error {
 	}
 	if now.Name != kase.Name || now.State != kase.State || !now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt) ||
 		!now.PowerOn.IntendedAt.Equal(kase.PowerOn.IntendedAt) || !reflect.DeepEqual(now.Requests, kase.Requests) {
-		return fmt.Errorf("power-off of node %s: %w: its case has changed", kase.Node, errForbidden)
+		return fmt.Errorf("power command for node %s: %w: its case has changed", kase.Node, errForbidden)
 	}
 	return nil
 }

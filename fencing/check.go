@@ -18,8 +18,8 @@ type Violation struct {
 func (v Violation) Error() string { return v.Rule + ": " + v.Message }
 
 // Check is the final safety check before an action (S4). Any violation forbids the action. c must
-// be the stored case. The observation's Node and Lease, and its Workloads for ActionPowerOn and
-// ActionUntaint, must come directly from the API server, not from a cache.
+// be the stored case. The observation's Node and Lease, and its Workloads for ActionPowerOn,
+// ActionUntaint and ActionDeleteNode, must come directly from the API server, not from a cache.
 //
 // Check deliberately duplicates Decide's logic, and proves Off from the readings instead of the
 // streak's count, so that a single bug cannot pass both.
@@ -102,7 +102,7 @@ func (k *checker) checkTaint() {
 	k.requireNotRemoved()
 	k.require(k.o.Node.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", k.o.Node.BootID, k.c.BootID)
 	if !k.confirmedOff() {
-		k.requireBootEnded()
+		k.requireOffOrBootEnded()
 	}
 }
 

@@ -13,7 +13,7 @@ func (k *checker) checkNotReady() {
 	k.require(!n.Taint.Present, "S10", "the node already has an out-of-service taint")
 	k.require(n.BootID == k.c.BootID, "S11", "the node's boot ID is %q, but the case is for %q", n.BootID, k.c.BootID)
 	if !k.confirmedOff() {
-		k.requireBootEnded()
+		k.requireOffOrBootEnded()
 	}
 }
 

@@ -6,6 +6,17 @@ import (
 	"time"
 )
 
+// requireOffOrBootEnded requires proof that the machine is off, or that a watchdog has ended its
+// boot. A deletion needs requireProof instead (S15).
+func (k *checker) requireOffOrBootEnded() {
+	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == k.c.Verdict.Provider })
+	if i < 0 {
+		k.requireProof()
+		return
+	}
+	k.requireBootEnded(k.o.Sources[i])
+}
+
 // addNewReadings adds the readings that arrived after the case was stored, because any of them may
 // refute the proof (S4).
 func (k *checker) addNewReadings() {
@@ -103,8 +114,8 @@ func (k *checker) requireAwake(s Source, since time.Time, span time.Duration, ru
 			continue
 		}
 		k.require(s.ChassisOn, "S2", "%s: the chassis reports On", s.Provider)
-		known := !since.IsZero() && run[len(run)-1].AskedAt.Sub(since) >= awakeAfter
-		k.require(known || span >= awakeAfter, "S2",
+		known := !since.IsZero() && run[len(run)-1].AskedAt.Sub(since) >= bmcWarmUp
+		k.require(known || span >= bmcWarmUp, "S2",
 			"%s: the chassis always reports On, and the BMC may have restarted: it is only known to have been up since %s", s.Provider, since.UTC().Format(time.RFC3339))
 		return
 	}

@@ -1,16 +1,7 @@
 package fencing
 
-import "slices"
-
-// requireBootEnded requires proof that the machine is off or that a watchdog has ended its boot
-// (S17). A deletion needs requireProof instead (S15).
-func (k *checker) requireBootEnded() {
-	i := slices.IndexFunc(k.o.Sources, func(s Source) bool { return s.Watchdog && s.Provider == k.c.Verdict.Provider })
-	if i < 0 {
-		k.requireProof()
-		return
-	}
-	s := k.o.Sources[i]
+// requireBootEnded requires proof that the watchdog of source s has ended the boot (S17).
+func (k *checker) requireBootEnded(s Source) {
 	e, _ := k.newest(s)
 	w := e.Watchdog
 	k.require(k.o.Unaddressed+s.Unaddressed == "", "S1", "the machine cannot be queried: %s", k.o.Unaddressed+s.Unaddressed)

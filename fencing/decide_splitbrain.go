@@ -57,7 +57,7 @@ func (x Exposure) describe() string {
 }
 
 // watchExposure records what was running when the heartbeats stopped, and holds the case for ReasonSplitBrain if any
-// of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps go on.
+// of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps continue.
 func (d *decider) watchExposure() {
 	x := &d.c.Exposure
 	if s := d.c.State; s != Suspected && s != PoweringOffMachine || !d.c.ProvedOffAt.IsZero() || d.ourTaint() {

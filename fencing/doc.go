@@ -19,7 +19,7 @@
 //	check*                         the final safety check
 //	reasons*                       the text, severity, rule and alert of each reason
 //
-// A power loss goes through decide.go (the case opens), evidence_streak.go (Off readings
+// A power loss goes through decide.go (the case opens), evidence_offproof.go (Off readings
 // accumulate), verdict.go (they become a proof), decide_suspected.go (nothing blocks the case),
 // decide_taint.go (the taint is intended), check.go and check_proof.go (it is verified),
 // decide_tainted.go (the workloads leave) and decide_untaint.go (the node returns).

@@ -178,7 +178,7 @@ func (c *Case) endStreaks() {
 // enough: a machine can be reset without having been off.
 //
 // Without the veto, a proof needs a provider that knows the power state: it has just reported On,
-// or has been up for awakeAfter. A restarted BMC satisfies neither, so this protects even if the
+// or has been up for bmcWarmUp. A restarted BMC satisfies neither, so this protects even if the
 // veto was lifted wrongly.
 
 const (
@@ -213,7 +213,7 @@ func (w *Witness) noteAwake(e Evidence) {
 		w.AwakeSince = started
 	}
 	if e.Power == On && e.Match != IdentityMismatch {
-		w.AwakeSince = earliest(w.AwakeSince, e.AskedAt.Add(-awakeAfter))
+		w.AwakeSince = earliest(w.AwakeSince, e.AskedAt.Add(-bmcWarmUp))
 	}
 }
 
@@ -235,11 +235,11 @@ func (w *Witness) chassisDoubt() string {
 		since = earliest(since, w.AwakeSince)
 	}
 	awake := w.Streak.Last.Sub(since)
-	if !e.Hints.ChassisOn || awake >= awakeAfter {
+	if !e.Hints.ChassisOn || awake >= bmcWarmUp {
 		return ""
 	}
 	return fmt.Sprintf("the machine's chassis always reports On, so its BMC must have a known uptime of %s, but has only %s (set ignoreChassis to skip this wait)",
-		awakeAfter, max(0, awake).Round(time.Second))
+		bmcWarmUp, max(0, awake).Round(time.Second))
 }
 
 // noteChassis tracks whether the chassis keeps reporting On for a machine that is certainly off.

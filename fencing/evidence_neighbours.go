@@ -18,8 +18,8 @@ type Neighbours struct {
 	// Off counts the neighbours that are fenced, or are unresponsive and read Off. One fault may
 	// account for all of them.
 	Off int `json:"Off"`
-	// Living counts the healthy neighbours in the node's failure domain or, if it has none, in the
-	// cluster.
+	// Living counts the healthy neighbours in the node's failure domain or, if none is left there, in
+	// the cluster.
 	Living int `json:"Living"`
 	// AskedAt is when the latest completed round of queries to them began, or zero.
 	AskedAt time.Time `json:"AskedAt"`
@@ -39,7 +39,8 @@ func (n Neighbours) contradicted() bool { return n.Lying > 1 || n.Lying == 1 && 
 func (n Neighbours) needed() bool { return n.Off > 0 || n.Server && n.Living > 0 }
 
 // unverifiable reports whether the long proof window replaces that verification, because no healthy machine exists or
-// none has responded since then. It never does for a server that reports several machines as off: it could do so for ever.
+// none has responded after since. Waiting never verifies a server that reports several machines as off, because its fault may be
+// permanent.
 func (n Neighbours) unverifiable(since time.Time) bool {
 	asked := !n.AskedAt.IsZero() && !n.AskedAt.Before(since)
 	return n.needed() && (n.Living == 0 || asked && n.On+n.Lying+n.Pending == 0) && (!n.Server || n.Off == 0)

@@ -63,8 +63,8 @@ func (h PathRecord) WrongSince(n NodeFacts, l LeaseFacts) time.Time {
 	return h.OffSince
 }
 
-// awakeAfter is longer than a BMC needs after its own restart to learn its machine's power state.
-const awakeAfter = 10 * time.Minute
+// bmcWarmUp is longer than a BMC needs after its own restart to learn its machine's power state.
+const bmcWarmUp = 10 * time.Minute
 
 // TroubleAt returns when the reading shows that the provider may have restarted, or zero. Any failure but a rate limit
 // counts, because a restarting service may refuse connections, time out or return errors. Afterwards it may report a running
@@ -73,7 +73,7 @@ func (r Reading) TroubleAt() time.Time {
 	switch {
 	case r.Failed() && !r.Failure.Throttled:
 		return r.AnsweredAt
-	case r.Power == Off && r.Hints.Awake > 0 && r.Hints.Awake < awakeAfter:
+	case r.Power == Off && r.Hints.Awake > 0 && r.Hints.Awake < bmcWarmUp:
 		return r.AnsweredAt.Add(-r.Hints.Awake)
 	}
 	return time.Time{}

@@ -29,8 +29,8 @@ func (m *Manners) HTTP(endpoint string, cfg *tls.Config, maxBody int64, now func
 	return h
 }
 
-// Silent records that an endpoint timed out. Some endpoints respond only to the first request of a
-// connection, without announcing that they close it.
+// Silent records that an endpoint timed out. It disables keep-alive, because some endpoints respond
+// only to the first request of a connection, or enables it again if a new connection timed out too.
 func (m *Manners) Silent(endpoint string, h *HTTP) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -92,7 +92,7 @@ func (b *Statements) Doubted(node string) bool {
 }
 
 // Change calls change with a node's records, under the lock.
-func (b *Statements) Change(node string, change func(byProvider map[string]Statement)) {
+func (b *Statements) Change(node string, change func(byPath map[string]Statement)) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	known := b.of(node)

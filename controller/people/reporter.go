@@ -65,7 +65,7 @@ func eventType(s fencing.Severity) string {
 	return corev1.EventTypeWarning
 }
 
-// Alert reports a held case and its remedy (S14).
+// Alert reports an alert about a case, with its remedy (S14).
 func (p *Reporter) Alert(kase fencing.Case, e fencing.Entry) {
 	e.Message += ". " + e.Reason.Remedy(kase.Node)
 	p.Log.Log(level(e.Severity), "ALERT: "+e.Message, zap.String("node", kase.Node), zap.String("case", kase.Name),

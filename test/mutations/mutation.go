@@ -10,7 +10,7 @@ type mutation struct {
 type edit struct{ file, old, new string }
 
 const (
-	streakFile        = "fencing/evidence_streak.go"
+	streakFile        = "fencing/evidence_offproof.go"
 	checkFile         = "fencing/check.go"
 	proofFile         = "fencing/check_proof.go"
 	combineFile       = "fencing/verdict_combine.go"

@@ -45,7 +45,7 @@ var ofOne = []mutation{
 		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
 	}},
 	{"S1", "a BMC that says that it has just restarted", []edit{
-		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < awakeAfter:", "false:"},
+		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < bmcWarmUp:", "false:"},
 	}},
 	{"S2", "an On of a machine whose identity is not proved is a doubt", []edit{
 		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},
@@ -203,7 +203,7 @@ var ofOne = []mutation{
 	}},
 	{"S1", "nobody is called not Ready without proof", []edit{
 		{"fencing/decide_fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
-		{"fencing/check_fast.go", "\tif !k.confirmedOff() {\n\t\tk.requireBootEnded()\n\t}\n", ""},
+		{"fencing/check_fast.go", "\tif !k.confirmedOff() {\n\t\tk.requireOffOrBootEnded()\n\t}\n", ""},
 	}},
 	{"S1", "pods are not deleted by force without proof", []edit{
 		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind != VerdictOff", "false"},

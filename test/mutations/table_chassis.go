@@ -14,8 +14,8 @@ var ofChassis = []mutation{
 		{proofFile, "k.require(s.ChassisOn,", "k.require(true,"},
 	}},
 	{"S2", "without the chassis the BMC has to have looked at its machine", []edit{
-		{chassisFile, "if !e.Hints.ChassisOn || awake >= awakeAfter {", "if !e.Hints.ChassisOn || awake >= 0 {"},
-		{proofFile, "k.require(known || span >= awakeAfter,", "k.require(known || true,"},
+		{chassisFile, "if !e.Hints.ChassisOn || awake >= bmcWarmUp {", "if !e.Hints.ChassisOn || awake >= 0 {"},
+		{proofFile, "k.require(known || span >= bmcWarmUp,", "k.require(known || true,"},
 	}},
 	{"S2", "a BMC that was away for as long as a restart takes may have restarted", []edit{
 		{chassisFile, "e.AskedAt.Sub(last) >= shortestRestart ||", ""},

@@ -23,7 +23,7 @@ var ofEvidence = []mutation{
 	}},
 	{"S15", "nothing is deleted on a watchdog's word", []edit{
 		{"fencing/decide_retire.go", "return r.permitsDeletion", "return true"},
-		{checkWordFile, "k.requireProof()", "k.requireBootEnded()"},
+		{checkWordFile, "k.requireProof()", "k.requireOffOrBootEnded()"},
 	}},
 	{"S11", "an agent that speaks from a boot that was called ended", []edit{{watchdogFile, "later >= aliveRenewals", "later >= 200"}}},
 	{"S17", "a stale agent covers nothing", []edit{{watchdogFile, "!found && o.Node.Exists &&", "!found && false &&"}}},

@@ -16,8 +16,9 @@ import (
 )
 
 // A datagram consists of a kind, a nonce, a signature and the sender's node name. A request has a
-// zero signature, which makes it as long as its response and prevents amplification. A response
-// signs the whole request.
+// zero signature, so that it differs in length from its response only by the names, which prevents
+// amplification. A response signs the whole request. An excuse allows a node that cannot reach the
+// API server to keep running.
 const (
 	// greeting asks whether the peer is there, and plea asks for an excuse. longPlea asks for one after the API server has been
 	// unreachable for longer than patience; only that can be denied.

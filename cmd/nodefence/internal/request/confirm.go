@@ -49,7 +49,7 @@ one at a time.
 
 Exit status: 0 if every request was granted (one for each named node, or for each unresponsive
 node that matches the selector); 2 if a request was refused; 1 if a request could not be
-submitted, or nodefence did not respond in time.`,
+submitted, a named node was skipped, or nodefence did not respond in time.`,
 		Example: `  # Only after you have verified that the machine is off
   nodefence confirm-off node-3 --reason "rack 7 has no power, checked at the strip"
 
