@@ -116,7 +116,7 @@ func (v vm) strategy() string {
 // and strategies are those of kubevirt.io/api/core/v1; any other is Unknown.
 func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 	if i == nil {
-		return v.stopped()
+		return v.stopped(i)
 	}
 	switch i.Status.Phase {
 	case "", "Pending", "Scheduling", "Scheduled", "WaitingForSync":
@@ -141,7 +141,7 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 		if i.Status.Phase == "Failed" && v.strategy() == "RerunOnFailure" {
 			return fencing.PoweringOn, nil
 		}
-		return v.stopped()
+		return v.stopped(i)
 	case "Unknown":
 		return fencing.Unknown, providers.Problemf(fencing.Failed, "KubeVirt reports the state as unknown, because host node %s is unreachable", i.Status.NodeName)
 	}
@@ -150,7 +150,7 @@ func power(v vm, i *vmi) (fencing.PowerState, *providers.Problem) {
 
 // stopped returns the state of a machine without a running instance. It is Off only if KubeVirt
 // will not restart it.
-func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
+func (v vm) stopped(i *vmi) (fencing.PowerState, *providers.Problem) {
 	for _, r := range v.Status.StateChangeRequests {
 		if r.Action == "Start" {
 			return fencing.PoweringOn, nil
@@ -159,7 +159,12 @@ func (v vm) stopped() (fencing.PowerState, *providers.Problem) {
 	switch strategy := v.strategy(); strategy {
 	case "Always":
 		return fencing.PoweringOn, nil
-	case "Halted", "Manual", "RerunOnFailure", "Once":
+	case "Once":
+		// Only the finished instance keeps KubeVirt from starting another.
+		if i == nil || i.Metadata.DeletionTimestamp != "" {
+			return fencing.PoweringOn, nil
+		}
+	case "Halted", "Manual", "RerunOnFailure":
 	default:
 		return fencing.Unknown, providers.Problemf(fencing.Malformed, "the machine has the unrecognized run strategy %q; update nodefence", strategy)
 	}

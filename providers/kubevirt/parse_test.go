@@ -61,6 +61,20 @@ func TestPower(t *testing.T) {
 	}
 }
 
+// TestRunOnce checks that a machine with the strategy Once is off only while its finished instance remains.
+func TestRunOnce(t *testing.T) {
+	once := decoded[vm](t, `{"spec": {"runStrategy": "Once"}, "status": {"printableStatus": "Stopped"}}`)
+	for _, phase := range []string{"Succeeded", "Failed"} {
+		for deleted, want := range map[string]fencing.PowerState{"": fencing.Off, "2026-01-01T00:00:00Z": fencing.PoweringOn} {
+			var i vmi
+			i.Status.Phase, i.Metadata.DeletionTimestamp = phase, deleted
+			if got, doubt := power(once, &i); got != want {
+				t.Errorf("%s, deleted at %q: %s, %v; want %s", phase, deleted, got, doubt, want)
+			}
+		}
+	}
+}
+
 // TestLauncher: QEMU runs for as long as a container of its pod does.
 func TestLauncher(t *testing.T) {
 	for text, want := range map[string]bool{
@@ -84,7 +98,7 @@ func TestLauncher(t *testing.T) {
 // TestStopped has every state and run strategy of a machine of which nothing runs.
 func TestStopped(t *testing.T) {
 	for strategy, want := range map[string]fencing.PowerState{
-		`"runStrategy": "Halted"`: fencing.Off, `"runStrategy": "Manual"`: fencing.Off, `"runStrategy": "Once"`: fencing.Off,
+		`"runStrategy": "Halted"`: fencing.Off, `"runStrategy": "Manual"`: fencing.Off, `"runStrategy": "Once"`: fencing.PoweringOn,
 		`"runStrategy": "RerunOnFailure"`: fencing.Off, `"running": false`: fencing.Off,
 		`"runStrategy": "Always"`: fencing.PoweringOn, `"running": true`: fencing.PoweringOn,
 		`"runStrategy": "WaitAsReceiver"`: fencing.Unknown, `"runStrategy": ""`: fencing.Unknown, `"runStrategy": "Sometimes"`: fencing.Unknown,
