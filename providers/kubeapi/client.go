@@ -22,6 +22,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // maxBody bounds one response. The largest objects that drivers read have about 100 kB.
@@ -35,6 +36,31 @@ type Client struct {
 	raw       rest.Interface
 	transport *http.Transport
 	now       func() time.Time
+	// reading is set in the copy that serves one reading.
+	reading *reading
+}
+
+// reading is the state of one reading, whose requests are sequential. Its pauses are its own, because API Priority and
+// Fairness rejects single requests, not accounts.
+type reading struct {
+	budget providers.Budget
+	// askedAt is when the first successful request was sent.
+	askedAt time.Time
+}
+
+// send makes one call. As part of a reading, it waits out a rate limit.
+func (c *Client) send(ctx context.Context, what string, call func() error) error {
+	if c.reading == nil {
+		return Explain(what, call())
+	}
+	return throttle.Do(ctx, &c.reading.budget, "", func() error {
+		sent := c.now()
+		err := call()
+		if err == nil && c.reading.askedAt.IsZero() {
+			c.reading.askedAt = sent
+		}
+		return Explain(what, err)
+	})
 }
 
 func newClient(cfg *rest.Config, now func() time.Time) (*Client, error) {
@@ -89,9 +115,13 @@ func (c *Client) In(kind schema.GroupVersionResource, namespace string) dynamic.
 // Get reads one object and decodes it by the JSON tags of into.
 func (c *Client) Get(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, into any) error {
 	what := kind.Resource + " " + objectName(namespace, name)
-	o, err := c.In(kind, namespace).Get(ctx, name, metav1.GetOptions{})
+	var o *unstructured.Unstructured
+	err := c.send(ctx, what, func() (err error) {
+		o, err = c.In(kind, namespace).Get(ctx, name, metav1.GetOptions{})
+		return err
+	})
 	if err != nil {
-		return Explain(what, err)
+		return err
 	}
 	return Decode(what, o, into)
 }
@@ -114,9 +144,13 @@ const pageSize = 100
 func (c *Client) List(ctx context.Context, kind schema.GroupVersionResource, namespace, label string, visit func(*unstructured.Unstructured) error) error {
 	o := metav1.ListOptions{LabelSelector: label, Limit: pageSize}
 	for {
-		l, err := c.In(kind, namespace).List(ctx, o)
+		var l *unstructured.UnstructuredList
+		err := c.send(ctx, "list "+kind.Resource, func() (err error) {
+			l, err = c.In(kind, namespace).List(ctx, o)
+			return err
+		})
 		if err != nil {
-			return Explain("list "+kind.Resource, err)
+			return err
 		}
 		for i := range l.Items {
 			if err := visit(&l.Items[i]); err != nil {
@@ -140,11 +174,15 @@ func Decode(what string, o *unstructured.Unstructured, into any) error {
 
 // Patch applies a merge patch to an object or its subresource.
 func (c *Client) Patch(ctx context.Context, kind schema.GroupVersionResource, namespace, name string, fields map[string]any, subresources ...string) error {
+	what := "patch " + strings.Join(append([]string{kind.Resource}, subresources...), "/") + " " + objectName(namespace, name)
 	patch, err := json.Marshal(fields)
-	if err == nil {
-		_, err = c.In(kind, namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: fieldManager}, subresources...)
+	if err != nil {
+		return Explain(what, err)
 	}
-	return Explain("patch "+strings.Join(append([]string{kind.Resource}, subresources...), "/")+" "+objectName(namespace, name), err)
+	return c.send(ctx, what, func() error {
+		_, err := c.In(kind, namespace).Patch(ctx, name, types.MergePatchType, patch, metav1.PatchOptions{FieldManager: fieldManager}, subresources...)
+		return err
+	})
 }
 
 // Put sends a body to a subresource that returns no object.

@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // API is the operator-specific part of a driver.
@@ -111,12 +112,16 @@ func (*Driver) ManagedBy() string { return "the management cluster's API server"
 // Read reads the machine's objects.
 func (d *Driver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.front.Read(ctx, m, func(ctx context.Context) (providers.Said, error) {
-		_, found, err := d.find(ctx, m)
-		return providers.Said{Identity: found.Identity, Power: found.Power, Doubt: found.doubt(), Raw: found.Raw}, err
+		var r reading
+		_, found, err := d.find(ctx, m, &r)
+		return providers.Said{
+			Identity: found.Identity, Power: found.Power, Doubt: found.doubt(), Raw: found.Raw, AskedAt: r.askedAt, AnsweredAt: d.front.Now(),
+		}, err
 	})
 }
 
-func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machine, error) {
+// find reads the machine's objects. r is nil for a command, which starts over after a rate limit (S5).
+func (d *Driver) find(ctx context.Context, m providers.Machine, r *reading) (*Client, Machine, error) {
 	name, err := ParseName(d.name, m.Address, d.prefixes...)
 	switch {
 	case err != nil:
@@ -130,7 +135,9 @@ func (d *Driver) find(ctx context.Context, m providers.Machine) (*Client, Machin
 	if err != nil {
 		return nil, Machine{}, err
 	}
-	found, err := d.api.Find(ctx, c, name)
+	own := *c
+	own.reading = r
+	found, err := d.api.Find(ctx, &own, name)
 	var p *providers.Problem
 	if errors.As(err, &p) && ctx.Err() != nil && p.Kind != fencing.TimedOut {
 		err = ctx.Err() // a response cut off by the deadline would look malformed
@@ -195,8 +202,8 @@ func (d *Driver) PowerOn(ctx context.Context, m providers.Machine) error {
 
 func (d *Driver) command(ctx context.Context, m providers.Machine, op string, on bool) error {
 	return d.front.Command(ctx, m, op, func(ctx context.Context) error {
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
-			c, found, err := d.find(ctx, m)
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+			c, found, err := d.find(ctx, m, nil)
 			doubt := found.doubt()
 			return providers.Target{
 				Name: found.String(), Identity: found.Identity, Against: doubt,

@@ -62,7 +62,8 @@ func Explain(what string, err error) error {
 		return providers.Problemf(fencing.TimedOut, "%s: no complete response within the deadline", what)
 	case errors.As(err, &busy):
 		p := providers.Problemf(fencing.Busy, "%s: %v", what, busy)
-		p.Refused = true
+		p.Throttled = busy.status == http.StatusTooManyRequests
+		p.Refused = p.Throttled
 		p.RetryAfter = busy.after
 		return p
 	case errors.As(err, &tooLong):
@@ -84,7 +85,8 @@ func explainStatus(what string, answer apierrors.APIStatus) *providers.Problem {
 	s := answer.Status()
 	p := providers.Problemf(fencing.Failed, "%s: %s", what, s.Message)
 	p.Code = strconv.Itoa(int(s.Code))
-	p.Refused = true
+	// After a 5xx, such as a timeout, the write may still be stored.
+	p.Refused, p.Throttled = s.Code < http.StatusInternalServerError, s.Code == http.StatusTooManyRequests
 	switch s.Code {
 	case http.StatusUnauthorized:
 		p.Kind = fencing.Unauthorized

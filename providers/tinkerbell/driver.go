@@ -84,7 +84,10 @@ func (a *api) Find(ctx context.Context, c *kubeapi.Client, at kubeapi.Name) (kub
 	switch {
 	case m.Power == fencing.On:
 		a.forced.forget(bmc)
-	case m.Power == fencing.Off && !a.opts.TellsShutdown && !a.wasForced(ctx, c, bmc):
+	case m.Power == fencing.Off && !a.opts.TellsShutdown:
+		if forced, err := a.wasForced(ctx, c, bmc); forced || err != nil {
+			return m, err
+		}
 		m.Power = fencing.PoweringOff
 		m.Raw += ", which many versions also report while a machine is still shutting down (options.tellsShutdown)"
 	}
@@ -134,11 +137,14 @@ func (a *api) Switch(ctx context.Context, c *kubeapi.Client, m kubeapi.Machine, 
 
 // wasForced reports whether our forced power-off has completed, so that the machine cannot still be
 // shutting down.
-func (a *api) wasForced(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) bool {
+func (a *api) wasForced(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (bool, error) {
 	job, ok := a.forced.last(bmc, c.Now())
 	if !ok {
-		return false
+		return false, nil
 	}
 	s, err := jobStatus(ctx, c, bmc.Namespace, job)
-	return err == nil && s.is("Completed")
+	if err != nil && providers.ProblemOf(err).Throttled {
+		return false, err
+	}
+	return err == nil && s.is("Completed"), nil
 }

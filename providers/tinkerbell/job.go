@@ -25,7 +25,7 @@ func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action str
 		},
 	})
 	if kubeapi.IsLost(err) {
-		return "", withdraw(ctx, c, bmc, name)
+		return "", withdraw(ctx, c, bmc, name, err)
 	}
 	if err != nil {
 		return "", err
@@ -33,8 +33,10 @@ func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action str
 	waiting, cancel := context.WithTimeout(ctx, jobTimeout(ctx))
 	defer cancel()
 	for {
+		pause := minPoll
 		switch s, err := jobStatus(waiting, c, bmc.Namespace, name); {
 		case err != nil:
+			pause = max(pause, providers.ProblemOf(err).RetryAfter)
 		case s.is("Failed"):
 			f, _ := find(s.Conditions, "Failed")
 			return "", providers.Refusedf(fencing.Failed, "Tinkerbell's Job %s failed: %s; see its Task for details", name, f.Message)
@@ -43,22 +45,31 @@ func runJob(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, action str
 		}
 		select {
 		case <-waiting.Done():
-			return "", withdraw(ctx, c, bmc, name)
-		case <-time.After(minPoll):
+			return "", withdraw(ctx, c, bmc, name, providers.Problemf(fencing.TimedOut, "Tinkerbell did not start the Job in time: check that its Rufio component is running"))
+		case <-time.After(pause):
 		}
 	}
 }
 
-// withdraw deletes a Job that has not started.
-func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name string) error {
+// withdraw deletes a Job that is not known to have started, and returns cause with the outcome. Rufio may have started
+// it all the same, so the result is neither refused nor throttled, and the command is not repeated.
+func withdraw(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name, name string, cause error) error {
 	// Try briefly even after the deadline.
 	end, _ := ctx.Deadline()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), max(time.Until(end), 100*time.Millisecond))
 	defer cancel()
-	if err := c.Delete(ctx, jobs, bmc.Namespace, name); err != nil && !kubeapi.IsNotFound(err) {
-		return providers.Refusedf(fencing.TimedOut, "Tinkerbell did not start the Job %s/%s, and nodefence could not delete it (%v): delete it yourself, or it will run later", bmc.Namespace, name, err)
+	for {
+		err := c.Delete(ctx, jobs, bmc.Namespace, name)
+		if err == nil || kubeapi.IsNotFound(err) {
+			return providers.Problemf(providers.KindOf(cause), "%v. The Job %s could have run later, so nodefence deleted it", cause, name)
+		}
+		p := providers.ProblemOf(err)
+		pause := max(p.RetryAfter, maxPoll)
+		if !p.Throttled || pause >= time.Until(end) {
+			return providers.Problemf(providers.KindOf(cause), "nodefence could not delete the Job %s/%s: delete it yourself, or it will run later (%v; %v)", bmc.Namespace, name, cause, err)
+		}
+		time.Sleep(pause)
 	}
-	return providers.Refusedf(fencing.TimedOut, "Tinkerbell did not start the Job %s in time, so nodefence deleted it: check that Tinkerbell's Rufio component is running", name)
 }
 
 // jobTimeout returns how long to wait for a Job, leaving time to withdraw it.

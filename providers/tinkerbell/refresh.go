@@ -43,7 +43,7 @@ func refreshStatus(ctx context.Context, c *kubeapi.Client, bmc kubeapi.Name) (st
 			var m machine
 			err := c.Get(ctx, machines, bmc.Namespace, bmc.Object, &m)
 			if ctx.Err() != nil {
-				return status{}, providers.Problemf(fencing.TimedOut, "Tinkerbell did not query the BMC %s in time: check that its Rufio component is running and that proof.timeout is long enough", bmc)
+				return status{}, providers.Problemf(fencing.TimedOut, "Tinkerbell did not query the BMC %s in time: check that its Rufio component is running, and that --rufio-max-concurrent-reconciles and proof.timeout are high enough", bmc)
 			}
 			if err != nil {
 				return status{}, err
