@@ -26,6 +26,9 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, pr
 		if err != nil {
 			return err
 		}
+		for i := range hosts {
+			hosts[i].command = true
+		}
 		who := hosts[0]
 		if len(hosts) > 1 {
 			one, err := findOnHosts(ctx, hosts, w, d.queryUnbatched)

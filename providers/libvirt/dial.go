@@ -6,6 +6,8 @@ import (
 	"errors"
 	"io"
 	"net"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/skeema/knownhosts"
@@ -21,6 +23,8 @@ type access struct {
 	endpoint
 	creds       providers.Credentials
 	fingerprint string
+	// command is set for power commands, which are paced separately so that they cannot delay readings.
+	command bool
 }
 
 type dialer struct {
@@ -93,11 +97,42 @@ func (d dialer) overSSH(who access, raw net.Conn) (io.ReadWriter, error) {
 	if err != nil {
 		return nil, err
 	}
-	c, channels, requests, err := ssh.NewClientConn(raw, who.host, cfg)
+	greeting := &greetingRecorder{Conn: raw}
+	c, channels, requests, err := ssh.NewClientConn(greeting, who.host, cfg)
+	if err != nil && greeting.overloaded() {
+		p := providers.Refusedf(fencing.Busy, "%s dropped the SSH connection: too many logins are in progress (MaxStartups), or have failed (PerSourcePenalties)", who.host)
+		p.Throttled = true
+		return nil, p
+	}
 	if err != nil {
 		return nil, err
 	}
 	return ssh.NewClient(c, channels, requests).Dial("unix", d.opts.Socket)
+}
+
+// greetingRecorder keeps the first bytes from an SSH server. Package ssh discards any line before the version.
+type greetingRecorder struct {
+	net.Conn
+	mu    sync.Mutex // package ssh reads from its own goroutine
+	first []byte
+}
+
+func (g *greetingRecorder) Read(b []byte) (int, error) {
+	const maxGreeting = 32
+	n, err := g.Conn.Read(b)
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	g.first = append(g.first, b[:min(n, maxGreeting-len(g.first))]...)
+	return n, err
+}
+
+// overloaded reports whether the server sent OpenSSH's notice for a dropped connection (drop_connection in sshd.c),
+// in its older or newer wording. A connection that closes without it may mean a restart, so it is not a rate limit.
+func (g *greetingRecorder) overloaded() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	line := strings.TrimSpace(string(g.first))
+	return line == "Exceeded MaxStartups" || line == "Not allowed at this time"
 }
 
 func (d dialer) sshConfig(who access) (*ssh.ClientConfig, error) {

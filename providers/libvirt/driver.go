@@ -21,6 +21,13 @@ const name = "libvirt"
 // maxDomains bounds the domains of one batch.
 const maxDomains = 50
 
+// By default, sshd drops connections while 10 are unauthenticated (MaxStartups). This pace stays below that as long as
+// a login takes at most 2 seconds.
+const (
+	sshLoginsPerSecond = 2
+	sshLoginBurst      = 5
+)
+
 // About describes the driver.
 var About = providers.About{
 	Machines: "libvirt virtual machines on KVM or Xen hosts", Identity: "system UUID", PowerOff: true, PowerOn: true, Batch: true,
@@ -32,6 +39,10 @@ type driver struct {
 	opts   options
 	dialer dialer
 	batch  *providers.Batch[access, selector, domain]
+	// writeAccess shares one permission check among concurrent surveys of a host.
+	writeAccess *providers.Batch[access, struct{}, fencing.Access]
+	// sshLogins paces the connections to each SSH server. While readings wait, more of them share a connection.
+	sshLogins providers.Budget
 }
 
 // New returns the driver for a provider. It opens no connection.
@@ -40,9 +51,10 @@ func New(s providers.Settings) (providers.Driver, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}}
+	d := &driver{opts: o, dialer: dialer{opts: o, tls: s.TLS}, sshLogins: providers.Budget{PerSecond: sshLoginsPerSecond, Burst: sshLoginBurst}}
 	d.front = providers.Front{Provider: s.Name, Driver: name, Now: s.Now, Address: d.CheckAddress}
 	d.batch = &providers.Batch[access, selector, domain]{Ask: d.queryHost, Most: maxDomains}
+	d.writeAccess = &providers.Batch[access, struct{}, fencing.Access]{Ask: d.queryWriteAccess, Most: 2}
 	return d, nil
 }
 
@@ -173,14 +185,20 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 	if powerOff && one.transient {
 		a = fencing.Access{PowerOff: fencing.Denied, Account: transientAdvice}
 	} else if powerOff {
-		hosts, _, _ := d.locate(m) // the reading has validated m
-		if s, err := d.open(ctx, hostOf(hosts, one)); err == nil {
-			a = s.writeAccess()
-			s.close()
-		}
+		hosts, _, _ := d.locate(m)                                    // the reading has validated m
+		a, _ = d.writeAccess.Get(ctx, hostOf(hosts, one), struct{}{}) // unknown after an error
 	}
 	a.TrustedUntil = one.until
 	return r, a
+}
+
+func (d *driver) queryWriteAccess(ctx context.Context, who access, _ []struct{}) (map[struct{}]fencing.Access, error) {
+	s, err := d.open(ctx, who)
+	if err != nil {
+		return nil, err
+	}
+	defer s.close()
+	return map[struct{}]fencing.Access{{}: s.writeAccess()}, nil
 }
 
 // hostOf returns the host that reported the domain.

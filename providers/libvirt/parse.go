@@ -165,7 +165,8 @@ func merge(results []domain) (domain, error) {
 	for i := range results {
 		d := &results[i]
 		if d.err != nil {
-			if providers.KindOf(d.err) != fencing.NotFound {
+			// A rate limit must not hide another host's failure, which may mean a restart (S1).
+			if providers.KindOf(d.err) != fencing.NotFound && (hostErr == nil || providers.ProblemOf(hostErr).Throttled) {
 				hostErr = d.err
 			}
 			continue

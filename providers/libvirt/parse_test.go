@@ -227,3 +227,14 @@ func TestUUID(t *testing.T) {
 		t.Errorf("%s %s %d: %v", d.name, d.uuid, d.id, err)
 	}
 }
+
+func TestRateLimitHidesNoFailure(t *testing.T) {
+	throttled := domain{err: &providers.Problem{Kind: fencing.Busy, Throttled: true}}
+	down := domain{err: providers.Problemf(fencing.Unreachable, "down")}
+	off := domain{state: shutoff, reason: shutoffDestroyed}
+	for _, hosts := range [][]domain{{throttled, down, off}, {off, down, throttled}} {
+		if _, err := merge(hosts); providers.KindOf(err) != fencing.Unreachable {
+			t.Errorf("%+v", err)
+		}
+	}
+}

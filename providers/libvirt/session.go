@@ -3,10 +3,12 @@ package libvirt
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // selector identifies a domain by the configured name or UUID (system), or else by the Node's UUID.
@@ -19,11 +21,19 @@ type session struct {
 	conn connection
 }
 
-// open connects, authenticates and opens the hypervisor's URI.
+// open connects, authenticates and opens the hypervisor's URI. It waits out the SSH server's connection limit.
 func (d *driver) open(ctx context.Context, who access) (*session, error) {
-	conn, err := d.dialer.dial(ctx, who)
+	budget := &providers.Budget{} // libvirtd queues excess connections, and needs no pacing
+	if who.by == overSSH {
+		budget = &d.sshLogins
+	}
+	var conn connection
+	err := throttle.Do(ctx, budget, fmt.Sprint(who.host, who.command), func() (err error) {
+		conn, err = d.dialer.dial(ctx, who)
+		return explain(ctx, who.endpoint, err, who.creds.Password)
+	})
 	if err != nil {
-		return nil, explain(ctx, who.endpoint, err, who.creds.Password)
+		return nil, err
 	}
 	s := &session{link: newLink(conn), at: who.endpoint, conn: conn}
 	if err := s.handshake(); err != nil {

@@ -2,6 +2,10 @@
 // driver that libvirt brings along, whose domains live in its memory alone, and an SSH
 // server in front of it that plays what a healthy daemon never does.
 //
+// The daemon (libvirt 9.0.0 in Debian 12) enforces its own limits. The SSH server follows drop_connection in OpenSSH 10's
+// sshd.c. Its EnforceLimits models the default MaxStartups on a host where a login takes 2 seconds, and drops every
+// connection above 10, where sshd begins by dropping 30%.
+//
 // What must not live here: expectations. Those are the drivers'.
 package libvirthost
 

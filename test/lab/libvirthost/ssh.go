@@ -5,6 +5,7 @@ import (
 	"crypto/ed25519"
 	"crypto/rand"
 	"errors"
+	"io"
 	"net"
 	"path/filepath"
 	"sync"
@@ -12,6 +13,8 @@ import (
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Account may log in by SSH.
@@ -26,6 +29,7 @@ type Account struct {
 // SSH is an SSH server that forwards to a daemon's sockets, as OpenSSH does. On its host they
 // are in the usual place. Start it with [Daemon.ServeSSH].
 type SSH struct {
+	quota.Limits
 	daemon   *Daemon
 	accounts []Account
 	listener net.Listener
@@ -138,6 +142,10 @@ func (s *SSH) accept() {
 
 func (s *SSH) serve(conn net.Conn) {
 	defer func() { _ = conn.Close() }()
+	if s.Take("MaxStartups", quota.Bucket{Size: 10, Refill: 10, Every: 2 * time.Second}) > 0 {
+		_, _ = io.WriteString(conn, "Not allowed at this time\r\n")
+		return
+	}
 	c, channels, requests, err := ssh.NewServerConn(conn, s.config)
 	if err != nil {
 		return
