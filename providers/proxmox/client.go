@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 // maxBody bounds one response. The cluster's list has about 500 bytes per virtual machine.
@@ -28,20 +29,34 @@ type client struct {
 	http *providers.HTTP
 	who  access
 	now  func() time.Time
+	// retries is set if requests wait out a rate limit. Commands leave it nil, and start over instead (S5).
+	retries *providers.Budget
 }
 
-func (d *driver) newClient(who access) (*client, error) {
+func (d *driver) newClient(who access, retries *providers.Budget) (*client, error) {
 	cfg, err := d.tls.Config(providers.Machine{Fingerprint: who.fingerprint})
 	if err != nil {
 		return nil, providers.Problemf(fencing.Misconfigured, "tls: %v", err)
 	}
-	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, now: d.front.Now}, nil
+	return &client{http: providers.NewHTTP(cfg, maxBody, d.front.Now), who: who, now: d.front.Now, retries: retries}, nil
 }
 
 func (api *client) close() { api.http.Close() }
 
-// request sends one request and decodes the response's data field into data.
-func (api *client) request(ctx context.Context, method, path string, data any) (providers.Answer, error) {
+// request is send, repeated after a rate limit if the client allows it.
+func (api *client) request(ctx context.Context, method, path string, data any) (a providers.Answer, err error) {
+	if api.retries == nil {
+		return api.send(ctx, method, path, data)
+	}
+	err = throttle.Do(ctx, api.retries, api.who.host, func() error {
+		a, err = api.send(ctx, method, path, data)
+		return err
+	})
+	return a, err
+}
+
+// send sends one request and decodes the response's data field into data.
+func (api *client) send(ctx context.Context, method, path string, data any) (providers.Answer, error) {
 	r := providers.Request{Method: method, URL: "https://" + api.who.host + "/api2/json" + path, Header: http.Header{
 		// https://pve.proxmox.com/wiki/Proxmox_VE_API#API_Tokens
 		"Authorization": {"PVEAPIToken=" + api.who.creds.Username + "=" + api.who.creds.Password},

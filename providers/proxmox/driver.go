@@ -11,6 +11,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const name = "proxmox"
@@ -41,7 +42,7 @@ func New(s providers.Settings) (providers.Driver, error) {
 }
 
 func (d *driver) fetchCluster(ctx context.Context, who access, _ []struct{}) (map[struct{}]cluster, error) {
-	api, err := d.newClient(who)
+	api, err := d.newClient(who, &providers.Budget{})
 	if err != nil {
 		return nil, err
 	}
@@ -79,7 +80,7 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 		if err != nil {
 			return said, err
 		}
-		api, err := d.newClient(who)
+		api, err := d.newClient(who, &providers.Budget{})
 		if err != nil {
 			return said, err
 		}
@@ -154,12 +155,12 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, verb stri
 		if err != nil {
 			return err
 		}
-		api, err := d.newClient(who)
+		api, err := d.newClient(who, nil)
 		if err != nil {
 			return err
 		}
 		defer api.close()
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			s, err := d.lookup(ctx, api, w, ownCluster)
 			power, _ := s.power()
 			return providers.Target{

@@ -44,5 +44,6 @@ func statusProblem(path string, a providers.Answer, now time.Time) *providers.Pr
 	}
 	p := providers.Problemf(kind, "%s: %d %s%s", path, a.Status, providers.CleanRaw(message), advice)
 	p.Refused, p.RetryAfter = a.Status < 500, providers.RetryAfter(a.Header, now)
+	p.Throttled = a.Status == 429 // from a reverse proxy: pveproxy queues connections instead
 	return p
 }

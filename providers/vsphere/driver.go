@@ -16,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const name = "vsphere"
@@ -88,10 +89,13 @@ func (d *driver) read(ctx context.Context, m providers.Machine) (fencing.Reading
 	return r, who, v
 }
 
+// fetchBatch starts over after a rate limit, so that the search is no older than the reading.
 func (d *driver) fetchBatch(ctx context.Context, who access, uuids []string) (found map[string]vm, err error) {
-	err = d.sessions.with(ctx, who, func(l *link) error {
-		found, err = l.lookup(ctx, uuids)
-		return err
+	err = throttle.Do(ctx, &providers.Budget{}, who.host, func() error {
+		return d.sessions.with(ctx, who, func(l *link) error {
+			found, err = l.lookup(ctx, uuids)
+			return err
+		})
 	})
 	return found, err
 }
@@ -133,7 +137,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op string, se
 		}
 		// The command is resent if vCenter rejected it for an expired session.
 		return d.sessions.with(ctx, who, func(l *link) error {
-			return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+			return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 				v, err := l.lookupOne(ctx, uuid)
 				power, _ := v.power()
 				off := slices.Contains(to, fencing.Off)

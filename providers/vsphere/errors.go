@@ -7,6 +7,8 @@ import (
 	"net/http"
 	"net/url"
 	"reflect"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -89,9 +91,13 @@ func (e *statusError) Error() string { return fmt.Sprintf("HTTP %d", e.status) }
 func (e *statusError) problem(what string) *providers.Problem {
 	p := &providers.Problem{Kind: fencing.Failed, Code: transportFailure, RetryAfter: e.after, Text: fmt.Sprintf("%s: HTTP %d", what, e.status)}
 	switch {
-	case e.status == http.StatusTooManyRequests, e.status >= http.StatusBadGateway:
-		p.Kind = fencing.Busy
-		p.Text += ": vCenter is starting, or its API is down"
+	case e.status == http.StatusTooManyRequests:
+		p.Kind, p.Code, p.Throttled, p.Refused = fencing.Busy, strconv.Itoa(e.status), true, true
+		p.Text += ": a rate limit was exceeded"
+	case e.status >= http.StatusBadGateway:
+		// The session stays open, because vCenter may have no room for another.
+		p.Kind, p.Code = fencing.Busy, strconv.Itoa(e.status)
+		p.Text += ": vCenter is starting, has reached its session limit, or its API is down"
 	case e.location != "":
 		p.Text += fmt.Sprintf(" redirects to %s; nodefence does not send credentials to another host: set the machine's address to the right host", e.location)
 	case e.status == http.StatusNotFound:
@@ -106,10 +112,12 @@ func taskProblem(what string, f types.LocalizedMethodFault, secret string) *prov
 }
 
 func faultProblem(what string, fault any, message, secret string) *providers.Problem {
-	p := &providers.Problem{Kind: fencing.Failed, Code: "Fault", Refused: true, Text: what + ": "}
+	p := &providers.Problem{Kind: fencing.Failed, Code: "Fault", Text: what + ": "}
 	if fault != nil {
 		p.Code = reflect.Indirect(reflect.ValueOf(fault)).Type().Name()
 	}
+	// These faults do not show how far the host got.
+	p.Refused = !slices.Contains([]string{"Fault", "SystemError", "HostCommunication", "Timedout"}, p.Code)
 	p.Text += p.Code
 	if message != "" {
 		p.Text += ": " + strings.TrimSuffix(message, ".")

@@ -193,7 +193,7 @@ func (s *sessions) release(e *session, err error) {
 	}
 }
 
-// reusable reports whether an error shows that vCenter responded and still knows the session.
+// reusable reports whether the session and its connections may still be valid after an error.
 func reusable(err error) bool {
 	var p *providers.Problem
 	return errors.As(err, &p) && p.Code != transportFailure && p.Code != notAuthenticated

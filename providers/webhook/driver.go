@@ -10,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/throttle"
 )
 
 const name = "webhook"
@@ -59,7 +60,13 @@ func (d *driver) Survey(ctx context.Context, m providers.Machine, powerOff bool)
 			return said, err
 		}
 		defer h.Close()
-		a, web, err := d.send(ctx, h, m, requestBody{Action: "status"})
+		var a responseBody
+		var web providers.Answer
+		// The pause is not shared with other readings, because the endpoint may limit each machine separately.
+		err = throttle.Do(ctx, &providers.Budget{}, m.Address, func() error {
+			a, web, err = d.send(ctx, h, m, requestBody{Action: "status"})
+			return err
+		})
 		if err != nil {
 			return said, err
 		}
@@ -96,7 +103,7 @@ func (d *driver) command(ctx context.Context, m providers.Machine, op, action st
 			return err
 		}
 		defer h.Close()
-		return providers.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
+		return throttle.Switch(ctx, m, func(ctx context.Context) (providers.Target, error) {
 			a, _, err := d.send(ctx, h, m, requestBody{Action: "status"})
 			power, _ := a.state()
 			return providers.Target{

@@ -172,6 +172,7 @@ func statusProblem(web providers.Answer, c providers.Credentials, now time.Time)
 		p.Text += ": " + providers.CleanRaw(providers.WithoutSecrets(said.Error, c.Password))
 	}
 	p.RetryAfter = providers.RetryAfter(web.Header, now)
-	p.Refused = ok
+	p.Refused = ok && web.Status < http.StatusInternalServerError
+	p.Throttled = web.Status == http.StatusTooManyRequests
 	return p
 }

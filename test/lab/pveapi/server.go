@@ -3,6 +3,10 @@
 // machines, which are told of, stopped and started, with the statuses and words that the real
 // one has, for who has a token with the privileges.
 //
+// Sources: qemu-server 9.2.6 (PVE/API2/Qemu.pm, PVE/QemuServer.pm) and pve-http-server 6.0.5 (PVE/APIServer/AnyEvent.pm).
+// Proxmox VE has no rate limit: its workers handle one request at a time, and excess connections wait. This server
+// likewise handles one request at a time. EnforceLimits adds a reverse proxy's rate limit.
+//
 // What lives here: a well-behaved API. What must not: faults; a test plays those by
 // Server.Intercept.
 package pveapi
@@ -18,6 +22,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Token is an API token.
@@ -50,6 +57,7 @@ func (c Call) Command() bool { return c.Method == http.MethodPost }
 
 // Server is the API on loopback, as any node of the cluster gives it.
 type Server struct {
+	quota.Limits
 	http   *httptest.Server
 	tokens []Token
 
@@ -148,6 +156,10 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	intercept := s.intercept
 	s.mu.Unlock()
 	if intercept != nil && intercept(w, r) {
+		return
+	}
+	if s.Take("proxy", quota.Bucket{Size: 60, Refill: 60, Every: time.Second}) > 0 {
+		w.WriteHeader(http.StatusTooManyRequests)
 		return
 	}
 	i := slices.IndexFunc(s.tokens, func(t Token) bool {

@@ -14,6 +14,7 @@ import (
 	"regexp"
 	"slices"
 	"sync"
+	"time"
 
 	"github.com/vmware/govmomi/simulator"
 	"github.com/vmware/govmomi/simulator/vpx"
@@ -22,6 +23,7 @@ import (
 	"github.com/vmware/govmomi/vim25/types"
 
 	"github.com/nodefence/nodefence/test/lab"
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Account may log in.
@@ -47,16 +49,18 @@ type Call struct {
 
 // Server is a vCenter on loopback. Start it with [Start].
 type Server struct {
+	quota.Limits
 	model    *simulator.Model
 	http     *httptest.Server
 	accounts []Account
 	vms      []*machineVM
 	closed   sync.Once
 
-	mu        sync.Mutex // guards all below
-	calls     []Call
-	intercept func(http.ResponseWriter, *http.Request, Call) bool
-	sessions  map[string]bool // the cookies that are good
+	mu            sync.Mutex // guards all below
+	calls         []Call
+	intercept     func(http.ResponseWriter, *http.Request, Call) bool
+	sessions      map[string]bool // the cookies that are good
+	otherSessions int
 }
 
 // Start starts a server.
@@ -150,6 +154,22 @@ func (s *Server) ForgetSessions() {
 	clear(s.sessions)
 }
 
+// MaxSessions is the default of config.vmacore.soap.maxSessionCount.
+const MaxSessions = 3000
+
+// OccupySessions sets how many sessions other clients hold.
+func (s *Server) OccupySessions(n int) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.otherSessions = n
+}
+
+func (s *Server) full() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.sessions)+s.otherSessions >= MaxSessions
+}
+
 var methodForm = regexp.MustCompile(`<Body[^>]*><(\w+)`)
 
 // serve is the door: it notes each call, and keeps the book of sessions.
@@ -167,6 +187,14 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request) {
 	intercept := s.intercept
 	s.mu.Unlock()
 	if intercept != nil && intercept(w, r, c) {
+		return
+	}
+	if s.Take("proxy", quota.Bucket{Size: 200, Refill: 200, Every: time.Second}) > 0 {
+		w.WriteHeader(http.StatusTooManyRequests)
+		return
+	}
+	if c.Method == "Login" && s.full() {
+		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}
 	cookie, err := r.Cookie(soap.SessionCookieName)

@@ -1,5 +1,5 @@
 // Package webhookapi is an endpoint as docs/providers/webhook.md describes it, written from that page
-// and not from the driver.
+// (protocol version 1) and not from the driver. The protocol sets no rate; EnforceLimits allows 20 requests a second.
 //
 // What must not live here: faults; a test plays those by Server.Intercept.
 package webhookapi
@@ -12,12 +12,15 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
+	"math"
 	"net/http"
 	"net/http/httptest"
 	"strconv"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/nodefence/nodefence/test/lab/internal/quota"
 )
 
 // Key is one that the endpoint knows.
@@ -44,10 +47,12 @@ type Call struct {
 
 // Server is an endpoint on loopback.
 type Server struct {
+	quota.Limits
 	http *httptest.Server
 	keys []Key
 
 	mu        sync.Mutex
+	now       func() time.Time
 	machines  map[string]Machine
 	nonces    map[string]bool
 	calls     []Call
@@ -56,9 +61,17 @@ type Server struct {
 
 // Start starts an endpoint that knows these keys.
 func Start(keys ...Key) *Server {
-	s := &Server{keys: keys, machines: map[string]Machine{}, nonces: map[string]bool{}}
+	s := &Server{keys: keys, now: time.Now, machines: map[string]Machine{}, nonces: map[string]bool{}}
 	s.http = httptest.NewTLSServer(s)
 	return s
+}
+
+// EnforceLimits turns on the rate limit. The endpoint also uses the clock now for signatures.
+func (s *Server) EnforceLimits(now func() time.Time) {
+	s.Limits.EnforceLimits(now)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.now = now
 }
 
 // URL is the endpoint's.
@@ -123,19 +136,23 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if intercept != nil && intercept(w, r, c) {
 		return
 	}
+	if wait := s.Take(c.key.Name, quota.Bucket{Size: 20, Refill: 20, Every: time.Second}); wait > 0 {
+		w.Header().Set("Retry-After", strconv.Itoa(int(math.Ceil(wait.Seconds()))))
+		c.Status = http.StatusTooManyRequests
+	}
 	if c.Status != http.StatusOK {
 		w.WriteHeader(c.Status)
 		_, _ = io.WriteString(w, `{"error": "refused"}`)
 		return
 	}
 	s.mu.Lock()
-	m := s.machines[c.Machine]
+	m, now := s.machines[c.Machine], s.now()
 	if power := map[string]string{"on": "On", "off": "Off"}[c.Action]; power != "" {
 		m.Power = power
 		s.machines[c.Machine] = m
 	}
 	s.mu.Unlock()
-	s.Answer(w, c, m, time.Now())
+	s.Answer(w, c, m, now)
 }
 
 // judge gives the status of the answer.
@@ -149,7 +166,7 @@ func (s *Server) judge(r *http.Request, body []byte, c *Call) int {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if c.key.Name == "" || time.Since(time.Unix(seconds, 0)).Abs() > time.Minute || s.nonces[c.Nonce] {
+	if c.key.Name == "" || s.now().Sub(time.Unix(seconds, 0)).Abs() > time.Minute || s.nonces[c.Nonce] {
 		return http.StatusUnauthorized
 	}
 	s.nonces[c.Nonce] = true

@@ -1,0 +1,65 @@
+package proxmox_test
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
+	"github.com/nodefence/nodefence/providers/proxmox"
+	"github.com/nodefence/nodefence/test/lab/pveapi"
+)
+
+// TestOutage fails 50 machines behind a rate limit. A search by UUID starts with an empty index.
+func TestOutage(t *testing.T) {
+	for name, byUUID := range map[string]bool{"by VM ID": false, "by UUID": true} {
+		t.Run(name, func(t *testing.T) {
+			s, _, m := lab(t, pveapi.VM{Status: "stopped"})
+			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool { return drivertest.CloseConnections(w, r, r) })
+			o := drivertest.Outage{API: s, New: proxmox.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}}, Window: time.Second}
+			for i := range 50 {
+				v := pveapi.VM{ID: 200 + i, Name: fmt.Sprint("node-", i), Node: "pve-2", UUID: fmt.Sprintf("%s%02d", nodeUUID[:34], i), Status: "stopped"}
+				s.Put(v)
+				m.Node, m.System, m.Expected.UUID = v.Name, fmt.Sprint(v.ID), v.UUID
+				if byUUID {
+					m.System = ""
+				}
+				o.Machines = append(o.Machines, m)
+			}
+			o.Run(t)
+		})
+	}
+}
+
+func TestEachRequestIsRetried(t *testing.T) {
+	const requests = 4
+	for n := range requests {
+		t.Run(fmt.Sprint(n+1), func(t *testing.T) {
+			t.Parallel()
+			s, d, m := lab(t, pveapi.VM{Status: "stopped"})
+			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool {
+				return len(s.Calls()) == n+1 && answers(http.StatusTooManyRequests, "")(w, r)
+			})
+			want(t, "after a 429", d.Read(t.Context(), m), fencing.Off, fencing.NoFailure, "")
+			if got := len(s.Calls()); got != requests+1 {
+				t.Errorf("%d requests", got)
+			}
+		})
+	}
+}
+
+func TestCommandRetry(t *testing.T) {
+	drivertest.CommandRetry[*http.Request]{
+		Start: func(t *testing.T, intercept func(http.ResponseWriter, *http.Request, *http.Request) bool) (providers.Driver, providers.Machine) {
+			s, d, m := lab(t, pveapi.VM{Status: "running"})
+			s.Intercept(func(w http.ResponseWriter, r *http.Request) bool { return intercept(w, r, r) })
+			return d, m
+		},
+		IsCommand: func(r *http.Request) bool { return r.Method == http.MethodPost },
+		Throttle:  func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) },
+		Fail:      func(w http.ResponseWriter, status int) { pveapi.Refuse(w, status, "got timeout") },
+	}.Run(t)
+}

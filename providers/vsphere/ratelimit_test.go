@@ -1,0 +1,76 @@
+package vsphere_test
+
+import (
+	"fmt"
+	"io"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/internal/drivertest"
+	"github.com/nodefence/nodefence/providers/vsphere"
+	"github.com/nodefence/nodefence/test/lab/vcenter"
+)
+
+// TestOutage fails 50 machines behind a rate limit, while vCenter has room for only one more session.
+func TestOutage(t *testing.T) {
+	var others []string
+	for i := range 49 {
+		others = append(others, fmt.Sprintf("%s%02d", another[:34], i))
+	}
+	s, machines := room(t, others...)
+	s.OccupySessions(vcenter.MaxSessions - 1)
+	s.Intercept(drivertest.CloseConnections)
+	o := drivertest.Outage{API: s, New: vsphere.New, Settings: providers.Settings{TLS: providers.TLS{CA: s.CAPEM()}}, Window: time.Second}
+	for _, m := range machines {
+		if err := m.ForceOff("test"); err != nil {
+			t.Fatal(err)
+		}
+		o.Machines = append(o.Machines, node(s, m.UUID().String()))
+	}
+	o.Run(t)
+	if n := s.Count("Login"); n != 1 {
+		t.Errorf("%d logins", n)
+	}
+}
+
+// TestOverloadKeepsTheSession checks that the driver does not give up a session that it could not replace.
+func TestOverloadKeepsTheSession(t *testing.T) {
+	for _, status := range []int{http.StatusTooManyRequests, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout} {
+		s, _ := room(t)
+		d := driverFor(t, s, "1m")
+		want(t, "before", d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
+		s.OccupySessions(vcenter.MaxSessions)
+		s.Intercept(func(w http.ResponseWriter, r *http.Request, c vcenter.Call) bool {
+			w.Header().Set("Retry-After", "60")
+			return answers(status, "")(w, r, c)
+		})
+		r := d.Read(t.Context(), node(s, uuid))
+		want(t, fmt.Sprint(status), r, fencing.Unknown, fencing.Busy, "")
+		if r.Failure.Throttled != (status == http.StatusTooManyRequests) {
+			t.Errorf("%d: %+v", status, r.Failure)
+		}
+		s.Intercept(nil)
+		want(t, fmt.Sprint("after ", status), d.Read(t.Context(), node(s, uuid)), fencing.On, fencing.NoFailure, "")
+		want(t, "a new session", driverFor(t, s, "1m").Read(t.Context(), node(s, uuid)), fencing.Unknown, fencing.Busy, "session limit")
+	}
+}
+
+func TestCommandRetry(t *testing.T) {
+	drivertest.CommandRetry[vcenter.Call]{
+		Start: func(t *testing.T, intercept handler) (providers.Driver, providers.Machine) {
+			s, _ := room(t)
+			s.Intercept(intercept)
+			return driverFor(t, s, "1m"), node(s, uuid)
+		},
+		IsCommand: func(c vcenter.Call) bool { return c.Method == "PowerOffVM_Task" },
+		Throttle:  func(w http.ResponseWriter) { w.WriteHeader(http.StatusTooManyRequests) },
+		Fail: func(w http.ResponseWriter, status int) {
+			w.WriteHeader(status)
+			_, _ = io.WriteString(w, `<Envelope xmlns="http://schemas.xmlsoap.org/soap/envelope/" xmlns:xsi="http://www.w3.org/2001/XMLSchema-instance"><Body><Fault>`+
+				`<faultcode>ServerFaultCode</faultcode><detail><HostCommunicationFault xmlns="urn:vim25" xsi:type="HostCommunication"/></detail></Fault></Body></Envelope>`)
+		},
+	}.Run(t)
+}
