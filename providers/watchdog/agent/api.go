@@ -69,9 +69,9 @@ func trust(account string) (*tls.Config, error) {
 const (
 	leases        = "/apis/coordination.k8s.io/v1/namespaces/" + protocol.Namespace + "/leases"
 	kubeletLeases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
-	// mostBytes bounds a response. The longest is a list of mostCandidates Leases.
+	// maxResponseBytes bounds a response. The longest is a list of maxCandidates Leases.
 	maxResponseBytes = 1 << 20
-	// callWithin bounds a request.
+	// requestTimeout bounds a request.
 	requestTimeout = 5 * time.Second
 )
 
