@@ -100,7 +100,8 @@ type Case struct {
 	// RestartedAt is when the verdict last became Rebooting, or zero. It outlasts the readings that
 	// showed the restart.
 	RestartedAt time.Time `json:"RestartedAt"`
-	// ProvedOffAt is when the verdict became Off, or zero. It outlasts a proof that is being renewed, but no other verdict.
+	// ProvedOffAt is when the verdict first was Off, or zero. Any sign of life clears it, but a failed reading does not,
+	// so it permits nothing without a current proof.
 	ProvedOffAt time.Time `json:"ProvedOffAt"`
 
 	Verdict Verdict `json:"Verdict"`

@@ -91,7 +91,7 @@ func (k *checker) requireUnclaimed() {
 	if k.byForce() {
 		return
 	}
-	timedOut := k.action == ActionTaint && !k.confirmedOff() && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero() && k.o.Now.Sub(k.c.ProvedOffAt) >= k.p.ClaimTimeout
+	timedOut := k.action == ActionTaint && k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero() && k.o.Now.Sub(k.c.ProvedOffAt) >= k.p.ClaimTimeout
 	for _, c := range k.o.Node.Claims {
 		ignored := timedOut
 		for _, r := range k.o.Orders {

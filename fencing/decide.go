@@ -127,6 +127,9 @@ func (d *decider) advance() {
 		d.closeDeleted()
 		return
 	case d.o.Node.UID != d.c.NodeUID:
+		if d.c.Hold.Reason == ReasonSplitBrain && !d.heartbeatsResumed() && d.holdDeletedAlive() {
+			return
+		}
 		d.close(ReasonClosedReplaced, "the Node object is another one of the same name (UID "+d.o.Node.UID+")")
 		return
 	case d.rebooted():
@@ -298,9 +301,11 @@ func (d *decider) setVerdict() {
 	}
 	d.c.Verdict = v
 	switch {
-	case v.Kind == VerdictOff && d.c.ProvedOffAt.IsZero():
-		d.c.ProvedOffAt = d.o.Now
-	case v.Kind != VerdictOff && v.Reason != ReasonOffNotProved:
+	case v.Kind == VerdictOff:
+		if d.c.ProvedOffAt.IsZero() {
+			d.c.ProvedOffAt = d.o.Now
+		}
+	case v.Kind.alive(), v.Kind == Contradicted, v.Kind == Misidentified, d.heartbeatsResumed():
 		d.c.ProvedOffAt = time.Time{}
 	}
 	if fresh {

@@ -9,8 +9,8 @@ import (
 // maxExposed bounds the names in an Exposure. It is about twice the largest usual limit of pods on a node.
 const maxExposed = 512
 
-// Exposure tracks the pods and volumes that may still be in use on an unresponsive node's machine (S18). It is zero
-// once the machine is proved off, and in every state but Suspected and PoweringOffMachine.
+// Exposure tracks the pods and volumes that may still be in use on an unresponsive node's machine (S18). Its lists are
+// empty once a provider has proved the machine off, and in every state but Suspected and PoweringOffMachine.
 type Exposure struct {
 	// LeaseRenewedAt is the last heartbeat before Running was recorded, or zero if it was not.
 	LeaseRenewedAt time.Time `json:"LeaseRenewedAt"`
@@ -59,10 +59,13 @@ func (x Exposure) describe() string {
 // watchExposure records what was running when the heartbeats stopped, and holds the case for ReasonSplitBrain if any
 // of it is released before the machine is proved off (S18). That hold only raises the alarm: the steps continue.
 func (d *decider) watchExposure() {
-	x := &d.c.Exposure
-	if s := d.c.State; s != Suspected && s != PoweringOffMachine || !d.c.ProvedOffAt.IsZero() || d.ourTaint() {
+	x, v := &d.c.Exposure, d.c.Verdict
+	switch s := d.c.State; {
+	case v.Kind == VerdictOff && v.Reason != ReasonConfirmedOff: // A confirmation may yet be refuted.
+		*x = Exposure{LeaseRenewedAt: d.o.Lease.RenewedAt} // Nothing is recorded again until the next heartbeat.
+	case s != Suspected && s != PoweringOffMachine, d.ourTaint():
 		*x = Exposure{}
-	} else {
+	default:
 		d.trackExposure()
 	}
 	if d.splitBrain = d.alarmDue(); d.splitBrain {
@@ -74,8 +77,10 @@ func (d *decider) watchExposure() {
 
 func (d *decider) trackExposure() {
 	x, w, lease := &d.c.Exposure, d.o.Workloads, d.o.Lease
-	// A new heartbeat starts the record again: a kubelet that reaches the API server stops the pods that were deleted.
-	if lease.Exists && !lease.RenewedAt.Equal(x.LeaseRenewedAt) && d.c.Hold.Reason != ReasonSplitBrain {
+	// A new heartbeat starts the record again, because a kubelet that reaches the API server stops the pods that were
+	// deleted. One heartbeat may have been delayed, so an alarm ends only once the kubelet posts its status too.
+	back := d.leaseFresh() && d.o.Node.Ready != ReadyUnknown
+	if lease.Exists && !lease.RenewedAt.Equal(x.LeaseRenewedAt) && (back || d.c.Hold.Reason != ReasonSplitBrain) {
 		*x = Exposure{}
 		if w.Known && (!d.leaseFresh() || d.o.Node.Ready == ReadyUnknown && !d.heartbeatsResumed()) {
 			x.LeaseRenewedAt = lease.RenewedAt
@@ -101,22 +106,30 @@ func (d *decider) taintMoves(entry string) bool {
 	return d.p.TaintEffect == NoSchedule || slices.Contains(d.o.Workloads.Leaving, name) || slices.Contains(d.o.Workloads.Attachments, name)
 }
 
-// alarmDue reports whether a possible split brain must be announced. Two ordinary explanations get a bounded time first.
+// alarmDue reports whether a possible split brain must be announced. Ordinary explanations get a bounded time first.
 func (d *decider) alarmDue() bool {
 	x := d.c.Exposure
-	if !x.splitBrain() {
+	if !x.splitBrain() || !d.c.ProvedOffAt.IsZero() {
 		return false
 	}
 	due := x.ReleasedAt
 	switch {
 	case d.c.Hold.Reason == ReasonSplitBrain:
+	case d.staleView() != "": // The heartbeats that explain the removal may not have arrived yet.
+		return false
 	case !d.o.Node.NotReady(): // The kubelet may have removed them itself, and its heartbeats may only be delayed.
 		due = due.Add(stillReadyAlertAfter)
-	case d.c.Verdict.Reason == ReasonOffNotProved, d.c.Verdict.Reason == ReasonNoReading: // Other tools react to a real power loss too.
+	case d.goingOff(), d.c.Verdict.Reason == ReasonNoReading: // Other tools react to a real power loss too.
 		due = due.Add(d.p.Hold + d.p.HoldAfter)
 	}
 	d.wake(due)
 	return !d.o.Now.Before(due)
+}
+
+// goingOff reports whether the newest readings say that the machine is off or about to be.
+func (d *decider) goingOff() bool {
+	e, ok := d.c.Deciding()
+	return d.c.Verdict.Reason == ReasonOffNotProved || ok && e.Power == PoweringOff
 }
 
 // deletedAlarmFor is how long the alarm lasts if the Node is deleted. Without a Node the machine cannot be read, so no
@@ -124,16 +137,24 @@ func (d *decider) alarmDue() bool {
 const deletedAlarmFor = time.Hour
 
 // holdDeletedAlive keeps the case of a deleted Node open for the alarm, and returns true, if its machine may still be
-// running what Kubernetes now force-deletes. A machine that reads Off or no longer exists is how a cloud ends a Node.
+// running what Kubernetes now force-deletes. A machine that is going off or no longer exists is how a cloud ends a Node.
 func (d *decider) holdDeletedAlive() bool {
 	x := &d.c.Exposure
-	if d.c.NotReadySince.IsZero() || !x.splitBrain() && (d.c.readsOff() || d.c.Verdict.Reason == ReasonNotFound) {
+	if d.c.NotReadySince.IsZero() || !d.c.ProvedOffAt.IsZero() || d.goingOff() || d.c.Verdict.Reason == ReasonNotFound {
 		return false
 	}
 	x.release(d.o.Now, "the Node was deleted", func(string) bool { return true })
 	end := x.ReleasedAt.Add(deletedAlarmFor)
 	if !x.splitBrain() || !d.o.Now.Before(end) {
 		return false
+	}
+	for _, r := range d.o.Requests {
+		if r.Kind == RequestConfirmOff {
+			d.grant(r)
+			d.c.Verdict = Verdict{Kind: VerdictOff, Reason: ReasonConfirmedOff, Message: r.describe(), Since: d.o.Now}
+			return false
+		}
+		d.answers = append(d.answers, Answer{Request: r.ID, Message: "the Node no longer exists"})
 	}
 	d.c.State, d.splitBrain = Suspected, true
 	d.hold(ReasonSplitBrain, "the Node no longer exists, so nodefence cannot read or power off the machine")

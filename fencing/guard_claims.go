@@ -191,7 +191,7 @@ func (d *decider) blockingClaim() (who string, until time.Time) {
 		return "", time.Time{}
 	}
 	d.wake(due)
-	return who + "; the machine is proved off, so nodefence will apply the taint at " + clock(due) + " if the workloads are still there", until
+	return who + "; at " + clock(due) + " this claim stops delaying the taint, provided that the machine is then proved off", until
 }
 
 // claimTimesOut reports whether ClaimTimeout is running.

@@ -625,8 +625,8 @@ spec:
                 - attempts
                 type: object
               provedOffAt:
-                description: When the machine was proved off. Absent if a reading
-                  has failed or contradicted the proof since.
+                description: When the machine was proved or confirmed off. Absent
+                  if there has been a sign of life since.
                 format: date-time
                 type: string
               readySince:

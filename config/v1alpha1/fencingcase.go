@@ -105,7 +105,7 @@ type FencingCaseStatus struct {
 	// When nodefence last saw that the machine had restarted since the node became unresponsive.
 	// +optional
 	RestartedAt *metav1.MicroTime `json:"restartedAt,omitempty"`
-	// When the machine was proved off. Absent if a reading has failed or contradicted the proof since.
+	// When the machine was proved or confirmed off. Absent if there has been a sign of life since.
 	// +optional
 	ProvedOffAt *metav1.MicroTime `json:"provedOffAt,omitempty"`
 	// What nodefence concludes about the machine from the evidence. A closed case keeps its last verdict, which does not

@@ -73,6 +73,7 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 			}
 		}
 	}
+	attachedClaims := 0
 	for _, va := range attachments {
 		if va.DeletionTimestamp == nil {
 			w.Exclusive = append(w.Exclusive, "volume "+VolumeName(va))
@@ -86,13 +87,14 @@ func workloadsOf(effect fencing.TaintEffect, n *corev1.Node, pods []*corev1.Pod,
 					w.Kept = append(w.Kept, pod+" with "+VolumeName(va))
 					down = slices.DeleteFunc(down, func(name string) bool { return name == pod })
 				}
+				attachedClaims++
 				continue
 			}
 		}
 		w.Attachments = append(w.Attachments, VolumeName(va))
 	}
 	w.Kept = append(w.Kept, down...)
-	addStatusVolumes(&w, n, len(attachments))
+	addStatusVolumes(&w, n, len(attachments), len(keepers)-attachedClaims)
 	for _, names := range [][]string{w.Leaving, w.Staying, w.Kept, w.Attachments, w.Remnants, w.Exclusive} {
 		slices.Sort(names)
 	}
@@ -120,15 +122,16 @@ const csiPrefix = "kubernetes.io/csi/"
 
 // addStatusVolumes adds the volumes that the Node's status lists and that have no VolumeAttachment, as in-tree iSCSI and
 // Fibre Channel volumes never do. Only the kubelet clears volumesInUse, so the taint's removal cannot wait for that.
-// CSI volumes are counted against the attachments, because matching their names would take a read for each.
-func addStatusVolumes(w *fencing.Workloads, n *corev1.Node, attachments int) {
+//
+// Matching names would take a read for each volume, so they are counted instead: CSI volumes against the attachments, and
+// in-tree volumes against stayingClaims, the claims of staying pods that no attachment accounts for.
+func addStatusVolumes(w *fencing.Workloads, n *corev1.Node, attachments, stayingClaims int) {
 	var csi, inTree []string
 	for _, v := range n.Status.VolumesAttached {
 		if name := string(v.Name); strings.HasPrefix(name, csiPrefix) {
 			csi = append(csi, name)
 		} else {
 			inTree = append(inTree, name)
-			w.Attachments = append(w.Attachments, name)
 			if slices.Contains(n.Status.VolumesInUse, v.Name) {
 				w.Exclusive = append(w.Exclusive, "volume "+name)
 			}
@@ -143,7 +146,13 @@ func addStatusVolumes(w *fencing.Workloads, n *corev1.Node, attachments int) {
 			w.Remnants = append(w.Remnants, "volume "+name)
 		}
 	}
-	for _, name := range csi[min(attachments, len(csi)):] {
+	unexplained := csi[min(attachments, len(csi)):]
+	if len(inTree) > stayingClaims {
+		w.Attachments = append(w.Attachments, inTree...)
+	} else {
+		unexplained = append(unexplained, inTree...)
+	}
+	for _, name := range unexplained {
 		w.Remnants = append(w.Remnants, "volume "+name)
 	}
 }

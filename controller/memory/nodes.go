@@ -156,7 +156,7 @@ func (s nodeState) accountedFor() bool {
 
 // Judge records what the node's case has established about its failure.
 func (h *NodeHealth) Judge(o *fencing.Observation, c fencing.Case) {
-	explained := c.Explained(o.Node) || o.Parked()
+	explained := c.Explained(o.Node) || o.Parked() && len(c.Exposure.Released) == 0 // A node that was emptied by force may be running.
 	off, poweredOff := c.CalledOff(), c.PoweredOff()
 	h.mu.Lock()
 	defer h.mu.Unlock()

@@ -14,14 +14,16 @@ var ofWorkloads = []mutation{
 	{"S18", "the alarm outlives the leader", []edit{{"config/v1alpha1/exposure.go", "if x == nil {", "if true {"}}},
 	{"S18", "an emptied node is still powered off", []edit{{emptyFile, " || d.c.Exposure.splitBrain() {", " {"}}},
 	{"S18", "it goes first", []edit{{budgetFile, "compareTrue(v.SplitBrain, w.SplitBrain), ", ""}}},
+	{"S18", "a refuted confirmation restores the alarm", []edit{{splitBrainFile, " && v.Reason != ReasonConfirmedOff", ""}}},
+	{"S6", "a node that was emptied by force counts in a storm", []edit{{"controller/memory/nodes.go", " && len(c.Exposure.Released) == 0", ""}}},
 	{"S8", "a claim times out only after the proof", []edit{
-		{claimsFile, "d.c.ProvedOffAt.IsZero() || ", ""},
-		{checkBudgetFile, "timedOut := k.action == ActionTaint && !k.confirmedOff() && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero()", "timedOut := k.p.ClaimTimeout > 0"},
+		{claimsFile, "!d.c.ProvedOffAt.IsZero() && ", ""},
+		{checkBudgetFile, "timedOut := k.action == ActionTaint && k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero()", "timedOut := k.p.ClaimTimeout > 0"},
 	}},
 	{"S8", "a manual confirmation does not time a claim out", []edit{
-		{claimsFile, "d.c.Verdict.Reason == ReasonConfirmedOff || ", ""},
-		{checkBudgetFile, "!k.confirmedOff() && k.p.ClaimTimeout", "k.p.ClaimTimeout"},
+		{claimsFile, "d.c.Verdict.Reason != ReasonConfirmedOff && ", ""},
+		{checkBudgetFile, "k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout", "k.p.ClaimTimeout"},
 	}},
-	{"S10", "an in-tree volume must leave", []edit{{"controller/kube/workloads.go", "w.Attachments = append(w.Attachments, name)", ""}}},
+	{"S10", "an in-tree volume must leave", []edit{{"controller/kube/workloads.go", "w.Attachments = append(w.Attachments, inTree...)", ""}}},
 	{"S14", "a stale claim is reported", []edit{{surveyFile, "found.result = found.result.Worse(s.staleClaim(n, a.Policy))", ""}}},
 }
