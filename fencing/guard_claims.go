@@ -194,9 +194,11 @@ func (d *decider) blockingClaim() (who string, until time.Time) {
 	return who + "; at " + clock(due) + " this claim stops delaying the taint, provided that the machine is then proved off", until
 }
 
-// claimTimesOut reports whether ClaimTimeout is running.
+// claimTimesOut reports whether ClaimTimeout applies: the machine was proved off, and still reads Off.
 func (d *decider) claimTimesOut() bool {
-	return d.p.ClaimTimeout > 0 && !d.c.ProvedOffAt.IsZero() && d.c.Verdict.Reason != ReasonConfirmedOff && !d.c.Taint.on()
+	v := d.c.Verdict
+	off := v.Kind == VerdictOff && v.Reason != ReasonConfirmedOff || v.Reason == ReasonOffNotProved
+	return d.p.ClaimTimeout > 0 && !d.c.ProvedOffAt.IsZero() && off && !d.c.Taint.on()
 }
 
 func (c Claim) describe() string {

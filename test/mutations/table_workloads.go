@@ -17,11 +17,11 @@ var ofWorkloads = []mutation{
 	{"S18", "a refuted confirmation restores the alarm", []edit{{splitBrainFile, " && v.Reason != ReasonConfirmedOff", ""}}},
 	{"S6", "a node that was emptied by force counts in a storm", []edit{{"controller/memory/nodes.go", " && len(c.Exposure.Released) == 0", ""}}},
 	{"S8", "a claim times out only after the proof", []edit{
-		{claimsFile, "!d.c.ProvedOffAt.IsZero() && ", ""},
+		{claimsFile, "!d.c.ProvedOffAt.IsZero() && off && ", "(off || true) && "},
 		{checkBudgetFile, "timedOut := k.action == ActionTaint && k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout > 0 && !k.c.ProvedOffAt.IsZero()", "timedOut := k.p.ClaimTimeout > 0"},
 	}},
 	{"S8", "a manual confirmation does not time a claim out", []edit{
-		{claimsFile, "d.c.Verdict.Reason != ReasonConfirmedOff && ", ""},
+		{claimsFile, " && v.Reason != ReasonConfirmedOff", ""},
 		{checkBudgetFile, "k.c.Verdict.Reason != ReasonConfirmedOff && k.p.ClaimTimeout", "k.p.ClaimTimeout"},
 	}},
 	{"S10", "an in-tree volume must leave", []edit{{"controller/kube/workloads.go", "w.Attachments = append(w.Attachments, inTree...)", ""}}},
