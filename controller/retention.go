@@ -85,9 +85,16 @@ func (c *Controller) expired(records []finishedRecord) []finishedRecord {
 	return records[:n]
 }
 
+// closedCases returns the cases that may be pruned. It omits those with blocked workloads, because
+// the next leader learns of these only from the case.
 func (c *Controller) closedCases() (closed []finishedRecord) {
-	for _, o := range c.caseWatch.GetStore().List() {
-		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() {
+	store := c.caseWatch.GetStore()
+	needed := c.workloads.Retain(func(kase string) bool {
+		_, exists := kube.Lookup[*caseStub](store, kase)
+		return exists || !c.caseWatch.HasSynced()
+	})
+	for _, o := range store.List() {
+		if s, ok := o.(*caseStub); ok && !s.closed.IsZero() && !needed[s.Name] {
 			closed = append(closed, finishedRecord{s.Name, s.UID, s.closed, s.summary})
 		}
 	}

@@ -204,7 +204,7 @@ const MaxOutages = 64
 // Outage describes the effect of a node's failure on one workload, for its owners. No decision
 // depends on it.
 type Outage struct {
-	// Kind has the same values as Owner.Kind.
+	// Kind has the same values as Owner.Kind, or is VirtualMachine.
 	Kind, Namespace, Name string
 	// UID is the workload's UID, or empty if its pods do not carry it.
 	UID string
@@ -215,6 +215,10 @@ type Outage struct {
 	// wait for their node.
 	Claims int
 	Stays  bool
+	// StaysDown says why nothing will restart a virtual machine, or is empty.
+	StaysDown string
+	// Unready is set if none of the pods was ready before the node failed.
+	Unready bool
 	// DownSince is when the node became unresponsive.
 	DownSince time.Time
 	// ReleasedAt is when the pods were gone from the API server, and RunsSince when as many were
@@ -224,7 +228,21 @@ type Outage struct {
 	RunsOn Names
 	// WaitsFor says why replacement pods are not running yet.
 	WaitsFor string
+	// UnwantedAt is when the workload was found deleted, stopped or scaled down, or zero.
+	UnwantedAt time.Time
+	// TwiceSince and TwiceUntil bound the last period in which the old pods and their replacements
+	// may both have run. TwiceUntil is zero while that period lasts.
+	TwiceSince, TwiceUntil time.Time
 }
+
+// EndedAt returns when the workload ran again or no longer wanted the pods, or zero.
+func (o Outage) EndedAt() time.Time { return cmp.Or(o.RunsSince, o.UnwantedAt) }
+
+// Blocked reports whether something is known to keep a formerly healthy workload from running.
+func (o Outage) Blocked() bool { return o.WaitsFor != "" && !o.Unready && o.EndedAt().IsZero() }
+
+// MayRunTwice reports whether the old pods may still be running although they can be replaced.
+func (o Outage) MayRunTwice() bool { return !o.TwiceSince.IsZero() && o.TwiceUntil.IsZero() }
 
 // Key returns a key that is the same for all outages of one workload.
 func (o Outage) Key() string { return o.Namespace + "/" + o.Kind + "/" + o.Name }
@@ -250,16 +268,16 @@ type Replicas struct {
 	// Running counts the running pods, and On lists their nodes without duplicates.
 	Running int
 	On      []string
-	// Waiting names a pod that is not running and is not on the failed node.
+	// Waiting names a pod that is not running, although it is unscheduled or its node is Ready.
 	Waiting string
 	// Others counts the pods on other nodes that are running, or were until those nodes failed.
 	Others int
 }
 
-// Next returns the outage updated with the workload's state. Once the workload runs again, the
-// outage never changes.
+// Next returns the outage updated with the workload's state. It leaves an outage that has ended
+// as it is.
 func (o Outage) Next(seen Replicas, now time.Time) Outage {
-	if !o.RunsSince.IsZero() {
+	if !o.EndedAt().IsZero() {
 		return o
 	}
 	if seen.Left && o.ReleasedAt.IsZero() {
@@ -283,14 +301,18 @@ func (o Outage) missed() int {
 	return o.Pods.Total
 }
 
-// FirstOutages returns the MaxOutages outages to track, StatefulSets first.
+// FirstOutages returns the MaxOutages outages to track, StatefulSets and virtual machines first.
 func FirstOutages(all []Outage) []Outage {
 	all = slices.Clone(all)
 	slices.SortFunc(all, func(a, b Outage) int {
-		return cmp.Or(-compareTrue(Owner{Kind: a.Kind}.keepsState(), Owner{Kind: b.Kind}.keepsState()),
+		return cmp.Or(-compareTrue(a.stateful(), b.stateful()),
 			cmp.Compare(a.Namespace, b.Namespace), cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name))
 	})
 	return all[:min(len(all), MaxOutages)]
+}
+
+func (o Outage) stateful() bool {
+	return Owner{Kind: o.Kind}.keepsState() || o.Kind == "VirtualMachine" || o.Kind == "VirtualMachineInstance"
 }
 
 // NamesOf sorts all in place, and returns its first names and its length.

@@ -1172,8 +1172,9 @@ spec:
                       format: date-time
                       type: string
                     kind:
-                      description: Kind of the workload, such as StatefulSet, Deployment
-                        or Job. Pod means a pod that no controller recreates.
+                      description: Kind of the workload, such as StatefulSet, Deployment,
+                        Job or VirtualMachine. Pod means a pod that no controller
+                        recreates.
                       type: string
                     name:
                       description: Name of the workload.
@@ -1236,12 +1237,36 @@ spec:
                       description: True if those pods tolerate the out-of-service
                         taint, so that they wait for the node to recover.
                       type: boolean
+                    staysDown:
+                      description: Why nothing will restart the virtual machine, such
+                        as its run strategy.
+                      maxLength: 512
+                      type: string
+                    twiceSince:
+                      description: Since when the workload may have been running twice,
+                        because its pods left a node that was not proved off.
+                      format: date-time
+                      type: string
+                    twiceUntil:
+                      description: When that risk ended.
+                      format: date-time
+                      type: string
                     uid:
                       description: UID of the workload, if its pods reference it.
                       type: string
+                    unready:
+                      description: True if none of those pods was ready before the
+                        node failed.
+                      type: boolean
+                    unwantedAt:
+                      description: When the workload was found to be deleted, stopped
+                        or scaled down, which also ends the outage.
+                      format: date-time
+                      type: string
                     waitsFor:
                       description: What the pods that are not running yet are waiting
-                        for, according to the scheduler or nodefence.
+                        for, according to the scheduler, the CSI attacher, the kubelet
+                        or nodefence.
                       maxLength: 512
                       type: string
                   required:

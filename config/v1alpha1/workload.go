@@ -9,7 +9,7 @@ import (
 // WorkloadOutage describes how the node failure affects one workload. It is meant for workload owners and contains no
 // details of the machine.
 type WorkloadOutage struct {
-	// Kind of the workload, such as StatefulSet, Deployment or Job. Pod means a pod that no controller recreates.
+	// Kind of the workload, such as StatefulSet, Deployment, Job or VirtualMachine. Pod means a pod that no controller recreates.
 	Kind string `json:"kind"`
 	// Namespace of the workload.
 	// +kubebuilder:validation:MaxLength=63
@@ -28,6 +28,13 @@ type WorkloadOutage struct {
 	// True if those pods tolerate the out-of-service taint, so that they wait for the node to recover.
 	// +optional
 	Stays bool `json:"stays,omitempty"`
+	// Why nothing will restart the virtual machine, such as its run strategy.
+	// +optional
+	// +kubebuilder:validation:MaxLength=512
+	StaysDown string `json:"staysDown,omitempty"`
+	// True if none of those pods was ready before the node failed.
+	// +optional
+	Unready bool `json:"unready,omitempty"`
 	// Number of its pods that were running on other nodes at the time.
 	// +optional
 	RanElsewhere int32 `json:"ranElsewhere,omitempty"`
@@ -43,10 +50,19 @@ type WorkloadOutage struct {
 	// Nodes on which the workload runs.
 	// +optional
 	RunsOn *Names `json:"runsOn,omitempty"`
-	// What the pods that are not running yet are waiting for, according to the scheduler or nodefence.
+	// What the pods that are not running yet are waiting for, according to the scheduler, the CSI attacher, the kubelet or nodefence.
 	// +optional
 	// +kubebuilder:validation:MaxLength=512
 	WaitsFor string `json:"waitsFor,omitempty"`
+	// When the workload was found to be deleted, stopped or scaled down, which also ends the outage.
+	// +optional
+	UnwantedAt *metav1.MicroTime `json:"unwantedAt,omitempty"`
+	// Since when the workload may have been running twice, because its pods left a node that was not proved off.
+	// +optional
+	TwiceSince *metav1.MicroTime `json:"twiceSince,omitempty"`
+	// When that risk ended.
+	// +optional
+	TwiceUntil *metav1.MicroTime `json:"twiceUntil,omitempty"`
 }
 
 // SetOutages stores the outages of the node's workloads. total includes those that are not listed.
@@ -57,6 +73,7 @@ func (s *FencingCaseStatus) SetOutages(all []fencing.Outage, total int) {
 		s.Workloads = append(s.Workloads, WorkloadOutage{
 			Kind: o.Kind, Namespace: o.Namespace, Name: o.Name, UID: o.UID, Pods: *fromNames(o.Pods), Claims: int32(o.Claims), Stays: o.Stays, RanElsewhere: int32(o.Elsewhere),
 			DownSince: micro(o.DownSince), ReleasedAt: micro(o.ReleasedAt), RunsSince: micro(o.RunsSince), RunsOn: fromNames(o.RunsOn), WaitsFor: o.WaitsFor,
+			StaysDown: o.StaysDown, Unready: o.Unready, UnwantedAt: micro(o.UnwantedAt), TwiceSince: micro(o.TwiceSince), TwiceUntil: micro(o.TwiceUntil),
 		})
 	}
 	s.WorkloadsTotal = int32(total)
@@ -70,6 +87,7 @@ func (s *FencingCaseStatus) ToOutages() []fencing.Outage {
 		all = append(all, fencing.Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, UID: w.UID, Pods: w.Pods.toNames(), Claims: int(w.Claims), Stays: w.Stays, Elsewhere: int(w.RanElsewhere),
 			DownSince: timeOf(w.DownSince), ReleasedAt: timeOf(w.ReleasedAt), RunsSince: timeOf(w.RunsSince), RunsOn: w.RunsOn.toNames(), WaitsFor: w.WaitsFor,
+			StaysDown: w.StaysDown, Unready: w.Unready, UnwantedAt: timeOf(w.UnwantedAt), TwiceSince: timeOf(w.TwiceSince), TwiceUntil: timeOf(w.TwiceUntil),
 		})
 	}
 	return all

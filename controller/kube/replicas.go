@@ -10,28 +10,31 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// lostWorkloads groups pods by workload. It skips static, DaemonSet and finished pods.
+// lostWorkloads groups pods by workload. It skips static, DaemonSet and finished pods, and the helpers
+// of other pods, such as KubeVirt's pods for hot-plugged volumes.
 func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 	all := map[fencing.Owner]*fencing.Outage{}
 	names := map[fencing.Owner][]string{}
 	for i := range pods {
 		pod := &pods[i]
-		if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static || ownedByDaemonSet(pod) || finished(pod) {
+		if _, static := pod.Annotations[corev1.MirrorPodAnnotationKey]; static || ownedByDaemonSet(pod) || finished(pod) || ownerKind(pod) == "Pod" {
 			continue
 		}
 		owner := ownerOf(pod)
 		if all[owner] == nil {
-			o := &fencing.Outage{Kind: owner.Kind, Namespace: pod.Namespace, Name: strings.TrimPrefix(owner.Name, pod.Namespace+"/"), UID: string(pod.UID)}
+			o := &fencing.Outage{Kind: owner.Kind, Namespace: pod.Namespace, Name: strings.TrimPrefix(owner.Name, pod.Namespace+"/"), UID: string(pod.UID), Unready: true}
 			if by := metav1.GetControllerOfNoCopy(pod); by != nil {
 				o.UID = string(by.UID)
 			}
 			if owner.Kind == deployment {
 				o.UID = "" // That was the ReplicaSet's UID.
 			}
-			o.Stays = stays(pod, fencing.NoExecute)
 			all[owner] = o
 		}
-		all[owner].Claims += len(pvcNames(pod))
+		o := all[owner]
+		o.Stays = o.Stays || stays(pod, fencing.NoExecute)
+		o.Unready = o.Unready && !wasReady(pod)
+		o.Claims += len(pvcNames(pod))
 		names[owner] = append(names[owner], pod.Name)
 	}
 	lost := make([]fencing.Outage, 0, len(all))
@@ -42,7 +45,23 @@ func lostWorkloads(pods []corev1.Pod) []fencing.Outage {
 	return lost
 }
 
+// wasReady reports whether the kubelet last reported the pod as ready. When a node fails, Kubernetes
+// clears only the condition Ready, not ContainersReady.
+func wasReady(pod *corev1.Pod) bool {
+	return podReady(pod) || slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+		return c.Type == corev1.ContainersReady && c.Status == corev1.ConditionTrue
+	})
+}
+
+// serves reports whether a pod has started and is Ready. Simulated kubelets, such as kubemark's,
+// report a pod as Ready while it is still waiting for its volumes.
+func serves(pod *corev1.Pod) bool { return podReady(pod) && pod.Status.Phase != corev1.PodPending }
+
 const deployment = "Deployment"
+
+// neverComplete lists the kinds for which a Succeeded pod is a leftover rather than finished work.
+// KubeVirt leaves one behind for each live migration, and the kubelet for each graceful shutdown.
+var neverComplete = []string{deployment, "ReplicaSet", "ReplicationController", "StatefulSet", "VirtualMachine", "VirtualMachineInstance"}
 
 // family is the name pattern of a workload's pods. It stands in for the owner, which is too large
 // to cache. Only reports depend on it.
@@ -146,27 +165,26 @@ func (k *Cluster) Replicas(lost []Lost) []fencing.Replicas {
 			}
 			whole := pod.pod()
 			for _, i := range sought[f] {
-				k.count(&found[i], whole, lost[i].Node)
+				k.count(&found[i], whole, &lost[i])
 			}
 		}
 	}
 	return found
 }
 
-func (k *Cluster) count(r *fencing.Replicas, pod *corev1.Pod, lostNode string) {
+func (k *Cluster) count(r *fencing.Replicas, pod *corev1.Pod, lost *Lost) {
 	node := pod.Spec.NodeName
-	if node == "" {
-		r.Waiting = pod.Name
-		return
-	}
 	n, there := k.Node(node)
 	nodeReady := there && IsReady(n)
-	runs := podReady(pod) && pod.DeletionTimestamp == nil || pod.Status.Phase == corev1.PodSucceeded
-	switch {
-	case node == lostNode:
-		r.Left = false
-	case nodeReady && !runs && !finished(pod) && pod.DeletionTimestamp == nil:
+	runs := serves(pod) && pod.DeletionTimestamp == nil || pod.Status.Phase == corev1.PodSucceeded && !slices.Contains(neverComplete, lost.Kind)
+	waits := (nodeReady || node == "") && !runs && !finished(pod) && pod.DeletionTimestamp == nil
+	if waits && (r.Waiting == "" || pod.Name < r.Waiting) { // The cache has no order, but the result must be stable.
 		r.Waiting = pod.Name
+	}
+	switch {
+	case node == "":
+	case node == lost.Node:
+		r.Left = r.Left && finished(pod) && !slices.Contains(lost.Pods.First, pod.Name)
 	case runs || !nodeReady && !finished(pod):
 		r.Others++
 	}

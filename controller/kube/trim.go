@@ -57,7 +57,15 @@ func trimAttachment(o any) (any, error) {
 	if !ok {
 		return o, nil
 	}
-	return &storagev1.VolumeAttachment{ObjectMeta: TrimMeta(va.ObjectMeta), Spec: va.Spec}, nil
+	return &storagev1.VolumeAttachment{ObjectMeta: TrimMeta(va.ObjectMeta), Spec: va.Spec, Status: storagev1.VolumeAttachmentStatus{
+		AttachError: trimVolumeError(va.Status.AttachError), DetachError: trimVolumeError(va.Status.DetachError)}}, nil
+}
+
+func trimVolumeError(e *storagev1.VolumeError) *storagev1.VolumeError {
+	if e == nil {
+		return nil
+	}
+	return &storagev1.VolumeError{Message: oneLine(e.Message)}
 }
 
 func trimClaim(o any) (any, error) {

@@ -1,43 +1,135 @@
 package kube
 
 import (
+	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	storagev1 "k8s.io/api/storage/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/fencing"
 )
 
-const maxReasonBytes = 500
+const (
+	maxReasonBytes = 500
+	// maxVolumeReads and maxPodEvents bound what is read to explain one pod.
+	maxVolumeReads, maxPodEvents = 16, 100
+)
 
-// WaitsFor returns why a pod is not running, from its conditions or container states. It returns ""
-// if the pod is Ready or gone. left is the node that its volumes must detach from.
+// WaitsFor returns why a pod is not running, in the words of the component that blocks it. For a
+// terminating pod it names the finalizers. It returns "" if the pod is Ready or gone. left is the
+// node that its volumes must detach from.
 func (k *Cluster) WaitsFor(ctx context.Context, namespace, name, left string) (string, error) {
 	list, err := k.Client.CoreV1().Pods(namespace).List(ctx, metav1.ListOptions{FieldSelector: "metadata.name=" + name, ResourceVersion: "0"})
 	if err != nil {
 		return "", fmt.Errorf("read what pod %s/%s waits for: %w", namespace, name, err)
 	}
-	if len(list.Items) != 1 || podReady(&list.Items[0]) {
+	if len(list.Items) != 1 {
 		return "", nil
 	}
-	pod := &list.Items[0]
+	return oneLine(k.waitReason(ctx, &list.Items[0], left)), nil
+}
+
+func (k *Cluster) waitReason(ctx context.Context, pod *corev1.Pod, left string) string {
+	terminating := pod.DeletionTimestamp != nil
+	switch {
+	case terminating && len(pod.Finalizers) > 0:
+		return "the removal of its old pod " + pod.Name + ", which has the finalizer " + strings.Join(pod.Finalizers, " and ")
+	case terminating || serves(pod):
+		return ""
+	}
 	for _, c := range pod.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
-			return oneLine("a node to be scheduled on: " + c.Message), nil
+			return "a node to be scheduled on: " + c.Message
 		}
 	}
-	if attached, err := k.AttachmentsOn(left); err == nil && len(attached) > 0 && len(pvcNames(pod)) > 0 && len(pod.Status.ContainerStatuses) > 0 && pod.Status.Phase != corev1.PodRunning {
-		return "its volumes to detach from " + left, nil
+	if pod.Spec.NodeName == "" {
+		return "a node to be scheduled on"
 	}
-	for _, s := range pod.Status.ContainerStatuses {
-		if w := s.State.Waiting; w != nil && w.Reason != "" {
-			return oneLine("its container " + s.Name + ": " + w.Reason), nil
+	starting := "its containers to become ready"
+	for _, s := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
+		w := s.State.Waiting
+		if w == nil || w.Reason == "" {
+			continue
+		}
+		starting = "its container " + s.Name + ": " + w.Reason
+		if w.Message != "" {
+			return starting + ": " + w.Message
 		}
 	}
-	return "its containers to become ready", nil
+	if why := k.volumeReason(ctx, pod, left); why != "" {
+		return why
+	}
+	return cmp.Or(k.eventReason(ctx, pod), starting)
+}
+
+// volumeReason returns the attacher's error for one of the pod's volumes, or else says that a volume
+// is still attached to the node left. It returns "" if neither is known.
+func (k *Cluster) volumeReason(ctx context.Context, pod *corev1.Pod, left string) string {
+	claims := pvcNames(pod)
+	if len(claims) == 0 || pod.Status.Phase == corev1.PodRunning {
+		return ""
+	}
+	type suspect struct{ volume, reason string }
+	var failed, attached []suspect
+	for _, va := range k.sortedAttachments(pod.Spec.NodeName) {
+		if e := va.Status.AttachError; e != nil {
+			failed = append(failed, suspect{VolumeName(va), "its volume " + VolumeName(va) + " to attach to " + pod.Spec.NodeName + ": " + e.Message})
+		}
+	}
+	for _, va := range k.sortedAttachments(left) {
+		switch e := va.Status.DetachError; {
+		case e != nil:
+			failed = append(failed, suspect{VolumeName(va), "its volume " + VolumeName(va) + " to detach from " + left + ": " + e.Message})
+		case left != pod.Spec.NodeName:
+			attached = append(attached, suspect{VolumeName(va), "its volumes to detach from " + left})
+		}
+	}
+	suspects := slices.Concat(failed, attached)
+	for _, s := range suspects[:min(len(suspects), maxVolumeReads)] {
+		if claim, err := k.ClaimOf(ctx, s.volume); err == nil && slices.Contains(claims, claim) {
+			return s.reason
+		}
+	}
+	return ""
+}
+
+func (k *Cluster) sortedAttachments(node string) []*storagev1.VolumeAttachment {
+	all, _ := k.AttachmentsOn(node) // It fails only without the index.
+	slices.SortFunc(all, func(a, b *storagev1.VolumeAttachment) int { return strings.Compare(a.Name, b.Name) })
+	return all
+}
+
+// eventReason returns the newest warning that still applies to a scheduled pod. It returns "" if
+// there is none or the Events cannot be read, because that permission is optional.
+func (k *Cluster) eventReason(ctx context.Context, pod *corev1.Pod) string {
+	selector := "involvedObject.uid=" + string(pod.UID) + ",type=" + corev1.EventTypeWarning
+	list, err := k.Client.CoreV1().Events(pod.Namespace).List(ctx, metav1.ListOptions{FieldSelector: selector, Limit: maxPodEvents})
+	if err != nil {
+		return ""
+	}
+	warnings := slices.DeleteFunc(list.Items, func(e corev1.Event) bool {
+		outdated := e.Reason == "FailedScheduling" || pod.Status.Phase == corev1.PodRunning && e.Reason != "Unhealthy"
+		return outdated || e.InvolvedObject.UID != pod.UID || e.Type != corev1.EventTypeWarning || e.Source.Component == "nodefence"
+	})
+	if len(warnings) == 0 {
+		return ""
+	}
+	newest := slices.MaxFunc(warnings, func(a, b corev1.Event) int { return lastSeen(&a).Compare(lastSeen(&b)) })
+	return "its pod to start on " + pod.Spec.NodeName + ": " + newest.Reason + ": " + newest.Message
+}
+
+// lastSeen returns when an Event last occurred, whichever API version wrote it.
+func lastSeen(e *corev1.Event) time.Time {
+	if e.Series != nil {
+		return e.Series.LastObservedTime.Time
+	}
+	return cmp.Or(e.LastTimestamp.Time, e.EventTime.Time)
 }
 
 func oneLine(s string) string {

@@ -23,8 +23,8 @@ import (
 )
 
 const (
-	// Each pass writes at most maxOwnerEvents Events, StatefulSets first. An Event that becomes
-	// outdated while it waits is skipped.
+	// Each pass writes at most maxOwnerEvents Events, StatefulSets and virtual machines first. An Event
+	// that becomes outdated while it waits is skipped.
 	ownersEvery, maxOwnerEvents = 5 * time.Second, 50
 	// ownersDeadline bounds one write, and ownersPassDeadline one pass.
 	ownersDeadline, ownersPassDeadline = 5 * time.Second, 20 * time.Second
@@ -78,7 +78,7 @@ func (o *Owners) report(ctx context.Context) {
 		return
 	}
 	now := o.Clock.Now()
-	outages := message.Outages(o.Losses())
+	outages := message.Outages(slices.DeleteFunc(o.Losses(), func(l message.Loss) bool { return l.Namespace == "" }))
 	slices.SortStableFunc(outages, func(a, b []message.Loss) int { return rank(a[0].Kind) - rank(b[0].Kind) })
 	followed := map[string]bool{}
 	count := 0
@@ -95,6 +95,11 @@ func (o *Owners) report(ctx context.Context) {
 		if last, known := o.lastNotice[key]; !known || last.Entry.Reason != n.Entry.Reason {
 			o.lastNotice[key] = n
 			o.Notifier.Tell(n)
+		} else if !n.Over && last.Entry.Message != n.Entry.Message {
+			update := n
+			update.Quiet = true // It only refreshes the text of the open alert.
+			o.lastNotice[key] = update
+			o.Notifier.Tell(update)
 		}
 		if o.written[key][n.Entry.Reason] || count >= maxOwnerEvents || now.Before(o.forbidden) || ctx.Err() != nil {
 			continue
@@ -123,7 +128,7 @@ func (o *Owners) report(ctx context.Context) {
 }
 
 func rank(kind string) int {
-	if kind == "StatefulSet" {
+	if kind == "StatefulSet" || kind == "VirtualMachine" {
 		return 0
 	}
 	return 1
@@ -162,7 +167,10 @@ func (o *Owners) write(ctx context.Context, l message.Loss, n message.Notice) (d
 }
 
 // versions maps common workload kinds to their API versions.
-var versions = map[string]string{"Pod": "v1", "ReplicationController": "v1", "StatefulSet": "apps/v1", "Deployment": "apps/v1", "ReplicaSet": "apps/v1", "Job": "batch/v1"}
+var versions = map[string]string{
+	"Pod": "v1", "ReplicationController": "v1", "StatefulSet": "apps/v1", "Deployment": "apps/v1", "ReplicaSet": "apps/v1", "Job": "batch/v1",
+	"VirtualMachine": "kubevirt.io/v1", "VirtualMachineInstance": "kubevirt.io/v1",
+}
 
 // uid returns the workload's UID, which kubectl describe needs to show the Event. A Deployment's
 // must be read, because its pods do not have it.

@@ -6,7 +6,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
 )
@@ -85,7 +84,7 @@ func (a *Inquirer) AddDisruption(o *fencing.Observation, kase fencing.Case) {
 				}
 				found, lost := a.Kube.Inquire(ctx, node)
 				if a.inquiries.put(node, found) {
-					a.outages.begin(kase.Name, node, lost)
+					a.outages.begin(kase.Name, node, a.withVirtualMachines(ctx, fencing.FirstOutages(lost)), len(lost))
 				}
 			})
 		}
@@ -122,20 +121,5 @@ func (a *Inquirer) Forget(node string) {
 	a.volumeClaims.forget(node)
 	if a.inquiries.forget(node) {
 		a.Kube.Budgets.Drop()
-	}
-}
-
-// Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
-// only now.
-func (a *Inquirer) Close(node string, closed *v1alpha1.FencingCase) {
-	a.Forget(node)
-	a.outages.close(closed, a.Clock.Now())
-}
-
-// Reopen resumes tracking the workloads of a case that another leader closed recently.
-func (a *Inquirer) Reopen(closed *v1alpha1.FencingCase) {
-	if at := closed.Status.ClosedAt; at != nil && a.Clock.Now().Sub(at.Time) < followClosed {
-		a.outages.resume(closed)
-		a.outages.close(closed, at.Time)
 	}
 }

@@ -8,9 +8,6 @@ import (
 	"sync/atomic"
 	"time"
 
-	"go.uber.org/zap"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
-
 	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/fencing"
@@ -26,13 +23,8 @@ const (
 	// idleScanEvery applies after activeFor without progress, because an outage may last for days.
 	idleScanEvery = 30 * time.Second
 	activeFor     = 10 * time.Minute
-	// followClosed is how long workloads are tracked after their case closes, while a recovered
-	// node starts them.
-	followClosed = 10 * time.Minute
 	// writeEvery is how often an open case is written only for its workloads.
 	writeEvery = 10 * time.Second
-	// completeEvery is the same for a closed case.
-	completeEvery = time.Minute
 )
 
 // outages tracks the workloads lost with unresponsive nodes. It is informational, and is not part
@@ -43,33 +35,54 @@ type outages struct {
 	cases map[string]*outage
 	// changed is set if a pod or Node has changed since the last scan.
 	changed atomic.Bool
+	// diagnosing is set while wait reasons are being queried.
+	diagnosing atomic.Bool
 }
 
 // outage holds the workloads of one case.
 type outage struct {
-	node      string
+	node string
+	// kase is the case as last seen.
+	kase      fencing.Case
 	workloads []fencing.Outage
-	total     int
+	// scans holds the last scan of each workload, by its key.
+	scans map[string]*scan
+	total int
 	// counted is set once the replicas on other nodes have been counted.
 	counted bool
 	// dirty is set while the stored case is out of date. due is when to write it for that alone.
 	dirty bool
 	due   time.Time
 	// closed is the stored case after it closed.
-	closed   *v1alpha1.FencingCase
-	closedAt time.Time
-	// asked is when each workload's wait reason was last queried.
-	asked map[string]time.Time
+	closed *v1alpha1.FencingCase
+	// activeAt is when the case was last open or needed attention.
+	activeAt time.Time
+	// orphans are the attachments that have outlived the deleted Node.
+	orphans []fencing.Outage
+}
+
+func newOutage(kase, node string, workloads []fencing.Outage, total int) *outage {
+	return &outage{node: node, kase: fencing.Case{Name: kase, Node: node}, workloads: workloads, total: total, scans: map[string]*scan{}}
+}
+
+// set replaces a workload, and reports whether that changed it.
+func (o *outage) set(i int, w fencing.Outage) bool {
+	changed := !reflect.DeepEqual(o.workloads[i], w)
+	if changed && o.closed != nil && !w.EndedAt().IsZero() {
+		o.due = time.Time{}
+	}
+	o.workloads[i], o.dirty = w, o.dirty || changed
+	return changed
 }
 
 func newOutages() *outages { return &outages{cases: map[string]*outage{}} }
 
-// begin records the workloads lost with a node.
-func (b *outages) begin(kase, node string, lost []fencing.Outage) {
+// begin records the workloads to track, out of the total that were lost with a node.
+func (b *outages) begin(kase, node string, tracked []fencing.Outage, total int) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	if len(lost) > 0 {
-		b.cases[kase] = &outage{node: node, workloads: fencing.FirstOutages(lost), total: len(lost)}
+	if len(tracked) > 0 {
+		b.cases[kase] = newOutage(kase, node, tracked, total)
 		b.changed.Store(true)
 	}
 }
@@ -82,7 +95,9 @@ func (b *outages) resume(stored *v1alpha1.FencingCase) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if b.cases[stored.Name] == nil {
-		b.cases[stored.Name] = &outage{node: stored.Spec.NodeName, workloads: stored.Status.ToOutages(), total: int(stored.Status.WorkloadsTotal), counted: true}
+		o := newOutage(stored.Name, stored.Spec.NodeName, stored.Status.ToOutages(), int(stored.Status.WorkloadsTotal))
+		o.counted = true
+		b.cases[stored.Name] = o
 		b.changed.Store(true)
 	}
 }
@@ -92,7 +107,7 @@ func (b *outages) down(kase string, since time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	o := b.cases[kase]
-	if o == nil || o.isDown() {
+	if o == nil || len(o.workloads) == 0 || o.isDown() {
 		return
 	}
 	for i := range o.workloads {
@@ -102,43 +117,33 @@ func (b *outages) down(kase string, since time.Time) {
 	b.changed.Store(true)
 }
 
-func (o *outage) isDown() bool { return !o.workloads[0].DownSince.IsZero() }
+func (o *outage) isDown() bool { return len(o.workloads) > 0 && !o.workloads[0].DownSince.IsZero() }
 
-// over reports whether all tracked workloads are running again.
-func (o *outage) over() bool {
-	return !slices.ContainsFunc(o.workloads, func(w fencing.Outage) bool { return w.RunsSince.IsZero() })
-}
-
-// close records the closed case, which starts the followClosed period.
-func (b *outages) close(closed *v1alpha1.FencingCase, now time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if o := b.cases[closed.Name]; o != nil {
-		o.closed = closed
-		if o.closedAt.IsZero() {
-			o.closedAt = now
+// refresh brings each outage up to date with its case and Node, and drops those that are finished.
+func (a *Inquirer) refresh(now time.Time) {
+	a.outages.mu.Lock()
+	defer a.outages.mu.Unlock()
+	for name, o := range a.outages.cases {
+		if kase, _ := a.Memory.Cases.Get(o.node); kase.Open() && kase.Name == name {
+			o.kase, o.closed, o.orphans, o.activeAt = kase, nil, nil, now // A closed case is reopened if its taint is found again.
+		} else if o.closed == nil {
+			if now.Sub(o.activeAt) > 2*scanEvery { // A case leaves the memory just before Close is called.
+				delete(a.outages.cases, name)
+			}
+			continue
+		}
+		unresponsive := a.unresponsive(o)
+		for i, w := range o.workloads {
+			o.set(i, withTwice(w, o.kase, unresponsive, false, now))
+		}
+		if o.closed == nil {
+			continue
+		}
+		o.orphans = a.orphans(o.kase)
+		if o.finished(now) {
+			delete(a.outages.cases, name)
 		}
 	}
-}
-
-// completed returns the closed cases that need another write, and drops those that are finished.
-func (b *outages) completed(now time.Time, open func(kase, node string) bool) (all []*v1alpha1.FencingCase) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for kase, o := range b.cases {
-		last := o.closed != nil && (o.over() || now.Sub(o.closedAt) >= followClosed)
-		if o.closed != nil && o.dirty && (last || !now.Before(o.due)) {
-			o.dirty = false
-			o.due = now.Add(completeEvery)
-			next := o.closed.DeepCopy()
-			next.Status.SetOutages(o.workloads, o.total)
-			all = append(all, next)
-		}
-		if last || o.closed == nil && !open(kase, o.node) {
-			delete(b.cases, kase)
-		}
-	}
-	return all
 }
 
 // pending returns the workloads to scan for: those that are down or not yet counted.
@@ -147,7 +152,7 @@ func (b *outages) pending() (lost []kube.Lost) {
 	defer b.mu.Unlock()
 	for kase, o := range b.cases {
 		for _, w := range o.workloads {
-			if !o.counted || o.isDown() && w.RunsSince.IsZero() {
+			if !o.counted || o.isDown() && w.EndedAt().IsZero() {
 				lost = append(lost, kube.Lost{Case: kase, Node: o.node, Outage: w})
 			}
 		}
@@ -155,34 +160,48 @@ func (b *outages) pending() (lost []kube.Lost) {
 	return lost
 }
 
-// update applies the result of a scan, and reports whether there is anything to store.
-func (b *outages) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
+// update applies the result of a scan, and reports whether any workload made progress.
+func (a *Inquirer) update(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (news bool) {
+	a.outages.mu.Lock()
+	defer a.outages.mu.Unlock()
 	counted := map[*outage]bool{}
 	for i, l := range lost {
-		o := b.cases[l.Case]
+		o, at := a.outages.find(l)
 		if o == nil {
 			continue
 		}
-		at := slices.IndexFunc(o.workloads, l.Same)
-		before := o.workloads[at]
-		after := before
 		if !o.counted {
 			counted[o] = true
-			after.Elsewhere = seen[i].Others
+			o.workloads[at].Elsewhere = seen[i].Others
 		}
-		if o.isDown() {
-			after = after.Next(seen[i], now)
-			o.dirty = o.dirty || !reflect.DeepEqual(before, after)
-			news = news || o.dirty
+		if !o.isDown() {
+			continue
 		}
-		o.workloads[at] = after
+		before, replicas := o.workloads[at], seen[i]
+		o.noteScan(l.Key(), replicas, now)
+		if l.Kind == virtualMachine {
+			replicas.Running = 0 // Its instance decides, not its launcher pod.
+		}
+		after := before.Next(replicas, now)
+		if before.ReleasedAt.IsZero() && !after.ReleasedAt.IsZero() {
+			after = withTwice(after, o.kase, a.unresponsive(o), true, now)
+		}
+		news = o.set(at, after) || news
 	}
 	for o := range counted {
 		o.counted = true
 	}
 	return news
+}
+
+// find returns a workload's outage and its index there, or nil. The caller holds b.mu.
+func (b *outages) find(l kube.Lost) (o *outage, at int) {
+	if o = b.cases[l.Case]; o != nil {
+		if at = slices.IndexFunc(o.workloads, l.Same); at >= 0 {
+			return o, at
+		}
+	}
+	return nil, 0
 }
 
 // due returns the nodes whose case should be written for its workloads.
@@ -240,6 +259,7 @@ func (a *Inquirer) Follow(ctx context.Context) {
 		case <-tick.C:
 		}
 		now := a.Clock.Now()
+		a.refresh(now)
 		if a.anyMoves() {
 			news = now
 		}
@@ -249,17 +269,16 @@ func (a *Inquirer) Follow(ctx context.Context) {
 		}
 		if lost := a.outages.pending(); len(lost) > 0 && now.Sub(scanned) >= wait && a.outages.changed.Swap(false) {
 			scanned = now
-			seen := a.Kube.Replicas(lost)
-			if a.outages.update(lost, seen, now) {
+			if a.update(lost, a.Kube.Replicas(lost), now) {
 				news = now
 			}
-			a.queryWaitReasons(lost, seen, now)
 			took = a.Clock.Now().Sub(now)
 		}
+		a.diagnoseDue(now)
 		for _, node := range a.outages.due(now) {
 			a.Wake(node)
 		}
-		for _, fc := range a.outages.completed(now, a.isOpen) {
+		for _, fc := range a.outages.dueClosed(now) {
 			a.query(fc.Spec.NodeName, func(ctx context.Context) { a.complete(ctx, fc) })
 		}
 	}
@@ -277,35 +296,20 @@ func (a *Inquirer) anyMoves() bool {
 	return false
 }
 
-func (a *Inquirer) isOpen(kase, node string) bool {
-	k, _ := a.Memory.Cases.Get(node)
-	return k.Open() && k.Name == kase
-}
-
-// complete updates a closed case. Its only other writer reduces it to a summary later.
-func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
-	stored, err := kube.NewCaseClient(a.Kube.Dynamic).UpdateStatus(ctx, fc)
-	if err == nil {
-		a.outages.close(stored, a.Clock.Now())
-	} else if !apierrors.IsNotFound(err) && !apierrors.IsConflict(err) {
-		a.Again.Warn("failed to store the outcome for a node's workloads after its case closed", zap.String("node", fc.Spec.NodeName), zap.String("case", fc.Name), zap.Error(err))
-	}
-}
-
-// Losses returns the tracked workloads that went down, with their cases.
+// Losses returns the tracked workloads that went down, with their cases. Each attachment that has
+// outlived a deleted Node is included as a blocked loss without a namespace.
 func (a *Inquirer) Losses() (all []message.Loss) {
 	a.outages.mu.Lock()
 	defer a.outages.mu.Unlock()
 	for name, o := range a.outages.cases {
-		if !o.isDown() {
-			continue
-		}
 		kase, _ := a.Memory.Cases.Get(o.node)
 		if kase.Name != name {
-			kase = fencing.Case{Name: name, Node: o.node}
+			kase = o.kase
 		}
-		for _, w := range o.workloads {
-			all = append(all, message.Loss{Case: kase, Outage: w})
+		for _, w := range slices.Concat(o.workloads, o.orphans) {
+			if !w.DownSince.IsZero() {
+				all = append(all, message.Loss{Case: kase, Outage: w})
+			}
 		}
 	}
 	return all

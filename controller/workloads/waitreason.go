@@ -1,6 +1,7 @@
 package workloads
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
@@ -12,69 +13,154 @@ import (
 )
 
 const (
-	// Each workload's wait reason is queried once per waitReasonEvery, and at most maxWaitReasons
-	// per scan.
+	// The queries about a workload back off to one per waitReasonEvery. At most maxWaitReasons
+	// workloads are queried per scanEvery, however many are down.
 	waitReasonEvery = time.Minute
 	maxWaitReasons  = 5
+	// replaceWithin is how long a controller may take to create a replacement pod.
+	replaceWithin = time.Minute
 )
 
-// unexplained returns the indexes of the failed-over workloads that are not running and are due for
-// a query.
-func (b *outages) unexplained(lost []kube.Lost, seen []fencing.Replicas, now time.Time) (ask []int) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for i, l := range lost {
-		o := b.cases[l.Case]
-		if o == nil || seen[i].Waiting == "" {
-			continue
-		}
-		b.changed.Store(true) // The reason can change without a change in the cache.
-		if len(ask) == maxWaitReasons {
-			continue
-		}
-		at := slices.IndexFunc(o.workloads, l.Same)
-		w := o.workloads[at]
-		if !w.ReleasedAt.IsZero() && w.RunsSince.IsZero() && now.Sub(o.asked[w.Key()]) >= waitReasonEvery {
-			if o.asked == nil {
-				o.asked = map[string]time.Time{}
+// scan is a workload's state in the cache, when that last changed, and when it was last queried.
+type scan struct {
+	fencing.Replicas
+	changedAt, askedAt time.Time
+}
+
+func (o *outage) noteScan(key string, seen fencing.Replicas, now time.Time) {
+	s := o.scans[key]
+	if s == nil || s.Left != seen.Left || s.Running != seen.Running || s.Waiting != seen.Waiting {
+		s = &scan{changedAt: now}
+		o.scans[key] = s
+	}
+	s.Replicas = seen
+}
+
+// downWorkload is a workload to diagnose.
+type downWorkload struct {
+	kube.Lost
+	scan scan
+	// free is set if the old pods have left, or their node is back.
+	free bool
+}
+
+// diagnosis is what the API server says about a workload that the cache does not show running.
+type diagnosis struct {
+	waitsFor string
+	// runsOn is the node of a virtual machine that is running.
+	runsOn   string
+	unwanted bool
+}
+
+// launched reports whether a virtual machine has a launcher pod that may be running it.
+func (p *downWorkload) launched() bool {
+	return p.Kind == virtualMachine && (p.scan.Running > 0 || p.scan.Waiting != "")
+}
+
+// dueQueries returns the workloads to query now, those that have waited longest first.
+func (a *Inquirer) dueQueries(now time.Time) (due []downWorkload) {
+	a.outages.mu.Lock()
+	defer a.outages.mu.Unlock()
+	for name, o := range a.outages.cases {
+		for _, w := range o.workloads {
+			s := o.scans[w.Key()]
+			if s == nil || !w.EndedAt().IsZero() || now.Sub(s.askedAt) < min(s.askedAt.Sub(s.changedAt), waitReasonEvery) && !s.askedAt.IsZero() {
+				continue
 			}
-			o.asked[w.Key()] = now
-			ask = append(ask, i)
+			p := downWorkload{Lost: kube.Lost{Case: name, Node: o.node, Outage: w}, scan: *s}
+			free := !w.ReleasedAt.IsZero() || o.closed != nil && !w.Unready
+			tainted := !o.kase.Taint.AppliedAt.IsZero() && !w.Unready
+			// Without a replacement, the old pod and the controller get some time first.
+			overdue := now.Sub(s.changedAt) >= replaceWithin && (free || tainted && now.Sub(o.kase.Taint.AppliedAt) >= replaceWithin)
+			_, readable := ownerResources[w.Kind]
+			if p.launched() || s.Waiting != "" && (free || tainted) || overdue && (readable || !s.Left || w.WaitsFor != "") {
+				p.free = free
+				due = append(due, p)
+			}
 		}
 	}
-	return ask
+	slices.SortFunc(due, func(x, y downWorkload) int {
+		return cmp.Or(x.scan.askedAt.Compare(y.scan.askedAt), cmp.Compare(x.Key(), y.Key()), cmp.Compare(x.Case, y.Case))
+	})
+	due = due[:min(len(due), maxWaitReasons)]
+	for i := range due {
+		a.outages.cases[due[i].Case].scans[due[i].Key()].askedAt = now
+	}
+	return due
 }
 
-// explain records why a workload is waiting.
-func (b *outages) explain(l kube.Lost, why string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	o := b.cases[l.Case]
-	if o == nil {
-		return
+// terminatingPod returns the first of the workload's old pods that is being deleted, or "".
+func (a *Inquirer) terminatingPod(p *downWorkload) (name string) {
+	if p.scan.Left {
+		return ""
 	}
-	w := &o.workloads[slices.IndexFunc(o.workloads, l.Same)]
-	if w.RunsSince.IsZero() && w.WaitsFor != why {
-		w.WaitsFor = why
-		o.dirty = true
+	pods, _ := a.Kube.PodsOn(p.Node) // It fails only without the index.
+	for _, pod := range pods {
+		if pod.DeletionTimestamp != nil && pod.Namespace == p.Namespace && slices.Contains(p.Pods.First, pod.Name) && (name == "" || pod.Name < name) {
+			name = pod.Name
+		}
 	}
+	return name
 }
 
-// queryWaitReasons reads why replacement pods are not running, which the cache omits.
-func (a *Inquirer) queryWaitReasons(lost []kube.Lost, seen []fencing.Replicas, now time.Time) {
-	ask := a.outages.unexplained(lost, seen, now)
-	if len(ask) == 0 {
+// diagnoseDue queries the workloads that are due, unless the last queries are still running.
+func (a *Inquirer) diagnoseDue(now time.Time) {
+	if a.outages.diagnosing.Load() {
 		return
 	}
-	a.query(lost[ask[0]].Node, func(ctx context.Context) {
-		for _, i := range ask {
-			l := lost[i]
-			why, err := a.Kube.WaitsFor(ctx, l.Namespace, seen[i].Waiting, l.Node)
+	due := a.dueQueries(now)
+	if len(due) == 0 {
+		return
+	}
+	a.outages.diagnosing.Store(true)
+	a.query(due[0].Node, func(ctx context.Context) {
+		defer a.outages.diagnosing.Store(false)
+		for i := range due {
+			found, err := a.diagnose(ctx, &due[i])
 			if err != nil {
-				a.Again.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", l.Node), zap.Error(err))
-				return
+				a.Again.Warn("failed to determine what a workload is waiting for; retrying", zap.String("node", due[i].Node), zap.Error(err))
+				continue
 			}
-			a.outages.explain(l, why)
+			a.outages.explain(&due[i], found, a.Clock.Now())
 		}
 	})
+}
+
+// diagnose finds out what the cache omits.
+func (a *Inquirer) diagnose(ctx context.Context, p *downWorkload) (found diagnosis, err error) {
+	if p.launched() {
+		if found, err = a.diagnoseInstance(ctx, p); err != nil || found.runsOn != "" || p.scan.Waiting == "" {
+			return found, err
+		}
+	}
+	if pod := cmp.Or(p.scan.Waiting, a.terminatingPod(p)); pod != "" {
+		found.waitsFor, err = a.Kube.WaitsFor(ctx, p.Namespace, pod, p.Node)
+		return found, err
+	}
+	if !p.free {
+		return diagnosis{}, nil
+	}
+	return a.diagnoseOwner(ctx, p)
+}
+
+// explain records a diagnosis, unless the workload's pods have changed meanwhile.
+func (b *outages) explain(p *downWorkload, found diagnosis, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	o, at := b.find(p.Lost)
+	if o == nil || !o.workloads[at].EndedAt().IsZero() {
+		return
+	}
+	if s := o.scans[p.Key()]; s == nil || !s.changedAt.Equal(p.scan.changedAt) {
+		return
+	}
+	w := o.workloads[at]
+	w.WaitsFor = found.waitsFor
+	switch {
+	case found.runsOn != "":
+		w.RunsSince, w.RunsOn = now, fencing.NamesOf([]string{found.runsOn})
+	case found.unwanted:
+		w.UnwantedAt = now
+	}
+	o.set(at, w)
 }

@@ -99,7 +99,8 @@ func TestPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for what, part := range map[string]string{"default template": message.DefaultTemplate, "first sample": text} {
+	const footer = "\nRunbook: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld" // Package notify adds it.
+	for what, part := range map[string]string{"default template": message.DefaultTemplate, "first sample": text + footer} {
 		if !strings.Contains(page, "```\n"+part+"\n```") {
 			t.Errorf("the page lacks the %s:\n%s", what, part)
 		}

@@ -20,6 +20,12 @@ const (
 	WaitsForPlace fencing.Reason = "WaitsForPlace"
 	// RunsAgain ends the outage.
 	RunsAgain fencing.Reason = "RunsAgain"
+	// mayRunTwice means that the pods were removed from a machine that may still be running them.
+	mayRunTwice fencing.Reason = "MayRunTwice"
+	// staysDown means that nothing will start the pods elsewhere.
+	staysDown fencing.Reason = "StaysDown"
+	// noLongerWanted ends the outage of a workload that was deleted, stopped or scaled down.
+	noLongerWanted fencing.Reason = "NoLongerWanted"
 )
 
 // placeWithin is how long a pod may take to start elsewhere before its owners are told what it is
@@ -36,12 +42,19 @@ type Loss struct {
 // report yet.
 func (l Loss) step(now time.Time) (step fencing.Reason, at time.Time) {
 	taint := l.Case.Taint
+	free := cmp.Or(l.ReleasedAt, taint.AppliedAt, l.Case.ClosedAt)
 	switch {
+	case l.MayRunTwice():
+		return mayRunTwice, l.TwiceSince
 	case !l.RunsSince.IsZero():
 		return RunsAgain, l.RunsSince
-	case !l.ReleasedAt.IsZero() && l.WaitsFor != "" && now.Sub(l.ReleasedAt) >= placeWithin:
-		return WaitsForPlace, l.ReleasedAt.Add(placeWithin)
-	case !taint.AppliedAt.IsZero() && taint.Effect == fencing.NoExecute && !l.Stays:
+	case !l.UnwantedAt.IsZero():
+		return noLongerWanted, l.UnwantedAt
+	case !free.IsZero() && l.WaitsFor != "" && now.Sub(free) >= placeWithin:
+		return WaitsForPlace, free.Add(placeWithin)
+	case l.whyStaysDown() != "":
+		return staysDown, l.DownSince
+	case !taint.AppliedAt.IsZero() && taint.Effect == fencing.NoExecute && !l.Stays && (taint.RemovedAt.IsZero() || !l.ReleasedAt.IsZero()):
 		return Moves, taint.AppliedAt
 	case !l.ReleasedAt.IsZero():
 		return Moves, l.ReleasedAt
@@ -51,8 +64,51 @@ func (l Loss) step(now time.Time) (step fencing.Reason, at time.Time) {
 	return "", time.Time{}
 }
 
-// order lists the stages from the earliest to the last.
-var order = []fencing.Reason{WaitsForPerson, Moves, WaitsForPlace, RunsAgain}
+// whyStaysDown returns why the workload will not fail over and what would start it, or "".
+func (l Loss) whyStaysDown() string {
+	switch {
+	case l.Stays && l.ReleasedAt.IsZero():
+		return "it tolerates the out-of-service taint. It stays down while its pods remain on that node"
+	case l.Kind == "Pod":
+		return "no controller manages it. Once the pod is deleted, it stays down until you recreate it"
+	case l.StaysDown != "":
+		return l.StaysDown + ". It stays down until you start it again"
+	}
+	return ""
+}
+
+// evidence returns what is known about the machine when its pods fail over. Only a provider's
+// readings show that a machine is off.
+func (l Loss) evidence() string {
+	c := &l.Case
+	proof := c.Taint.Proof
+	if c.Taint.IntendedAt.IsZero() && c.Verdict.Kind == fencing.VerdictOff {
+		proof = proofs[c.Verdict.Reason]
+	}
+	switch {
+	case c.Verdict.Kind == fencing.Contradicted:
+	case proof == fencing.ProofMachineOff && c.Verdict.Kind == fencing.VerdictOff:
+		return "the machine is off"
+	case proof == fencing.ProofMachineOff:
+		return "the machine was proved off"
+	case proof == fencing.ProofBootEnded:
+		return "a watchdog has reset the machine"
+	case proof == fencing.ProofManual:
+		return "an operator confirmed that the machine was off"
+	}
+	if l.ReleasedAt.IsZero() {
+		return "the node is marked out of service"
+	}
+	return "the machine is off"
+}
+
+// proofs maps the reasons of the verdict Off to the kinds of proof.
+var proofs = map[fencing.Reason]fencing.ProofKind{
+	fencing.ReasonProvedOff: fencing.ProofMachineOff, fencing.ReasonEnded: fencing.ProofBootEnded, fencing.ReasonConfirmedOff: fencing.ProofManual,
+}
+
+// order lists the stages from the most urgent to the last.
+var order = []fencing.Reason{mayRunTwice, WaitsForPerson, staysDown, Moves, WaitsForPlace, noLongerWanted, RunsAgain}
 
 // Outages sorts the losses, and groups those of one workload that overlap in time. A group's first
 // loss identifies it, so every leader derives the same key.
@@ -62,7 +118,7 @@ func Outages(losses []Loss) (all [][]Loss) {
 	})
 	for _, l := range losses {
 		last := len(all) - 1
-		if last >= 0 && all[last][0].Same(l.Outage) && slices.ContainsFunc(all[last], func(o Loss) bool { return o.RunsSince.IsZero() || l.DownSince.Before(o.RunsSince) }) {
+		if last >= 0 && all[last][0].Same(l.Outage) && slices.ContainsFunc(all[last], func(o Loss) bool { return o.EndedAt().IsZero() || l.DownSince.Before(o.EndedAt()) }) {
 			all[last] = append(all[last], l)
 			continue
 		}
@@ -79,6 +135,9 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 	var about Loss
 	for _, l := range outage {
 		its, since := l.step(now)
+		if l.TwiceUntil.After(since) {
+			since = l.TwiceUntil // The warning hid this stage until then.
+		}
 		i := slices.Index(order, its)
 		if i >= 0 && (i < step || i == step && since.After(at)) {
 			step, at, about = i, since, l
@@ -90,7 +149,10 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 	n = Notice{Kind: Workload, Node: about.Case.Node, Case: fencing.Case{Name: outage[0].Case.Name}, Namespace: about.Namespace, Workload: about.Kind + " " + about.Name}
 	n.Entry = fencing.Entry{At: at, Severity: fencing.Warning, Reason: order[step]}
 	n.Entry.Message = describeOutage(outage, about, order[step])
-	if order[step] == RunsAgain {
+	if !about.TwiceUntil.IsZero() && order[step] != mayRunTwice {
+		n.Entry.Message += fmt.Sprintf(". It may have run twice between %s and %s, so check its data", clock(about.TwiceSince), clock(about.TwiceUntil))
+	}
+	if order[step] == RunsAgain || order[step] == noLongerWanted {
 		n.Entry.Severity = fencing.Info
 		n.Over = true
 	}
@@ -113,9 +175,11 @@ func describeOutage(outage []Loss, about Loss, step fencing.Reason) string {
 	}
 	who := fmt.Sprintf("%d pods of %s", pods, about.Name)
 	verb := "are"
-	if pods == 1 {
-		who = about.Pods.First[0]
-		verb = "is"
+	switch {
+	case strings.HasPrefix(about.Kind, "VirtualMachine"):
+		who, verb, pods = "Virtual machine "+about.Name, "is", 1
+	case pods == 1 && len(about.Pods.First) > 0:
+		who, verb = about.Pods.First[0], "is"
 	}
 	where := about.Case.Node
 	if nodes > 1 {
@@ -123,14 +187,30 @@ func describeOutage(outage []Loss, about Loss, step fencing.Reason) string {
 	}
 	began := outage[0].DownSince
 	silent := fmt.Sprintf("%s ran on %s, which %s been unresponsive since %s", who, where, has(nodes), clock(began))
+	if !about.Case.ClosedAt.IsZero() || !about.Case.ReadySince.IsZero() {
+		silent = fmt.Sprintf("%s ran on %s, which became unresponsive at %s", who, where, clock(began))
+	}
 	switch step {
+	case mayRunTwice:
+		risk := "may be running twice"
+		if about.whyStaysDown() != "" {
+			risk = "may still be running, and would run twice if you started it again"
+		}
+		return fmt.Sprintf("%s. %s %s: its pods or volumes left the node without reliable proof that the machine had stopped. Contact the cluster's operators, and check its data", silent, about.Name, risk)
+	case staysDown:
+		return fmt.Sprintf("%s. %s will not fail over, because %s", silent, about.Name, about.whyStaysDown())
+	case noLongerWanted:
+		return fmt.Sprintf("%s no longer needs the pods that it lost with %s: it was deleted, stopped or scaled down, or has finished", about.Name, where)
 	case WaitsForPerson:
 		text, _ := about.Case.Hold.Reason.Text()
 		return fmt.Sprintf("%s. Failover needs action from the cluster's operators, who were notified at %s: %s", silent, clock(about.Case.Hold.AlertedAt), text.Sentence)
 	case Moves:
-		return fmt.Sprintf("%s; the machine is off, and %s %s failing over", silent, who, verb)
+		if about.Kind == "VirtualMachineInstance" { // Its run strategy is unknown.
+			return fmt.Sprintf("%s; %s. It stays down unless KubeVirt is set to restart it", silent, about.evidence())
+		}
+		return fmt.Sprintf("%s; %s, and %s %s failing over", silent, about.evidence(), strings.ToLower(who), verb)
 	case WaitsForPlace:
-		return fmt.Sprintf("%s; %s can start on another node, but %s waiting for: %s", silent, who, verb, about.WaitsFor)
+		return fmt.Sprintf("%s; %s %s not running yet, and %s waiting for: %s", silent, strings.ToLower(who), verb, verb, about.WaitsFor)
 	}
 	disk := ""
 	if about.Claims > 0 {

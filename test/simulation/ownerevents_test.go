@@ -4,6 +4,7 @@ import (
 	"context"
 
 	corev1 "k8s.io/api/core/v1"
+	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 )
 
 var eventsResource = corev1.SchemeGroupVersion.WithResource("events")
@@ -17,6 +18,18 @@ func (c ownerEvents) CreateWithEventNamespaceWithContext(ctx context.Context, e 
 		return c.p.w.api.create(eventsResource, e.DeepCopy())
 	})
 	return e, err
+}
+
+type otherEventCalls struct{ typedcorev1.EventInterface }
+
+// Events returns the client that lists a namespace's Events. It ignores field selectors.
+func (c coreClient) Events(ns string) typedcorev1.EventInterface {
+	return struct {
+		table[*corev1.Event, *corev1.EventList]
+		otherEventCalls
+	}{table: table[*corev1.Event, *corev1.EventList]{c.p, eventsResource, ns, func(_ string, items []object) *corev1.EventList {
+		return &corev1.EventList{Items: copies[corev1.Event](items)}
+	}}}
 }
 
 // toldOwners gives the Events about workloads of a kind and name, the oldest first.

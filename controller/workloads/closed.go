@@ -1,0 +1,153 @@
+package workloads
+
+import (
+	"context"
+	"slices"
+	"time"
+
+	"go.uber.org/zap"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+
+	"github.com/nodefence/nodefence/config/v1alpha1"
+	"github.com/nodefence/nodefence/controller/kube"
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const (
+	// followClosed is how long a closed case's workloads are tracked while nothing is known to
+	// block them. Blocked workloads are tracked without a limit.
+	followClosed = 10 * time.Minute
+	// reportWithin is how long a closed case is kept after its outages end, so that the end is
+	// reported.
+	reportWithin = time.Minute
+	// completeEvery is how often a closed case is written for its workloads.
+	completeEvery = time.Minute
+)
+
+// Close is Forget for a case stored as closed. It keeps tracking the workloads, which may restart
+// only now.
+func (a *Inquirer) Close(node string, closed *v1alpha1.FencingCase) {
+	a.Forget(node)
+	if kase, err := closed.ToCase(); err == nil {
+		a.outages.close(closed, kase, a.orphans(kase), a.Clock.Now())
+	}
+}
+
+// Reopen resumes tracking a case that another leader closed, if that is recent or the case still
+// needs attention.
+func (a *Inquirer) Reopen(closed *v1alpha1.FencingCase) {
+	kase, err := closed.ToCase()
+	if err != nil {
+		return
+	}
+	now := a.Clock.Now()
+	if now.Sub(kase.ClosedAt) < followClosed || slices.ContainsFunc(closed.Status.ToOutages(), needsAttention) {
+		a.outages.resume(closed)
+	}
+	a.outages.close(closed, kase, a.orphans(kase), now)
+}
+
+// Retain returns the closed cases that must not be pruned, because they still need attention. It
+// stops tracking those that no longer exist, so deleting a closed case dismisses its alerts.
+func (a *Inquirer) Retain(exists func(kase string) bool) map[string]bool {
+	a.outages.mu.Lock()
+	defer a.outages.mu.Unlock()
+	needed := map[string]bool{}
+	for name, o := range a.outages.cases {
+		switch {
+		case o.closed == nil:
+		case !exists(name) && a.Clock.Now().Sub(o.kase.ClosedAt) > reportWithin: // A new case may not be cached yet.
+			delete(a.outages.cases, name)
+		case o.needsAttention():
+			needed[name] = true
+		}
+	}
+	return needed
+}
+
+// close records that a case has closed.
+func (b *outages) close(closed *v1alpha1.FencingCase, kase fencing.Case, orphans []fencing.Outage, now time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.cases[kase.Name] == nil && len(orphans) > 0 {
+		b.cases[kase.Name] = newOutage(kase.Name, kase.Node, nil, 0)
+	}
+	if o := b.cases[kase.Name]; o != nil {
+		kase.Witnesses = nil // This saves memory.
+		o.closed, o.kase, o.orphans, o.activeAt = closed, kase, orphans, now
+	}
+}
+
+// orphans returns the attachments that remain after a case closed because its Node was deleted.
+func (a *Inquirer) orphans(kase fencing.Case) (all []fencing.Outage) {
+	last := len(kase.Timeline) - 1
+	if last < 0 || kase.Timeline[last].Reason != fencing.ReasonClosedNodeDeleted || a.Kube.Exists(kase.Node) {
+		return nil
+	}
+	attachments, _ := a.Kube.AttachmentsOn(kase.Node) // It fails only without the index.
+	for _, va := range attachments {
+		why := "its volume " + kube.VolumeName(va) + " to detach from the deleted node"
+		if e := va.Status.DetachError; e != nil {
+			why += ": " + e.Message
+		}
+		all = append(all, fencing.Outage{Kind: "VolumeAttachment", Name: va.Name, DownSince: kase.ClosedAt, WaitsFor: why})
+	}
+	return all
+}
+
+func needsAttention(w fencing.Outage) bool { return w.Blocked() || w.MayRunTwice() }
+
+func (o *outage) needsAttention() bool {
+	return len(o.orphans) > 0 || slices.ContainsFunc(o.workloads, needsAttention)
+}
+
+// finished reports whether a closed case need not be tracked any longer.
+func (o *outage) finished(now time.Time) bool {
+	if o.dirty || o.needsAttention() {
+		o.activeAt = now
+		return false
+	}
+	if slices.ContainsFunc(o.workloads, func(w fencing.Outage) bool { return w.EndedAt().IsZero() }) {
+		return now.Sub(o.activeAt) >= followClosed
+	}
+	ended := func(w fencing.Outage) bool { return now.Sub(w.EndedAt()) < reportWithin }
+	return now.Sub(o.activeAt) >= reportWithin && !slices.ContainsFunc(o.workloads, ended)
+}
+
+// dueClosed returns the closed cases that need another write.
+func (b *outages) dueClosed(now time.Time) (all []*v1alpha1.FencingCase) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, o := range b.cases {
+		if o.closed != nil && o.dirty && !now.Before(o.due) {
+			o.dirty, o.due = false, now.Add(completeEvery)
+			next := o.closed.DeepCopy()
+			next.Status.SetOutages(o.workloads, o.total)
+			all = append(all, next)
+		}
+	}
+	return all
+}
+
+// complete writes the workloads of a closed case. After a conflict, such as with the case's
+// reduction to a summary, the next write starts from the stored version.
+func (a *Inquirer) complete(ctx context.Context, fc *v1alpha1.FencingCase) {
+	client := kube.NewCaseClient(a.Kube.Dynamic)
+	stored, err := client.UpdateStatus(ctx, fc)
+	written := err == nil
+	if apierrors.IsConflict(err) {
+		stored, err = client.Get(ctx, fc.Name)
+	}
+	a.outages.mu.Lock()
+	defer a.outages.mu.Unlock()
+	switch o := a.outages.cases[fc.Name]; {
+	case o == nil || o.closed == nil:
+	case apierrors.IsNotFound(err):
+		delete(a.outages.cases, fc.Name)
+	case err != nil:
+		o.dirty = true
+		a.Again.Warn("failed to store the outcome for a node's workloads after its case closed; retrying", zap.String("node", o.node), zap.String("case", fc.Name), zap.Error(err))
+	case stored.Status.State == fencing.Closed.String():
+		o.closed, o.dirty = stored, o.dirty || !written
+	}
+}
