@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
@@ -73,6 +74,10 @@ func TestInitClouds(t *testing.T) {
 		if want := fmt.Sprintf("node-%d: %s", i, driver); !strings.Contains(got, want) {
 			t.Errorf("%q is missing in\n%s\n%s", want, got, out)
 		}
+	}
+
+	if _, group, _ := strings.Cut(out, `template: "prism.example.com"`); !regexp.MustCompile(`^(\s*#.*)*\s*system: "\{\{ .SystemUUID }}"`).MatchString(group) {
+		t.Errorf("Nutanix machines are not found by their system UUID:\n%s", out)
 	}
 
 	r = newRoom(t)

@@ -276,7 +276,11 @@ func (d *draft) byID(g Group) {
 		d.comment(4, ChangeThis+": set the address of the server that manages your machines.")
 	}
 	d.line(4, "template: %q", g.kind.template)
-	if g.kind.template != byProviderID && g.Driver != "kubevirt" {
+	switch {
+	case g.Driver == "nutanix":
+		d.comment(4, "The system UUID follows a failover to another Nutanix cluster; the provider ID does not.")
+		d.line(4, `system: "{{ .SystemUUID }}"`)
+	case g.kind.template != byProviderID && g.Driver != "kubevirt":
 		d.line(4, "system: %q", byProviderID)
 	}
 }
