@@ -84,6 +84,35 @@ func TestInitPrintsNoOtherCell(t *testing.T) {
 	}
 }
 
+// TestInitPrintsNoGuessedName checks that a word beside an address is shown only if a Node or --column identifies it.
+func TestInitPrintsNoGuessedName(t *testing.T) {
+	r := newRoom(t)
+	list := "node-0 " + r.redfish(r.node("node-0")).Addr() + "\n"
+	for i, line := range []string{"%s canary-1\n", "canary-2 %s\n", "node-3.canary.x %s\n"} {
+		list += fmt.Sprintf(line, r.redfish(r.node(fmt.Sprint("worker-", i))).Addr())
+	}
+	r.node("node-3.example.com")
+	list += "canary-4 127.0.0.1:1\nnode03 127.0.0.1:2\n"
+	args := []string{"--inventory", clitest.File(t, "list", list), "--account", r.account("bmc")}
+	for _, flags := range []string{"-o text", "-o json", "--file-only", "--file-only -o json"} {
+		out, errs, err := r.init(append(strings.Fields(flags), args...)...)
+		if strings.Contains(fmt.Sprint(out, errs, err), "canary") || !strings.Contains(out+errs, "--column node=NUMBER") {
+			t.Errorf("%s shows a secret, or no note: %v\n%s%s", flags, err, out, errs)
+		}
+		if flags == "-o json" && !strings.Contains(out, "listed as node03") {
+			t.Errorf("a name that resembles a Node's is not suggested:\n%s", out)
+		}
+	}
+	out, errs, _ := run(t, append([]string{"init", "--kubeconfig", r.kubeconfig}, args...)...)
+	if !strings.Contains(out, "node-0") || strings.Contains(out+errs, "canary") {
+		t.Errorf("the certificates to accept:\n%s%s", out, errs)
+	}
+	out, errs, err := run(t, "init", "--file-only", "--column", "node=1", "--inventory", clitest.File(t, "list", "node-9 192.0.2.1\n"))
+	if err != nil || !strings.Contains(out, "node-9") {
+		t.Errorf("with --column: %v\n%s%s", err, out, errs)
+	}
+}
+
 // TestInitStopsBeforeAnOversizedConfiguration checks that no address is contacted if the result could not be loaded.
 func TestInitStopsBeforeAnOversizedConfiguration(t *testing.T) {
 	r := newRoom(t)

@@ -1,6 +1,7 @@
 package inventory_test
 
 import (
+	"cmp"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -14,7 +15,7 @@ import (
 func pairs(l inventory.List) string {
 	var words []string
 	for _, m := range l.Machines {
-		word := m.Node + "=" + m.Address
+		word := cmp.Or(m.Node, m.GuessedNode) + "=" + m.Address
 		if m.Driver != "" && m.Driver != "redfish" && m.Driver != "ipmi" {
 			word += "(" + m.Driver + ")"
 		}

@@ -34,6 +34,9 @@ type column struct {
 	used bool
 }
 
+// isVague reports whether an address column could equally hold the address of the operating system.
+func (c *column) isVague() bool { return !c.certain && c.subject <= management }
+
 func (c *column) String() string {
 	switch {
 	case c.number == 0 && c.title == "" && c.role == roleNode:
@@ -92,12 +95,14 @@ type fileReader struct {
 	// columns are in the order of their appearance.
 	columns []*column
 	keys    map[string]*column
+	// vague holds each node's first address from a column whose title names no BMC.
+	vague map[string]placedHost
 	// hasSchema is set if the format defines its keys, so that --column does not apply.
 	hasSchema bool
 }
 
 func newFileReader(name string, options Reader) (*fileReader, error) {
-	r := &fileReader{name: name, dir: options.Dir, keys: map[string]*column{}}
+	r := &fileReader{name: name, dir: options.Dir, keys: map[string]*column{}, vague: map[string]placedHost{}}
 	for _, flag := range options.Columns {
 		fieldName, title, ok := strings.Cut(flag, "=")
 		at := slices.Index(fieldNames[:], strings.ToLower(strings.TrimSpace(fieldName)))

@@ -65,7 +65,7 @@ func (r *fileReader) headerAt(rows []row, i int, current *table) (header, bool) 
 			startsWithNode = startsWithNode || hasNode && filled == 1
 			hasOther = hasOther || m.role != roleAddress
 		}
-		if m.role == roleAddress && (known || !namesBMC(title)) {
+		if m.role == roleAddress && (known || !namesBMC(title) && !isDomainName(title)) {
 			exactAddress, saysAddress = exactAddress || known, saysAddress || known && m.saysAddress
 			h.addresses += countAddresses(below, at)
 		}

@@ -10,6 +10,7 @@
 package inventory
 
 import (
+	"cmp"
 	"fmt"
 	"io/fs"
 )
@@ -31,6 +32,9 @@ type Machine struct {
 	Place string
 	// Node is the host name as written.
 	Node string
+	// GuessedNode replaces Node if only its position in a list without a header suggests that it is a host name. It could
+	// be a password, so it may be compared with known names, but not printed.
+	GuessedNode string
 	// Address is the address of the BMC or hypervisor: a host, host:port, or a URL if the driver takes one.
 	Address string
 	// System is the path of the Redfish ComputerSystem.
@@ -111,9 +115,13 @@ func (o Reader) Read(name string, data []byte) (List, error) {
 	return r.resolve()
 }
 
-// Read is Reader.Read without options. Its Notes also describe the first skipped entries.
+// Read is Reader.Read without options. Its Notes also describe the first skipped entries. It copies GuessedNode to Node,
+// so Node is not safe to print if the file has no header.
 func Read(name string, data []byte) (List, error) {
 	l, err := Reader{}.Read(name, data)
+	for i, m := range l.Machines {
+		l.Machines[i].Node = cmp.Or(m.Node, m.GuessedNode)
+	}
 	for _, s := range l.Skipped[:min(len(l.Skipped), maxNotes)] {
 		l.Notes = append(l.Notes, s.String())
 	}

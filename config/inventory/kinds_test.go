@@ -86,6 +86,61 @@ func TestTables(t *testing.T) {
 	}
 }
 
+// TestStrayQuotes checks that a row never gets the address of a later row, and that the rows between are counted.
+func TestStrayQuotes(t *testing.T) {
+	for _, c := range []readCase{
+		{in: "Host;Notes;BMC\nn1;ok;10.0.0.101\nn2;\"19 inch;10.0.0.102\nn3;ok;10.0.0.103\nn4;2.5\";10.0.0.104\n", want: one, skipped: 3},
+		{in: "Host,Notes,BMC\nn1,ok,10.0.0.101\nn2,\"a,b2.example.com\nn3,b\",b3.example.com\n", want: one, skipped: 2},
+		{in: "Host,BMC,Notes,BMC port\nn1,10.0.0.101,\"a,\nn2,10.0.0.102,b\",6232\n", want: one, skipped: 1},
+		{in: "Host,Notes,BMC\nn1,\"DNS:\n10.0.0.53\",10.0.0.101\nn2,\"see wiki.example.com, or\nask\",10.0.0.102\n", want: both},
+	} {
+		c.check(t, nil)
+	}
+}
+
+func TestTableShapes(t *testing.T) {
+	for _, c := range []readCase{
+		{in: "┌────┬────────────┐\n│Name│ BMC        │\n╞════╪════════════╡\n│ n1 │ 10.0.0.101 │\n└────┴────────────┘\n", want: one},
+		{in: "| **Node** | BMC |\n|--|--|\n| `n1` | `10.0.0.101` |\n| **n2** | 10.0.0.102 |\n", want: both},
+		{in: "Nom du serveur;Adresse IP iDRAC\nn1;10.0.0.101\n", want: one},
+		{in: "Имя хоста;IPMI\nn1;10.0.0.101\n", want: one},
+		{in: "Name,BMC\nn1,10.0.0.101\n\nRack two,upstairs\nn2,10.0.0.102\n", want: both, skipped: 1},
+		{in: "Name,BMC\nn1,10.0.0.101\n\nName,Serial\nn2,AB\n", want: one, skipped: 1},
+		{in: "Hostname,n1,n2\nIP,10.0.0.1,10.0.0.2\nBMC IP,10.0.0.101,10.0.0.102\n", want: "!transpose it"},
+		{in: "Hosts\nName,IP\nn1,10.0.0.1\n\nBMCs\nName,IP\nn1,10.0.0.101\n", want: "!another address at line 3"},
+		{in: "Name,IP\nn1,10.0.0.1\nn1,10.0.0.101\n", columns: []string{"address=IP"}, want: "n1=10.0.0.1 " + one},
+		{in: "n1 n1.mgmt.example.com\nn2 r2.example.com\nN3 R3.EXAMPLE.COM\n", want: "n1=n1.mgmt.example.com n2=r2.example.com N3=R3.EXAMPLE.COM"},
+		{in: "alpha 10.0.0.101\n10.0.0.102 beta\n", want: "alpha=10.0.0.101 beta=10.0.0.102"},
+	} {
+		c.check(t, nil)
+	}
+}
+
+func TestNestedRecords(t *testing.T) {
+	for _, c := range []readCase{
+		{in: "masters: {n1: 10.0.0.101}\nworker_nodes: {n2: 10.0.0.102, n3: null}\n", want: both, skipped: 1},
+		{in: "nodes: {n1: 10.0.0.1}\nbmcs: {n1: 10.0.0.101}\n", want: one, skipped: 1},
+		{in: "- {name: n1, interfaces: [{name: eth0, ip: 10.0.0.1}, {name: bmc, ip: 10.0.0.101}]}\n- {name: n2, nics: [{name: x, type: ipmi, address: 10.0.0.102}]}\n", want: both},
+		{in: "all: {hosts: {n1: {bmc: {name: b1, network: {ipv4: {address: 10.0.0.101, gateway: 10.0.0.254}}}}}}\n", want: one},
+		{in: "all: {hosts: {n1: {bmc: {name: b1, eth0: 10.0.0.101}}}}\n", want: "!--column address=bmc.eth0"},
+	} {
+		c.check(t, nil)
+	}
+}
+
+// TestShortHostNames checks that a word that could be a password is refused, and that the flag in the error admits it.
+func TestShortHostNames(t *testing.T) {
+	for _, c := range []struct{ in, hint, title string }{
+		{"Name,BMC\nn1,alpha\n", "BMC", "BMC"},
+		{"n1 alpha\n", "NUMBER", "2"},
+		{"n1: alpha\n", "value", "value"},
+		{"- {name: n1, bmc: alpha}\n", "bmc", "bmc"},
+	} {
+		readCase{in: c.in, want: "!--column address=" + c.hint}.check(t, nil)
+		readCase{in: c.in, columns: []string{"address=" + c.title}, want: "n1=alpha"}.check(t, nil)
+	}
+}
+
 // TestAmbiguity checks that the reader stops, and that each flag that it names settles the question.
 func TestAmbiguity(t *testing.T) {
 	for in, flags := range map[string][2]string{
@@ -119,6 +174,7 @@ func TestColumnFlag(t *testing.T) {
 		{in: "Kennung;A;B\nn1;10.0.0.101;10.0.0.1\nn2;;10.0.0.102\n", columns: []string{"address=A", "address=B", "node=1"}, want: both},
 		{in: "Hostname,BMC IP,Type\nn1,10.0.0.101,Proxmox\n", columns: []string{"protocol="}, want: one},
 		{in: "Hostname,BMC IP,X\nn1,10.0.0.101,81\n", columns: []string{"port=X"}, want: one + ":81"},
+		{in: "Kennung Zugang\nn1 10.0.0.101\nroot Secret1\n", columns: []string{"address=2"}, want: one, skipped: 2},
 		{in: "r1u01\nr1u02\n", columns: []string{"address=1"}, want: "=r1u01 =r1u02"},
 		{in: "[idracs]\n10.0.0.101 alias=n1\n", columns: []string{"address=inventory_hostname", "node=alias"}, want: one},
 		{in: "- id: n1\n  a: {b: {c: 10.0.0.101}}\n", columns: []string{"address=a.b.c", "node=id"}, want: one},

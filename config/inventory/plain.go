@@ -7,6 +7,8 @@ import (
 	"github.com/nodefence/nodefence/config/inventory/internal/xlsx"
 )
 
+const plainList = "plain list"
+
 // splitPlain splits the lines of a list without a header. Each line may use its own separator.
 func (r *fileReader) splitPlain(text string) []row {
 	var rows []row
@@ -53,11 +55,6 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 		}
 		return columns[id{is, index}]
 	}
-	occurrences := map[string]int{}
-	for _, row := range rows {
-		occurrences[row.cell(0)]++
-		occurrences[row.cell(1)]++
-	}
 	addressRole := roleAddress
 	if !isAddressList(rows) {
 		addressRole = roleOther // the error then names the --column flags
@@ -79,8 +76,11 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 				e.set(columnAt(addressRole, i), cell)
 			}
 		}
-		if name := nameCell(row, addresses, occurrences); name >= 0 && r.namedAt("", name+1) < 0 {
-			e.set(columnAt(roleNode, name), row.cells[name])
+		for i, cell := range row.cells {
+			if couldBeName(cell, i) && !slices.Contains(addresses, i) && r.namedAt("", i+1) < 0 {
+				e.set(columnAt(roleNode, i), cell)
+				break
+			}
 		}
 		r.add(e)
 	}
@@ -109,10 +109,13 @@ func isAddressList(rows []row) bool {
 	return 4*withAddress >= content
 }
 
+// defaultUsers are the factory accounts of BMCs. The word after one is more likely a password than a host name.
+var defaultUsers = []string{"root", "admin", "administrator", "userid"}
+
 // addressCells returns the indexes of the cells that could be the BMC's address.
 func addressCells(row row) (found []int) {
 	hasLiteral := row.hasLiteral()
-	if !hasLiteral && isLoginLabel(row.cell(0)) {
+	if !hasLiteral && (isLoginLabel(row.cell(0)) || slices.Contains(defaultUsers, strings.ToLower(row.cell(0)))) {
 		return nil
 	}
 	for i, cell := range row.cells {
@@ -139,21 +142,7 @@ func addressCells(row row) (found []int) {
 	return nil
 }
 
-// nameCell returns the index of the node's name, or -1. The name is the cell before the address, or the only cell after it.
-// A cell after the address must also look like a numbered host and be unique, unlike most passwords and user names.
-func nameCell(row row, addresses []int, occurrences map[string]int) int {
-	if len(addresses) == 0 {
-		return -1
-	}
-	first := slices.IndexFunc(row.cells, func(cell string) bool { return cell != "" && strings.Trim(cell, "#0123456789") != "" })
-	at := addresses[0]
-	if first >= 0 && first == at-1 && hostName.MatchString(row.cells[first]) {
-		return first
-	}
-	after := row.cell(at + 1)
-	oneCase := after == strings.ToLower(after) || after == strings.ToUpper(after)
-	if at == 0 && row.filled() == 2 && hostName.MatchString(after) && oneCase && strings.ContainsAny(after, "0123456789-.") && occurrences[after] == 1 {
-		return 1
-	}
-	return -1
+// couldBeName excludes row numbers and addresses, and the BMC's own names after its address in a hosts file.
+func couldBeName(cell string, index int) bool {
+	return hostName.MatchString(cell) && isNodeName(cell) && !isLiteral(cell) && (index == 0 || !namesBMC(cell))
 }

@@ -2,6 +2,7 @@ package inventory
 
 import (
 	"cmp"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -21,11 +22,21 @@ func (rec record) has(want role) bool {
 // keyNameRank puts the key of a record after all the name fields in it.
 const keyNameRank = 1000
 
+// valueTitle selects the values of a map or list in --column, because they have no key of their own.
+const valueTitle = "value"
+
+// nodeGroup matches keys such as "workers". They hold addresses only in a file where no key names a BMC.
+var nodeGroup = regexp.MustCompile(`(?i)^(\w+[_-])?(nodes|hosts|servers|machines|masters|workers|control[_-]?planes?)$`)
+
 // readRecords reads YAML or JSON that follows no known schema: lists or maps of records at any depth, a map from names to
 // addresses, or a list of addresses.
 func (r *fileReader) readRecords(root document.Node) {
-	w := recordWalker{fileReader: r, isMachine: func(rec record) bool { return rec.has(roleAddress) }}
+	w := recordWalker{fileReader: r, collectionKey: isBMCTitle, isMachine: func(rec record) bool { return rec.has(roleAddress) }}
 	records, found := w.walk(root, position{root: true})
+	if !found {
+		w.collectionKey = nodeGroup.MatchString
+		records, found = w.walk(root, position{root: true})
+	}
 	if !found { // records with unknown keys yield no machine, but show which --column would help
 		w.isMachine = func(rec record) bool {
 			return slices.ContainsFunc(rec.fields, func(f field) bool { return isIP(f.value) })
@@ -33,7 +44,7 @@ func (r *fileReader) readRecords(root document.Node) {
 		w.skipRoot = true
 		records, found = w.walk(root, position{root: true})
 	}
-	if !found && !r.isNamed(roleAddress) {
+	if !found && (!r.isNamed(roleAddress) || r.namedAt(valueTitle, 0) >= 0) {
 		records = append(records, r.pairs(root)...)
 	}
 	slices.SortStableFunc(records, func(a, b record) int { return cmp.Compare(a.line, b.line) })
@@ -46,7 +57,9 @@ func (r *fileReader) readRecords(root document.Node) {
 type recordWalker struct {
 	*fileReader
 	isMachine func(record) bool
-	skipRoot  bool
+	// collectionKey reports whether a key may hold a list or map of addresses.
+	collectionKey func(string) bool
+	skipRoot      bool
 }
 
 type position struct{ root, inList, inMachine bool }
@@ -109,10 +122,21 @@ func (w recordWalker) record(n document.Node) record {
 	var collect func(n document.Node, prefix string)
 	collect = func(n document.Node, prefix string) {
 		for _, item := range n.Items {
-			if item.Kind != document.Map && item.Kind != document.List {
+			switch {
+			case item.Kind != document.Map && item.Kind != document.List:
 				rec.set(w.key(prefix+item.Key), item.Text)
-			} else if item.Kind == document.Map && isGroupKey(item.Key) {
+			case !isGroupKey(item.Key):
+			case item.Kind == document.Map:
 				collect(item, prefix+item.Key+".")
+			default: // interfaces: [{name: bmc, ip: …}]
+				for _, nic := range item.Items {
+					for _, label := range []string{nic.Get("type").Text, nic.Get("name").Text} {
+						if isBMCTitle(label) && !isBMCTitle(item.Key) {
+							nic.Items = slices.DeleteFunc(slices.Clone(nic.Items), func(member document.Node) bool { return !isLiteral(member.Text) })
+							collect(nic, prefix+item.Key+"."+label+".")
+						}
+					}
+				}
 			}
 		}
 	}
@@ -132,8 +156,7 @@ func (w recordWalker) record(n document.Node) record {
 
 // isAddressCollection reports whether n is a list or map of addresses under a key such as bmc_addresses.
 func (w recordWalker) isAddressCollection(n document.Node) bool {
-	m := classify(n.Key)
-	return m.exact && m.role == roleAddress && m.subject == bmc && !w.isNamed(roleAddress) &&
+	return w.collectionKey(n.Key) && !w.isNamed(roleAddress) &&
 		slices.ContainsFunc(n.Items, func(item document.Node) bool { return isLiteral(item.Text) || isQualifiedName(item.Text) })
 }
 
@@ -142,14 +165,19 @@ func (w recordWalker) isAddressCollection(n document.Node) bool {
 func (r *fileReader) pairs(n document.Node) (records []record) {
 	address := r.schemaKey(roleAddress, "")
 	address.meaning, address.certain, address.untitled = meaning{role: roleAddress, subject: bmc}, false, true
+	if at := r.namedAt(valueTitle, 0); at >= 0 && r.named[at].role == roleAddress {
+		r.named[at].found, address.certain = true, true
+	}
 	for _, item := range n.Items {
 		rec := record{line: item.Line}
 		title := classify(item.Key)
 		isSetting := title.role == roleSecret || title.exact && title.role != roleUnknown || strings.Contains(item.Key, "_")
 		if n.Kind == document.List || hostName.MatchString(item.Key) && !isSetting {
 			rec.set(address, item.Text)
-			if isLiteral(item.Text) || isQualifiedName(item.Text) || namesBMC(item.Text) || isPlaceholder(item.Text) {
+			if address.certain || isLiteral(item.Text) || isQualifiedName(item.Text) || namesBMC(item.Text) || isPlaceholder(item.Text) {
 				rec.set(r.schemaKey(roleNode, ""), item.Key)
+			} else if hostName.MatchString(item.Text) && !r.isNamed(roleAddress) {
+				rec.defect = "has a value that could be a password; if all values are BMC addresses, add --column address=" + valueTitle
 			}
 		} else {
 			rec.problem = "is a setting, not a machine"

@@ -28,6 +28,9 @@ func (r *fileReader) resolve() (List, error) {
 		if err != nil {
 			return List{}, err
 		}
+		if node := e.pick(roleNode, isNodeName); node.column != nil && node.untitled {
+			m.Node, m.GuessedNode = "", m.Node
+		}
 		if reason == "" {
 			listed++
 			if place, repeated := firstPlace[m]; repeated {
@@ -93,7 +96,7 @@ func (r *fileReader) usedColumns() []Column {
 			seen[described] = true
 			columns = append(columns, described)
 		}
-		if c.role == roleAddress && !c.certain && c.subject <= management {
+		if c.role == roleAddress && c.isVague() {
 			r.note("no title names a BMC, so init uses %s; if that is not the BMC address, use --column address=TITLE", c)
 		}
 	}
@@ -110,7 +113,11 @@ func (r *fileReader) noMachines(skipped []Skipped) error {
 		cause = "; " + strings.TrimPrefix(r.notes[0], r.name+": ")
 	}
 	hint := r.addressHint()
-	if hint == "" && !r.hasSchema {
+	switch {
+	case hint != "" || r.hasSchema || strings.Contains(cause, "--column"):
+	case r.format == plainList:
+		hint = `; add a header row with a title such as "BMC address", or select the column with --column address=NUMBER`
+	default:
 		hint = `; give the column or key a title such as "BMC address", or name it with --column address=TITLE`
 	}
 	return fmt.Errorf("%s: lists no machines (read as %s)%s%s", r.name, r.format, cause, hint)

@@ -18,6 +18,8 @@ type candidate struct {
 	host     string
 }
 
+type placedHost struct{ place, host string }
+
 // chooseAddress returns the entry's address, or the reason why it has none. Several fields may spell the address of one
 // BMC, as an IP address and as a name. Two different addresses of the same form are an ambiguity.
 func (r *fileReader) chooseAddress(e entry, node string, best subject) (chosen candidate, reason string, err error) {
@@ -34,6 +36,8 @@ func (r *fileReader) chooseAddress(e entry, node string, best subject) (chosen c
 		case fallback:
 		case err == nil:
 			candidates = append(candidates, c)
+		case reason == "" && f.exact && errors.Is(err, errShortName):
+			reason = fmt.Sprintf("has no usable address: %v; if it is a host name, add %s", err, r.addressFlag(f.column))
 		case reason == "" && (f.exact || f.certain):
 			reason = "has no usable address: " + err.Error()
 		}
@@ -60,11 +64,21 @@ func (r *fileReader) chooseAddress(e entry, node string, best subject) (chosen c
 			return candidate{}, "", r.ambiguity(e, chosen.column, other.column)
 		}
 	}
-	if !chosen.certain && chosen.subject <= management { // a title that init does not know may well name the BMC
-		for _, f := range e.fields {
-			if (f.role == roleUnknown || f.subject == bmc) && (isLiteral(f.value) || namesBMC(f.value)) && f.value != chosen.value {
-				return candidate{}, "", r.ambiguity(e, chosen.column, f.column)
-			}
+	group := chosen.title[:strings.LastIndexByte(chosen.title, '.')+1]
+	for _, f := range e.fields { // a title that init does not know may well name the BMC
+		rival := chosen.isVague() && (f.role == roleUnknown || f.subject == bmc) && (isLiteral(f.value) || namesBMC(f.value))
+		// bmc.name is often only a label, and the address is next to it.
+		sibling := !chosen.certain && formOf(chosen.host) == bareForm && f.role == roleUnknown && f.number == 0 && group != "" && strings.HasPrefix(f.title, group) && isIP(f.value)
+		if (rival || sibling) && f.value != chosen.value {
+			return candidate{}, "", r.ambiguity(e, chosen.column, f.column)
+		}
+	}
+	if chosen.isVague() && node != "" && chosen.Driver == "" { // one table of hosts and one of BMCs, both titled "IP"
+		if first, seen := r.vague[node]; !seen {
+			r.vague[node] = placedHost{e.place, chosen.host}
+		} else if first.host != chosen.host {
+			return candidate{}, "", fmt.Errorf(`%s: the node has another address at %s, and no title says which is the BMC's; change that title to "BMC address", or try both with %s`,
+				e.place, strings.TrimPrefix(first.place, r.name+", "), r.addressFlag(chosen.column))
 		}
 	}
 	return chosen, "", nil
@@ -87,7 +101,10 @@ func (r *fileReader) ambiguity(e entry, a, b *column) error {
 	return fmt.Errorf("%s: %s and %s could both hold the BMC address; select one with %s or %s", e.place, a, b, r.addressFlag(a), r.addressFlag(b))
 }
 
-var errNotAddress = errors.New("the value is not an IP address or a host name")
+var (
+	errNotAddress = errors.New("the value is not an IP address or a host name")
+	errShortName  = errors.New("the value is a word without a domain")
+)
 
 func (e entry) candidate(f field, node string) (candidate, error) {
 	c := candidate{field: f, Machine: Machine{Node: node, Driver: f.driver}}
@@ -103,7 +120,7 @@ func (e entry) candidate(f field, node string) (candidate, error) {
 		return candidate{}, err
 	}
 	if !f.admits(c.host, node) {
-		return candidate{}, errNotAddress
+		return candidate{}, errShortName
 	}
 	return c, nil
 }
@@ -113,8 +130,11 @@ func (e entry) candidate(f field, node string) (candidate, error) {
 func (f field) admits(host, node string) bool {
 	node, _, _ = strings.Cut(strings.ToLower(node), ".")
 	known := f.exact || f.certain
+	hasNode := node != "" && strings.Contains(strings.ToLower(host), node)
 	switch {
 	case formOf(host) <= ipv6Form:
+		return true
+	case f.certain && (f.title != "" || f.number == 0 || !f.hasIP && !f.hasDomain): // a number also selects headings and remarks
 		return true
 	case !known && !f.saysAddress && !f.untitled:
 		return false
@@ -126,10 +146,8 @@ func (f field) admits(host, node string) bool {
 		return true
 	case !known:
 		return false
-	case f.number == 0: // a key stays next to its value
-		return f.certain || f.saysAddress || node != "" && strings.Contains(strings.ToLower(host), node)
-	case node != "" && strings.Contains(strings.ToLower(host), node):
-		return true
+	case hasNode, f.number == 0: // a key stays next to its value
+		return hasNode || f.saysAddress
 	}
 	return strings.ContainsAny(host, "0123456789-") && !classify(host).exact && (f.subject == hypervisor || !f.hasIP && !f.hasDomain)
 }

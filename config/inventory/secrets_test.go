@@ -96,6 +96,8 @@ func TestSecretsWhereNoTitleProtectsThem(t *testing.T) {
 		"node,§,§\nnode-1,192.0.2.1,192.0.2.101\n", "node,§,x\nnode-1,192.0.2.1,192.0.2.101\n", "node,password-§,ipmi\nnode-1,x,192.0.2.101\n", "server,ipmi,§\nnode-1,192.0.2.1,192.0.2.101\n",
 		"Hostname,BMC IP\nnode-1,192.0.2.1\nroot,§\n", "Hostname,BMC IP\nnode-1,192.0.2.1\n\nUser,Password\nroot,§\n", "Hostname,BMC IP\nnode-1,bmc-a\nPassword:,§\n",
 		"Hostname,BMC IP\nnode-1,192.0.2.1\n§\n", "Hostname,BMC IP,Password\nnode-1,192.0.2.1,x\nnode-2,§\n", "Password,Hostname,BMC IP\nx,node-1,192.0.2.1\nx,§,§,node-2,192.0.2.2\n",
+		"192.0.2.1 §\n", "§ 192.0.2.1\n", "1,§,192.0.2.1\n", "192.0.2.1;§1\n192.0.2.2;§2\n", "§ 192.0.2.1\n§ 192.0.2.311\n§ 192.0.2.1\n", "node-1 192.0.2.1\nroot idrac-§\n",
+		"Hostname,BMC IP\nnode-1,192.0.2.1\n\nDienst,Zugang\ngrafana,§.pass\n", "Hostname,BMC IP\nnode-1,192.0.2.1\n\nGeheim,Dienst\n§,grafana\n",
 		"[a]\nnode-1 bmc_password=§ bmc_address='{{ bmc_password }}'\n", "[a]\nnode-1 bmc_address=192.0.2.1\npassword=§\n",
 	} {
 		for _, secret := range []string{"canary", "Canary123", "canary-01", "Canary.2024", "canary!"} {

@@ -62,6 +62,22 @@ type table struct {
 	// blocks are the start indexes of the tables that stand side by side.
 	blocks     []int
 	hasAddress bool
+	// interrupted is set below a row that may be the header of an unrelated table, until a row has an unmistakable address.
+	interrupted bool
+}
+
+// isInterrupted updates and returns t.interrupted for the next row.
+func (t *table) isInterrupted(next row) bool {
+	switch {
+	case slices.ContainsFunc(t.columns, func(c *column) bool {
+		value := next.value(c.number - 1)
+		return c.role == roleAddress && (isLiteral(value) || isQualifiedName(value) || namesBMC(value))
+	}):
+		t.interrupted = false
+	case t.hasAddress && next.afterBlank && next.filled() > 1 && !strings.ContainsAny(strings.Join(next.cells, ""), "0123456789."):
+		t.interrupted = true
+	}
+	return t.interrupted
 }
 
 // readTables adds the rows below each header of a file or sheet. It reports whether there is a header. delimited is set if a
@@ -77,7 +93,7 @@ func (r *fileReader) readTables(rows []row, place func(number int) string, delim
 			if t == nil || !slices.Equal(t.titles, h.titles) {
 				t = r.newTable(h)
 			}
-			above, t.header = nil, h
+			above, t.header, t.interrupted = nil, h, false
 			i += h.lines - 1
 			continue
 		}
@@ -92,8 +108,12 @@ func (r *fileReader) readTables(rows []row, place func(number int) string, delim
 			if row.filled() > 1 {
 				r.add(entry{place: place(row.number), problem: "is commented out"})
 			}
+		case t.isInterrupted(row):
+			r.add(entry{place: place(row.number), problem: "seems to belong to another table; if it is a machine, repeat the header row above it"})
 		case t.hasAddress || row.hasLiteral():
 			r.readRow(t, row, place(row.number), delimited)
+		case row.filled() > 1:
+			r.add(entry{place: place(row.number), problem: noAddress})
 		}
 	}
 	return t != nil
@@ -139,6 +159,9 @@ func (t *table) block(b int) []*column {
 // readRow adds one entry for each block in which the row has cells.
 func (r *fileReader) readRow(t *table, row row, place string, delimited bool) {
 	defect := ""
+	if !t.hasAddress && isBMCTitle(row.cell(0)) {
+		defect = "starts with a title; if the table has one machine per column, transpose it"
+	}
 	switch {
 	case row.aligned != "" && len(row.cells) != len(t.titles):
 		if row.cells = cutBelow(t.aligned, t.titles, row.aligned); row.cells == nil {

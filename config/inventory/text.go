@@ -35,6 +35,7 @@ func (r *fileReader) readText(text string) error {
 		_, rest, _ := strings.Cut(text, "\n")
 		text = "\n" + rest
 	}
+	text = strings.Map(withoutBoxDrawing, text)
 	l, _ := r.chooseLayout(text)
 	var rows []row
 	if l.name == "" {
@@ -46,10 +47,21 @@ func (r *fileReader) readText(text string) error {
 		return errTooManyEntries
 	}
 	if r.format = l.name; l.name == "" || !r.readTables(rows, r.place, l.gap == nil) {
-		r.format = "plain list"
+		r.format = plainList
 		r.readPlain(rows, r.place)
 	}
 	return nil
+}
+
+// withoutBoxDrawing maps the lines of a table from a terminal to ASCII.
+func withoutBoxDrawing(r rune) rune {
+	switch {
+	case r == '│', r == '┃', r == '║':
+		return '|'
+	case r >= '\u2500' && r <= '\u257f':
+		return '-'
+	}
+	return r
 }
 
 // chooseLayout returns the layout that yields the best header near the start of the text, or the zero layout. Single spaces
@@ -74,7 +86,7 @@ func (r *fileReader) chooseLayout(text string) (best layout, top score) {
 	return best, top
 }
 
-// split returns up to limit rows. It omits empty rows and the rules of text tables.
+// split returns rows until it has at least limit. It omits empty rows and the rules of text tables.
 func (l layout) split(text string, limit int) []row {
 	var rows []row
 	afterBlank := false
@@ -93,27 +105,46 @@ func (l layout) split(text string, limit int) []row {
 		default:
 			next.cells, rest = splitRecord(text, l.separator)
 		}
-		rows, afterBlank = append(rows, next), false
-		// Two stray quotes look like a cell of several lines. The rows between them must not vanish.
-		for _, cell := range next.cells {
-			_, more, _ := strings.Cut(cell, "\n")
-			at := number
-			for inner := range strings.Lines(more) {
-				if at++; len(rows) < limit && l.looksLikeRow(inner, len(next.cells)) {
-					rows = append(rows, row{number: at, problem: fmt.Sprintf("is inside a quoted cell that starts on line %d; check the quotes", number)})
-				}
+		if l.separator == '|' {
+			for i, cell := range next.cells {
+				next.cells[i] = strings.Trim(cell, "`*") // Markdown
 			}
 		}
+		swallowed := l.cutAtStrayQuote(&next)
+		rows, afterBlank = append(append(rows, next), swallowed...), false
 		number += strings.Count(strings.TrimSuffix(text[:len(text)-len(rest)], "\n"), "\n")
 		text = rest
 	}
 	return rows
 }
 
-// looksLikeRow reports whether a line has the given number of cells, or has an address as one of several cells.
-func (l layout) looksLikeRow(line string, cells int) bool {
-	parts := strings.Split(strings.TrimSpace(line), string(l.separator))
-	return len(parts) > 1 && (len(parts) >= cells || slices.ContainsFunc(parts, func(part string) bool { return isLiteral(strings.TrimSpace(part)) }))
+// cutAtStrayQuote handles two stray quotes, which look like one cell of several lines. It returns the rows between them, so
+// that they do not vanish. If r is complete on its first line and the cell has swallowed an address, it also cuts r at that
+// cell, because the rest is from another row.
+func (l layout) cutAtStrayQuote(r *row) (swallowed []row) {
+	separator := string(l.separator)
+	hasAddress := func(line string) bool {
+		return strings.Contains(line, separator) && slices.ContainsFunc(strings.Split(line, separator), func(part string) bool {
+			return isLiteral(strings.TrimSpace(part)) || isQualifiedName(strings.TrimSpace(part))
+		})
+	}
+	number, width := r.number, len(r.cells)
+	for i, cell := range r.cells {
+		if !strings.Contains(cell, "\n") {
+			continue
+		}
+		lines := strings.SplitN(cell, "\n", maxEntries+2)
+		stray := i+1+strings.Count(lines[0], separator) >= width && slices.ContainsFunc(lines, hasAddress)
+		if stray {
+			r.cells = r.cells[:min(i, len(r.cells))]
+		}
+		for _, line := range lines[1:] {
+			if number++; stray && strings.TrimSpace(line) != "" || hasAddress(line) || strings.Count(line, separator) >= max(1, width-1) {
+				swallowed = append(swallowed, row{number: number, problem: fmt.Sprintf("is inside a quoted cell that starts on line %d; check the quotes", r.number)})
+			}
+		}
+	}
+	return swallowed
 }
 
 // splitRecord returns the cells of the first CSV record, and the text after it. A quote that does not enclose a whole cell

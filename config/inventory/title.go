@@ -97,13 +97,13 @@ var vocabulary = func() map[string]wordKind {
 		managementWord: "management mgmt mgt 管理",
 		hypervisorWord: "vcenter prism libvirt hypervisor",
 		addressWord:    "ip ips ipv4 ipv6 ip4 ip6 address addresses addr url uri endpoint adresse adres dirección direccion indirizzo endereço адрес 地址 アドレス",
-		hostWord:       "node host hostname name fqdn dns server machine device system computer vm rechner rechnername nom nombre 主机名 ホスト名",
+		hostWord:       "node host hostname name fqdn dns server machine device system computer vm rechner rechnername nom nombre serveur servidor имя хоста сервер 主机名 ホスト名",
 		secretWord: "password passwords passwd pass pwd pw passphrase passwort kennwort secret secrets token key apikey credential credentials cred creds " +
 			"auth community pin contraseña senha пароль 密码 パスワード",
 		otherWord: "mac gateway gw netmask mask subnet prefix cidr vlan switch router pdu nameserver nameservers ntp syslog proxy range pool vip version firmware fw " +
 			"target transit local image iso share ansible ssh os storage pxe provisioning notes comment comments description",
 		placeWord:  "rack site location network",
-		fillerWord: "of the for de cf central kubernetes k8s web gui console link interface lan static dedicated enabled supported old new current primary secondary",
+		fillerWord: "of the for de du del cf central kubernetes k8s web gui console link interface lan static dedicated enabled supported old new current primary secondary",
 		fieldWord:  "port protocol driver provider type kind account user username login benutzer serial number no nr sn servicetag uuid guid smbios id systems vendor manufacturer make brand model product hardware",
 	} {
 		for word := range strings.FieldsSeq(list) {
@@ -121,7 +121,8 @@ var phrases = strings.NewReplacer(
 // fieldTitles are the titles of the roles other than roleAddress, without filler words. The best title comes first.
 var fieldTitles = [...][]string{
 	roleNode: {"node", "nodename", "hostname", "nodehostname", "host", "hostfqdn", "fqdn", "name", "server", "servername", "serverhostname", "machine", "machinename", "device",
-		"devicename", "system", "systemname", "systemhostname", "computer", "computername", "dnsname", "vm", "vmname", "rechnername", "rechner", "nom", "nombre", "主机名", "ホスト名"},
+		"devicename", "system", "systemname", "systemhostname", "computer", "computername", "dnsname", "vm", "vmname", "rechnername", "rechner", "nom", "nombre",
+		"serveur", "nomserveur", "servidor", "nombreservidor", "имя", "имяхоста", "сервер", "主机名", "ホスト名"},
 	rolePort:     {"port", "portnumber"},
 	roleSystem:   {"systemid", "systemuri", "systemsuri"},
 	roleProtocol: {"driver", "protocol", "provider", "type", "kind"},
@@ -250,6 +251,12 @@ func isLoginLabel(text string) bool {
 	return m.exact && (m.role == roleSecret || m.role == roleUser || m.role == roleAccount)
 }
 
+// isBMCTitle reports whether text is a title such as "iDRAC" or "BMC addresses".
+func isBMCTitle(text string) bool {
+	m := classify(text)
+	return m.exact && m.role == roleAddress && m.subject == bmc
+}
+
 // isSecretKey reports whether a key holds secrets. A key that ends in a digit is more likely a host, such as auth-01.
 func isSecretKey(key string) bool {
 	return classify(key).role == roleSecret && strings.TrimRight(key, "0123456789") == key
@@ -257,7 +264,7 @@ func isSecretKey(key string) bool {
 
 // wrappers are keys that group some of a machine's settings without naming a device.
 var wrappers = []string{
-	"attributes", "config", "config_context", "custom_fields", "driver_info", "hardware", "hw", "interfaces", "network", "networking",
+	"attributes", "config", "config_context", "custom_fields", "driver_info", "hardware", "hw", "interfaces", "ipv4", "ipv6", "lan", "network", "networking", "nics",
 	"power", "power_parameters", "properties", "spec", "variables", "vars",
 }
 

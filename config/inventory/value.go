@@ -85,6 +85,9 @@ func isDomainName(value string) bool {
 
 // isQualifiedName is a stricter isDomainName for values without a title, which could be passwords.
 func isQualifiedName(value string) bool {
+	if value == strings.ToUpper(value) {
+		value = strings.ToLower(value)
+	}
 	labels := strings.Split(strings.TrimSuffix(value, "."), ".")
 	domain := strings.Join(labels[1:], ".")
 	top := labels[len(labels)-1]

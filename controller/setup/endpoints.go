@@ -70,7 +70,8 @@ func (e *Endpoint) listsNode(n Node) bool {
 
 // Gather merges the rows that have the same address, however it is spelled, into one endpoint. If
 // every Node has its own row, Gather drops the rows of other hosts and returns their number,
-// because an inventory may cover a whole company.
+// because an inventory may cover a whole company. A guessed name becomes the row's Node only if
+// it matches or resembles a Node's name.
 func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) {
 	rows, left = clusterRows(rows, nodes)
 	at := map[string]*Endpoint{}
@@ -92,31 +93,35 @@ func Gather(rows []inventory.Machine, nodes []Node) (all []*Endpoint, left int) 
 
 func clusterRows(rows []inventory.Machine, nodes []Node) ([]inventory.Machine, int) {
 	byName := map[string][]Node{}
+	similar := map[string]bool{}
 	for _, n := range nodes {
 		key := shortName(n.Name)
 		byName[key] = append(byName[key], n)
+		similar[comparableName(n.Name)] = true
 	}
-	ours := make([]bool, len(rows))
+	var all, ours []inventory.Machine
 	named := map[string]bool{}
-	for i, r := range rows {
-		ours[i] = r.Node == "" || r.Driver == "libvirt" // a machine may migrate to a host that has none now
-		for _, n := range byName[shortName(r.Node)] {
-			if sameName(r.Node, n.Name) {
-				ours[i] = true
-				named[n.Name] = true
+	for _, r := range rows {
+		name := cmp.Or(r.Node, r.GuessedNode)
+		isOurs := name == "" || r.Driver == "libvirt" // a machine may migrate to a host that has none now
+		for _, n := range byName[shortName(name)] {
+			if sameName(name, n.Name) {
+				isOurs, named[n.Name] = true, true
+				r.Node = cmp.Or(r.Node, n.Name)
 			}
+		}
+		if similar[comparableName(name)] && !strings.Contains(name, ".") { // the text after a dot is not compared
+			r.Node = cmp.Or(r.Node, name)
+		}
+		all = append(all, r)
+		if isOurs {
+			ours = append(ours, r)
 		}
 	}
 	if len(named) < len(nodes) {
-		return rows, 0
+		return all, 0
 	}
-	var kept []inventory.Machine
-	for i, r := range rows {
-		if ours[i] {
-			kept = append(kept, r)
-		}
-	}
-	return kept, len(rows) - len(kept)
+	return ours, len(all) - len(ours)
 }
 
 func shortName(name string) string {

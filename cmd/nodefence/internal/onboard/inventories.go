@@ -61,6 +61,12 @@ func (i *initRun) readInventories() (rows []inventory.Machine, reports []invento
 			rows = append(rows, m)
 			report.Machines = append(report.Machines, listedMachine{m.Place, m.Node, m.Address, m.System, protocols})
 		}
+		switch {
+		case slices.ContainsFunc(l.Machines, func(m inventory.Machine) bool { return m.GuessedNode != "" }):
+			report.Notes = append(report.Notes, name+": without a header, a name could be a password, so init shows only names that match a Node; to show all, use --column node=NUMBER")
+		case !slices.ContainsFunc(l.Machines, func(m inventory.Machine) bool { return m.Node != "" }):
+			report.Notes = append(report.Notes, name+": init found no node names, which are optional; if the file has them, use --column node=TITLE")
+		}
 		reports = append(reports, report)
 	}
 	ranged := 0
