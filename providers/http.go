@@ -122,7 +122,8 @@ func (h *HTTP) Do(ctx context.Context, r Request) (Answer, error) {
 		a, err = h.do(ctx, r) // the endpoint did not parse the first attempt
 	}
 	Record(ctx, func() Exchange {
-		e := Exchange{Question: r.Method, Status: a.Status, Header: a.Header, Body: a.Body, Silent: err != nil, Took: a.AnsweredAt.Sub(a.AskedAt)}
+		// The recorder keeps the header, and the caller may change its own.
+		e := Exchange{Question: r.Method, Status: a.Status, Header: a.Header.Clone(), Body: a.Body, Silent: err != nil, Took: a.AnsweredAt.Sub(a.AskedAt)}
 		if u, err := url.Parse(r.URL); err == nil {
 			e.Question += " " + u.EscapedPath()
 		}

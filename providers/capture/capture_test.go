@@ -156,3 +156,27 @@ func TestLoad(t *testing.T) {
 		}
 	}
 }
+
+// TestTakeKeepsTheLoginResponse checks that a capture has the BMC's Location, and not the driver's
+// correction of it.
+func TestTakeKeepsTheLoginResponse(t *testing.T) {
+	const login = "POST /redfish/v1/SessionService/Sessions"
+	for _, name := range []string{"login-without-location", "login-location-without-slash"} {
+		c, err := capture.Load("../redfish/testdata/captures/" + name + ".json")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r := &recorder{}
+		if _, err := capture.Play(t.Context(), c, providers.Registry{"redfish": func(s providers.Settings) (providers.Driver, error) {
+			d, err := redfish.New(s)
+			r.Driver = d
+			return r, err
+		}}); err != nil {
+			t.Fatal(err)
+		}
+		got, recorded := r.taken.Answers[login]
+		if want := c.Answers[login].Header["Location"]; !recorded || got.Header["Location"] != want {
+			t.Errorf("%s: %+v, want Location %q", name, got.Header, want)
+		}
+	}
+}
