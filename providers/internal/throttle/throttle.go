@@ -21,7 +21,13 @@ const (
 	// responseTime is the end of a deadline that is not spent waiting. A call that timed out would suggest that the
 	// endpoint has restarted, and cause the long proof window.
 	responseTime = time.Second
+	// maxCommandWait bounds the waiting in a power command, however long its timeout is. The final safety check (S5)
+	// precedes the wait, and does not see a node that recovers or is paused during it.
+	maxCommandWait = 15 * time.Second
 )
+
+// waitLimit is the context key of a time.Time after which nothing waits for a rate limit.
+type waitLimit struct{}
 
 // Do calls send when the account's budget allows it. While a rate limit rejects the request, Do pauses the whole
 // account and calls send again. If the deadline does not allow that, it returns a throttled Problem.
@@ -65,8 +71,10 @@ func Wait(ctx context.Context, b *providers.Budget, account string) error {
 }
 
 // Switch is providers.Switch, repeated while a rate limit rejects it and the command was certainly not executed. Each
-// attempt proves the identity again, so that no wait separates the proof from the command (S5).
+// attempt proves the identity again, so that no wait separates the proof from the command (S5). Neither Switch nor a
+// Do inside look waits beyond maxCommandWait.
 func Switch(ctx context.Context, m providers.Machine, look func(context.Context) (providers.Target, error)) error {
+	ctx = context.WithValue(ctx, waitLimit{}, time.Now().Add(maxCommandWait))
 	wait, cancel := waitContext(ctx)
 	defer cancel()
 	deadline, _ := wait.Deadline()
@@ -90,11 +98,17 @@ func pause(p *providers.Problem, attempt int) time.Duration {
 
 // waitContext returns the part of ctx that may be spent waiting. It always has a deadline.
 func waitContext(ctx context.Context) (context.Context, context.CancelFunc) {
-	deadline, ok := ctx.Deadline()
-	if !ok {
+	end, ok := ctx.Deadline()
+	if ok {
+		end = end.Add(-min(responseTime, time.Until(end)/2))
+	}
+	switch limit, limited := ctx.Value(waitLimit{}).(time.Time); {
+	case limited && (!ok || limit.Before(end)):
+		end = limit
+	case !ok:
 		return providers.Bounded(ctx)
 	}
-	return context.WithDeadline(ctx, deadline.Add(-min(responseTime, time.Until(deadline)/2)))
+	return context.WithDeadline(ctx, end)
 }
 
 // take takes a token within wait. Running out of that time is a rate limit, not a timeout of the endpoint.

@@ -229,3 +229,32 @@ func TestCancelledWhileWaiting(t *testing.T) {
 		})
 	}
 }
+
+// TestCommandIsNotSentLate checks that a long timeout does not let a rate limit separate a command from the final safety
+// check, whichever request is rejected.
+func TestCommandIsNotSentLate(t *testing.T) {
+	m := providers.Machine{Expected: fencing.Expectation{Identity: fencing.Identity{InstanceID: "i-1"}}}
+	for _, rejected := range []string{"lookup", "command"} {
+		for _, retryAfter := range []time.Duration{0, 10 * time.Second, time.Minute} {
+			for limitEnds, wantSent := range map[time.Duration]bool{0: true, 20 * time.Second: false} {
+				synctest.Test(t, func(t *testing.T) {
+					began, sent := time.Now(), false
+					respond := func(request string) error {
+						if request == rejected && time.Since(began) < limitEnds {
+							return throttled(retryAfter)
+						}
+						sent = request == "command"
+						return nil
+					}
+					err := throttle.Switch(within(t, 5*time.Minute), m, func(ctx context.Context) (providers.Target, error) {
+						err := throttle.Do(ctx, &providers.Budget{}, "a", func() error { return respond("lookup") })
+						return providers.Target{Identity: m.Expected.Identity, Send: func(context.Context) error { return respond("command") }}, err
+					})
+					if sent != wantSent || (err == nil) != wantSent || err != nil && !providers.ProblemOf(err).Throttled {
+						t.Errorf("%s rejected for %s, Retry-After %s: sent %t after %s: %v", rejected, limitEnds, retryAfter, sent, time.Since(began), err)
+					}
+				})
+			}
+		}
+	}
+}
