@@ -329,3 +329,23 @@ func TestOneRequestForEachConnection(t *testing.T) {
 	}
 	s.close()
 }
+
+// TestSessionsOfAFullBMC checks that a reading fails as Busy while other clients use all 8 sessions,
+// and succeeds once one is free.
+func TestSessionsOfAFullBMC(t *testing.T) {
+	s := newBench(t, "")
+	var others []*bench
+	for range 8 {
+		other := *s
+		other.driver = newDriver(t, s.BMC, "")
+		wantPower(t, other.read(), fencing.On)
+		others = append(others, &other)
+	}
+	if r := s.read(); r.Failure.Kind != fencing.Busy {
+		t.Errorf("%v, %v: %s", r.Power, r.Failure.Kind, r.Failure.Message)
+	}
+	if err := others[0].driver.(io.Closer).Close(); err != nil {
+		t.Fatal(err)
+	}
+	wantPower(t, s.read(), fencing.On)
+}

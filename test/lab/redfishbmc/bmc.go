@@ -27,7 +27,7 @@ type System struct {
 type Config struct {
 	Systems     []System
 	Accounts    []Account     // DefaultAccounts when nil
-	MaxSessions int           // defaults to 16; further logins get 503 RAC0218
+	MaxSessions int           // defaults to iDRAC's 8; further logins get 503 RAC0218
 	CycleOff    time.Duration // how long a PowerCycle reads Off; 1 s when 0
 	// DiesWithMains makes the BMC unresponsive while its first machine has no mains power.
 	DiesWithMains bool
@@ -81,7 +81,7 @@ func Start(cfg Config) (*BMC, error) {
 		cfg.Accounts = DefaultAccounts()
 	}
 	if cfg.MaxSessions == 0 {
-		cfg.MaxSessions = 16
+		cfg.MaxSessions = 8
 	}
 	if cfg.CycleOff == 0 {
 		cfg.CycleOff = time.Second

@@ -4,7 +4,8 @@
 // It implements the parts of DMTF DSP0266 1.15.0 and the ComputerSystem 1.20.0 schema that fencing
 // needs: the service root, sessions, basic authentication, ComputerSystem with its Reset action,
 // Chassis and Manager. It enforces the roles' privileges, If-Match and a session limit, and is
-// tested against third-party clients.
+// tested against third-party clients. The limit and its error are those of an iDRAC, as reported in
+// bb-Ricardo/check_redfish#198 and stmcginnis/gofish#75. Sessions do not expire, so a leak shows.
 //
 // Each known misbehaviour of real BMCs is a [Quirk], taken from public bug reports. Quirks can be
 // combined, and changed while the service runs:
