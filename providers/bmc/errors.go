@@ -11,12 +11,12 @@ import (
 )
 
 // parseRefusal returns the failure kind and a description of an error response.
-func parseRefusal(e *common.Error) (fencing.FailureKind, string) {
+func parseRefusal(e *common.Error, redact func(string) string) (fencing.FailureKind, string) {
 	if e.Code == codeNoObject {
 		return fencing.Malformed, e.Message
 	}
 	body := strings.TrimPrefix(e.Error(), strconv.Itoa(e.HTTPReturnedStatusCode)+": ")
-	return redfishdoc.ParseError(e.HTTPReturnedStatusCode, []byte(body))
+	return redfishdoc.ParseError(e.HTTPReturnedStatusCode, []byte(body), redact)
 }
 
 // advice is the next step for each kind of failure.

@@ -21,7 +21,7 @@ func FuzzParseRefusal(f *testing.F) {
 		if !errors.As(common.ConstructError(status, body), &e) {
 			return
 		}
-		if kind, _ := parseRefusal(e); kind == fencing.NoFailure {
+		if kind, _ := parseRefusal(e, providers.CleanRaw); kind == fencing.NoFailure {
 			t.Errorf("%d %s is no failure", status, body)
 		}
 	})

@@ -53,6 +53,8 @@ type proxy struct {
 	// was not one.
 	systems   []redfishdoc.System
 	systemErr error
+	// proved is the system whose identity was checked for a command, or nil.
+	proved *redfishdoc.System
 	// loginStatus is the status of the response to the login, or 0.
 	loginStatus int
 	// trustedUntil is the certificate's expiry, if that is verified.
@@ -135,6 +137,9 @@ func (x *proxy) serve(conn net.Conn) {
 func (x *proxy) forward(req *http.Request, body []byte) (providers.Answer, error) {
 	x.mu.Lock()
 	ctx := x.ctx
+	if req.Method == http.MethodPost && x.proved != nil && x.failed == nil {
+		x.failed = x.checkCommand(req.URL.EscapedPath())
+	}
 	over := x.closed || x.failed != nil && req.Method != http.MethodDelete
 	x.mu.Unlock()
 	if over {
@@ -216,11 +221,12 @@ func noObject(path string) []byte {
 	return b
 }
 
-// extendForLogOut detaches the proxy from the call's context for logOutTimeout.
+// extendForLogOut detaches the proxy from the call's context for logOutTimeout. It forwards only the
+// logout from then on, because a command that bmclib has abandoned may still be in a pipe.
 func (x *proxy) extendForLogOut() context.CancelFunc {
 	ctx, cancel := context.WithTimeout(context.Background(), logOutTimeout)
 	x.mu.Lock()
-	x.ctx = ctx
+	x.ctx, x.failed = ctx, errAborted
 	x.mu.Unlock()
 	return cancel
 }

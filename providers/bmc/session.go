@@ -130,8 +130,14 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 	if err := a.system.CheckReset(); err != nil && !slices.Contains(c.states, a.system.Power) {
 		return problemf(providers.KindOf(err), "nothing was sent: %s", s.redact(err.Error()))
 	}
+	proved := a.system
+	s.x.restrictTo(proved)
 	done, err := setter.PowerSet(ctx, c.word)
 	if err == nil && done {
+		// bmclib also reports success, without a command, for any system that is in the state already.
+		if latest, _ := s.x.system(); !sameSystem(latest, proved) {
+			return problemf(fencing.Ambiguous, "%v", errSystemChanged)
+		}
 		return nil
 	}
 	refused := error(problemf(fencing.Failed, "the command was rejected without a reason"))
@@ -143,7 +149,7 @@ func (s *session) command(ctx context.Context, a *result, c command) error {
 		return refused
 	}
 	s.x.clearFailure()
-	if s.power(ctx, a) == nil && slices.Contains(c.states, a.power) {
+	if s.power(ctx, a) == nil && slices.Contains(c.states, a.power) && sameSystem(a.system, proved) {
 		return nil
 	}
 	return refused
@@ -172,10 +178,12 @@ func (s *session) classify(ctx context.Context, err error) (fencing.FailureKind,
 		return fencing.Malformed, lost.Error()
 	case errors.Is(lost, errSeveralSystems):
 		return fencing.Failed, lost.Error()
+	case errors.Is(lost, errSystemChanged):
+		return fencing.Ambiguous, lost.Error()
 	case lost != nil:
 		return providers.ExplainHTTP(lost)
 	case errors.As(err, &status):
-		return parseRefusal(status)
+		return parseRefusal(status, s.redact)
 	case errors.As(err, &syntax), errors.As(err, &typed), errors.Is(err, io.ErrUnexpectedEOF):
 		return fencing.Malformed, err.Error()
 	case errors.Is(err, liberrors.ErrLoginFailed), errors.Is(err, liberrors.ErrNotAuthenticated):

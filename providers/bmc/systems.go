@@ -17,6 +17,9 @@ import (
 // that has no Name.
 var errSeveralSystems = errors.New("the BMC may have several systems, which bmclib cannot distinguish; use the redfish driver")
 
+// errSystemChanged fails a command if the BMC has described another system since the identity check.
+var errSystemChanged = errors.New("the BMC's system or its Reset action changed after the identity check, so nothing was sent")
+
 // onlySystem returns the Systems collection without the members that are certainly not systems, on
 // which bmclib would fail. It reads the members only if there are several.
 func (x *proxy) onlySystem(ctx context.Context, header http.Header, body []byte) ([]byte, error) {
@@ -84,4 +87,25 @@ func (x *proxy) system() (redfishdoc.System, error) {
 		return x.systems[0], nil
 	}
 	return redfishdoc.System{}, errSeveralSystems
+}
+
+// restrictTo allows a command only for s. bmclib reads the system again before a command, and would
+// send it to any target in that response (S5).
+func (x *proxy) restrictTo(s redfishdoc.System) {
+	x.mu.Lock()
+	defer x.mu.Unlock()
+	x.proved, x.systems = &s, nil
+}
+
+// checkCommand returns an error unless path is the Reset target of the proved system, and the BMC
+// has just described that system again. The caller must hold x.mu.
+func (x *proxy) checkCommand(path string) error {
+	if len(x.systems) != 1 || !sameSystem(x.systems[0], *x.proved) || !redfishapi.SamePath(path, x.proved.Reset.Target) || x.proved.CheckReset() != nil {
+		return errSystemChanged
+	}
+	return nil
+}
+
+func sameSystem(a, b redfishdoc.System) bool {
+	return redfishapi.SamePath(a.Path, b.Path) && a.Identity == b.Identity && a.ServiceTag == b.ServiceTag
 }

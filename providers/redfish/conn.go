@@ -120,7 +120,7 @@ func (c *conn) responseProblem(request string, a providers.Answer) *providers.Pr
 		return providers.Problemf(fencing.Failed, "%s: HTTP %d redirects to %s; nodefence does not send credentials to another endpoint: set the machine's address to the right host",
 			request, a.Status, fencing.Truncate(providers.CleanRaw(host), 100))
 	}
-	kind, description := redfishdoc.ParseError(a.Status, a.Body)
+	kind, description := redfishdoc.ParseError(a.Status, a.Body, c.redact)
 	if kind == fencing.Failed && a.Status >= 200 && a.Status < 300 {
 		kind = fencing.Malformed
 	}

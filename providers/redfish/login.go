@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"strings"
 	"time"
 
 	"github.com/stmcginnis/gofish/common"
@@ -45,7 +46,7 @@ func (d *driver) root(ctx context.Context, c *conn) (serviceRoot, error) {
 	if err := c.getInto(ctx, common.DefaultServiceRoot, &r); err != nil {
 		return r, err
 	}
-	if !redfishdoc.IsType(r.Type, "ServiceRoot") {
+	if !strings.HasPrefix(r.Type, "#ServiceRoot.") && !redfishdoc.IsType(r.Type, "ServiceRoot") {
 		return r, providers.Problemf(fencing.Malformed, "GET %s: the response is not a Redfish service root: its @odata.type is %q", common.DefaultServiceRoot, fencing.Truncate(r.Type, 100))
 	}
 	d.mu.Lock()

@@ -175,7 +175,8 @@ func (d *driver) readMembers(ctx context.Context, c *conn, members []member, cur
 			memberCtx, cancel := paths.Context(ctx, e.path)
 			a, err := c.get(memberCtx, e.path)
 			cancel()
-			if paths.IsOtherResource(e.path, a.Body) && (err == nil || e.last == nil && ctx.Err() == nil) {
+			// A member that was a system stays one, or a bad response would hide a shared identity.
+			if e.last == nil && paths.IsOtherResource(e.path, a.Body) && (err == nil || ctx.Err() == nil) {
 				continue
 			}
 			var s system

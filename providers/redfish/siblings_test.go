@@ -47,3 +47,20 @@ func TestSiblingsOfAConfiguredSystem(t *testing.T) {
 		t.Errorf("power-off: %v, sent %q", err, h.actions)
 	}
 }
+
+// TestTwinAtAnUnusualPathIsNotForgotten checks that no response turns a known system into a member
+// that can be skipped.
+func TestTwinAtAnUnusualPathIsNotForgotten(t *testing.T) {
+	const twin = "/redfish/v1/Systems/Rack/Blade2"
+	for _, page := range []string{"", "<html>", "{}", `{"error":{"code":"Base.1.8.ServiceTemporarilyUnavailable"}}`} {
+		for _, configured := range []string{"", first} {
+			h := newHandmade(t)
+			h.m.System, h.pages["/redfish/v1/Systems"], h.pages[twin] = configured, strings.Replace(both, second, twin, 1), document(twin, uuid, "On")
+			h.read()
+			h.pages[twin] = page
+			if err := h.powerOff(); providertest.KindOf(err) != fencing.Ambiguous || len(h.actions) != 0 {
+				t.Errorf("twin responds %q, system %q: %v, sent %q", page, configured, err, h.actions)
+			}
+		}
+	}
+}

@@ -4,9 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"maps"
+	"net/http"
+	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
@@ -245,5 +248,46 @@ func TestAdviceWithoutSessions(t *testing.T) {
 	}
 	if p, _ := replay(t, "redfish", "", capture.Expected{}, answers{"GET /redfish/v1": {Status: 401}}); !strings.Contains(p.Reading.Failure.Message, "set basicAuth") {
 		t.Errorf("a protected service root: %s", describe(p))
+	}
+}
+
+// TestMalformedSchemaVersion checks that a type counts whatever stands between its two names. A
+// chassis that was not recognized could not contradict a false Off.
+func TestMalformedSchemaVersion(t *testing.T) {
+	const chassis = "/redfish/v1/Chassis/1"
+	for _, version := range []string{"V1_0_0", "v1_4_0a", "v1-5-0", "vX_Y_Z", ""} {
+		typeOf := func(kind string) string { return "#" + kind + "." + version + "." + kind }
+		p, _ := replay(t, "redfish", "", capture.Expected{}, answers{
+			"GET /redfish/v1": body(props{"@odata.type": "#ServiceRoot." + version, "Systems": props{"@odata.id": systems}}),
+			"GET " + ours:     system(ours, props{"@odata.type": typeOf("ComputerSystem"), "Links": props{"Chassis": []string{chassis}}}),
+			"GET " + chassis:  body(props{"@odata.id": chassis, "@odata.type": typeOf("Chassis"), "PowerState": "On", "Links": props{"ComputerSystems": []string{ours}}}),
+		})
+		if p.Reading.Failed() || p.Reading.Hints.Conflict == "" {
+			t.Errorf("%q: %s", version, describe(p))
+		}
+	}
+}
+
+// TestEchoedPasswordIsNotTruncated checks that no part of a password survives in a long error message.
+func TestEchoedPasswordIsNotTruncated(t *testing.T) {
+	for _, password := range []string{"cAnArY-0123456789-0123456789", "cAnArY  with\tspaces"} {
+		for _, padding := range []int{0, 45, 105, 240} {
+			text := strings.Repeat("x", padding) + password
+			srv := httptest.NewTLSServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+				w.WriteHeader(http.StatusBadRequest)
+				_, _ = w.Write(body(props{"error": props{"code": text, "message": text}}).Body)
+			}))
+			for options, factory := range map[string]providers.Factory{`{}`: redfish.New, `{"drivers":["gofish"]}`: bmc.New} {
+				d, err := factory(providers.Settings{TLS: providers.TLS{Insecure: true}, Options: []byte(options), Now: time.Now})
+				if err != nil {
+					t.Fatal(err)
+				}
+				r := d.Read(t.Context(), providers.Machine{Address: srv.URL, Credentials: providers.Credentials{Username: "fencer", Password: password}})
+				if !strings.Contains(r.Failure.Message, "HTTP 400") || strings.Contains(r.Failure.Message, "cAnArY") {
+					t.Errorf("%s: %s", r.Driver, r.Failure.Message)
+				}
+			}
+			srv.Close()
+		}
 	}
 }

@@ -15,15 +15,21 @@ import (
 
 // ParseError returns the failure kind and a description of an error response (DSP0266 section 8.6).
 // It accepts the message layouts of all known vendors. Without a message, the status decides.
-func ParseError(status int, body []byte) (fencing.FailureKind, string) {
+// It calls redact before it shortens a message, because part of a secret cannot be recognized.
+func ParseError(status int, body []byte, redact func(string) string) (fencing.FailureKind, string) {
 	description := fmt.Sprintf("HTTP %d", status)
 	var ids []string
-	add := func(id, message string) {
-		if id == "" && message == "" {
+	quote := func(raw json.RawMessage, limit int) string {
+		var s string
+		_ = json.Unmarshal(raw, &s) // s stays empty for another type
+		return fencing.Truncate(providers.CleanRaw(redact(s)), limit)
+	}
+	add := func(id, message json.RawMessage) {
+		if text(id) == "" && text(message) == "" {
 			return
 		}
-		if ids = append(ids, id); len(ids) == 1 {
-			description += fmt.Sprintf(" (%s: %s)", fencing.Truncate(id, 60), fencing.Truncate(message, 120))
+		if ids = append(ids, text(id)); len(ids) == 1 {
+			description += fmt.Sprintf(" (%s: %s)", quote(id, 60), quote(message, 120))
 		}
 	}
 	const extended = "@Message.ExtendedInfo"
@@ -36,10 +42,10 @@ func ParseError(status int, body []byte) (fencing.FailureKind, string) {
 		}
 		for _, raw := range infos {
 			info := object(raw)
-			add(info.text("MessageId"), info.text("Message"))
+			add(info["MessageId"], info["Message"])
 		}
 	}
-	add(e.text("code"), e.text("message"))
+	add(e["code"], e["message"])
 	return redfishapi.Refusal(status, ids), description
 }
 

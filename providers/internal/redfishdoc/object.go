@@ -98,7 +98,11 @@ func parseResource(path string, body []byte, kind string) (Object, error) {
 var odataType = regexp.MustCompile(`^#?(?:[A-Za-z]+_)?([A-Za-z]+)(?:\.v?[0-9][0-9._]*?)?(?:\.([A-Za-z]+))?$`)
 
 // IsType reports whether the @odata.type t names a version of kind, such as "ComputerSystem".
+// Between the two names of the standard spelling, it accepts any version.
 func IsType(t, kind string) bool {
+	if strings.HasPrefix(t, "#"+kind+".") && strings.HasSuffix(t, "."+kind) {
+		return true
+	}
 	m := odataType.FindStringSubmatch(t)
 	return m != nil && m[1] == kind && (m[2] == "" || m[2] == kind)
 }

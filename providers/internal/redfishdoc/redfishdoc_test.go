@@ -237,7 +237,7 @@ func FuzzParseSystem(f *testing.F) {
 		_, _ = ParsePage(body)
 		_, _ = ParseChassis("/redfish/v1/Chassis/1", body)
 		_ = ParseActionInfo(body)
-		_, _ = ParseError(200, body)
+		_, _ = ParseError(200, body, strings.TrimSpace)
 		s, err := ParseSystem(testPath, body)
 		if err != nil {
 			if s.Power != fencing.Unknown {
