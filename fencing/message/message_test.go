@@ -99,8 +99,7 @@ func TestPage(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	const footer = "\nRunbook: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld" // Package notify adds it.
-	for what, part := range map[string]string{"default template": message.DefaultTemplate, "first sample": text + footer} {
+	for what, part := range map[string]string{"default template": message.DefaultTemplate, "first sample": text} {
 		if !strings.Contains(page, "```\n"+part+"\n```") {
 			t.Errorf("the page lacks the %s:\n%s", what, part)
 		}
