@@ -181,6 +181,9 @@ func validateURL(text, at string, p *problems) {
 // Wants reports whether the channel should send the notice. A channel sends the end of everything
 // whose start it sent, and any end that is itself a warning.
 func (ch *Channel) Wants(n message.Notice) bool {
+	if isStuck(n) {
+		return ch.wantsStuck(n)
+	}
 	if n.Kind == message.Workload || len(ch.Namespaces) > 0 {
 		return ch.ownsWorkload(n) && (n.Over || n.Entry.Severity >= ch.Severity)
 	}
@@ -194,6 +197,9 @@ func (ch *Channel) Wants(n message.Notice) bool {
 // Began reports whether the channel may already have notified about the notice's case, storm or
 // warning.
 func (ch *Channel) Began(n message.Notice) bool {
+	if isStuck(n) {
+		return ch.wantsStuck(n)
+	}
 	if n.Kind == message.Workload || len(ch.Namespaces) > 0 {
 		return ch.ownsWorkload(n) && ch.Severity <= fencing.Warning
 	}
@@ -204,6 +210,15 @@ func (ch *Channel) Began(n message.Notice) bool {
 		return ch.wantsGroup(n.Group) && ch.wantsKind(n.Kind) && ch.Severity <= fencing.Warning
 	}
 	return ch.wantsGroup(n.Group) && slices.ContainsFunc(message.Told(n.Case), ch.wantsEntry)
+}
+
+// isStuck reports whether n is the operators' warning about stuck workloads, or its end.
+func isStuck(n message.Notice) bool { return n.Kind == message.Workload && n.Namespace == "" }
+
+// wantsStuck routes that warning like a hold with the same reason.
+func (ch *Channel) wantsStuck(n message.Notice) bool {
+	n.Kind, n.Entry.Severity = message.Held, fencing.Warning
+	return len(ch.Namespaces) == 0 && ch.wantsGroup(n.Group) && ch.wantsEntry(n)
 }
 
 func (ch *Channel) ownsWorkload(n message.Notice) bool {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"reflect"
+	"slices"
 	"time"
 
 	"go.uber.org/zap"
@@ -14,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 	"github.com/nodefence/nodefence/controller/memory"
 	"github.com/nodefence/nodefence/fencing"
+	"github.com/nodefence/nodefence/fencing/message"
 )
 
 // loadCases lists all cases from the API server and resumes the open ones.
@@ -46,7 +48,7 @@ func (c *Controller) loadCases(ctx context.Context) error {
 		}
 		c.reporter.Resumed(kase)
 		if !kase.Open() {
-			c.workloads.Reopen(fc)
+			c.reopenWorkloads(kase, fc)
 		}
 		if !kase.Open() || c.memory.Cases.IsBlocked(kase.Node) {
 			continue
@@ -68,6 +70,20 @@ func (c *Controller) loadCases(ctx context.Context) error {
 		c.repeatAlert(kase)
 	}
 	return nil
+}
+
+// reopenWorkloads resumes tracking a closed case. No case records attachments that outlived their Node, so if they went
+// while there was no leader, their alert is ended here.
+func (c *Controller) reopenWorkloads(kase fencing.Case, fc *v1alpha1.FencingCase) {
+	c.workloads.Reopen(fc)
+	if o := fc.Status.Outcome; o == nil || o.Reason != string(fencing.ReasonClosedNodeDeleted) || fc.Status.SummarizedAt != nil {
+		return
+	}
+	losses := slices.DeleteFunc(c.workloads.Losses(), func(l message.Loss) bool { return l.Case.Name != kase.Name })
+	if n, _ := message.OfStuck(kase, losses, c.clock.Now()); n.Over {
+		n.Quiet = true
+		c.reporter.Notifier.Tell(n)
+	}
 }
 
 // readCase converts a stored case. A case without a status was created by a leader that then

@@ -79,6 +79,14 @@ spec:
         summary: "{{ $value }} node(s) fenced and marked out of service"
         description: "Their machines were proved or confirmed off, so their workloads fail over. Capacity is reduced. Repair the machines during working hours. Run: kubectl get fencingcases"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
+    # The controller has already waited 5 minutes. This alert can outlast the case.
+    - alert: NodefenceWorkloadsStuck
+      expr: max(nodefence_stuck_workloads) > 0
+      labels: {severity: warning}
+      annotations:
+        summary: "Workloads or volumes have not recovered from a node failure"
+        description: "{{ $value }} are still blocked after 5 minutes, and stay down until you fix the cause. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceworkloadsstuck
     - alert: NodefenceCaseUnusable
       expr: max(nodefence_unusable_cases) > 0
       labels: {severity: warning}

@@ -30,6 +30,8 @@ type Metrics struct {
 	Leading      prometheus.Gauge
 	reloads      *prometheus.CounterVec
 	reloaded     prometheus.Gauge
+	// Stuck counts the workloads and attachments that are still blocked after a node's failure.
+	Stuck prometheus.Gauge
 	// Fragile counts the workloads that one node's loss would stop. It has no value while that is
 	// unknown.
 	Fragile *prometheus.GaugeVec
@@ -72,11 +74,12 @@ func NewMetrics(r prometheus.Registerer) (*Metrics, error) {
 		reloads:    counter("configuration_reloads_total", "Reloads of the configuration file, by outcome (accepted or refused).", "outcome"),
 		reloaded:   prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_configuration_last_reload_successful", Help: "0 if the last configuration change was rejected and the previous configuration is still in use; otherwise 1."}),
 		Fragile:    prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: "nodefence_fragile_workloads", Help: "Workloads that a single node's power loss would leave with no running pod until the node returns. Reported only by the leader, and only if impact.every is set."}, nil),
+		Stuck:      prometheus.NewGauge(prometheus.GaugeOpts{Name: "nodefence_stuck_workloads", Help: "Workloads of failed nodes that are still blocked 5 minutes after they were free to start, plus VolumeAttachments that have outlived their deleted Node for that long."}),
 		Queue:      NewQueueMetrics(),
 		Survey:     newSurveyMetrics(),
 	}
 	collectors := []prometheus.Collector{m.cases, m.Milestones.taint, m.Milestones.evacuation, m.Milestones.recovery, m.Decisions, m.Actions, m.Alerts, m.Refused, m.readings, m.readSeconds,
-		m.powerOffs, m.powerOns, m.Dumps, m.StoreSeconds, m.OwnSeconds, m.TurnErrors, m.Unlearned, m.storm, m.Leading, m.reloads, m.reloaded, m.Fragile, m.Survey}
+		m.powerOffs, m.powerOns, m.Dumps, m.StoreSeconds, m.OwnSeconds, m.TurnErrors, m.Unlearned, m.storm, m.Leading, m.reloads, m.reloaded, m.Fragile, m.Stuck, m.Survey}
 	for _, c := range append(collectors, m.Queue.collectors()...) {
 		if err := r.Register(c); err != nil {
 			return nil, err

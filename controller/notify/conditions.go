@@ -21,6 +21,7 @@ const (
 	alertIll     = "NodeIll"
 	alertChannel = "NotificationsFail"
 	alertDown    = "WorkloadDown"
+	alertStuck   = "WorkloadsStuck"
 	alertTest    = "NodefenceTest"
 )
 
@@ -81,7 +82,11 @@ func (b *conditions) take(n message.Notice, now time.Time) {
 		next = b.update(key, alertChannel, n)
 	case message.Workload:
 		key = "workload/" + n.View("").Key
-		next = b.update(key, alertDown, n)
+		name := alertDown
+		if n.Namespace == "" {
+			name = alertStuck
+		}
+		next = b.update(key, name, n)
 	default:
 		next = caseConditions(n.Case, now)
 	}

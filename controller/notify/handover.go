@@ -143,7 +143,7 @@ func (n *Notifier) settleIllness() {
 func (w *worker) record() channelRecord {
 	s := w.queue.record(w.s.Now())
 	for alert, v := range w.queue.unresolved() {
-		if v.Case == "" {
+		if v.Case == "" || v.Key != "" { // The alert about stuck workloads is not the case's own.
 			continue
 		}
 		s.Open[v.Case] = v.Node

@@ -49,6 +49,7 @@ func tellOwners(t *testing.T, x *world, s *station, id string) {
 	tell(loss)
 	await(t, "it waits for a person", func() bool { return p.said("Failover needs") })
 	loss.ReleasedAt = now
+	loss.Case.Verdict = fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonProvedOff}
 	tell(loss)
 	await(t, "it moves", func() bool { return p.said("the machine is off") })
 	loss.RunsSince, loss.RunsOn = now.Add(time.Second), fencing.Names{Total: 1, First: []string{"node-2"}}

@@ -30,18 +30,20 @@ var runbookAnchors = map[string]string{
 	alertMachine: "#nodefencenotfenceable",
 	alertIll:     "#a-node-is-degraded",
 	alertChannel: "#nodefencenotificationsfailing",
+	alertStuck:   "#nodefenceworkloadsstuck",
 	alertDown:    "#pods-are-stuck-in-terminating",
 }
 
 // kindAlerts maps kinds of notice to the names of their alerts.
 var kindAlerts = map[message.Kind]string{
 	message.Held: alertHeld, message.Storm: alertStorm, message.Machine: alertMachine, message.Illness: alertIll, message.Channel: alertChannel,
+	message.Workload: alertStuck,
 }
 
 // noticeRunbook returns the link for a notice. A resolution has none, and neither has a notice for
 // workload owners, because the runbook addresses cluster operators.
 func noticeRunbook(v message.View) string {
-	if v.Over || v.Kind == message.Workload {
+	if v.Over || v.Namespace != "" {
 		return ""
 	}
 	return runbookURL(kindAlerts[v.Kind], fencing.Reason(v.Reason))

@@ -29,6 +29,7 @@ func TestAlertsLinkToTheRunbook(t *testing.T) {
 		{alertMachine, fencing.ReasonTrustEnds, "NodefenceCertificateExpires"},
 		{alertIll, fencing.ReasonIll, "A node is degraded"},
 		{alertChannel, "", "NodefenceNotificationsFailing"},
+		{alertStuck, fencing.ReasonWorkloadsStuck, "NodefenceWorkloadsStuck"},
 		{alertDown, "", "Pods are stuck in Terminating"},
 	} {
 		want := runbook + "#" + strings.ReplaceAll(strings.ToLower(c.heading), " ", "-")

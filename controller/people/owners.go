@@ -50,7 +50,9 @@ type Owners struct {
 	// lastNotice and written hold each outage's latest notice and written Events.
 	lastNotice map[string]message.Notice
 	written    map[string]map[fencing.Reason]bool
-	forbidden  time.Time
+	// lastStuck holds each case's latest notice for operators.
+	lastStuck map[string]message.Notice
+	forbidden time.Time
 	// began is the start of this leader's term.
 	began time.Time
 }
@@ -58,6 +60,8 @@ type Owners struct {
 // Run reports until ctx ends.
 func (o *Owners) Run(ctx context.Context) {
 	o.lastNotice, o.written, o.began = map[string]message.Notice{}, map[string]map[fencing.Reason]bool{}, o.Clock.Now()
+	o.lastStuck = map[string]message.Notice{}
+	defer o.Metrics.Stuck.Set(0)
 	tick := time.NewTicker(ownersEvery)
 	defer tick.Stop()
 	for {
@@ -78,7 +82,9 @@ func (o *Owners) report(ctx context.Context) {
 		return
 	}
 	now := o.Clock.Now()
-	outages := message.Outages(slices.DeleteFunc(o.Losses(), func(l message.Loss) bool { return l.Namespace == "" }))
+	losses := o.Losses()
+	o.warnOperators(losses, now)
+	outages := message.Outages(slices.DeleteFunc(losses, func(l message.Loss) bool { return l.Namespace == "" }))
 	slices.SortStableFunc(outages, func(a, b []message.Loss) int { return rank(a[0].Kind) - rank(b[0].Kind) })
 	followed := map[string]bool{}
 	count := 0

@@ -33,7 +33,7 @@ const (
 	// Channel reports, through the other channels, that a channel is failing or has recovered.
 	Channel Kind = "Channel"
 	// Workload reports a node failure's effect on a workload, only to the channels for its
-	// namespace.
+	// namespace. Without a namespace, it warns the cluster's operators of stuck workloads.
 	Workload Kind = "Workload"
 	// Test is a test notification, which every channel accepts.
 	Test Kind = "Test"
@@ -63,7 +63,7 @@ type Notice struct {
 	Group string
 	// Channel names the affected channel, for kind Channel.
 	Channel string
-	// Namespace and Workload (its kind and name) are set for kind Workload.
+	// Namespace and Workload (its kind and name) are set in notices for its owners.
 	Namespace, Workload string
 	// Remedy is the advice for a notice whose entry has no reason.
 	Remedy string

@@ -41,7 +41,7 @@ func (v View) Headline(limit int) string {
 		cluster = "[" + v.Cluster + "] "
 	}
 	switch {
-	case v.Kind == Workload: // The sentence already names the node.
+	case v.Namespace != "": // The sentence already names the node.
 		node = v.Namespace + ": "
 		short = node
 	case v.Node != "":

@@ -33,7 +33,7 @@ type View struct {
 	Case  string `json:"case,omitempty"`
 	// Channel names the failing channel.
 	Channel string `json:"channel,omitempty"`
-	// Namespace and Workload are set for kind Workload.
+	// Namespace and Workload are set in notices for the owners of a workload.
 	Namespace string `json:"namespace,omitempty"`
 	Workload  string `json:"workload,omitempty"`
 	// State is the case's state.
@@ -90,6 +90,10 @@ func (n Notice) View(cluster string) View {
 			v.Remedy = ""
 		}
 	case Workload:
+		if n.Namespace == "" {
+			sentence = n.describeStuck(&v)
+			break
+		}
 		kind, name, _ := strings.Cut(n.Workload, " ")
 		v.Namespace, v.Workload, v.Key = n.Namespace, n.Workload, n.Case.Name+"/"+n.Namespace+"/"+n.Workload
 		v.Command = "kubectl describe " + strings.ToLower(kind) + " " + name + " --namespace " + n.Namespace
@@ -123,7 +127,7 @@ func (n Notice) View(cluster string) View {
 	v.sentence = sentence
 	v.Title = sentence
 	switch {
-	case n.Kind == Workload:
+	case n.Namespace != "":
 		v.Title = n.Namespace + ": " + v.Title
 	case n.Node != "":
 		v.Title = n.Node + ": " + v.Title

@@ -99,7 +99,7 @@ func (l Loss) evidence() string {
 	if l.ReleasedAt.IsZero() {
 		return "the node is marked out of service"
 	}
-	return "the machine is off"
+	return "the old pods were removed"
 }
 
 // proofs maps the reasons of the verdict Off to the kinds of proof.

@@ -30,6 +30,10 @@ func TestOwnersReadOnlyTheEvidence(t *testing.T) {
 	}{
 		"proved off":            {fencing.Case{Verdict: off, Taint: taint(fencing.ProofMachineOff)}, "the machine is off"},
 		"proved off, no taint":  {fencing.Case{Verdict: off}, "the machine is off"},
+		"no proof":              {fencing.Case{Verdict: fencing.Verdict{Kind: fencing.Running}}, "the old pods were removed"},
+		"not proved yet":        {fencing.Case{Verdict: fencing.Verdict{Reason: fencing.ReasonOffNotProved}}, "the old pods were removed"},
+		"an adopted taint":      {fencing.Case{Taint: fencing.TaintRecord{AppliedAt: failedAt}}, "the old pods were removed"},
+		"contradicted":          {fencing.Case{Verdict: fencing.Verdict{Kind: fencing.Contradicted}, Taint: taint(fencing.ProofMachineOff)}, "the old pods were removed"},
 		"on again":              {fencing.Case{Verdict: fencing.Verdict{Kind: fencing.Rebooting}, Taint: taint(fencing.ProofMachineOff)}, "the machine was proved off"},
 		"confirmed":             {fencing.Case{Verdict: off, Taint: taint(fencing.ProofManual)}, "an operator confirmed"},
 		"confirmed, no taint":   {fencing.Case{Verdict: fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonConfirmedOff}}, "an operator confirmed"},

@@ -195,3 +195,20 @@ tests:
         description: "nodefence will not fence 1 node(s) until you delete their invalid FencingCases. To find the cases, run: kubectl events -n default --types=Warning"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseunusable
   - {eval_time: 3m, alertname: NodefenceCaseUnusable, exp_alerts: []}
+
+- name: workloads stay blocked after a failover, and then start
+  interval: 1m
+  input_series:
+  - {series: 'nodefence_stuck_workloads{pod="a"}', values: '0 0 2x3 0x3'}
+  - {series: 'nodefence_stuck_workloads{pod="b"}', values: '0x8'}
+  alert_rule_test:
+  - {eval_time: 1m, alertname: NodefenceWorkloadsStuck, exp_alerts: []}
+  - eval_time: 2m
+    alertname: NodefenceWorkloadsStuck
+    exp_alerts:
+    - exp_labels: {severity: warning}
+      exp_annotations:
+        summary: "Workloads or volumes have not recovered from a node failure"
+        description: "2 are still blocked after 5 minutes, and stay down until you fix the cause. For the errors, run: kubectl get events -n default --field-selector reason=WorkloadsStuck"
+        runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceworkloadsstuck
+  - {eval_time: 7m, alertname: NodefenceWorkloadsStuck, exp_alerts: []}

@@ -1,0 +1,60 @@
+package message
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/nodefence/nodefence/fencing"
+)
+
+const (
+	// stuckAfter is how long a workload may be blocked before the cluster's operators are warned.
+	stuckAfter = 5 * time.Minute
+	// maxStuckNamed is how many workloads a warning names, and maxStuckText bounds it in bytes.
+	maxStuckNamed, maxStuckText = 3, 800
+)
+
+// OfStuck returns the operators' warning about the losses of one case that are still blocked
+// stuckAfter after they were free to start, and their number. If there are none, the notice ends
+// that warning. Pods that cannot leave the node of an open case are not included, because the case
+// is held for them.
+func OfStuck(kase fencing.Case, losses []Loss, now time.Time) (n Notice, stuck int) {
+	n = Notice{Kind: Workload, Node: kase.Node, Group: kase.Group, Case: fencing.Case{Name: kase.Name}, Entry: fencing.Entry{At: now, Reason: fencing.ReasonWorkloadsStuck}}
+	losses = slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool {
+		free := cmp.Or(l.ReleasedAt, kase.ClosedAt)
+		return !l.Blocked() || free.IsZero() || now.Sub(free) < stuckAfter
+	})
+	if len(losses) == 0 {
+		n.Over = true
+		return n, 0
+	}
+	// The longest reasons come first, because they quote an error.
+	slices.SortFunc(losses, func(a, b Loss) int { return cmp.Or(len(b.WaitsFor)-len(a.WaitsFor), strings.Compare(a.Key(), b.Key())) })
+	var named []string
+	for _, l := range losses[:min(len(losses), maxStuckNamed)] {
+		named = append(named, l.Kind+" "+strings.TrimPrefix(l.Namespace+"/"+l.Name, "/")+" is waiting for "+l.WaitsFor)
+	}
+	text := strings.Join(named, "; ")
+	if len(losses) > 1 {
+		text = fmt.Sprintf("%d are blocked: %s", len(losses), text)
+	}
+	n.Entry.Severity, n.Entry.Message = fencing.Warning, fencing.Truncate(text, maxStuckText)
+	return n, len(losses)
+}
+
+// describeStuck words a notice from OfStuck, and returns its sentence. The reason's own texts are
+// about a tainted node, which may be back or deleted by now.
+func (n Notice) describeStuck(v *View) (sentence string) {
+	v.Case, v.Key, v.Command, v.Message = n.Case.Name, n.Case.Name, "kubectl describe fencingcase "+n.Case.Name, n.Entry.Message
+	v.Impact, v.Remedy, v.firstStep = "", "", ""
+	if n.Over {
+		return "Nothing is known to block the workloads of the failed node any longer."
+	}
+	v.Impact = "The workloads stay down, or their volumes unusable, until this is resolved."
+	v.firstStep = "Fix the error in the message."
+	v.Remedy = v.firstStep + " For details, use kubectl describe pod and kubectl get volumeattachments."
+	return "Workloads or volumes of the failed node have not recovered."
+}
