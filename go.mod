@@ -55,7 +55,6 @@ require (
 	golang.org/x/term v0.47.0 // commands: how wide the terminal is
 	golang.org/x/text v0.43.0 // files that are saved as UTF-16
 	golang.org/x/time v0.15.0 // drivers: how often a service is asked
-	google.golang.org/protobuf v1.36.12 // of a renewed Lease only a few fields are read
 	k8s.io/api v0.37.2 // Kubernetes
 	k8s.io/apimachinery v0.37.2 // Kubernetes
 	k8s.io/client-go v0.37.2 // Kubernetes
@@ -146,6 +145,7 @@ require (
 	google.golang.org/genproto/googleapis/api v0.0.0-20260715232425-e75dac1f907d // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260819154853-08b0e4226688 // indirect
 	google.golang.org/grpc v1.83.2 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 	gopkg.in/evanphx/json-patch.v4 v4.13.0 // indirect
 	gopkg.in/inf.v0 v0.9.1 // indirect
 	k8s.io/kube-openapi v0.0.0-20260721132016-d427ff9ee9ad // indirect

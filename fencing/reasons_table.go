@@ -432,7 +432,7 @@ var reasonTable = map[Reason]reasonRow{
 	}},
 	ReasonWorkloadsStuck: {warning, perCase, alertHeld, declines, noRule, noRule, wording{
 		sentence: "Pods or volumes are stuck on the tainted node.",
-		why:      "Kubernetes cannot remove them, because a finalizer blocks a pod or a volume cannot be detached.",
+		why:      "Kubernetes cannot remove them, because a finalizer blocks a pod or a volume cannot be detached. The warning about workloads that do not start after a failover has this reason too.",
 		impact:   "These workloads may be unable to start on another node.",
 		first:    "Check the pods and volumes in the message for finalizers and detach errors.",
 		then:     "Use kubectl describe pod and kubectl get volumeattachments.",

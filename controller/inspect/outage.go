@@ -41,7 +41,7 @@ type Outage struct {
 	closedAt time.Time
 }
 
-// followedFor is how long the controller tracks workloads after their case closes.
+// followedFor is how long the controller tracks workloads after their case closes, unless something is known to block them.
 const followedFor = 10 * time.Minute
 
 // Step is a part of a workload's downtime.
@@ -83,15 +83,16 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 	for i := range recorded {
 		w := &recorded[i]
 		since := cmp.Or(w.DownSince, s.OpenedAt)
+		wanted, blocked := w.RunsSince == nil && w.UnwantedAt == nil, w.WaitsFor != "" && !w.Unready
 		o := Outage{
 			Kind: w.Kind, Namespace: w.Namespace, Name: w.Name, Pods: append([]string{}, w.Pods.Names...), PodsTotal: int(w.Pods.Total), Node: fc.Spec.NodeName, Case: fc.Name,
-			Down: w.RunsSince == nil && !closed(fc) && !(legacy && w.ReleasedAt != nil), DownSince: timeOf(since), Steps: steps(s, w, since),
+			Down: wanted && (!closed(fc) || blocked) && (!legacy || w.ReleasedAt == nil), DownSince: timeOf(since), Steps: steps(s, w, since),
 		}
 		switch {
 		case w.RunsSince != nil:
 			at := timeOf(w.RunsSince)
 			o.RunsSince = &at
-		case !legacy:
+		case !legacy && wanted:
 			o.closedAt = timeOf(s.ClosedAt)
 		}
 		if s.Taint != nil {
@@ -100,7 +101,7 @@ func OutagesOf(fc *v1alpha1.FencingCase) []Outage {
 		if w.RunsOn != nil {
 			o.RunsOn = w.RunsOn.Names
 		}
-		if w.RunsSince == nil {
+		if wanted {
 			o.WaitsFor = cmp.Or(w.WaitsFor, waitsFor(fc, w))
 		}
 		all = append(all, o)
@@ -161,6 +162,12 @@ func steps(s *v1alpha1.FencingCaseStatus, w *v1alpha1.WorkloadOutage, since *met
 func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 	s := &fc.Status
 	switch {
+	case w.StaysDown != "":
+		return "you to start it again, because " + w.StaysDown
+	case w.Stays && w.ReleasedAt == nil:
+		return "its node to return, because it tolerates the taint"
+	case w.TwiceSince != nil && w.TwiceUntil == nil:
+		return "a cluster operator: it may be running twice, because " + fc.Spec.NodeName + " is not proved off"
 	case w.Kind == "Pod" && w.ReleasedAt != nil:
 		return "you to recreate it, because no controller manages it"
 	case closed(fc) || w.ReleasedAt != nil:
@@ -168,7 +175,7 @@ func waitsFor(fc *v1alpha1.FencingCase, w *v1alpha1.WorkloadOutage) string {
 	case s.Taint != nil && s.Taint.AppliedAt != nil:
 		return "Kubernetes to delete its old pods"
 	case s.Hold != nil && s.Verdict != nil && s.Verdict.Kind == fencing.VerdictOff.String():
-		return "a cluster operator: " + fc.Spec.NodeName + " is off but not tainted yet"
+		return "a cluster operator: " + fc.Spec.NodeName + " is " + proofBy(s, s.Verdict.Provider) + " but not tainted yet"
 	case s.Hold != nil:
 		return "a cluster operator: " + fc.Spec.NodeName + " is not proved off"
 	}
@@ -253,7 +260,7 @@ func (o Outages) Only(f OutageFilter) Outages {
 }
 
 // shortNames has kubectl's abbreviations of workload kinds.
-var shortNames = map[string]string{"sts": "statefulset", "deploy": "deployment", "ds": "daemonset", "rs": "replicaset", "rc": "replicationcontroller", "cj": "cronjob", "po": "pod"}
+var shortNames = map[string]string{"sts": "statefulset", "deploy": "deployment", "ds": "daemonset", "rs": "replicaset", "rc": "replicationcontroller", "cj": "cronjob", "po": "pod", "vm": "virtualmachine", "vmi": "virtualmachineinstance"}
 
 // isKind reports whether kubectl accepts word for kind.
 func isKind(kind, word string) bool {

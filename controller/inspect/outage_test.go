@@ -113,3 +113,29 @@ func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
 		}
 	}
 }
+
+// TestOutageFollowsTheWorkload checks that a workload is shown as down for as long as the controller follows it.
+func TestOutageFollowsTheWorkload(t *testing.T) {
+	for name, c := range map[string]struct {
+		change   func(*v1alpha1.WorkloadOutage)
+		closed   bool
+		down     bool
+		waitsFor string
+	}{
+		"blocked after the case": {func(w *v1alpha1.WorkloadOutage) { w.WaitsFor = "its volume to attach" }, true, true, "its volume"},
+		"deleted":                {func(w *v1alpha1.WorkloadOutage) { w.UnwantedAt = after(90) }, false, false, ""},
+		"not restarted":          {func(w *v1alpha1.WorkloadOutage) { w.StaysDown = "its run strategy is Manual" }, false, true, "Manual"},
+		"tolerating":             {func(w *v1alpha1.WorkloadOutage) { w.Stays = true }, false, true, "tolerates"},
+		"doubled":                {func(w *v1alpha1.WorkloadOutage) { w.TwiceSince = after(70) }, false, true, "twice"},
+	} {
+		fc := lost()
+		fc.Status.Workloads = fc.Status.Workloads[3:]
+		c.change(&fc.Status.Workloads[0])
+		if c.closed {
+			fc.Status.State, fc.Status.ClosedAt = "Closed", after(300)
+		}
+		if o := inspect.OutagesOf(fc)[0]; o.Down != c.down || !strings.Contains(o.WaitsFor, c.waitsFor) || !c.down && o.WaitsFor != "" {
+			t.Errorf("%s: down %t, waits for %q", name, o.Down, o.WaitsFor)
+		}
+	}
+}

@@ -111,7 +111,7 @@ var suites = []suite{
 	{"random stories of one node", []string{"./fencing", "-run", "TestRandom|TestDrawn"}},
 	{"agents and their proof", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
 	{"drivers", []string{"./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-short"}},
-	{"notifications", []string{"./controller/notify", "-short"}},
+	{"notifications", []string{"./fencing/message", "./controller/notify", "-short"}},
 	{"the controller in virtual time", []string{"./controller", "./controller/memory", "./test/simulation", "-short", "-skip", "TestSeeds"}},
 	{"seeds", []string{"./test/simulation", "-run", "TestSeeds", "-seeds", "40"}},
 }

@@ -13,6 +13,7 @@ var ofIntegrations = []mutation{
 	{"S2", "only a rate limit is waited out", []edit{{throttleFile, "if !p.Throttled {", "if p.Kind != fencing.Busy {"}}},
 	{"S5", "only a rejected command is repeated", []edit{{throttleFile, "!p.Throttled || !p.Refused ||", "!p.Throttled ||"}}},
 	{"S5", "a throttled power-off is not accepted", []edit{{"providers/powercommand.go", "if p.Throttled && p.Refused {", "if false {"}}},
+	{"S5", "a throttled command is not sent late", []edit{{throttleFile, "maxCommandWait = 15 * time.Second", "maxCommandWait = time.Hour"}}},
 	{"S14", "a critical alert has its own key", []edit{{"controller/notify/alertkeys.go", `if isCritical(v) && v.Reason != "" {`, "if false {"}}},
 	{"S14", "a critical notice outlasts an outage", []edit{{"controller/notify/queue.go", "it.expires = now.Add(maxImportantAge)", "it.expires = now.Add(maxAge)"}}},
 	{"S14", "a critical notice outlives the leader", []edit{{"controller/notify/filter.go", "w.replayCritical(n.Case, now)", "_ = now"}}},

@@ -4,6 +4,8 @@ import (
 	"regexp"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+
 	"github.com/nodefence/nodefence/fencing"
 )
 
@@ -80,6 +82,13 @@ func (c *chaos) lookAtMessages() {
 			if e.reason == string(fencing.ReasonReleased) && next.name == e.name && next.at.Equal(e.at) && e.message == "no longer held for "+next.reason {
 				c.violateFor(e.name, "S14: the hold %s was released and taken again", next.reason)
 			}
+		}
+	}
+	var changes []change
+	changes, c.truth.ownerEvents = c.api.since(eventsResource, c.truth.ownerEvents)
+	for _, ch := range changes {
+		if e, ok := ch.event.Object.(*corev1.Event); ok && len(e.InvolvedObject.Name) > len("db-") {
+			check(e.InvolvedObject.Name[len("db-"):], e.Message)
 		}
 	}
 }
