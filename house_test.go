@@ -31,7 +31,7 @@ var (
 
 var (
 	core      = []string{"fencing", "fencing/message", "fencing/journal"}
-	driverAPI = []string{"providers", "providers/textfile", "providers/internal/..."}
+	driverAPI = []string{"providers", "providers/textfile", "providers/redfishapi", "providers/internal/..."}
 	agent     = []string{"providers/watchdog/protocol", "providers/watchdog/host", "providers/watchdog/agent", "cmd/nodefence-agent"}
 	base      = slices.Concat(core, driverAPI, []string{"config", "config/v1alpha1"})
 )
@@ -48,7 +48,7 @@ var layers = []layer{
 	{[]string{"providers/all"}, []string{"providers/..."}},
 	{[]string{"providers/providertest/..."}, []string{"fencing", "providers", "providers/capture", "providers/providertest", "test/lab/..."}},
 	// A driver does not import another driver.
-	{[]string{"providers/..."}, append([]string{"fencing", "providers/kubeapi", "providers/redfishapi", "providers/watchdog/protocol"}, driverAPI...)},
+	{[]string{"providers/..."}, append([]string{"fencing", "providers/kubeapi", "providers/watchdog/protocol"}, driverAPI...)},
 	{[]string{"config/..."}, slices.Concat(core, driverAPI, []string{"config/..."})},
 	// The only exception to the next row: released functions of kube return types of impact.
 	{[]string{"controller/kube"}, slices.Concat(base, loop, []string{"controller/impact"})},
