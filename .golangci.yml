@@ -45,7 +45,7 @@ linters:
       - path-except: ^fencing/
         linters: [forbidigo]
       # Stories may be drawn by chance; what they are played by may not.
-      - path: ^fencing/scenario/draw\.go$
+      - path: ^fencing/scenario/generate\.go$
         linters: [forbidigo]
         text: uses no chance
       - path: _test\.go

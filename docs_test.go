@@ -148,7 +148,6 @@ func TestIndexListsEveryPage(t *testing.T) {
 	}
 }
 
-
 // TestInstallCommandsNameAnImage checks every page, and with docs/cli.md the help. No image is published, so a command
 // without --image would install pods that cannot start. A large configuration also needs server-side apply.
 func TestInstallCommandsNameAnImage(t *testing.T) {

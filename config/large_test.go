@@ -34,7 +34,7 @@ func TestLargeFiles(t *testing.T) {
 		"options that no driver knows": head + "providers:\n" + lines(room, "- {name: a%d, driver: redfish, options: {x: 1}}\n") + groups,
 		"providers that there are not": head + "providers:\n" + lines(room/2, "- {name: a%d, driver: x}\n") + "groups:\n" + lines(room/2, "- {name: g%d, selector: {}, provider: b}\n"),
 		"names of half the size":       head + "providers:\n- {name: " + long + ", driver: redfish}\ngroups:\n- {name: g, provider: " + long + "b, selector: {}}\n",
-		"nodes that are all wrong":     head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {adress: a}\n"),
+		"nodes that are all wrong":     head + "groups:\n- name: g\n  machine:\n    nodes:\n" + lines(room, "      node-%d: {location: a}\n"),
 		"fields that there are not":    head + groups + lines(room, "f%d: 1\n"),
 	} {
 		if len(file) > size || len(file) < size*9/10 {

@@ -96,7 +96,7 @@ var vocabulary = func() map[string]wordKind {
 		powerWord:      "power pm sp fence fencing",
 		managementWord: "management mgmt mgt 管理",
 		hypervisorWord: "vcenter prism libvirt hypervisor",
-		addressWord:    "ip ips ipv4 ipv6 ip4 ip6 address addresses addr url uri endpoint adresse adres dirección direccion indirizzo endereço адрес 地址 アドレス",
+		addressWord:    "ip ips ipv4 ipv6 ip4 ip6 address addresses addr url uri endpoint adresse adres dirección direccion indirizzo endereço адрес 地址 アドレス", //nolint:misspell // other languages
 		hostWord:       "node host hostname name fqdn dns server machine device system computer vm rechner rechnername nom nombre serveur servidor имя хоста сервер 主机名 ホスト名",
 		secretWord: "password passwords passwd pass pwd pw passphrase passwort kennwort secret secrets token key apikey credential credentials cred creds " +
 			"auth community pin contraseña senha пароль 密码 パスワード",

@@ -56,7 +56,7 @@ func TestCaptures(t *testing.T) {
 			}
 			const system = "GET /redfish/v1/Systems/1"
 			on := c.Answers[system]
-			on.Body = bytes.Replace(on.Body, []byte(`"Off"`), []byte(`"On"`), -1)
+			on.Body = bytes.ReplaceAll(on.Body, []byte(`"Off"`), []byte(`"On"`))
 			c.Answers[system] = on
 			right.Power, right.Command = fencing.On, command
 			play(t, c)

@@ -26,12 +26,13 @@ func (c *chaos) lookAtWorkloads(h *host) {
 	v := c.openCase(h.node)
 	present := c.hasPod("db-" + h.node)
 	// Workloads that leave under nodefence's own taint are lookForDoubleWriter's.
-	if v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.imageRuns() {
+	switch {
+	case v == nil || v.proved || v.state != "Suspected" && v.state != "PoweringOff" || s.ours || h.k.running || !h.imageRuns():
 		s.recordedSince, s.releasedSince = time.Time{}, time.Time{}
-	} else if present {
+	case present:
 		s.recordedSince = since(s.recordedSince, true)
 		s.recorded = c.worked(s.recordedSince, recordedAfter)
-	} else if s.recorded && !s.recordedSince.IsZero() {
+	case s.recorded && !s.recordedSince.IsZero():
 		s.releasedSince = since(s.releasedSince, true)
 	}
 	if c.worked(s.releasedSince, alarmBound) && v.exactHold != splitBrain {

@@ -16,22 +16,22 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// account is the value of one --account flag.
-type account struct{ Name, File string }
+// Account is the value of one --account flag.
+type Account struct{ Name, File string }
 
 // ParseAccount parses NAME=FILE or NAME.
-func ParseAccount(text string) (account, error) {
+func ParseAccount(text string) (Account, error) {
 	name, file, named := strings.Cut(text, "=")
 	if problems := validation.IsDNS1123Label(name); len(problems) > 0 || named && file == "" {
 		// Do not echo the value: other tools take USER:PASSWORD here.
-		return account{}, errors.New("--account: expected NAME=FILE, such as bmc=bmc.yaml; NAME consists of lowercase letters, digits and hyphens, and FILE contains username and password")
+		return Account{}, errors.New("--account: expected NAME=FILE, such as bmc=bmc.yaml; NAME consists of lowercase letters, digits and hyphens, and FILE contains username and password")
 	}
-	return account{name, file}, nil
+	return Account{name, file}, nil
 }
 
 // Read returns the credentials from the account's file or, without a file, from the Secret of that
 // name. cl may be nil if the account has a file.
-func (a account) Read(ctx context.Context, cl *Cluster, namespace string) (providers.Credentials, error) {
+func (a Account) Read(ctx context.Context, cl *Cluster, namespace string) (providers.Credentials, error) {
 	p := config.Provider{Name: a.Name, From: config.CredentialSource{File: a.File}}
 	var secrets config.SecretGetter
 	if a.File == "" {

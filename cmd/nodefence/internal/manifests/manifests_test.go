@@ -146,7 +146,8 @@ func TestImageFlag(t *testing.T) {
 		if (err == nil) != valid || !valid && out != "" {
 			t.Errorf("%q: %v", image, err)
 		}
-		if valid && (!strings.Contains(out, image) || yaml.Unmarshal([]byte(out[strings.Index(out, "apiVersion: apps/v1"):]), new(any)) != nil) {
+		_, deployment, found := strings.Cut(out, "apiVersion: apps/v1\n")
+		if valid && (!found || !strings.Contains(out, image) || yaml.Unmarshal([]byte(deployment), new(any)) != nil) {
 			t.Errorf("%q does not arrive in a valid Deployment", image)
 		}
 	}
