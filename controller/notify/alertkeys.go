@@ -35,13 +35,30 @@ func subjectOf(v message.View) string {
 	return "storm"
 }
 
+// keyedView is a notice's view and the name of its pager alert.
+type keyedView struct {
+	message.View
+	alert string
+}
+
 // alertOf names the pager alert of a notice. A subject's warnings share one alert. Each critical
-// reason has its own, because a pager notifies nobody of an event for an alert that is already open.
-func alertOf(v message.View) string {
+// reason has its own, and so has each return of a critical hold, because a pager notifies nobody of
+// an event for an alert that is already open.
+func alertOf(v message.View, timeline []fencing.Entry) string {
+	alert := subjectOf(v)
 	if isCritical(v) && v.Reason != "" {
-		return subjectOf(v) + "/" + v.Reason
+		alert += "/" + v.Reason
+		holds := 0
+		for _, e := range timeline {
+			if message.IsHold(e) && string(e.Reason) == v.Reason && !e.At.After(v.At) {
+				holds++
+			}
+		}
+		if holds > 1 {
+			alert += fmt.Sprint("/", holds)
+		}
 	}
-	return subjectOf(v)
+	return alert
 }
 
 // isCritical reports whether v is a critical notice that does not end its subject.
@@ -61,22 +78,22 @@ func (w *worker) alertKey(alert string) string {
 }
 
 // markOpen notes that the alert of v may be open.
-func (q *queue) markOpen(v message.View) {
+func (q *queue) markOpen(v keyedView) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	subject := subjectOf(v)
+	subject := subjectOf(v.View)
 	if q.open[subject] == nil {
 		q.open[subject] = map[string]message.View{}
 	}
-	q.open[subject][alertOf(v)] = v
+	q.open[subject][v.alert] = v.View
 }
 
 // isOpen reports whether the alert of v may be open. For a resolution, any alert of its subject counts.
-func (q *queue) isOpen(v message.View) bool {
+func (q *queue) isOpen(v keyedView) bool {
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	alerts := q.open[subjectOf(v)]
-	_, open := alerts[alertOf(v)]
+	alerts := q.open[subjectOf(v.View)]
+	_, open := alerts[v.alert]
 	return open || v.Over && len(alerts) > 0
 }
 

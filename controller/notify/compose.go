@@ -126,7 +126,7 @@ func (w *worker) render(v message.View) *outgoing {
 		w.s.Log.Warn("the channel's template failed; sending the default message instead", zap.String("channel", w.ch.Name), zap.Error(err))
 		text, _ = message.Default().Text(v) // The default template never fails.
 	}
-	m := sender.Message{View: v, Text: text, Key: w.alertKey(alertOf(v)), Runbook: noticeRunbook(v)}
+	m := sender.Message{View: v, Text: text, Key: w.alertKey(subjectOf(v)), Runbook: noticeRunbook(v)}
 	if w.ch.Template == "" { // A custom template may produce a format such as JSON, which a footer would break.
 		m.Footer = footer(m.Runbook)
 	}

@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-var criticalReasons = []fencing.Reason{fencing.ReasonDetachAhead, fencing.ReasonDetachedUnproved, fencing.ReasonWordDoubted, fencing.ReasonContradiction}
+var criticalReasons = []fencing.Reason{fencing.ReasonDetachAhead, fencing.ReasonDetachedUnproved, fencing.ReasonWordDoubted, fencing.ReasonContradiction, fencing.ReasonSplitBrain}
 
 // escalate returns the case's next decision, which raises a critical alert as package fencing does.
 func escalate(dec fencing.Decision, reason fencing.Reason) fencing.Decision {
@@ -101,7 +101,7 @@ func TestRemindersOpenNoAlert(t *testing.T) {
 		b := v.lead(t, "")
 		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
 		pass(2 * time.Hour)
-		b.decided(fencing.Decision{Case: dec.Case, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: dec.Case.Hold.Alert(time.Now())}}})
+		b.decided(remind(dec))
 		pass(time.Minute)
 		if _, opened := v.open(); opened != 1 || len(v.all()) != 2 {
 			t.Errorf("%d alerts for %d events", opened, len(v.all()))
@@ -217,15 +217,17 @@ func TestCriticalOutlastsAnOutage(t *testing.T) {
 
 // TestCriticalAsTheLastEntry covers a decision that raises a critical alert and closes the case.
 func TestCriticalAsTheLastEntry(t *testing.T) {
-	eachService(t, anyService, func(t *testing.T, v virtual) {
-		dec := escalate(held("node-1", time.Now()), fencing.ReasonDetachedUnproved)
-		closed := over(dec, time.Now())
-		closed.Entries, closed.Actions = append(dec.Entries, closed.Entries...), dec.Actions
-		v.lead(t, "").decided(closed)
-		pass(5 * time.Minute)
-		v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
-		v.wantAllResolved(t)
-	})
+	for _, settings := range []string{"", "notices: [Held, Step],", "severity: Critical, notices: [Held, Step, Closed],"} {
+		eachService(t, anyService, func(t *testing.T, v virtual) {
+			dec := escalate(held("node-1", time.Now()), fencing.ReasonDetachedUnproved)
+			closed := over(dec, time.Now())
+			closed.Entries, closed.Actions = append(dec.Entries, closed.Entries...), dec.Actions
+			v.lead(t, settings).decided(closed)
+			pass(5 * time.Minute)
+			v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
+			v.wantAllResolved(t)
+		})
+	}
 }
 
 // TestCriticalAndTheNextLeader checks that a new leader delivers exactly the critical notices that
@@ -408,5 +410,67 @@ func TestRandomCasesPageAndResolve(t *testing.T) {
 				t.Errorf("seed %d: still open: %v", seed, open)
 			}
 		})
+	}
+}
+
+// release returns the case's next decision, which ends its hold.
+func release(dec fencing.Decision) fencing.Decision {
+	kase := dec.Case.Clone()
+	e := fencing.Entry{At: time.Now(), Reason: fencing.ReasonReleased, Message: "no longer held"}
+	kase.Hold, kase.Timeline = fencing.Hold{}, append(kase.Timeline, e)
+	return fencing.Decision{Case: kase, Entries: []fencing.Entry{e}}
+}
+
+func remind(dec fencing.Decision) fencing.Decision {
+	return fencing.Decision{Case: dec.Case, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: dec.Case.Hold.Alert(time.Now())}}}
+}
+
+// TestCriticalHoldReturns checks that a critical hold notifies each time that it returns in a case,
+// whichever leader announces it, and that its reminders do not.
+func TestCriticalHoldReturns(t *testing.T) {
+	for _, reason := range []fencing.Reason{fencing.ReasonSplitBrain, fencing.ReasonContradiction} {
+		for name, settings := range map[string]string{"all": "", "filtered": "severity: Critical, notices: [Held], reasons: [" + string(reason) + "],"} {
+			for _, change := range []string{"none", "before", "undelivered", "unrecorded"} {
+				t.Run(string(reason)+" "+name+" "+change, func(t *testing.T) {
+					eachService(t, func(s *station) bool { return change == "none" || notAlertmanager(s) }, func(t *testing.T, v virtual) {
+						v.channel = strings.Replace(v.channel, "name: it,", "name: it, "+settings, 1)
+						b := v.lead(t, "")
+						dec := b.decided(held("node-1", time.Now()))
+						for times := 1; times <= 3; times++ {
+							pass(time.Minute)
+							record := b.Record()
+							switch change {
+							case "before":
+								b.end()
+								b = v.takeOver(t, record, dec.Case)
+							case "undelivered", "unrecorded":
+								v.behave(breaks)
+							}
+							dec = b.decided(escalate(dec, reason))
+							pass(time.Second)
+							if change == "undelivered" {
+								record = b.Record()
+							}
+							if change == "undelivered" || change == "unrecorded" {
+								b.end()
+								v.behave(takes)
+								b = v.takeOver(t, record, dec.Case)
+							}
+							pass(5 * time.Minute)
+							b.decided(remind(dec))
+							pass(time.Minute)
+							v.wantPages(t, reason, times)
+							dec = b.decided(release(dec))
+						}
+						if got := strings.Join(v.notifications(), "\n"); strings.Contains(got, "(reminder)") {
+							t.Errorf("a new hold is called a reminder: %.2000s", got)
+						}
+						b.Tell(message.OfDeleted(dec.Case, time.Now()))
+						pass(time.Minute)
+						v.wantAllResolved(t)
+					})
+				})
+			}
+		}
 	}
 }

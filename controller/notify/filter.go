@@ -26,14 +26,19 @@ func (w *worker) offer(n message.Notice, now time.Time) {
 	n.Quiet = n.Quiet || w.sentBefore(&n)
 	due := w.due(&n, now)
 	v := w.view(n)
-	due = due || isCritical(v) && !w.queue.isOpen(v) // The first critical notice is never a mere reminder.
+	if isCritical(v.View) && !w.queue.isOpen(v) { // The notice that opens a critical alert is never a mere reminder.
+		due, v.Again = true, false
+	}
 	wanted := due && !n.Quiet && w.ch.Wants(n)
 	if (n.Quiet || n.Over && (n.Resumed || !w.queue.isOpen(v))) && w.ch.Began(n) {
 		w.assumeOpen(n)
 	}
-	if wanted && n.Over && n.Entry.Severity == fencing.Critical {
-		n.Over = false // A pager would otherwise receive only the resolution.
-		w.push(w.view(n), true, now)
+	if !n.Quiet && n.Over && n.Entry.Severity == fencing.Critical {
+		// A pager would otherwise receive only the resolution, and a channel without Closed nothing.
+		n.Kind, n.Over = message.Held, false
+		if wanted || w.ch.Wants(n) {
+			w.push(w.view(n), wanted, now)
+		}
 	}
 	if wanted || v.Over && w.queue.isOpen(v) {
 		w.push(v, !wanted, now)
@@ -63,7 +68,7 @@ func (w *worker) criticalNotices(kase fencing.Case) (all []message.Notice) {
 	return all
 }
 
-func (w *worker) push(v message.View, silent bool, now time.Time) {
+func (w *worker) push(v keyedView, silent bool, now time.Time) {
 	if n := w.queue.push(v, silent, now); n > 0 {
 		w.drop(n, "too many notifications are queued")
 	}
@@ -100,8 +105,8 @@ func (w *worker) due(n *message.Notice, now time.Time) bool {
 	return true
 }
 
-func (w *worker) view(n message.Notice) message.View {
+func (w *worker) view(n message.Notice) keyedView {
 	v := n.View(w.ch.Cluster)
 	v.Installation = w.s.Installation
-	return v
+	return keyedView{v, alertOf(v, n.Case.Timeline)}
 }

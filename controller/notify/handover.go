@@ -148,6 +148,7 @@ func (w *worker) record() channelRecord {
 		}
 		s.Open[v.Case] = v.Node
 		if reason, critical := strings.CutPrefix(alert, subjectOf(v)+"/"); critical && !s.Critical[alert].Undelivered {
+			reason, _, _ = strings.Cut(reason, "/")
 			s.Critical[alert] = criticalRecord{Case: v.Case, Node: v.Node, Reason: fencing.Reason(reason)}
 		}
 	}
@@ -172,9 +173,10 @@ func (w *worker) resume(before channelRecord) {
 	}
 	for _, alert := range slices.Sorted(maps.Keys(before.Critical)) {
 		c := before.Critical[alert]
-		w.queue.markOpen(w.view(c.notice()))
+		v := keyedView{w.view(c.notice()).View, alert}
+		w.queue.markOpen(v)
 		if c.Undelivered {
-			w.replay(c.notice(), w.s.Now())
+			w.replay(v, w.s.Now())
 		}
 	}
 }
@@ -187,16 +189,16 @@ func (w *worker) replayCritical(kase fencing.Case, now time.Time) {
 	for _, n := range w.criticalNotices(kase) {
 		n.Resumed = true
 		missed := kase.Open() || (unresolved || now.Sub(n.Entry.At) < message.ReplayFor) && !w.sentBefore(&n)
-		if missed && !w.queue.isOpen(w.view(n)) {
-			w.replay(n, now)
+		if v := w.view(n); missed && !w.queue.isOpen(v) {
+			w.replay(v, now)
 		}
 	}
 }
 
 // replay queues a critical notice, and keeps the case's own notices from repeating it.
-func (w *worker) replay(n message.Notice, now time.Time) {
-	w.push(w.view(n), false, now)
-	w.previous.Lately = append(w.previous.Lately, deliveryID(n.Case.Name, n.Entry.Reason, n.Entry.At))
+func (w *worker) replay(v keyedView, now time.Time) {
+	w.push(v, false, now)
+	w.previous.Lately = append(w.previous.Lately, deliveryID(v.Case, fencing.Reason(v.Reason), v.At))
 }
 
 // maxDeliveries bounds Lately. A new leader repeats the deliveries beyond it.

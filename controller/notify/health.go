@@ -169,7 +169,7 @@ func (w *worker) probe(to destination) *outgoing {
 	if !to.pager && !w.ch.Wants(n) {
 		return nil
 	}
-	return w.render(w.view(n))
+	return w.render(w.view(n).View)
 }
 
 // credentialsSource names where a channel's URL and credentials are stored.

@@ -71,25 +71,25 @@ func newQueue() *queue {
 
 // push queues a notice and returns how many notices it displaced. A resolution resolves every open
 // alert of its subject, or the subject's own alert if none is known.
-func (q *queue) push(v message.View, silent bool, now time.Time) (dropped int) {
+func (q *queue) push(v keyedView, silent bool, now time.Time) (dropped int) {
 	if !v.Over && v.Severity != fencing.Info.String() {
 		q.markOpen(v)
 	}
 	q.mu.Lock()
 	defer q.mu.Unlock()
-	subject, alerts := subjectOf(v), []string{alertOf(v)}
+	subject, alerts := subjectOf(v.View), []string{v.alert}
 	if open := q.open[subject]; v.Over && len(open) > 0 {
 		alerts = slices.Sorted(maps.Keys(open))
 		delete(q.open, subject)
 	}
-	if isCritical(v) {
+	if isCritical(v.View) {
 		if v.Again && slices.ContainsFunc(q.items, func(it *item) bool { return it.alert == alerts[0] && !it.view.Over }) {
 			return 0 // Reminders must not pile up behind the undelivered original.
 		}
 		trySend(q.urgent)
 	}
 	for i, alert := range alerts {
-		it := &item{view: v, subject: subject, alert: alert, silent: silent || i > 0, expires: v.At.Add(maxAge), reached: map[string]bool{}}
+		it := &item{view: v.View, subject: subject, alert: alert, silent: silent || i > 0, expires: v.At.Add(maxAge), reached: map[string]bool{}}
 		it.critical = alert != subject || v.Severity == fencing.Critical.String()
 		switch {
 		case it.critical:

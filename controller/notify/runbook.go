@@ -19,6 +19,7 @@ var reasonAnchors = map[fencing.Reason]string{
 	fencing.ReasonContradiction:    "#nodefencecontradiction",
 	fencing.ReasonDetachAhead:      "#nodefencedetachnear",
 	fencing.ReasonDetachedUnproved: "#nodefencedetachedunproved",
+	fencing.ReasonSplitBrain:       "#workloads-may-be-running-twice",
 	fencing.ReasonTaintApplied:     "#nodefencenodefenced",
 	fencing.ReasonTrustEnds:        "#nodefencecertificateexpires",
 }

@@ -21,6 +21,7 @@ func TestAlertsLinkToTheRunbook(t *testing.T) {
 	}{
 		{alertHeld, fencing.ReasonUnreachable, "NodefenceCaseHeld"},
 		{alertHeld, fencing.ReasonContradiction, "NodefenceContradiction"},
+		{alertHeld, fencing.ReasonSplitBrain, "Workloads may be running twice"},
 		{alertFenced, fencing.ReasonTaintApplied, "NodefenceNodeFenced"},
 		{alertDanger, fencing.ReasonDetachAhead, "NodefenceDetachNear"},
 		{alertDanger, fencing.ReasonDetachedUnproved, "NodefenceDetachedUnproved"},
