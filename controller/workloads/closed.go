@@ -88,7 +88,7 @@ func (a *Inquirer) orphans(kase fencing.Case) (all []fencing.Outage) {
 	for _, va := range attachments {
 		why := "its volume " + kube.VolumeName(va) + " to detach from the deleted node"
 		if e := va.Status.DetachError; e != nil {
-			why += ": " + e.Message
+			why += ": " + quote(e.Message)
 		}
 		all = append(all, fencing.Outage{Kind: "VolumeAttachment", Name: va.Name, DownSince: kase.ClosedAt, WaitsFor: why})
 	}

@@ -104,7 +104,7 @@ func (o *owner) wanted(w *fencing.Outage) (n int) {
 // diagnoseOwner explains a workload that lacks pods, although none is waiting to start. If its
 // controller cannot be read, nothing is known: the workload may simply have been deleted.
 func (a *Inquirer) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosis, error) {
-	if _, known := ownerResources[p.Kind]; !known || p.Kind == instance { // KubeVirt deletes a failed instance.
+	if _, known := ownerResources[p.Kind]; !known || p.Kind == instance && p.StaysDown == "" { // Its controller deletes a failed instance.
 		return diagnosis{}, nil
 	}
 	if n, there := a.Kube.Node(p.Node); !p.scan.Left && there && !kube.IsReady(n) {
@@ -122,10 +122,19 @@ func (a *Inquirer) diagnoseOwner(ctx context.Context, p *downWorkload) (diagnosi
 	switch wanted := o.wanted(&p.Outage); {
 	case wanted <= p.scan.Running:
 		return diagnosis{unwanted: true}, nil
-	case wanted <= p.scan.Others, p.Kind == virtualMachine && o.staysDown() != "":
-		return diagnosis{}, nil // The pods are on another failed node, or are not replaced by design.
+	case wanted <= p.scan.Others && p.Blocked() && p.scan.Running == 0:
+		// The other node's case finds a pod that was never ready, and will not warn about it.
+		return diagnosis{waitsFor: "its replacement pod to leave another failed node"}, nil
+	case wanted <= p.scan.Others:
+		return diagnosis{}, nil // The pods are on another failed node.
 	}
 	why := "its controller, which has created no replacement pod"
+	switch {
+	case p.Kind == instance:
+		why = "someone to recreate it, because " + p.StaysDown
+	case p.Kind == virtualMachine && o.staysDown() != "":
+		why = "someone to start it, because " + o.staysDown()
+	}
 	if c, failed := o.condition("ReplicaFailure", "Failure"); failed {
 		why += ": " + quote(c.Message)
 	}

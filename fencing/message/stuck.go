@@ -20,12 +20,13 @@ const (
 // OfStuck returns the operators' warning about the losses of one case that are still blocked
 // stuckAfter after they were free to start, and their number. If there are none, the notice ends
 // that warning. Pods that cannot leave the node of an open case are not included, because the case
-// is held for them.
+// is held for them. Neither are workloads that may run twice, because what blocks them may be all
+// that protects their data.
 func OfStuck(kase fencing.Case, losses []Loss, now time.Time) (n Notice, stuck int) {
 	n = Notice{Kind: Workload, Node: kase.Node, Group: kase.Group, Case: fencing.Case{Name: kase.Name}, Entry: fencing.Entry{At: now, Reason: fencing.ReasonWorkloadsStuck}}
 	losses = slices.DeleteFunc(slices.Clone(losses), func(l Loss) bool {
-		free := cmp.Or(l.ReleasedAt, kase.ClosedAt)
-		return !l.Blocked() || free.IsZero() || now.Sub(free) < stuckAfter
+		free := cmp.Or(l.ReleasedAt, kase.Taint.EvacuatedAt, kase.ClosedAt) // An evacuation ignores finished pods.
+		return !l.Blocked() || l.MayRunTwice() || free.IsZero() || now.Sub(free) < stuckAfter
 	})
 	if len(losses) == 0 {
 		n.Over = true
@@ -55,6 +56,7 @@ func (n Notice) describeStuck(v *View) (sentence string) {
 	}
 	v.Impact = "The workloads stay down, or their volumes unusable, until this is resolved."
 	v.firstStep = "Fix the error in the message."
-	v.Remedy = v.firstStep + " For details, use kubectl describe pod and kubectl get volumeattachments."
+	v.Remedy = v.firstStep + " For details, use kubectl describe pod and kubectl get volumeattachments." +
+		" Do not break a storage lock unless you know that the old machine is off or has restarted."
 	return "Workloads or volumes of the failed node have not recovered."
 }

@@ -143,20 +143,34 @@ func OfWorkload(outage []Loss, now time.Time) (n Notice, ok bool) {
 			step, at, about = i, since, l
 		}
 	}
-	if step == len(order) {
-		return Notice{}, false
+	over := step < len(order) && (order[step] == RunsAgain || order[step] == noLongerWanted)
+	if step == len(order) || over && slices.ContainsFunc(outage, func(l Loss) bool { return l.EndedAt().IsZero() }) {
+		return Notice{}, false // A loss that has reached no stage yet is still down.
 	}
 	n = Notice{Kind: Workload, Node: about.Case.Node, Case: fencing.Case{Name: outage[0].Case.Name}, Namespace: about.Namespace, Workload: about.Kind + " " + about.Name}
 	n.Entry = fencing.Entry{At: at, Severity: fencing.Warning, Reason: order[step]}
 	n.Entry.Message = describeOutage(outage, about, order[step])
 	if !about.TwiceUntil.IsZero() && order[step] != mayRunTwice {
-		n.Entry.Message += fmt.Sprintf(". It may have run twice between %s and %s, so check its data", clock(about.TwiceSince), clock(about.TwiceUntil))
+		n.Entry.Message += ". " + about.describeTwice()
 	}
-	if order[step] == RunsAgain || order[step] == noLongerWanted {
+	if over {
 		n.Entry.Severity = fencing.Info
 		n.Over = true
 	}
 	return n, true
+}
+
+// describeTwice words the period in which the workload may have run twice. If only the Node's
+// deletion ended that period, its real end is unknown.
+func (l Loss) describeTwice() string {
+	c := &l.Case
+	gone := slices.ContainsFunc(c.Timeline, func(e fencing.Entry) bool {
+		return e.Reason == fencing.ReasonClosedNodeDeleted || e.Reason == fencing.ReasonClosedReplaced
+	})
+	if gone && c.ProvedOffAt.IsZero() && !l.TwiceUntil.Before(c.ClosedAt) {
+		return fmt.Sprintf("It may have run twice since %s: the Node was deleted, but its machine may still be running. Contact the cluster's operators, and check its data", clock(l.TwiceSince))
+	}
+	return fmt.Sprintf("It may have run twice between %s and %s, so check its data", clock(l.TwiceSince), clock(l.TwiceUntil))
 }
 
 // OfLostSight returns the notice that ends the alert for a workload that is no longer tracked.
@@ -168,11 +182,18 @@ func OfLostSight(n Notice, now time.Time) Notice {
 }
 
 func describeOutage(outage []Loss, about Loss, step fencing.Reason) string {
-	pods := 0
-	nodes := len(outage)
+	// A node can fail twice, and a StatefulSet's pod can be lost with two nodes.
+	nodeNames, podNames := map[string]bool{}, map[string]bool{}
+	unnamed, back := 0, false
 	for _, l := range outage {
-		pods += l.Pods.Total
+		nodeNames[l.Case.Node] = true
+		for _, pod := range l.Pods.First {
+			podNames[pod] = true
+		}
+		unnamed += l.Pods.Total - len(l.Pods.First)
+		back = back || !l.Case.ClosedAt.IsZero() || !l.Case.ReadySince.IsZero()
 	}
+	nodes, pods := len(nodeNames), len(podNames)+unnamed
 	who := fmt.Sprintf("%d pods of %s", pods, about.Name)
 	verb := "are"
 	switch {
@@ -187,7 +208,7 @@ func describeOutage(outage []Loss, about Loss, step fencing.Reason) string {
 	}
 	began := outage[0].DownSince
 	silent := fmt.Sprintf("%s ran on %s, which %s been unresponsive since %s", who, where, has(nodes), clock(began))
-	if !about.Case.ClosedAt.IsZero() || !about.Case.ReadySince.IsZero() {
+	if back {
 		silent = fmt.Sprintf("%s ran on %s, which became unresponsive at %s", who, where, clock(began))
 	}
 	switch step {

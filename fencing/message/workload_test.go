@@ -46,3 +46,53 @@ func TestOwnersReadOnlyTheEvidence(t *testing.T) {
 		}
 	}
 }
+
+// TestAnOutageOnSeveralNodes checks that what is true of one loss is not claimed of the others.
+func TestAnOutageOnSeveralNodes(t *testing.T) {
+	now := failedAt.Add(2 * time.Minute)
+	first := releasedLoss(fencing.Case{})
+	second := func(node, pod string) message.Loss {
+		l := releasedLoss(fencing.Case{})
+		l.Case.Name, l.Case.Node, l.Pods, l.ReleasedAt = node+"-def", node, fencing.NamesOf([]string{pod}), now
+		return l
+	}
+	back, closed, runs, unwanted, undecided := first, first, first, first, second("node-2", "db-1")
+	back.Case.ReadySince, closed.Case.ClosedAt, runs.RunsSince, unwanted.UnwantedAt, undecided.ReleasedAt = now, now, now, now, time.Time{}
+	for name, tt := range map[string]struct {
+		outage []message.Loss
+		want   string // "" means that there is no notice.
+	}{
+		"both are down":          {[]message.Loss{first, second("node-2", "db-1")}, "2 pods of db ran on node-2 and 1 other node, which have been unresponsive"},
+		"one node is back":       {[]message.Loss{back, second("node-2", "db-1")}, "which became unresponsive"},
+		"one case has closed":    {[]message.Loss{closed, second("node-2", "db-1")}, "which became unresponsive"},
+		"the same pod again":     {[]message.Loss{first, second("node-2", "db-0")}, "db-0 ran on node-2 and 1 other node,"},
+		"the same node again":    {[]message.Loss{closed, second("node-1", "db-0")}, "db-0 ran on node-1, which became"},
+		"only one pod runs":      {[]message.Loss{runs, undecided}, ""},
+		"only one pod is wanted": {[]message.Loss{unwanted, undecided}, ""},
+	} {
+		if n, ok := message.OfWorkload(tt.outage, now); ok != (tt.want != "") || !strings.Contains(n.Entry.Message, tt.want) {
+			t.Errorf("%s: owners read %q, want %q", name, n.Entry.Message, tt.want)
+		}
+	}
+}
+
+// TestDeletingANodeProvesNothing checks that the risk of running twice gets an end only from a proof or a kubelet.
+func TestDeletingANodeProvesNothing(t *testing.T) {
+	end := failedAt.Add(time.Hour)
+	deleted := []fencing.Entry{{Reason: fencing.ReasonClosedNodeDeleted}}
+	for name, tt := range map[string]struct {
+		kase fencing.Case
+		want string
+	}{
+		"deleted":              {fencing.Case{ClosedAt: end, Timeline: deleted}, "its machine may still be running"},
+		"replaced":             {fencing.Case{ClosedAt: end, Timeline: []fencing.Entry{{Reason: fencing.ReasonClosedReplaced}}}, "its machine may still be running"},
+		"deleted after it all": {fencing.Case{ClosedAt: end.Add(time.Minute), Timeline: deleted}, "run twice between"},
+		"back":                 {fencing.Case{ClosedAt: end, Timeline: []fencing.Entry{{Reason: fencing.ReasonClosedRecovered}}}, "run twice between"},
+	} {
+		l := releasedLoss(tt.kase)
+		l.RunsSince, l.TwiceSince, l.TwiceUntil = l.ReleasedAt, l.ReleasedAt, end.Add(time.Second)
+		if n, _ := message.OfWorkload([]message.Loss{l}, end.Add(time.Hour)); !strings.Contains(n.Entry.Message, tt.want) {
+			t.Errorf("%s: owners read %q, want %q", name, n.Entry.Message, tt.want)
+		}
+	}
+}

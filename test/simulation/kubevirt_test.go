@@ -4,6 +4,7 @@ package simulation
 // pkg/virt-controller/watch/vm/vm.go and vmi/lifecycle.go.
 
 import (
+	"strings"
 	"testing"
 	"time"
 
@@ -100,7 +101,8 @@ func TestAVirtualMachineStaysDown(t *testing.T) {
 				w.await(3*time.Minute, "left", func() bool { return !w.hasPod(oldLauncher) })
 				w.instanceOn("node-1", "Failed")
 				w.run(10 * time.Minute)
-				if n, o := len(w.toldOwners(tt.kind, "erp")), w.workload("node-1", "erp"); n != 1 || o.WaitsFor != "" || o.RunsSince != nil {
+				w.expectRead(tt.kind, "erp", "WaitsForPlace", "waiting for: someone to")
+				if n, o := len(w.toldOwners(tt.kind, "erp")), w.workload("node-1", "erp"); n != 2 || !strings.HasSuffix(o.WaitsFor, tt.want) || o.RunsSince != nil {
 					t.Errorf("it has %d Events, and the case has %+v", n, o)
 				}
 			})
