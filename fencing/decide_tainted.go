@@ -24,7 +24,13 @@ func (d *decider) stepTainted() {
 	case ok && e.AskedAt.After(d.c.Taint.AppliedAt) && d.c.Verdict.Kind.alive():
 		d.beginRecovery(ReasonMachineOn, d.c.Verdict.Message)
 	case d.newBoot():
-		// The machine booted and failed again between two readings, so it needs a new proof.
+		// The machine has booted since the last reading. Whether or not it has failed again, no
+		// earlier evidence says anything about this boot.
+		d.c.endStreaks()
+		for i := range d.c.Requests {
+			r := &d.c.Requests[i]
+			r.Void = r.Void || r.Kind == RequestConfirmOff
+		}
 		d.beginRecovery(ReasonMachineOn, fmt.Sprintf("the node has rebooted (boot ID %q, previously %q), but is not Ready", n.BootID, d.c.boot()))
 	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():
 		d.holdWhileStuck()
