@@ -91,7 +91,7 @@ func (d *decider) announce() {
 		return
 	}
 	d.shareAlert()
-	if h.AlertedAt.IsZero() {
+	if h.AlertedAt.IsZero() && reasonTable[h.Reason].severity != critical { // A critical hold that returns is news.
 		h.AlertedAt = d.lastAnnounced()
 	}
 	due := h.AlertedAt.Add(d.p.AlertEvery)

@@ -15,6 +15,7 @@ var ofWorkloads = []mutation{
 	{"S18", "an emptied node is still powered off", []edit{{emptyFile, " || d.c.Exposure.splitBrain() {", " {"}}},
 	{"S18", "it goes first", []edit{{budgetFile, "compareTrue(v.SplitBrain, w.SplitBrain), ", ""}}},
 	{"S18", "a refuted confirmation restores the alarm", []edit{{splitBrainFile, " && v.Reason != ReasonConfirmedOff", ""}}},
+	{"S11", "a confirmation is not about the next boot", []edit{{"fencing/decide_tainted.go", "r.Void = r.Void || r.Kind == RequestConfirmOff", "_ = r"}}},
 	{"S6", "a node that was emptied by force counts in a storm", []edit{{"controller/memory/nodes.go", " && len(c.Exposure.Released) == 0", ""}}},
 	{"S8", "a claim times out only after the proof", []edit{
 		{claimsFile, "!d.c.ProvedOffAt.IsZero() && off && ", "(off || true) && "},

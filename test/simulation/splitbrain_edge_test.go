@@ -299,3 +299,19 @@ func TestAlarmOutlastsAReplacedNode(t *testing.T) {
 		}
 	})
 }
+
+func TestAlarmThatReturnsIsAnnouncedImmediately(t *testing.T) {
+	withConfig(t, baseConfig, func(w *world) {
+		w.startSettled()
+		w.hang("node-1")
+		w.setReachable("node-1", false)
+		w.run(90 * time.Second)
+		w.taintNode("node-1", kube.OutOfServiceTaint)
+		w.awaitSplitBrain()
+		w.confirmFirstNode()
+		w.await(10*time.Second, "silenced", func() bool { return w.heldFor("node-1") != splitBrain })
+		before := len(w.eventsOf("Node", "node-1", splitBrain))
+		w.setReachable("node-1", true)
+		w.await(30*time.Second, "announced again", func() bool { return len(w.eventsOf("Node", "node-1", splitBrain)) > before })
+	})
+}
