@@ -114,7 +114,8 @@ var personDeeds = []deed{
 	{"has its case deleted by a person", 3, func(h *host) bool { return h.seen.open }, func(c *chaos, h *host) {
 		if fc := c.newestCase(h.node); fc != nil {
 			c.remove(v1alpha1.FencingCases, "", fc.Name)
-			h.seen.provableSince = time.Time{} // its proof is forgotten
+			// Its proof and its record of what was running are forgotten.
+			h.seen.provableSince, h.seen.recordedSince, h.seen.releasedSince = time.Time{}, time.Time{}, time.Time{}
 			h.forgotten = true
 		}
 	}},
