@@ -149,7 +149,7 @@ func TestAmbiguity(t *testing.T) {
 		"Hostname,BMC IP,BMC IP\nn1,10.0.0.1,10.0.0.101\n":                        {"2", "3"},
 		"Hostname,IP,Fernwartung\nn1,10.0.0.1,10.0.0.101\n":                       {"IP", "3"},
 		"Hostname,Mgmt,Fernwartung\nn1,10.0.0.1,10.0.0.101\n":                     {"Mgmt", "3"},
-		"Hostname,Betrieb,Fernwartung\nn1,10.0.0.1,10.0.0.101\n":               {"2", "3"},
+		"Hostname,Betrieb,Fernwartung\nn1,10.0.0.1,10.0.0.101\n":                  {"2", "3"},
 		"Hostname,IP,Remote\nn1,10.0.0.1,https://10.0.0.101\n":                    {"IP", "3"},
 		"n1 10.0.0.1 10.0.0.101\n":                                                {"2", "3"},
 		"[a]\nn1 bmc_ip=10.0.0.1 ipmi_host=10.0.0.101\n":                          {"bmc_ip", "ipmi_host"},
