@@ -88,8 +88,9 @@ func (r *fileReader) readPlain(rows []row, place func(number int) string) {
 
 // isAddressList reports whether the addresses of rows can be used without --column. They cannot if the text only mentions
 // some addresses, or if rows of the same shape have them in different columns, which may then be for different devices.
+// Short names such as x-ilo-1 could be passwords, so they alone identify the column only if every row has one.
 func isAddressList(rows []row) bool {
-	content, withAddress := 0, 0
+	content, withAddress, onlyShort := 0, 0, true
 	firstAddress := map[int]int{} // by the number of cells
 	for _, row := range rows {
 		if row.isComment() {
@@ -101,12 +102,13 @@ func isAddressList(rows []row) bool {
 			continue
 		}
 		withAddress++
+		onlyShort = onlyShort && !row.hasLiteral() && !isQualifiedName(row.cell(addresses[0]))
 		if at, seen := firstAddress[len(row.cells)]; seen && at != addresses[0] && len(row.cells) > 2 {
 			return false
 		}
 		firstAddress[len(row.cells)] = addresses[0]
 	}
-	return 4*withAddress >= content
+	return withAddress == content || !onlyShort && 4*withAddress >= content
 }
 
 // defaultUsers are the factory accounts of BMCs. The word after one is more likely a password than a host name.

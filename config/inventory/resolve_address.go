@@ -138,8 +138,10 @@ func (f field) admits(host, node string) bool {
 		return true
 	case !known && !f.saysAddress && !f.untitled:
 		return false
-	case isLiteral(f.value), namesBMC(host):
+	case isLiteral(f.value):
 		return true
+	case namesBMC(host): // Among real addresses in a column without a title, such a word may be a password that has moved left.
+		return !f.untitled || hasNode || isQualifiedName(host) || !f.hasIP && !f.hasDomain
 	case f.untitled:
 		return isQualifiedName(host)
 	case formOf(host) == domainForm:

@@ -108,6 +108,16 @@ func TestSecretsWhereNoTitleProtectsThem(t *testing.T) {
 	for _, text := range []string{"my.canary.phrase\n", "node-1: 192.0.2.1\nroot: my.canary.phrase\n"} {
 		requireNoSecret(t, text, []byte(text))
 	}
+	// A password that looks like a BMC's name, in the place of a missing address.
+	for _, text := range []string{
+		"node-1 192.0.2.1 x\nnode-2 §\nnode-3 192.0.2.3 y\n", "node-1 §\nnode-2 192.0.2.2 x\n", "node-1,192.0.2.1,x\nnode-2,,§\nnode-3,192.0.2.3,y\n",
+		"node-1 a.mgmt.example.com x\nnode-2 §\nnode-3 c.mgmt.example.com y\n", "192.0.2.1\n§\n192.0.2.3\n",
+	} {
+		for _, secret := range []string{"canary-ilo-1", "idrac-canary", "bmc-canary", "canary.ipmi"} {
+			planted := strings.ReplaceAll(text, "§", secret)
+			requireNoSecret(t, planted, []byte(planted))
+		}
+	}
 	for _, column := range []string{"address=Password", "address=3", "node=Password"} {
 		requireNoSecret(t, column, []byte("Hostname,BMC IP,Password\nnode-1,192.0.2.1,canary-01\n"), column)
 	}
