@@ -239,7 +239,7 @@ var ofOne = []mutation{
 	{"S8", "a leader on the silent node itself", []edit{
 		{stepsFile, "	case n.Host:\n		d.holdAfter", "	case false:\n		d.holdAfter"},
 		{checkFile, "k.require(!k.o.Node.Host,", "k.require(true,"},
-		{"controller/runner.go", "o.Node.Host && o.Node.NotReady()", "false"},
+		{"controller/yield.go", "o.Node.Host && o.Node.NotReady()", "false"},
 	}},
 	{"S9", "stored before it is done", []edit{
 		{recordFile, "if err != nil {\n\t\tc.memory.Cases.NotStored", "if false {\n\t\tc.memory.Cases.NotStored"},
