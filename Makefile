@@ -45,8 +45,8 @@ demo: ## Show a failover and three other failures on an embedded cluster (ARGS=-
 	@(n=0; while sleep 1 && kill -0 $$$$ 2>/dev/null; do n=$$((n + 1)); [ $$((n % 20)) != 0 ] || echo "  still building ($${n}s)"; done) & \
 	  $(GO) list -export ./test/demo >/dev/null
 	@$(GO) run ./test/demo $(ARGS)
-demo-real: ## Run more scenarios on a real control plane (the first run builds Kubernetes)
-	@echo "Building the demo. The first build takes about 3 minutes on two cores; Kubernetes is built after that."
+demo-real: ## Run more scenarios on a real control plane (the first run installs or builds Kubernetes)
+	@echo "Building the demo. The first build takes about 3 minutes on two cores; Kubernetes is installed or built after that."
 	@$(GO) run ./test/demo -real $(ARGS)
 
 .PHONY: test
@@ -114,7 +114,7 @@ screenshots: ## Save screenshots of all web pages in bin/pictures, and update th
 	cp bin/pictures/fleet-desktop.png bin/pictures/case-phone.png docs/images
 
 .PHONY: mutations
-mutations: ## Disable each safety rule in turn, and check that a test fails (20 to 40 minutes)
+mutations: ## Disable each safety rule in turn, and check that a test fails
 	@$(GO) run ./test/mutations
 
 .PHONY: soak
