@@ -1,7 +1,9 @@
-// Command mutations is `make mutations`: it switches off one rule of safety after
-// the other, in a copy of the tree, and sees the tests fail. Decide and Check keep
-// the rules twice, so each mutation takes a rule out of both. It ends with an error
-// when a rule can be missing without any test noticing.
+// Command mutations implements `make mutations`. It disables one safety check at a time in a copy of
+// the source tree, and exits with an error if no test fails. Decide and Check implement the rules
+// independently, so most mutations of a check that both contain edit both.
+//
+// It prints its results as a Markdown table. It reads results.md but never writes it: to update that
+// file, copy the printed rows into it.
 package main
 
 import (
@@ -44,7 +46,7 @@ func status() int {
 	return 0
 }
 
-// inCopy does something in a copy of the tree.
+// inCopy calls do with a temporary copy of the source tree and the compiled -only pattern.
 func inCopy(only string, do func(dir string, chosen *regexp.Regexp) error) error {
 	chosen, err := regexp.Compile(only)
 	if err != nil {
@@ -67,7 +69,7 @@ func inCopy(only string, do func(dir string, chosen *regexp.Regexp) error) error
 
 func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error {
 	if chosen.String() == "" {
-		if err := sound(ctx, dir); err != nil {
+		if err := checkBaseline(ctx, dir); err != nil {
 			return err
 		}
 	}
@@ -75,7 +77,7 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 	if err != nil {
 		return err
 	}
-	fmt.Println("| Rule | Disabled part | Detected by |\n|---|---|---|")
+	fmt.Println("| Rule | Disabled check | Detected by |\n|---|---|---|")
 	var missed []string
 	for _, m := range mutations {
 		if !chosen.MatchString(m.rule + " " + m.what) {
@@ -84,8 +86,8 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 		by, err := m.try(ctx, dir, last[m.rule+" "+m.what], all)
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "%s, %s: %v\n", m.rule, m.what, err)
-			by = []string{"not tried"}
-			missed = append(missed, m.rule+" "+m.what+" (not tried)")
+			by = []string{"not run"}
+			missed = append(missed, m.rule+" "+m.what+" (not run)")
 		}
 		if len(by) == 0 {
 			missed = append(missed, m.rule+" "+m.what)
@@ -99,25 +101,26 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 	return nil
 }
 
-// suite is one of the groups of tests that may notice.
+// suite is a group of tests that may detect a mutation. results.md refers to it by name.
 type suite struct {
 	name string
 	args []string
 }
 
-// suites are tried apart, so that the table shows how well a rule is guarded.
+// suites run separately, so that the table shows which kind of test detects each mutation.
 var suites = []suite{
-	{"scenarios and tables", []string{"./fencing", "-skip", "TestRandom|TestDrawn"}},
-	{"random stories of one node", []string{"./fencing", "-run", "TestRandom|TestDrawn"}},
-	{"agents and their proof", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
-	{"drivers", []string{"./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-short"}},
-	{"notifications", []string{"./fencing/message", "./controller/notify", "-short"}},
-	{"the controller in virtual time", []string{"./controller", "./controller/memory", "./controller/internal/fresh", "./controller/internal/storage", "./test/simulation", "-short", "-skip", "TestSeeds"}},
-	{"seeds", []string{"./test/simulation", "-run", "TestSeeds", "-seeds", "40"}},
+	{"scenario and table tests", []string{"./fencing", "-skip", "TestRandom|TestDrawn"}},
+	{"property-based tests", []string{"./fencing", "-run", "TestRandom|TestDrawn"}},
+	{"watchdog tests", []string{"./providers/watchdog/protocol", "./providers/watchdog/host", "./providers/watchdog/agent"}},
+	{"driver tests", []string{"./providers/internal/redfishdoc", "./providers/internal/throttle", "./providers/nutanix", "-short"}},
+	{"notification tests", []string{"./fencing/message", "./controller/notify", "-short"}},
+	{"controller tests", []string{"./controller", "./controller/memory", "./controller/internal/fresh", "./controller/internal/storage", "./test/simulation", "-short", "-skip", "TestSeeds"}},
+	{"randomized simulation", []string{"./test/simulation", "-run", "TestSeeds", "-seeds", "40"}},
 }
 
-// sound sees all suites pass on the copy as it is: one that fails anyway notices nothing.
-func sound(ctx context.Context, dir string) error {
+// checkBaseline returns an error unless every suite passes without a mutation. A suite that already
+// fails would appear to detect every mutation.
+func checkBaseline(ctx context.Context, dir string) error {
 	for _, s := range suites {
 		failed, err := test(ctx, dir, s)
 		if err != nil {
@@ -130,12 +133,12 @@ func sound(ctx context.Context, dir string) error {
 	return nil
 }
 
-// plant makes the edits. What it gives takes them back.
+// plant applies the edits and returns a function that reverts them.
 func plant(dir string, edits []edit) (undo func(), err error) {
 	before := map[string][]byte{}
 	undo = func() {
 		for name, body := range before {
-			_ = os.WriteFile(name, body, 0o644) // the copy is thrown away if that fails
+			_ = os.WriteFile(name, body, 0o644) // best effort: the copy is temporary
 		}
 	}
 	for _, e := range edits {
@@ -157,7 +160,7 @@ func plant(dir string, edits []edit) (undo func(), err error) {
 	return undo, nil
 }
 
-// lastTime returns, for each mutation, the test that caught it according to results.md.
+// lastTime returns, for each mutation, the test that detected it according to results.md.
 func lastTime(dir string) (map[string]suite, error) {
 	page, err := os.ReadFile(filepath.Join(dir, "test", "mutations", "results.md"))
 	if err != nil {
@@ -174,7 +177,8 @@ func lastTime(dir string) (map[string]suite, error) {
 	return last, nil
 }
 
-// try makes the edits, runs the tests, and takes the edits back. What has noticed it last time is tried first.
+// try applies the mutation, runs the tests and reverts it. It returns the suites and tests that
+// failed. Unless all is set, it starts with the test in last and stops at the first failure.
 func (m mutation) try(ctx context.Context, dir string, last suite, all bool) ([]string, error) {
 	undo, err := plant(dir, m.edits)
 	defer undo()
@@ -205,13 +209,13 @@ func (m mutation) try(ctx context.Context, dir string, last suite, all bool) ([]
 
 var failure = regexp.MustCompile(`(?m)^ *--- FAIL: (\S+)`)
 
-// test runs a suite and gives the first test that failed, or nothing.
+// test runs a suite and returns the name of a test that failed, or "" if all passed.
 func test(ctx context.Context, dir string, s suite) (string, error) {
 	failed, _, err := output(ctx, dir, s)
 	return failed, err
 }
 
-// output is the same, and gives what the tests said.
+// output is like test, but also returns the output of go test.
 func output(ctx context.Context, dir string, s suite) (failed string, out []byte, err error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Minute)
 	defer cancel()
@@ -239,12 +243,12 @@ func output(ctx context.Context, dir string, s suite) (failed string, out []byte
 		}
 	}
 	if deepest == "" {
-		return "it crashed", out, nil
+		return "crashed", out, nil
 	}
 	return deepest, out, nil
 }
 
-// copyTree copies what the tests of the core and the controller need.
+// copyTree copies the files that the suites need.
 func copyTree(to, from string) error {
 	for _, part := range []string{"go.mod", "go.sum", "fencing", "providers", "config", "controller", "docs", "test/internal", "test/lab", "test/mutations", "test/peers", "test/search", "test/simulation"} {
 		err := filepath.WalkDir(filepath.Join(from, part), func(path string, d fs.DirEntry, err error) error {
@@ -259,7 +263,7 @@ func copyTree(to, from string) error {
 				return os.MkdirAll(filepath.Join(to, rel), 0o755)
 			}
 			if !d.Type().IsRegular() {
-				return nil // a link to what is copied anyway
+				return nil // a symbolic link, whose target is copied separately
 			}
 			body, err := os.ReadFile(path)
 			if err != nil {

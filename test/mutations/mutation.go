@@ -1,12 +1,13 @@
 package main
 
-// mutation is a rule switched off.
+// mutation disables one check of a safety rule. what names the check, and must match its row in
+// results.md.
 type mutation struct {
 	rule, what string
 	edits      []edit
 }
 
-// edit replaces the one place of a file that reads old.
+// edit replaces old with new in a file, which must contain old exactly once.
 type edit struct{ file, old, new string }
 
 const (
@@ -33,12 +34,12 @@ const (
 	powerOffFile      = "fencing/decide_poweroff.go"
 	checkOnFile       = "fencing/check_poweron.go"
 	electionFile      = "controller/election/election.go"
-	lookFile          = "controller/precheck.go"
+	precheckFile      = "controller/precheck.go"
 	taintFile         = "controller/kube/taint.go"
 	recordFile        = "controller/store.go"
-	// What persons ask.
-	wordFile      = "fencing/verdict_manual.go"
-	checkWordFile = "fencing/check_requests.go"
+	// Operators' requests.
+	manualFile        = "fencing/verdict_manual.go"
+	checkRequestsFile = "fencing/check_requests.go"
 
 	checkBudgetFile = "fencing/check_guards.go"
 )

@@ -8,20 +8,20 @@ import (
 	"strings"
 )
 
-// theSearch looks at fewer states than the tests do, because it is run twice for each rule.
-var theSearch = suite{"the search", []string{"./test/search", "-states", "5000"}}
+// theSearch explores fewer states than the default, because it runs up to twice for each mutation.
+var theSearch = suite{"state search", []string{"./test/search", "-states", "5000"}}
 
 var (
-	// took is how long the tests of a package took.
+	// took matches the duration of a package's tests.
 	took = regexp.MustCompile(`(?m)^(?:FAIL|ok)\s+\S+\s+([0-9.]+s)$`)
-	// harm is what nodefence did, and not what it left undone.
+	// harm matches a reported violation of a safety rule.
 	harm = regexp.MustCompile(`search_test\.go:\d+: (S\d+: .*)`)
 )
 
-// searched tries the rules of the core that are chosen: without the rule in Decide and Check the search has to
-// find harm, and without it in Decide alone Check has to prevent it.
+// searched runs the state search on each chosen mutation that edits only the fencing package, and prints
+// whether the search detects it. If so, it mutates Decide alone and prints whether Check prevents the violation.
 func searched(ctx context.Context, dir string, chosen *regexp.Regexp) error {
-	fmt.Println("| Rule | Disabled part | Disabled in Decide and Check: detected after | Disabled in Decide only |\n|---|---|---|---|")
+	fmt.Println("| Rule | Disabled check | Disabled in Decide and Check: detected after | Disabled in Decide only |\n|---|---|---|---|")
 	for _, m := range mutations {
 		core := !slices.ContainsFunc(m.edits, func(e edit) bool { return !strings.HasPrefix(e.file, "fencing/") })
 		if !core || !chosen.MatchString(m.rule+" "+m.what) {
@@ -44,7 +44,7 @@ func searched(ctx context.Context, dir string, chosen *regexp.Regexp) error {
 			}
 			alone = "Check refuses it"
 			if harm.Match(out) {
-				alone = "harm: " + string(harm.FindSubmatch(out)[1])
+				alone = "violation: " + string(harm.FindSubmatch(out)[1])
 			}
 		}
 		fmt.Printf("| %s | %s | %s | %s |\n", m.rule, m.what, found, alone)

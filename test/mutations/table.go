@@ -2,390 +2,390 @@ package main
 
 import "slices"
 
-// mutations is every rule that is built, each in its parts.
+// mutations lists the mutations of all safety rules.
 var mutations = slices.Concat(ofOne, ofChassis, ofDetectors, ofIllness, ofMany, ofEvidence, ofWatchdogs, ofWorkloads, ofIntegrations, ofStorage, ofTakeoverAndOutage)
 
-// ofOne are the rules for each node by itself.
+// ofOne covers the rules for a single node.
 var ofOne = []mutation{
-	{"S1", "the number of readings", []edit{
+	{"S1", "a proof needs the minimum number of readings", []edit{
 		{streakFile, "case s.Count < p.Readings:", "case false:"},
 		{proofFile, "lacks.require(len(run) >= k.p.Readings,", "lacks.require(true,"},
 	}},
-	{"S1", "the hold", []edit{
+	{"S1", "the readings must span the proof window", []edit{
 		{streakFile, "case span < hold:", "case false:"},
 		{proofFile, "lacks.require(span >= hold,", "lacks.require(true,"},
 	}},
-	{"S1", "the freshness of the newest reading", []edit{
+	{"S1", "the latest reading must be recent", []edit{
 		{streakFile, "case now.Sub(s.Last) > p.Freshness:", "case false:"},
 		{proofFile, "lacks.require(age >= 0 && age <= k.p.Freshness,", "lacks.require(true,"},
 	}},
-	{"S1", "gaps break the proof", []edit{
+	{"S1", "a gap between readings restarts the proof", []edit{
 		{streakFile, "unbroken := same && r.AskedAt.Sub(w.Streak.LastAnswered) <= p.Freshness", "unbroken := same"},
 		{proofFile, "(b.AskedAt.Sub(a.AnsweredAt) <= k.p.Freshness || dropped)", "(true || dropped)"},
 	}},
-	{"S1", "one provider, one address", []edit{
+	{"S1", "all readings must come from one provider and address", []edit{
 		{streakFile, "w.Streak.Provider == r.Provider && last.Address == r.Address &&", "true &&"},
 		{proofFile, "return a.Provider == b.Provider && a.Address == b.Address &&", "return true &&"},
 	}},
-	{"S1", "the short hold is for our own power-off", []edit{
+	{"S1", "the short proof window applies only after nodefence's own power-off", []edit{
 		{streakFile, "w.Streak.First.Equal(w.FirstOffAt) && w.Streak.First.Sub(po.EndedAt) <= p.PowerOffRetry", "true"},
 		{proofFile, "after > k.p.PowerOffRetry || !oldest.AnsweredAt.Equal(w.FirstOffAt) {", "after < 0 {"},
 		{proofFile, "if e.Power == Off && e.AskedAt.After(po.EndedAt) && e.AskedAt.Before(oldest.AskedAt) {", "if e.Failed() && false {"},
 	}},
-	{"S1", "a new leader proves by its own clock", []edit{
+	{"S1", "a new leader restarts the proof window", []edit{
 		{"controller/resume.go", "NewOpenCase(kase.TakenOver(), fc)", "NewOpenCase(kase, fc)"},
 	}},
-	{"S1", "the last look measures by the new leader's clock", []edit{
+	{"S1", "the final safety check measures the proof window on the new leader's clock", []edit{
 		{proofFile, "newest.AskedAt.Sub(k.countedFrom(s, run))", "newest.AskedAt.Sub(oldest.AnsweredAt)"},
 	}},
-	{"S1", "answers that came while the case was stored count, too", []edit{
+	{"S1", "all readings since the last decision count", []edit{
 		{"fencing/evidence_source.go", "return append(s.Earlier[:len(s.Earlier):len(s.Earlier)], s.Reading)", "return []*Reading{s.Reading}"},
 	}},
-	{"S1", "a BMC that did not answer may have restarted", []edit{
+	{"S1", "a failed reading requires the long proof window", []edit{
 		{pathFile, "case r.Failed() && !r.Failure.Throttled:", "case false:"},
 	}},
-	{"S1", "a BMC that says that it has just restarted", []edit{
+	{"S1", "a recent BMC restart requires the long proof window", []edit{
 		{pathFile, "r.Hints.Awake > 0 && r.Hints.Awake < bmcWarmUp:", "false:"},
 	}},
-	{"S2", "an On of a machine whose identity is not proved is a doubt", []edit{
+	{"S2", "an On reading with an unproved identity blocks the proof", []edit{
 		{combineFile, "case on.source.reportsPower(e) &&", "case false &&"},
 		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(inconclusive || !k.identityAccepted(other, match) ||"},
 	}},
-	{"S3", "two Nodes that name one machine", []edit{
+	{"S3", "an address that two Nodes share requires a proved identity", []edit{
 		{"fencing/evidence_source.go", "m == IdentityUnproved && !s.Shared &&", "m == IdentityUnproved &&"},
 		{proofFile, "(k.p.AllowUnproved || s.AllowUnproved) && !s.Shared", "(k.p.AllowUnproved || s.AllowUnproved)"},
 	}},
-	{"S4", "an answer that comes during the last look", []edit{
+	{"S4", "the final safety check includes newly arrived readings", []edit{
 		{checkFile, "\tk.addNewReadings()\n", ""},
 	}},
-	{"S5", "a machine that may have been started while it could not be seen", []edit{
+	{"S5", "On after a power-off and a gap in the readings counts as a restart", []edit{
 		{verdictFile, "case v.witness.unseenAfter(p, c.PowerOff.EndedAt):", "case false:"},
 	}},
-	{"S14", "somebody else's taint that is forgotten", []edit{
+	{"S14", "someone else's taint on a healthy node is reported", []edit{
 		{"fencing/decide_hold.go", "return d.o.Node.Ready == ReadyTrue && d.leaseFresh() &&", "return false &&"},
 	}},
-	{"S14", "a pod that keeps its volume on a dead machine", []edit{
+	{"S14", "a pod that tolerates the taint and keeps its volume is reported", []edit{
 		{emptyFile, "d.hold(ReasonVolumeKept, ", "d.hold(ReasonNothingToMove, "},
 	}},
-	{"S2", "a failed reading does not count", []edit{
+	{"S2", "a failed reading does not count as Off", []edit{
 		{"fencing/evidence_reading.go", "!r.Failed() && ", ""},
 		{proofFile, "e.Power == Off && e.Failure.Kind == NoFailure &&", "e.Power == Off &&"},
 		{verdictFile, "if !e.Failed() && (e.Power != Unknown ||", "if (e.Power != Unknown ||"},
 	}},
-	{"S2", "PoweringOff is not Off", []edit{
+	{"S2", "PoweringOff does not count as Off", []edit{
 		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == PoweringOff) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == PoweringOff) &&"},
 		{verdictFile, "case e.Power.Transitional():", "case e.Power == PoweringOn:"},
 	}},
-	{"S2", "a witness that disagrees", []edit{
+	{"S2", "a reading with conflicting power states does not count as Off", []edit{
 		{"fencing/evidence_reading.go", " && r.Hints.Conflict == \"\"", ""},
 		{proofFile, "e.Hints.Conflict == \"\" && k.identityAccepted(s, match)", "k.identityAccepted(s, match)"},
 		{verdictFile, "if e.Hints.Conflict == \"\" {", "if true {"},
 	}},
-	{"S2", "providers that disagree", []edit{
+	{"S2", "providers that disagree block the proof", []edit{
 		{streakFile, "c.endStreaks() // Whichever", "_ = s // Whichever"},
 		{combineFile, "if v, found := disagreement(vs); found {", "if v, found := disagreement(vs); found && false {"},
 		{proofFile, "k.require(inconclusive || match == IdentityMismatch ||", "k.require(true || inconclusive || match == IdentityMismatch ||"},
 	}},
-	{"S2", "all have to prove it where all are asked for", []edit{
+	{"S2", "every provider must prove Off if the group requires all", []edit{
 		{combineFile, "if c.State == Tainted {", "if c.State == Tainted || how == CombineAll {"},
 		{proofFile, "!oneIsEnough && proofs < len(sources)", "!oneIsEnough && false"},
 	}},
-	{"S2", "a supply that is on is no life", []edit{
+	{"S2", "an outlet that is on does not show that the machine is running", []edit{
 		{combineFile, "return v.verdict.Kind.alive() && !v.source.Supply }", "return v.verdict.Kind.alive() }"},
 	}},
-	{"S3", "another machine by whichever way", []edit{
+	{"S3", "an identity mismatch on any management path blocks the proof", []edit{
 		{combineFile, "return v.verdict.Kind == Misidentified", "return false"},
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
-	{"S3", "another machine is not ours", []edit{
+	{"S3", "a reading of a different machine does not count as Off", []edit{
 		{"fencing/evidence_source.go", "return m == IdentityProved ||", "return m == IdentityMismatch || m == IdentityProved ||"},
 		{proofFile, "return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && k.identityAccepted(s, match) && timed", "_ = match; return e.Power == Off && e.Failure.Kind == NoFailure && e.Hints.Conflict == \"\" && timed"},
 		{verdictFile, "case e.Match == IdentityMismatch:", "case false:"},
 		{proofFile, "k.require(e.Failed() || match != IdentityMismatch,", "k.require(true || e.Failed() || match != IdentityMismatch,"},
 	}},
-	{"S3", "a shared UUID proves nothing", []edit{
+	{"S3", "a UUID that several Nodes share proves no identity", []edit{
 		{"controller/machines/prober.go", "x.SharedUUID = a.Memory.Nodes.Shared(x.UUID)", "_ = x"},
 	}},
-	{"S3", "another machine than was learned", []edit{
+	{"S3", "the identity must match the recorded one", []edit{
 		{"fencing/evidence_identity.go", "case then == IdentityMismatch:", "case false:"},
 	}},
-	{"S3", "only a machine that the Node proves teaches", []edit{
+	{"S3", "an identity is recorded only if the Node's identifiers prove it", []edit{
 		{"fencing/evidence_identity.go", "known != IdentityProved || all != IdentityProved", "known == IdentityMismatch || all == IdentityMismatch"},
 	}},
-	{"S3", "what two machines tell is not learned", []edit{
+	{"S3", "a recorded identifier that several machines share is ignored", []edit{
 		{"controller/memory/machines.go", "if b.holders[key] > 1 {", "if false {"},
 	}},
-	{"S4", "the Lease not renewed since", []edit{
+	{"S4", "a Lease renewal restarts the proof", []edit{
 		{streakFile, "renewed := w.Streak.Count > 0 && !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt)", "renewed := false"},
 		{streakFile, "if !o.Lease.RenewedAt.Equal(w.Streak.LeaseRenewedAt) {", "if false {"},
 		{proofFile, "lacks.require(k.o.Lease.RenewedAt.Equal(renewed),", "lacks.require(renewed.IsZero() || true,"},
 	}},
-	{"S4", "the last look", []edit{
-		{lookFile, "violations := fencing.Check(a.Policy, kase, o, action)", "violations := fencing.Check(a.Policy, kase, o, fencing.ActionAlert)"},
+	{"S4", "the final safety check runs before an action", []edit{
+		{precheckFile, "violations := fencing.Check(a.Policy, kase, o, action)", "violations := fencing.Check(a.Policy, kase, o, fencing.ActionAlert)"},
 	}},
-	{"S4", "the preconditions of the patch", []edit{
+	{"S4", "a Node patch tests the UID and resource version", []edit{
 		{taintFile, "{\"test\", \"/metadata/uid\", n.UID},\n\t\t{\"test\", \"/metadata/resourceVersion\", n.ResourceVersion},", ""},
 	}},
-	{"S5", "power-off only in mode Fence", []edit{
+	{"S5", "a power-off requires Fence mode", []edit{
 		{powerOffFile, "if d.modeNow() != Fence || d.heartbeatsResumed() {", "if d.heartbeatsResumed() {"},
 		{checkFile, "k.require(k.mode(Fence),", "k.require(true,"},
 	}},
-	{"S5", "the grace before a power-off", []edit{
+	{"S5", "a power-off waits for the grace period", []edit{
 		{powerOffFile, "until := d.graceEnds()", "until := d.o.Now"},
 		{checkFile, "(waited || silent >= k.p.PowerOffAfter)", "(waited || silent >= 0)"},
 	}},
-	{"S5", "the grace by a new leader's own clock", []edit{
+	{"S5", "a new leader measures the grace period on its own clock", []edit{
 		{powerOffFile, "latest(d.c.NotReadySince, d.o.Node.NotReadySeenAt)", "d.c.NotReadySince"},
 		{checkFile, "min(k.o.Now.Sub(k.c.NotReadySince), k.o.Now.Sub(k.o.Node.NotReadySeenAt))", "k.o.Now.Sub(k.c.NotReadySince)"},
 	}},
-	{"S5", "the wait for a crash dump", []edit{
+	{"S5", "a power-off waits for a crash dump", []edit{
 		{powerOffFile, "if d.waitsForDump() {", "if false {"},
 		{checkFile, "	k.requireNoDump()\n", ""},
 	}},
-	{"S5", "the end of that wait", []edit{
+	{"S5", "the wait for a crash dump is limited", []edit{
 		{"fencing/decide_poweroff.go", "until := earliest(seen.Add(dumpFresh+d.p.PowerOffAfter), latestOff)", "until := seen.Add(dumpFresh + d.p.PowerOffAfter)"},
 	}},
-	{"S5", "the time that a start may take", []edit{
+	{"S5", "a power-off waits for a possible boot", []edit{
 		{startsFile, "within := d.p.StartWithin", "within := time.Duration(0)"},
 		{checkBudgetFile, "k.require(silent >= k.p.StartWithin,", "k.require(true || silent >= k.p.StartWithin,"},
 	}},
-	{"S5", "twice that time after a reset", []edit{
+	{"S5", "the wait for a boot doubles after a reset or shutdown", []edit{
 		{startsFile, "max(2*within, d.p.PowerOffAfter)", "max(within, d.p.PowerOffAfter)"},
 		{startsFile, "latest(d.c.ShutdownAt, d.o.Lease.SeenAt).Add(2 * within)", "latest(d.c.ShutdownAt, d.o.Lease.SeenAt).Add(within)"},
 	}},
-	{"S5", "only who was seen to tell of restarts calls a machine hung", []edit{
+	{"S5", "only a provider that is known to report restarts can show a hang", []edit{
 		{startsFile, "return k.Tells && k.BootID == bootID &&", "return k.BootID == bootID &&"},
 		{checkBudgetFile, "if s.Starts.Tells && s.Starts.BootID", "if s.Starts.BootID"},
 	}},
-	{"S5", "a time that changes without a restart tells of none", []edit{
+	{"S5", "a reset time that changes without a restart is not trusted", []edit{
 		{startsFile, "	k.Tells = k.Tells && !k.Unsteady\n", ""},
 	}},
-	{"S5", "paused nodes", []edit{
+	{"S5", "a pause blocks taints and power-offs", []edit{
 		{stepsFile, "case n.Paused != \"\":", "case false:"},
 		{checkFile, "k.require(k.o.Node.Paused == \"\",", "k.require(true,"},
 		{"fencing/decide_taint.go", "!n.NotReady() || n.Paused != \"\" ||", "!n.NotReady() ||"},
 	}},
-	{"S5", "only readings after the power-off count", []edit{
+	{"S5", "only readings taken after the power-off count", []edit{
 		{streakFile, " && c.countsAfterPowerOff(r) {", " {"},
 	}},
-	{"S5", "a node that comes back during the last look", []edit{
-		{lookFile, "if now.Name != kase.Name ||", "if false && now.Name != kase.Name || false &&"},
-		{lookFile, "!now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt)", "false"},
+	{"S5", "a power command is cancelled if its case changes during the final safety check", []edit{
+		{precheckFile, "if now.Name != kase.Name ||", "if false && now.Name != kase.Name || false &&"},
+		{precheckFile, "!now.PowerOff.IntendedAt.Equal(kase.PowerOff.IntendedAt)", "false"},
 	}},
-	{"S5", "the grace, when somebody sets the clock", []edit{
+	{"S5", "the grace period is unaffected by changes to the system clock", []edit{
 		{"controller/clock/clock.go", "c.begin.Add(t.Sub(c.begin)).UTC()", "t.UTC()"},
 	}},
-	{"S5", "a read-only provider does not power off", []edit{
+	{"S5", "a read-only provider is not used for a power-off", []edit{
 		{"fencing/decide_poweroff.go", "return !s.ReadOnly && s.Unaddressed == \"\" }", "return s.Unaddressed == \"\" }"},
 		{proofFile, "k.require(!s.ReadOnly,", "k.require(true,"},
 	}},
-	{"S5", "power-on only where it is asked for", []edit{
+	{"S5", "a power-on must be configured and requires Fence mode", []edit{
 		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {", "if !d.offByUs() {"},
 		{checkOnFile, "k.require(k.p.Mode == Fence && k.p.Recover == PowerOnAgain,", "k.require(true,"},
 	}},
-	{"S5", "only what we have powered off is powered on", []edit{
+	{"S5", "only a machine that nodefence powered off is powered on", []edit{
 		{powerOnFile, "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence || !d.offByUs() {", "if d.p.Recover != PowerOnAgain || d.p.Mode != Fence {"},
 		{checkOnFile, "k.require(sent,", "k.require(true || sent,"},
 		{checkOnFile, "k.require(shown > 0 && shown <= k.p.PowerOffRetry && w != nil && since.Equal(w.FirstOffAt),", "k.require(true || w == nil || shown > 0,"},
 	}},
-	{"S5", "nothing is powered on before the workloads have left", []edit{
+	{"S5", "a power-on waits until the workloads have left", []edit{
 		{"fencing/decide_tainted.go", "	case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():\n\t\td.holdWhileStuck()\n", ""},
 		{powerOnFile, "&& d.o.Workloads.Gone() ", ""},
 		{checkOnFile, "k.require(!t.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true || t.EvacuatedAt.IsZero(),"},
 	}},
-	{"S5", "a paused or claimed node is not powered on", []edit{
+	{"S5", "a paused, claimed or Ready node is not powered on", []edit{
 		{powerOnFile, "if n.NotReady() && !n.Host && claimed == \"\" && n.Paused == \"\" && (!n.Cordoned || !d.p.HoldCordoned) &&", "if n.NotReady() &&"},
 		{checkOnFile, "\tk.requireUnresponsive()\n", ""},
 	}},
-	{"S11", "two that go on to disagree once the taint is on", []edit{
+	{"S11", "providers that still disagree after the taint refute the proof", []edit{
 		{contradictionFile, "v.Reason == ReasonProvidersDisagree && d.ourTaint()", "v.Reason == ReasonProvidersDisagree && false"},
 	}},
-	{"S1", "nobody is called not Ready without proof", []edit{
+	{"S1", "marking a node NotReady requires a proof", []edit{
 		{"fencing/decide_fast.go", "d.c.Verdict.Kind != VerdictOff || ", ""},
 		{"fencing/check_fast.go", "\tif !k.confirmedOff() {\n\t\tk.requireOffOrBootEnded()\n\t}\n", ""},
 	}},
-	{"S1", "pods are not deleted by force without proof", []edit{
+	{"S1", "force-deleting pods requires a proof", []edit{
 		{"fencing/decide_fast.go", "d.verdictForDeletion().Kind != VerdictOff", "false"},
 		{"fencing/check_fast.go", "\tif !k.confirmedOff() && !k.taintConfirmed() {\n\t\tk.requireProof()\n\t}\n", ""},
 	}},
-	{"S5", "the fast lane only where it is asked for", []edit{
+	{"S5", "marking a node NotReady and force-deleting pods must be enabled", []edit{
 		{"fencing/decide_fast.go", "!d.p.Fast || n.Ready", "n.Ready"},
 		{"fencing/decide_fast.go", "!d.p.Fast || d.p.Mode", "d.p.Mode"},
 		{"fencing/check_fast.go", "k.p.Fast && k.mode(Confirm)", "k.mode(Confirm)"},
 		{"fencing/check_fast.go", "k.p.Fast && k.p.Mode", "k.p.Mode"},
 	}},
-	{"S7", "etcd keeps its majority", []edit{
+	{"S7", "a power-off must preserve the etcd quorum", []edit{
 		{quorumFile, "case 2*q.Sound <= q.Members:", "case false:"},
 		{"fencing/check_guards.go", "k.require(q.Members > 0 && q.Sound >= majority,", "k.require(true,"},
 	}},
-	{"S7", "never two of the control plane at once", []edit{
+	{"S7", "only one control plane node may be down at a time", []edit{
 		{quorumFile, "case q.Busy != \"\":", "case false:"},
 		{"fencing/check_guards.go", "k.require(q.Busy == \"\",", "k.require(true,"},
 	}},
-	{"S7", "never the only API server", []edit{
+	{"S7", "the only healthy API server is not powered off", []edit{
 		{quorumFile, "case q.APIServers == 0:", "case false:"},
 		{"fencing/check_guards.go", "k.require(q.APIServers > 0,", "k.require(true,"},
 	}},
-	{"S7", "the control plane is found by its static pods, too", []edit{
+	{"S7", "static pods identify control plane nodes", []edit{
 		{"controller/kube/controlplane.go", "if p.Name == role+\"-\"+p.Spec.NodeName {", "if p.Name == role {"},
 	}},
-	{"S7", "the last look at the others of the control plane", []edit{
-		{lookFile, "if err := c.addLiveQuorum(ctx, &o); err != nil {", "if c.addCachedQuorum(&o); err != nil {"},
+	{"S7", "the final safety check reads the control plane's state from the API server", []edit{
+		{precheckFile, "if err := c.addLiveQuorum(ctx, &o); err != nil {", "if c.addCachedQuorum(&o); err != nil {"},
 	}},
-	{"S8", "the lease outlasts the action", []edit{
+	{"S8", "the leader's Lease must outlast the action", []edit{
 		{electionFile, "if left := e.Remaining(); left < deadline+leaseMargin {", "if left := e.Remaining(); false {"},
 	}},
-	{"S8", "a leader on the silent node itself", []edit{
+	{"S8", "a leader does not fence its own node", []edit{
 		{stepsFile, "	case n.Host:\n		d.holdAfter", "	case false:\n		d.holdAfter"},
 		{checkFile, "k.require(!k.o.Node.Host,", "k.require(true,"},
 		{"controller/yield.go", "o.Node.Host && o.Node.NotReady()", "false"},
 	}},
-	{"S9", "stored before it is done", []edit{
+	{"S9", "a decision is stored before its actions run", []edit{
 		{recordFile, "if err != nil {\n\t\tc.memory.Cases.NotStored", "if false {\n\t\tc.memory.Cases.NotStored"},
 		{recordFile, "c.memory.Cases.Put(dec.Case, updated)\n\tc.reporter.Decided(*dec, updated)", "if err == nil {\n\t\tc.memory.Cases.Put(dec.Case, updated)\n\t\tc.reporter.Decided(*dec, updated)\n\t}"},
 	}},
-	{"S10", "only our own taint", []edit{
+	{"S10", "nodefence treats only its own taint as the case's taint", []edit{
 		{checkFile, "k.require(!n.Taint.Present || n.Taint.Case == k.c.Name,", "k.require(true,"},
 		{decideFile, "return d.o.Node.Taint.Present && d.o.Node.Taint.Case == d.c.Name", "return d.o.Node.Taint.Present"},
 		{checkFile, "k.require(!k.o.Node.Taint.Present, \"S10\", \"the node already has an out-of-service taint\")\n\tk.requireNotRemoved()", "k.requireNotRemoved()"},
 	}},
-	{"S10", "stable before the taint goes", []edit{
+	{"S10", "the node must be stable before the taint is removed", []edit{
 		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.StableFor)) &&", "return"},
 		{checkFile, "k.require(ready >= k.p.StableFor,", "k.require(true,"},
 	}},
-	{"S10", "a new boot before the taint goes", []edit{
+	{"S10", "the node must have rebooted before the taint is removed", []edit{
 		{recoveryFile, "return d.c.boot() != \"\" && d.o.Node.BootID != \"\" && d.c.boot() != d.o.Node.BootID", "return true"},
 		{checkFile, "k.require(k.c.BootID != \"\" && n.BootID != \"\" && n.BootID != k.c.boot(),", "k.require(true,"},
 	}},
-	{"S10", "everything has left before the taint goes", []edit{
+	{"S10", "the workloads must have left before the taint is removed", []edit{
 		{recoveryFile, "obsolete(d) && d.o.Workloads.Gone()", "obsolete(d)"},
 		{checkFile, "k.require(k.o.Workloads.Gone(),", "k.require(true,"},
 	}},
-	{"S10", "the taint goes in any case after maxWait", []edit{
+	{"S10", "the taint is removed after maxWait regardless of the workloads", []edit{
 		{recoveryFile, "return !d.o.Now.Before(d.backSince().Add(d.p.MaxWait))", "return false"},
 	}},
-	{"S10", "the taint goes from a node that it keeps from being Ready", []edit{
+	{"S10", "the taint is removed from a rebooted node that it keeps NotReady", []edit{
 		{recoveryFile, "return d.c.SpeaksSince", "return time.Time{}"},
 	}},
-	{"S10", "a kubelet that speaks from the old boot is not back", []edit{
+	{"S10", "heartbeats from the old boot do not count as recovery", []edit{
 		{decideFile, "d.leaseFresh() && d.newBoot();", "d.leaseFresh();"},
 	}},
-	{"S10", "a pod whose name its controller waits for has to leave", []edit{
+	{"S10", "a finished pod must leave if its owner is waiting for its name", []edit{
 		{"controller/kube/pods.go", "return finished(p) && !awaited", "_ = awaited\n\treturn finished(p)"},
 	}},
-	{"S11", "the return with the old boot", []edit{
+	{"S11", "a node that is Ready with its old boot ID refutes the proof", []edit{
 		{contradictionFile, "case n.Ready == ReadyTrue:", "case false:"},
 	}},
-	{"S11", "the Lease of a machine that is off", []edit{
+	{"S11", "Lease renewals during Off readings are a contradiction", []edit{
 		{decideFile, "if h.Wrong && !known {", "if h.Wrong && !known && false {"},
 	}},
-	{"S11", "a renewal that is carried out late is no lie", []edit{
+	{"S11", "a single late Lease renewal is not a contradiction", []edit{
 		{heartbeatFile, "aliveRenewals = 2", "aliveRenewals = 1"},
 	}},
-	{"S11", "a last reset that is told late is no lie", []edit{
+	{"S11", "a reset time that is updated late is not a contradiction", []edit{
 		{contradictionFile, "|| e.AskedAt.Sub(w.onSince()) < resetLag {", "{"},
 	}},
-	{"S11", "who said Off before another one said On has not lied", []edit{
+	{"S11", "a disagreement refutes the proof only if the Off readings continue", []edit{
 		{contradictionFile, "return w.Streak.Count > 0 && !w.Streak.Last.Before(v.Since.Add(d.p.Hold))", "return d.o.Now.Sub(v.Since) >= d.p.Hold"},
 	}},
-	{"S12", "suspended is not off", []edit{
+	{"S12", "Suspended does not count as Off", []edit{
 		{verdictFile, "case e.Power == Suspended:", "case false:"},
 		{"fencing/evidence_reading.go", "return r.Power == Off &&", "return (r.Power == Off || r.Power == Suspended) &&"},
 		{proofFile, "return e.Power == Off &&", "return (e.Power == Off || e.Power == Suspended) &&"},
 		{"fencing/evidence_source.go", "says := e.Power != Off &&", "says := e.Power != Off && e.Power != Suspended &&"},
 	}},
-	{"S8", "a node that another fencer claims", []edit{
+	{"S8", "another controller's claim blocks fencing", []edit{
 		{claimsFile, "return !slices.Contains(d.p.IgnoreClaims, c.By) && d.o.foreign(c)", "return false"},
 		{"fencing/check_guards.go", "k.require(ignored,", "k.require(true,"},
 	}},
-	{"S8", "the last look at a claim's Lease", []edit{
-		{lookFile, "o.Node.Claims = append(o.Node.Claims, l.claims...)", "_ = l.claims"},
+	{"S8", "the final safety check reads the Leases that claim the node", []edit{
+		{precheckFile, "o.Node.Claims = append(o.Node.Claims, l.claims...)", "_ = l.claims"},
 	}},
-	{"S5", "a cordoned node, where the group says so", []edit{
+	{"S5", "leaveAlone.cordoned blocks fencing of a cordoned node", []edit{
 		{stepsFile, "case n.Cordoned && d.p.HoldCordoned && !forced && matters:\n\t\td.hold", "case false:\n\t\td.hold"},
 		{"fencing/decide_taint.go", "case n.Cordoned && d.p.HoldCordoned && !forced:\n\t\td.withdraw", "case false:\n\t\td.withdraw"},
 		{"fencing/check_guards.go", "k.require(!k.o.Node.Cordoned || !k.p.HoldCordoned,", "k.require(true,"},
 	}},
-	{"S10", "a taint that somebody removes is not put back", []edit{
+	{"S10", "a taint that someone else removed is not reapplied", []edit{
 		{"fencing/decide_taint.go", "case n.Taint.Removed == d.c.Name &&", "case false &&"},
 		{"fencing/check_guards.go", "k.require(!again,", "k.require(true || !again,"},
 	}},
-	{"S1", "a person's word grows old", []edit{
+	{"S1", "a manual confirmation expires", []edit{
 		{"fencing/request.go", " && o.Now.Sub(g.At) <= RequestLasts", ""},
-		{checkWordFile, "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) && k.o.Now.Sub(r.At) <= RequestLasts {", "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) {"},
+		{checkRequestsFile, "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) && k.o.Now.Sub(r.At) <= RequestLasts {", "r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt) {"},
 	}},
-	{"S2", "a provider that speaks against a person's word", []edit{
+	{"S2", "a provider that reports power overrides a manual confirmation", []edit{
 		{"fencing/decide_request.go", "return s.reportsPower(*e) && e.AskedAt.After(r.GrantedAt)", "return s.reportsPower(*e) && false"},
-		{wordFile, "v.contradictsOff() && !r.Force {", "false {"},
-		{checkWordFile, "if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {", "if said && match == IdentityMismatch && false {"},
+		{manualFile, "v.contradictsOff() && !r.Force {", "false {"},
+		{checkRequestsFile, "if said && e.Failure.Kind == NoFailure && match != IdentityMismatch && e.AskedAt.After(t) {", "if said && match == IdentityMismatch && false {"},
 	}},
-	{"S2", "a provider that has just spoken against it", []edit{
+	{"S2", "a manual confirmation is refused if a provider recently reported power", []edit{
 		{"fencing/decide_request.go", "ok && s.reportsPower(e) && d.o.Now.Sub(e.AskedAt) <= recentPowerWindow", "ok && s.reportsPower(e) && false"},
 	}},
-	{"S4", "a kubelet that speaks against a person's word", []edit{
+	{"S4", "a Lease renewal invalidates a manual confirmation", []edit{
 		{"fencing/request.go", "!g.Void && g.LeaseRenewedAt.Equal(o.Lease.RenewedAt)", "!g.Void"},
-		{checkWordFile, "r.Kind == kind && !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)", "r.Kind == kind && !r.Void"},
+		{checkRequestsFile, "r.Kind == kind && !r.Void && r.LeaseRenewedAt.Equal(k.o.Lease.RenewedAt)", "r.Kind == kind && !r.Void"},
 	}},
-	{"S4", "what a case says that a person has asked, and nobody has", []edit{
+	{"S4", "the final safety check verifies a case's requests against the API server", []edit{
 		{checkFile, "k.granted, k.unasked = c.verifiedRequests(o)", "k.granted = c.Requests"},
 	}},
-	{"S4", "a person who takes their word back", []edit{
+	{"S4", "a withdrawn request is void", []edit{
 		{"fencing/decide_request.go", "slices.Contains(d.o.Withdrawn, r.ID)", "false"},
 	}},
-	{"S15", "a Node is deleted only when somebody wants that", []edit{
-		{checkWordFile, "k.require(retired || due,", "k.require(retired || due || true,"},
+	{"S15", "deleting a Node requires a retire request or untaint.deleteNodeAfter", []edit{
+		{checkRequestsFile, "k.require(retired || due,", "k.require(retired || due || true,"},
 	}},
-	{"S4", "what has changed since a person looked", []edit{
+	{"S4", "a request is refused if the Lease was renewed after it was made", []edit{
 		{"fencing/decide_request.go", "case saw && !r.LeaseRenewedAt.Equal(l.RenewedAt), !saw && l.SeenAt.After(r.At):", "case saw && false:"},
 	}},
-	{"S11", "a person who was wrong", []edit{
+	{"S11", "renewals from the same boot refute a manual confirmation", []edit{
 		{contradictionFile, "case alive(n,", "case !d.c.unverified() && alive(n,"},
 	}},
-	{"S11", "the boot of a node that fell silent again", []edit{
+	{"S11", "the boot ID is updated if a recovering node is proved off again", []edit{
 		{recoveryFile, "d.c.Taint.BootID = n.BootID", ""},
 	}},
-	{"S5", "a pause voids what was asked before", []edit{
+	{"S5", "a pause voids a pending confirmation or power-off request", []edit{
 		{"fencing/decide_request.go", "acts && d.o.Node.Paused != \"\" && !d.c.Taint.on():", "acts && false:"},
 	}},
-	{"S5", "the last look at pauses", []edit{
-		{lookFile, "requests.Longest(l.pauses, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)", "requests.Longest(nil, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)"},
+	{"S5", "the final safety check reads pauses from the API server", []edit{
+		{precheckFile, "requests.Longest(l.pauses, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)", "requests.Longest(nil, kase.Node, a.Policy.Group, o.Now, c.clock.Ours)"},
 	}},
-	{"S11", "a tainted node that tells of another boot", []edit{
+	{"S11", "a new boot ID on a tainted node starts its recovery", []edit{
 		{"fencing/decide_tainted.go", "case d.newBoot():", "case false:"},
 	}},
-	{"S15", "a Node is deleted only while its machine is off", []edit{
+	{"S15", "deleting a Node requires a second proof", []edit{
 		{"fencing/decide_retire.go", "v := d.verdictForDeletion(); v.Kind != VerdictOff {", "v := d.verdictForDeletion(); v.Kind == Running {"},
-		{checkWordFile, "if !k.confirmedOff() && !k.taintConfirmed() {", "if false {"},
+		{checkRequestsFile, "if !k.confirmedOff() && !k.taintConfirmed() {", "if false {"},
 	}},
-	{"S15", "no Node is deleted in mode Observe", []edit{
+	{"S15", "no Node is deleted in Observe mode", []edit{
 		{"fencing/decide_retire.go", "if d.p.Mode == Observe {", "if false {"},
 		{"fencing/check_requests.go", `k.require(k.p.Mode != Observe, "S5",`, `k.require(true, "S5",`},
 	}},
 	{"S15", "a Node is deleted only after its workloads have left", []edit{
 		{"fencing/decide_tainted.go", "case d.c.Taint.EvacuatedAt.IsZero(), d.o.Workloads.Known && !d.o.Workloads.Gone():", "case false:"},
 		{"fencing/decide_retire.go", "if !d.o.Workloads.Gone() || !d.o.Node.NotReady() {", "if !d.o.Node.NotReady() {"},
-		{checkWordFile, "k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true,"},
+		{checkRequestsFile, "k.require(!c.Taint.EvacuatedAt.IsZero() && k.o.Workloads.Gone(),", "k.require(true,"},
 	}},
-	{"S10", "what is being deleted leaves, whatever it tolerates", []edit{
+	{"S10", "a terminating pod must leave regardless of its tolerations", []edit{
 		{"controller/kube/workloads.go", "if pod.DeletionTimestamp != nil {", "if false {"},
 	}},
-	{"S10", "our own taint, whatever its effect", []edit{
+	{"S10", "nodefence removes its own taint regardless of the effect", []edit{
 		{taintFile, "t.Key == OutOfServiceTaint && ours(n, &t) {", "t.Key == OutOfServiceTaint && t.Effect == corev1.TaintEffectNoExecute && ours(n, &t) {"},
 	}},
-	{"S14", "held cases are announced", []edit{
+	{"S14", "a held case raises an alert", []edit{
 		{holdFile, "d.actions = append(d.actions, Action{Kind: ActionAlert, Alert: e})", ""},
 	}},
-	{"S16", "people are told before Kubernetes detaches", []edit{
+	{"S16", "an alert precedes a forced detach", []edit{
 		{detachFile, "due := next.at.Add(-d.p.AlertBeforeDetach)", "due := next.at.Add(time.Hour)"},
 	}},
-	{"S16", "nobody waits for a broken switch until Kubernetes detaches", []edit{
+	{"S16", "the wait for a suspected network failure ends before a forced detach", []edit{
 		{startsFile, "until = earliest(until, at.Add(-detachMargin))", ""},
 	}},
-	{"S16", "a pod that ran keeps its volumes", []edit{
+	{"S16", "no forced detach is forecast for a running pod's volumes", []edit{
 		{detachFile, "case u.Running || u.DeletedAt.IsZero()", "case u.DeletedAt.IsZero()"},
 	}},
-	{"S16", "a deadline that outlives the controller", []edit{
+	{"S16", "the forecast of a forced detach survives a controller restart", []edit{
 		{detachFile, "t.UnusedSince = d.c.OpenedAt", "t.UnusedSince = d.o.Now"},
 		{"config/v1alpha1/convert.go", "UnusedSince: timeOf(t.UnusedSince),", ""},
 	}},

@@ -2,47 +2,47 @@ package main
 
 const chassisFile = "fencing/evidence_history.go"
 
-// ofChassis are the rules for a second witness that says On for ever (S2), and for BMCs that restart unseen.
+// ofChassis covers the rules for a chassis that always reports On (S2), and for undetected BMC restarts.
 var ofChassis = []mutation{
-	{"S1", "a BMC that did not answer while the node was well may have restarted", []edit{
+	{"S1", "a failed reading before the case opened requires the long proof window", []edit{
 		{"fencing/evidence_history.go", ", AwayAt: s.AwayAt}", "}"},
 	}},
-	{"S2", "the veto of a chassis ends only where it is known to say On for ever", []edit{
+	{"S2", "a chassis that reports On is ignored only if it is known to always do so", []edit{
 		{chassisFile, "if s.ChassisOn && e.Hints.ChassisOn {", "if e.Hints.ChassisOn {"},
 		{streakFile, "(s.ChassisOn || !e.Hints.ChassisOn) &&", ""},
 		{proofFile, "if s.ChassisOn && r.Hints.ChassisOn {", "if r.Hints.ChassisOn {"},
 		{proofFile, "k.require(s.ChassisOn,", "k.require(true,"},
 	}},
-	{"S2", "without the chassis the BMC has to have looked at its machine", []edit{
+	{"S2", "a BMC whose chassis always reports On needs a minimum uptime", []edit{
 		{chassisFile, "if !e.Hints.ChassisOn || awake >= bmcWarmUp {", "if !e.Hints.ChassisOn || awake >= 0 {"},
 		{proofFile, "k.require(known || span >= bmcWarmUp,", "k.require(known || true,"},
 	}},
-	{"S2", "a BMC that was away for as long as a restart takes may have restarted", []edit{
+	{"S2", "a long gap between responses resets the BMC's known uptime", []edit{
 		{chassisFile, "e.AskedAt.Sub(last) >= shortestRestart ||", ""},
 	}},
-	{"S2", "a BMC that says that it has restarted since its last answer", []edit{
+	{"S2", "a reported BMC restart resets its known uptime", []edit{
 		{chassisFile, "|| e.Hints.Awake > 0 && started.After(last)", ""},
 	}},
-	{"S2", "a new leader has to see for itself that the BMC has looked", []edit{
+	{"S2", "a new leader measures the BMC's uptime again", []edit{
 		{caseFile, "w.AwakeSince = time.Time{}\n\t\tw.ChassisOnSince = time.Time{}", ""},
 	}},
-	{"S2", "what is known of a chassis does not come from a BMC", []edit{
+	{"S2", "only a manual confirmation can show that a chassis always reports On", []edit{
 		{chassisFile, "certain := confirmed && c.unverified()", "certain := confirmed || c.Taint.on()"},
 		{chassisFile, "if w.ChassisOn && c.proof() == ProofManual {", "if w.ChassisOn {"},
 	}},
-	{"S2", "a chassis that says On stands against every way to the machine", []edit{
+	{"S2", "a chassis that reports On blocks the proof on every management path", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, "e.Hints.ChassisOn && v.source.ChassisOn"},
 		{streakFile, "if s.reportsPower(e) {", "if s.provesPower(p, e) {"},
 		{proofFile, `e.Power == Off && e.Hints.Conflict == ""`, "e.Power == Off"},
 	}},
-	{"S2", "where it always says so, the BMC has to have looked, by whichever way it is asked", []edit{
+	{"S2", "the minimum BMC uptime also applies to proofs from other management paths", []edit{
 		{combineFile, `(e.Hints.Conflict != "" || e.Hints.ChassisOn)`, `e.Hints.Conflict != ""`},
 		{proofFile, "k.requireAwake(other,", "(&checker{}).requireAwake(other,"},
 	}},
-	{"S2", "a chassis that follows its system late is known for nothing", []edit{
+	{"S2", "a chassis that reports Off late is not recorded as always On", []edit{
 		{chassisFile, "case e.AskedAt.Sub(w.ChassisOnSince) >= followsWithin:", "case true:"},
 	}},
-	{"S2", "the next leader knows of the chassis, too", []edit{
+	{"S2", "the record that a chassis always reports On survives a leader change", []edit{
 		{"controller/memory/paths.go", "if p.ChassisOnSince != nil {", "if false {"},
 	}},
 }

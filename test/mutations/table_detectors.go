@@ -1,24 +1,24 @@
 package main
 
-// ofDetectors are the rules for what detectors ask.
+// ofDetectors covers the rules for detectors' requests.
 var ofDetectors = []mutation{
-	{"S5", "a detector asks for a machine that hangs, and not for one that restarts", []edit{
+	{"S5", "a detector's request does not shorten the grace period of a rebooting machine", []edit{
 		{"fencing/decide_detector.go", "d.c.Verdict.Kind != Running || len", "len"},
 		{"fencing/check_guards.go", "return asks && k.c.Verdict.Kind == Running", "return asks"},
 	}},
-	{"S5", "what a detector asked in an earlier outage", []edit{
+	{"S5", "a detector's request from before the case does not skip the grace period", []edit{
 		{"fencing/decide_detector.go", "d.o.lastOrderAt().After(d.c.OpenedAt)", "true"},
 		{"fencing/check_guards.go", "r.At.After(k.c.OpenedAt)", "!r.At.IsZero()"},
 	}},
-	{"S3", "a Machine of another Cluster", []edit{{"controller/detectors/clusterapi_machine.go", "case m.cluster != cluster:", "case false:"}}},
-	{"S3", "a Machine with another provider ID", []edit{{"controller/detectors/clusterapi_machine.go", " || m.providerID != n.Spec.ProviderID", ""}}},
-	{"S3", "a Machine's name is no node's", []edit{{"controller/detectors/remediation.go", "return named\n", "return r.GetName()\n"}}},
-	{"S5", "what a management cluster asked that is away", []edit{{"controller/detectors/clusterapi.go", "validFor = 3 * pollEvery", "validFor = time.Hour"}}},
-	{"S5", "a management cluster whose clock is ahead", []edit{{"controller/detectors/clusterapi.go", "if at.After(a.firstRead) {", "if false {"}}},
-	{"S8", "a remediator that acts after the answer", []edit{{"controller/detectors/remediation.go", " && !hasAnswer(conditions)", ""}}},
-	{"S8", "a remediator that acts after the request", []edit{{"controller/detectors/remediation.go", " && !claimedSince(n, r.createdAt())", ""}}},
-	{"S8", "escalation after a success", []edit{{"controller/detectors/remediation.go", "!escalates || !hasSucceeded(conditions)", "true"}}},
-	{"S8", "the Lease of a detector that asks somebody else", []edit{
+	{"S3", "a Machine must belong to the configured Cluster", []edit{{"controller/detectors/clusterapi_machine.go", "case m.cluster != cluster:", "case false:"}}},
+	{"S3", "a Machine must have the Node's provider ID", []edit{{"controller/detectors/clusterapi_machine.go", " || m.providerID != n.Spec.ProviderID", ""}}},
+	{"S3", "a Machine's name is not used as a node name", []edit{{"controller/detectors/remediation.go", "return named\n", "return r.GetName()\n"}}},
+	{"S5", "requests from an unreachable management cluster expire", []edit{{"controller/detectors/clusterapi.go", "validFor = 3 * pollEvery", "validFor = time.Hour"}}},
+	{"S5", "a management cluster's fast clock does not make an old request look new", []edit{{"controller/detectors/clusterapi.go", "if at.After(a.firstRead) {", "if false {"}}},
+	{"S8", "a remediator's taint is a claim once nodefence has answered the request", []edit{{"controller/detectors/remediation.go", " && !hasAnswer(conditions)", ""}}},
+	{"S8", "a remediator's taint is a claim if it was added after the request", []edit{{"controller/detectors/remediation.go", " && !claimedSince(n, r.createdAt())", ""}}},
+	{"S8", "a NodeHealthCheck's Lease is a claim once the request has succeeded", []edit{{"controller/detectors/remediation.go", "!escalates || !hasSucceeded(conditions)", "true"}}},
+	{"S8", "a detector's Lease is a claim unless that detector made the request", []edit{
 		{"fencing/decide_detector.go", "r.Holder == c.Holder", "r.Holder != \"\""},
 		{"fencing/check_guards.go", "r.Holder != \"\" && r.Holder == c.Holder", "r.Holder != \"\""},
 	}},

@@ -2,22 +2,22 @@ package main
 
 const illnessFile = "fencing/degraded.go"
 
-// ofIllness are the rules for nodes that are cordoned and drained.
+// ofIllness covers the rules for cordoning and draining degraded nodes.
 var ofIllness = []mutation{
-	{"S5", "a sign of illness has to last", []edit{{illnessFile, "now.Sub(s.Since) >= s.For", "!now.IsZero()"}}},
-	{"S5", "no drain in mode Observe", []edit{{illnessFile, "if i.Mode == Observe {", "if false {"}}},
+	{"S5", "a node problem must last for its configured duration", []edit{{illnessFile, "now.Sub(s.Since) >= s.For", "!now.IsZero()"}}},
+	{"S5", "no drain in Observe mode", []edit{{illnessFile, "if i.Mode == Observe {", "if false {"}}},
 	{"S5", "no drain during a pause", []edit{{illnessFile, "return p.Node.Paused", "return \"\""}}},
 	{"S5", "no drain unless the group allows it", []edit{{illnessFile, "case !i.Drain:", "case false:"}}},
-	{"S5", "no drain of a silent node", []edit{{illnessFile, "case !p.Up(c.Now):", "case false:"}}},
+	{"S5", "no drain of an unresponsive node", []edit{{illnessFile, "case !p.Up(c.Now):", "case false:"}}},
 	{"S6", "no drain in a storm", []edit{{illnessFile, "case c.Storm:", "case false:"}}},
-	{"S6", "no drain when many are ill", []edit{{illnessFile, "case c.unfit > c.Budget.Limit(c.nodes):", "case false:"}}},
-	{"S6", "no drain of a group's last node", []edit{{illnessFile, "case !c.hasRoom[i.Group]:", "case false:"}}},
-	{"S6", "how many nodes are cordoned", []edit{{illnessFile, "others >= i.MaxNodes", "others > i.MaxNodes"}}},
-	{"S6", "a cordon that is on its way counts", []edit{{illnessFile, " || p.CordonSent", ""}}},
-	{"S6", "a cordon of the same round counts", []edit{{"controller/illness/act.go", "census.Cordons(n.Name)", ""}}},
+	{"S6", "no drain if more nodes are unhealthy than maxUnhealthy allows", []edit{{illnessFile, "case c.unfit > c.Budget.Limit(c.nodes):", "case false:"}}},
+	{"S6", "no drain of a group's last healthy node", []edit{{illnessFile, "case !c.hasRoom[i.Group]:", "case false:"}}},
+	{"S6", "illness.maxNodes limits the number of cordoned nodes", []edit{{illnessFile, "others >= i.MaxNodes", "others > i.MaxNodes"}}},
+	{"S6", "a pending cordon counts against illness.maxNodes", []edit{{illnessFile, " || p.CordonSent", ""}}},
+	{"S6", "a cordon from the same pass counts against illness.maxNodes", []edit{{"controller/illness/act.go", "census.Cordons(n.Name)", ""}}},
 	{"S8", "no drain of a claimed node", []edit{{illnessFile, "if o.foreign(c) &&", "if false && o.foreign(c) &&"}}},
-	{"S10", "another's cordon is not made ours", []edit{{illnessFile, "case p.Cordon == OthersCordon:", "case false:"}}},
-	{"S10", "a cordon that was lifted is not set again", []edit{{illnessFile, "case p.Cordon == OverruledCordon:", "case false:"}}},
-	{"S10", "a cordon stays until the node has been well", []edit{{illnessFile, " && c.Now.Sub(p.UnwellAt) >= i.WellFor", ""}}},
-	{"S10", "only our own cordon is lifted", []edit{{"controller/kube/cordon.go", "; cordon == fencing.OurCordon {", "; cordon.Marked() && n.Spec.Unschedulable {"}}},
+	{"S10", "nodefence does not take over someone else's cordon", []edit{{illnessFile, "case p.Cordon == OthersCordon:", "case false:"}}},
+	{"S10", "a cordon that someone else removed is not reapplied", []edit{{illnessFile, "case p.Cordon == OverruledCordon:", "case false:"}}},
+	{"S10", "a cordon stays until the node has been healthy for long enough", []edit{{illnessFile, " && c.Now.Sub(p.UnwellAt) >= i.WellFor", ""}}},
+	{"S10", "nodefence removes only its own cordon", []edit{{"controller/kube/cordon.go", "; cordon == fencing.OurCordon {", "; cordon.Marked() && n.Spec.Unschedulable {"}}},
 }

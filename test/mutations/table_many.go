@@ -1,111 +1,111 @@
 package main
 
-// ofMany are the rules for what many nodes have in common (S6).
+// ofMany covers the rules for failures of many nodes: the budget, storms and shared management paths (S6).
 var ofMany = []mutation{
-	{"S6", "the budget of cases in action", []edit{
+	{"S6", "the number of concurrent power-offs is limited", []edit{
 		{budgetFile, "case c.InAction >= maxInAction:", "case false:"},
 	}},
-	{"S6", "a place in the budget, when the answer that says so is lost", []edit{
+	{"S6", "a case counts against the budget while its write is unconfirmed", []edit{
 		{"controller/memory/cases.go", "n != node && perhapsInAction(writes, now)", "n != node && len(writes) < 0"},
 	}},
-	{"S6", "the budget of a failure domain", []edit{
+	{"S6", "each failure domain has its own budget", []edit{
 		{budgetFile, "if domain.Name != \"\" {", "if domain.Name == \"\" {"},
 	}},
-	{"S6", "nodes that are being fenced are unhealthy", []edit{
+	{"S6", "tainted nodes count against maxUnhealthy", []edit{
 		{budgetFile, "unhealthy := c.unhealthy() + c.Fenced;", "unhealthy := c.unhealthy();"},
 	}},
-	{"S6", "storms", []edit{
+	{"S6", "too many unresponsive nodes in the cluster are a storm", []edit{
 		{stormFile, "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit {", "n, limit := cl.unhealthy(), b.Limit(cl.Nodes); n > limit && false {"},
 		{checkBudgetFile, "k.require(withinLimit(cl.Counts,", "k.require(true || withinLimit(cl.Counts,"},
 	}},
-	{"S6", "storms in a failure domain", []edit{
+	{"S6", "too many unresponsive nodes in a failure domain are a storm", []edit{
 		{stormFile, "cl.Domain.Name != \"\" && n > limit {", "cl.Domain.Name != \"\" && n > limit && false {"},
 		{checkBudgetFile, "if cl.Domain.Name == \"\" {", "if true {"},
 	}},
-	{"S6", "the cooldown after a storm", []edit{
+	{"S6", "a cooldown follows a storm", []edit{
 		{stormFile, "d.o.Now.Before(calm) {", "d.o.Now.Before(calm) && false {"},
 		{checkBudgetFile, "k.require(calm >= b.Cooldown,", "k.require(true,"},
 	}},
-	{"S6", "Leases of which no renewal is seen", []edit{
+	{"S6", "nodes with late Leases count as unresponsive", []edit{
 		{"controller/memory/renewals.go", "if r.Late(now, fencing.LateAfter) {", "if r.Late(now, 1<<60) {"},
 	}},
-	{"S6", "a connection that has just come back", []edit{
+	{"S6", "no action starts immediately after reconnecting to the API server", []edit{
 		{stormFile, "d.o.Now.Before(known) {", "d.o.Now.Before(known) && false {"},
 		{checkBudgetFile, "k.require(sight >= LateAfter,", "k.require(true,"},
 	}},
-	{"S6", "a new leader in the gap of a storm", []edit{
+	{"S6", "a new leader restores the storm state", []edit{
 		{"controller/controller.go", "if err := c.resumeStorm(ctx); err != nil {", "if err := ctx.Err(); err != nil {"},
 	}},
-	{"S6", "whose loss hurts most goes first", []edit{
+	{"S6", "the waiting case with the highest impact goes first", []edit{
 		{"fencing/guard_budget.go", "v.compare(w) >= 0 {", "true {"},
 	}},
-	{"S6", "a case keeps its place while others wait", []edit{
+	{"S6", "a case that is already using the budget does not queue again", []edit{
 		{budgetFile, "if d.c.InAction() {", "if false {"},
 	}},
-	{"S6", "a taint that may arrive yet has its place", []edit{
+	{"S6", "a withdrawn taint counts against the budget while it may still arrive", []edit{
 		{caseFile, "return !c.Taint.WithdrawnAt.IsZero()", "return false"},
 	}},
-	{"S6", "a storm holds power-offs", []edit{
+	{"S6", "a storm blocks power-offs", []edit{
 		{stepsFile, "if !d.heldByStorm() {\n\t\t\td.considerPowerOff()", "if true {\n\t\t\td.considerPowerOff()"},
 		{powerOffFile, "|| d.heartbeatsResumed() || d.heldByStorm() {", "|| d.heartbeatsResumed() {"},
 		{checkFile, "\tk.requireNoStorm()\n", "\tk.requireCurrentView()\n"},
 	}},
-	{"S6", "nothing is begun while it is not known who is silent", []edit{
+	{"S6", "no action starts while the cluster state is unknown", []edit{
 		{stormFile, "	if d.c.forced(d.o) {\n\t\treturn \"\"\n", "	if true {\n\t\treturn \"\"\n"},
 		{checkBudgetFile, "func (k *checker) requireCurrentView() {\n\tif k.byForce() {", "func (k *checker) requireCurrentView() {\n\tif true {"},
 	}},
-	{"S6", "silent nodes that are called Ready for too long", []edit{
+	{"S6", "too many Ready nodes with late Leases block all actions", []edit{
 		{stormFile, "n := cl.Unnoticed; n > b.Limit(cl.Nodes) {", "n := cl.Unnoticed; n > b.Limit(cl.Nodes) && false {"},
 		{checkBudgetFile, "k.require(withinLimit(unnoticed,", "k.require(true || withinLimit(unnoticed,"},
 	}},
-	{"S6", "a living witness, where others are called off, too", []edit{
+	{"S6", "a path that reports several machines as off is verified against a healthy machine", []edit{
 		{streakFile, "return s.Neighbours.lacking(w.Streak.CountedFrom)", "return \"\""},
 		{checkBudgetFile, "k.require(asked && n.On > 0 ||", "k.require(true || asked && n.On > 0 ||"},
 	}},
-	{"S6", "a way that calls machines off that run", []edit{
+	{"S6", "a path that reports other running machines as off is not trusted", []edit{
 		{neighboursFile, "case n.contradicted():", "case false:"},
 		{checkBudgetFile, "k.require(n.Lying < 2 &&", "k.require(true || n.Lying < 2 &&"},
 	}},
-	{"S6", "a provider that was wrong while its node was well", []edit{
+	{"S6", "a path that reported Off while the node was healthy is not trusted", []edit{
 		{neighboursFile, "case !wrong.IsZero():", "case false:"},
 		{proofFile, "lacks.require(wrong.IsZero(),", "lacks.require(true || wrong.IsZero(),"},
 	}},
-	{"S6", "the long hold, where nobody is left to bear witness", []edit{
+	{"S6", "a path that no healthy machine can verify requires the long proof window", []edit{
 		{streakFile, ", !own && (o.Cluster.Domain.allSilent()", ", false && (o.Cluster.Domain.allSilent()"},
 		{checkBudgetFile, "long := span >= k.p.HoldDomain", "long := true"},
 	}},
-	{"S6", "no hold replaces the witness against a server that speaks for all", []edit{
+	{"S6", "the long proof window does not replace the verification of a shared server", []edit{
 		{neighboursFile, " && (!n.Server || n.Off == 0)", ""},
 		{checkBudgetFile, "long && nobody && (!n.Server || n.Off == 0),", "long && nobody,"},
 	}},
-	{"S6", "nodes that a broken switch may hide", []edit{
+	{"S6", "a power-off waits if several nodes failed together", []edit{
 		{startsFile, "if n <= d.p.Budget.MaxConcurrent || d.c.forced(d.o) {", "if n >= 0 {"},
 	}},
-	{"S6", "a power-off of which the outcome is not known has its place", []edit{
+	{"S6", "a power-off with an unknown outcome counts against the budget", []edit{
 		{powerOffFile, "const outcomeWithin = 10 * time.Minute", "const outcomeWithin = 10 * time.Second"},
 	}},
-	{"S6", "that place is given up some time", []edit{
+	{"S6", "a power-off with an unknown outcome eventually frees the budget", []edit{
 		{powerOffFile, "case d.blocked(), !d.o.Now.Before(over):", "case d.blocked():"},
 	}},
-	{"S6", "a power-off has its place until the workloads have left", []edit{
+	{"S6", "a power-off counts against the budget until the workloads have left", []edit{
 		{caseFile, "return c.PowerOff.Attempts > 0 && c.Moving()", "return false"},
 	}},
-	{"S6", "no silence is explained without proof", []edit{
+	{"S6", "a node that reads Off counts towards a storm until it is proved off", []edit{
 		{caseFile, "return c.Open() && (c.Verdict.Kind == VerdictOff ||", "return c.Open() && (c.readsOff() ||"},
 	}},
-	{"S6", "who was wrong is found out while the node is well", []edit{
+	{"S6", "a path that reports a healthy node's machine as off is marked as contradicted", []edit{
 		{pathFile, "	return h.OffSince\n", "	return time.Time{}\n"},
 	}},
-	{"S6", "it stays so in a later boot", []edit{
+	{"S6", "a path stays contradicted after the node reboots", []edit{
 		{pathFile, "return h.Wrong || alive(", "return alive("},
 	}},
-	{"S6", "living neighbours are asked until the release", []edit{
+	{"S6", "healthy machines are read until the workloads have failed over", []edit{
 		{neighboursFile, "!n.needed() && !n.contradicted() || n.Living == 0 {", "!n.needed() && !n.contradicted() || n.Living == 0 || n.On > 0 {"},
 	}},
-	{"S5", "a restart is not forgotten with the readings that told of it", []edit{
+	{"S5", "a restart is remembered after the readings that showed it are dropped", []edit{
 		{startsFile, "; !d.c.RestartedAt.IsZero() || e.Hints.starting() {", "; d.c.Verdict.Kind == Rebooting || e.Hints.starting() {"},
 	}},
-	{"S6", "a domain that is silent as a whole has every provider asked", []edit{
+	{"S6", "every provider is queried if a whole failure domain is unresponsive", []edit{
 		{combineFile, "if o.Cluster.Domain.allSilent() &&", "if false &&"},
 	}},
 }

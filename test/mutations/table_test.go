@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// TestTableIsCurrent: each mutation changes one place of the code as it is, so that
-// the table does not fall behind between the long runs.
+// TestTableIsCurrent checks that each edit matches the current code exactly once, so that the
+// table does not become outdated between runs of `make mutations`.
 func TestTableIsCurrent(t *testing.T) {
 	root, err := controlplane.Root()
 	if err != nil {
@@ -24,7 +24,7 @@ func TestTableIsCurrent(t *testing.T) {
 				continue
 			}
 			if n := bytes.Count(body, []byte(e.old)); n != 1 {
-				t.Errorf("%s, %s: %s has %d places like %q", m.rule, m.what, e.file, n, e.old)
+				t.Errorf("%s, %s: %s has %d matches for %q, want 1", m.rule, m.what, e.file, n, e.old)
 			}
 		}
 	}

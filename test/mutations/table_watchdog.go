@@ -12,29 +12,29 @@ const (
 	witnessesFile = "providers/watchdog/protocol/witnesses.go"
 )
 
-// ofWatchdogs are the rules by which a boot is proved to have ended, and those that keep an agent from resetting a
-// machine needlessly.
+// ofWatchdogs covers the rules for proving that a boot has ended, and those that prevent an unnecessary
+// watchdog reset.
 var ofWatchdogs = []mutation{
-	{"S17", "three timeouts", []edit{{statementFile, "Timeouts = 3", "Timeouts = 2"}}},
-	{"S17", "the timeout as it was measured", []edit{{statementFile, "max(s.Timeout, s.Test.ResetWithin)", "s.Timeout"}}},
-	{"S17", "no virtual machine", []edit{{statementFile, `s.Virtual != "" && !virtual`, "false"}}},
-	{"S17", "a peer speaks after the bound", []edit{{endedFile, "Renewals = 2", "Renewals = 1"}}},
-	{"S17", "no feed without a permit", []edit{{keepFile, "may = k.permit.MayFeed(k.Machine.Uptime())", "may = true"}}},
-	{"S17", "disarmed only after the answer", []edit{{keepFile, " && k.permit.Free()", ""}}},
-	{"S17", "each excuse is written down", []edit{{pleaFile, "a.ledger.Excuse(node)", ""}}},
-	{"S17", "an excuse is signed", []edit{{pleaFile, " && ed25519.Verify(key, r.question, signature)", ""}}},
-	{"S17", "an error response is no permit", []edit{{renewFile, "next, &answer); err != nil {", "next, &answer); err != nil {\na.permit.Answered(armed, sent)"}}},
-	{"S17", "the watchdog runs during a reboot", []edit{{hostFile, " l.rebootObstacle(),", ""}}},
-	{"S17", "no virtual machine without DMI", []edit{{hostFile, "|dummy-virt", ""}}},
-	{"S17", "a test counts for one board", []edit{{hostFile, "!l.exists(dmiUUID)", "false"}}},
+	{"S17", "the bound includes three watchdog timeouts", []edit{{statementFile, "Timeouts = 3", "Timeouts = 2"}}},
+	{"S17", "the bound uses the measured timeout if that is longer", []edit{{statementFile, "max(s.Timeout, s.Test.ResetWithin)", "s.Timeout"}}},
+	{"S17", "a virtual machine is not covered unless that is allowed", []edit{{statementFile, `s.Virtual != "" && !virtual`, "false"}}},
+	{"S17", "a proof needs two renewals from a peer after the bound", []edit{{endedFile, "Renewals = 2", "Renewals = 1"}}},
+	{"S17", "the agent feeds the watchdog only with a valid permit", []edit{{keepFile, "may = k.permit.MayFeed(k.Machine.Uptime())", "may = true"}}},
+	{"S17", "the agent disarms only after the API server has confirmed the change", []edit{{keepFile, " && k.permit.Free()", ""}}},
+	{"S17", "each excuse is recorded in the ledger", []edit{{pleaFile, "a.ledger.Excuse(node)", ""}}},
+	{"S17", "an excuse needs a valid signature", []edit{{pleaFile, " && ed25519.Verify(key, r.question, signature)", ""}}},
+	{"S17", "a failed renewal grants no permit", []edit{{renewFile, "next, &answer); err != nil {", "next, &answer); err != nil {\na.permit.Answered(armed, sent)"}}},
+	{"S17", "the watchdog must keep running during a reboot", []edit{{hostFile, " l.rebootObstacle(),", ""}}},
+	{"S17", "a virtual machine is detected without DMI", []edit{{hostFile, "|dummy-virt", ""}}},
+	{"S17", "a watchdog test is valid for only one board", []edit{{hostFile, "!l.exists(dmiUUID)", "false"}}},
 	{"S17", "no reset while the kubelet sends heartbeats", []edit{{excuseFile, " || last.renewTime != kubelet.Spec.RenewTime", ""}}},
 	{"S17", "no reset that would prove nothing", []edit{{excuseFile, " && o.provable(ctx, node, &kubelet)", ""}}},
 	{"S17", "no reset while the API server responds", []edit{{agentAPIFile, "!errors.Is(err, errUnreachable)", "err == nil"}}},
-	{"S17", "no reset on an old observation", []edit{{excuseFile, " || now >= a.denied.until", ""}}},
+	{"S17", "no reset based on an outdated observation", []edit{{excuseFile, " || now >= a.denied.until", ""}}},
 	{"S17", "the agent reconnects after a failure", []edit{{agentAPIFile, "(&http.Client{Transport: api.Transport}).CloseIdleConnections()", ""}}},
 	{"S17", "the agent falls back to the API servers' addresses", []edit{{renewFile, "a.API.route.next()", ""}}},
 	{"S13", "a fallback address is verified by the configured name", []edit{{agentAPIFile, "cfg.ServerName = u.Hostname()", "_ = u"}}},
 	{"S6", "no watchdog reset in a storm", []edit{{excuseFile, "maxUnhealthyPercent = 40", "maxUnhealthyPercent = 100"}}},
 	{"S6", "no watchdog reset during the cooldown", []edit{{excuseFile, "now + stormCooldown", "now + time.Second"}}},
-	{"S14", "a machine is covered only if enough peers renew", []edit{{witnessesFile, " || r.At.Sub(last.At) > r.Statement.Bound()", ""}}},
+	{"S14", "a machine is covered only if enough peers renew their Leases", []edit{{witnessesFile, " || r.At.Sub(last.At) > r.Statement.Bound()", ""}}},
 }

@@ -1,6 +1,6 @@
-// Command runtests is `make test`, and with -nightly [PART] `make nightly`: it prepares what the tests need, runs
-// them with visible progress, and closes with a summary that names every test
-// that did not run. Under CI a test that did not run is a failure.
+// Command runtests implements `make test` and, with -nightly [PART], `make nightly`. It prepares the tests'
+// dependencies, runs the tests and reports their progress. Its summary names every test that did not run.
+// In CI, such a test is a failure.
 //
 // It must not import client-go, even indirectly, or the first run would show no progress for minutes.
 package main
@@ -37,7 +37,7 @@ func run(ctx context.Context, args []string) error {
 	if err := useTestFlags(); err != nil {
 		return err
 	}
-	dir, err := os.MkdirTemp("", "nft-") // short: unix sockets lie below it
+	dir, err := os.MkdirTemp("", "nft-") // The name is short because Unix socket paths have a length limit.
 	if err != nil {
 		return err
 	}
@@ -46,7 +46,7 @@ func run(ctx context.Context, args []string) error {
 	if err := os.Chmod(dir, 0o711); err != nil {
 		return err
 	}
-	// Tests that are interrupted cannot remove what they wrote: all of it lies here.
+	// Interrupted tests cannot clean up, so keep all their temporary files in this directory.
 	if err := os.Setenv("TMPDIR", dir); err != nil {
 		return err
 	}
@@ -92,8 +92,8 @@ func choose(ctx context.Context, args []string) (p plan, tools []string, err err
 	return daily(packages), dailyTools, err
 }
 
-// remove removes the tests' files. Processes that an interrupted test has started
-// end with it, and may write for a moment still.
+// remove deletes the tests' files. It retries, because the child processes of an interrupted test
+// may keep writing briefly before they exit.
 func remove(dir string) {
 	for range 20 {
 		if os.RemoveAll(dir) == nil {
@@ -106,7 +106,7 @@ func remove(dir string) {
 
 func command(ctx context.Context, args ...string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "go", args...)
-	// Its own group, so that Ctrl-C reaches it once, from here, and tests clean up.
+	// Use a separate process group, so that the tests receive Ctrl-C only once, from runtests, and can clean up.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGINT) }
 	cmd.WaitDelay = 20 * time.Second
@@ -122,7 +122,7 @@ func goTest(ctx context.Context, r *report, env []string, args ...string) error 
 	cmd.Stdout = pw
 	cmd.Stderr = os.Stderr
 	err := cmd.Run()
-	_ = pw.Close() // the reader sees the end; a pipe's close cannot fail
+	_ = pw.Close() // This sends EOF to the reader, and cannot fail.
 	failed := <-failures
 	if ctx.Err() != nil {
 		return errors.New("interrupted")
@@ -137,7 +137,7 @@ func goTest(ctx context.Context, r *report, env []string, args ...string) error 
 func readLines(path string) []string {
 	b, err := os.ReadFile(path)
 	if err != nil {
-		return nil // nothing was left out
+		return nil // The file does not exist if all tests ran.
 	}
 	return strings.FieldsFunc(string(b), func(c rune) bool { return c == '\n' })
 }

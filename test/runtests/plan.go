@@ -67,7 +67,7 @@ func only(packages ...string) []string { return packages }
 var separate = only("./test/e2e", "./test/controlplane", "./test/impact", "./test/search", "./test/simulation", "./test/watchdog", "./test/lab/ceph")
 
 // slowest lists the packages that take longest, mostly by waiting. They start first, because they
-// would leave the CPUs idle at the end. An entry also stands for the packages below it.
+// would leave the CPUs idle at the end. An entry includes its subpackages.
 var slowest = only("./controller/notify", "./providers/fenceagent", "./providers/ipmi", "./test/demo", "./test/operators",
 	"./providers/libvirt", "./test/promises", "./test/story", "./providers", "./test/lab", "./fencing", "./cmd")
 
@@ -101,13 +101,13 @@ func daily(packages []string) plan {
 	}
 }
 
-// part is a share of `make nightly` that should take under 30 minutes on two cores, without compilation.
+// part is a subset of `make nightly` that should take under 30 minutes on two cores, without compilation.
 type part struct {
 	name  string
 	steps []step
 }
 
-// parts have the tests that `make test` omits or shortens.
+// parts contain the tests that `make test` omits or shortens.
 var parts = []part{
 	{"scenarios", []step{
 		{packages: only("./test/e2e"), skip: exactly(dailyScenarios, guides, installations, integrations), flags: "-parallel 4"},

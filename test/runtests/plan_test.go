@@ -61,7 +61,7 @@ func TestDailyPlanDetectsEveryMutation(t *testing.T) {
 	p := daily(packages)
 	for _, row := range rows {
 		mutation, test := row[1], row[2]
-		// No mutation is tried against a real control plane, Ceph or QEMU, so a test there is only a namesake.
+		// No mutation runs against a real control plane, Ceph or QEMU, so ignore tests of the same name in those packages.
 		in := slices.DeleteFunc(slices.Clone(tests[test]), func(pkg string) bool { return pkg != "./test/simulation" && slices.Contains(separate, pkg) })
 		if len(in) == 0 {
 			t.Errorf("%s: no daily package declares %s; run `make mutations` and update results.md", mutation, test)

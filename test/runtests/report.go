@@ -19,8 +19,7 @@ type event struct {
 	Elapsed                       float64
 }
 
-// report counts tests and prints what a person wants to see: a line a package,
-// and the whole output of what failed.
+// report counts tests and prints one line per package, and the full output of each failure.
 type report struct {
 	mu                      sync.Mutex
 	out                     io.Writer
@@ -69,7 +68,8 @@ func (r *report) printProgress(elapsed time.Duration) {
 	fmt.Fprintf(r.out, "  %s: %d tests passed and %d failed so far; running: %s\n", elapsed.Round(time.Second), r.passed, r.failed, strings.Join(names, " "))
 }
 
-// read takes in one run of go test, beside others, and gives how many of its tests have failed.
+// read processes the output of one run of go test and returns the number of failed tests. It is safe
+// for concurrent use.
 func (r *report) read(in io.Reader) (failed int) {
 	s := bufio.NewScanner(in)
 	s.Buffer(make([]byte, 0, 1<<16), 1<<24)
