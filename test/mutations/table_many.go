@@ -11,7 +11,7 @@ var ofMany = []mutation{
 	{"S6", "each failure domain has its own budget", []edit{
 		{budgetFile, "if domain.Name != \"\" {", "if domain.Name == \"\" {"},
 	}},
-	{"S6", "tainted nodes count against maxUnhealthy", []edit{
+	{"S6", "Ready nodes that are still tainted count against maxUnhealthy", []edit{
 		{budgetFile, "unhealthy := c.unhealthy() + c.Fenced;", "unhealthy := c.unhealthy();"},
 	}},
 	{"S6", "too many unresponsive nodes in the cluster are a storm", []edit{
