@@ -1,20 +1,21 @@
-# The image of nodefence, in two flavours:
+# The nodefence image has two flavours:
 #
-#   slim   (the default) the program and CA certificates: no shell, no packages
-#   tools  with ipmitool, ClusterLabs' fence agents and a shell to use them
+#   slim   (the default) contains the binaries and CA certificates, but no shell or packages
+#   tools  also contains ipmitool, the ClusterLabs fence agents and a shell
 #
-# `make image` builds the first, `make image FLAVOUR=tools` the second. Other platforms:
+# `make image` builds the first, and `make image FLAVOUR=tools` the second. For other platforms, run
 # `docker buildx build --platform linux/amd64,linux/arm64 .`
 #
-# Base images are pinned by tag. For a release pin their digests, too: give the build
-# arguments GO_DIGEST and DEBIAN_DIGEST (sha256:...), as this prints them:
+# The base images have fully qualified names, because Podman and Buildah assume no default registry.
+# They are pinned by tag. For a release, also pin their digests with the build arguments
+# GO_DIGEST and DEBIAN_DIGEST (sha256:...). This command prints a digest:
 # `docker buildx imagetools inspect golang:TAG --format '{{.Manifest.Digest}}'`.
 ARG GO_DIGEST=""
 ARG DEBIAN_DIGEST=""
 
-# The compiler runs on the builder's own platform and makes a program for the target's.
-# .dockerignore says what it is built from.
-FROM --platform=$BUILDPLATFORM golang:1.26.8-bookworm${GO_DIGEST:+@$GO_DIGEST} AS build
+# The compiler runs on the builder's platform, and cross-compiles for the target platform.
+# .dockerignore selects the source files.
+FROM --platform=$BUILDPLATFORM docker.io/library/golang:1.26.8-bookworm${GO_DIGEST:+@$GO_DIGEST} AS build
 WORKDIR /src
 COPY . .
 ARG TARGETOS TARGETARCH
@@ -22,12 +23,12 @@ ARG VERSION=dev COMMIT="" COMMIT_DATE=""
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     GOOS=$TARGETOS GOARCH=$TARGETARCH OPTIMIZE=1 make build
 
-# The licences of what is linked ask for their texts to come along.
+# The licences of the dependencies require that their texts are distributed with the binaries.
 FROM build AS licenses
 RUN --mount=type=cache,target=/go/pkg/mod --mount=type=cache,target=/root/.cache/go-build \
     make licenses
 
-FROM debian:bookworm-slim${DEBIAN_DIGEST:+@$DEBIAN_DIGEST} AS tools
+FROM docker.io/library/debian:bookworm-slim${DEBIAN_DIGEST:+@$DEBIAN_DIGEST} AS tools
 RUN apt-get update \
  && apt-get install -y --no-install-recommends ca-certificates fence-agents ipmitool openssh-client snmp \
  && rm -rf /var/lib/apt/lists/*

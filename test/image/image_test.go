@@ -144,6 +144,24 @@ func TestBases(t *testing.T) {
 	}
 }
 
+// TestBasesAreQualified checks that each base image names its registry, which Podman and Buildah require.
+func TestBasesAreQualified(t *testing.T) {
+	known := []string{"scratch"}
+	stages := regexp.MustCompile(`(?m)^FROM (?:--\S+ )*(\S+) AS (\S+)$`).FindAllStringSubmatch(string(dockerfile(t)), -1)
+	if len(stages) == 0 {
+		t.Fatal("the Dockerfile has no stages")
+	}
+	for _, stage := range stages {
+		base, name := stage[1], stage[2]
+		registry, _, hasPath := strings.Cut(base, "/")
+		qualified := hasPath && strings.Contains(registry, ".")
+		if !qualified && !slices.Contains(known, base) {
+			t.Errorf("stage %s: the base image %s has no registry", name, base)
+		}
+		known = append(known, name)
+	}
+}
+
 // TestMakeImage: `make image` uses the first engine that works, and says so when none does.
 func TestMakeImage(t *testing.T) {
 	makeImage := func(tools string) (string, error) {
