@@ -71,11 +71,11 @@ func brokenFor(w *scenario.World) []string {
 		back.Case = fencing.Case{}
 	}
 	if ours || back.Case.Open() && !awaitsPerson(back.Case) {
-		wrong = append(wrong, fmt.Sprintf("from here on the world is calm and the node well, and after %s the case is %s, held for %q; our taint is there: %t",
+		wrong = append(wrong, fmt.Sprintf("no further fault occurs and the node is healthy, but after %s the case is %s, held for %q; our taint is present: %t",
 			closedWithin, back.Case.State, back.Case.Hold.Reason, ours))
 	}
 	if t := back.Node.Taint; t.Present && t.Case == "" && back.Power == fencing.On && !told(back.Case, fencing.ReasonForeignTaint) {
-		wrong = append(wrong, "S14: the node is well for long, carries somebody else's taint, and nobody was told")
+		wrong = append(wrong, "S14: the node has long been healthy and has someone else's taint, but no alert was raised")
 	}
 	if hangs(w.Facts()) {
 		runsOn := play(w, calm+"kubelet starts", withdrawnWithin, func(f scenario.Facts) bool { return !f.Node.Taint.Present })
