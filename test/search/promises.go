@@ -19,7 +19,7 @@ neighbours on=-1 lying=0
 storage down=false unmet=
 `
 
-// The bounds of what must come true from each state, once the world is calm.
+// The bounds of what must come true from each state, once no further fault occurs.
 const (
 	// taintedWithin: a machine that is off has its node tainted. Most of it is for a BMC that did not answer
 	// before, and may not know yet what is so.
@@ -58,7 +58,7 @@ func brokenFor(w *scenario.World) []string {
 	startedAgain := off.Power == fencing.On
 	moved := off.Case.Hold.Reason == fencing.ReasonNothingToMove
 	if off.Node.Exists && !startedAgain && !moved && !off.Node.Taint.Present && !awaitsPerson(off.Case) {
-		wrong = append(wrong, fmt.Sprintf("from here on the world is calm and the machine off, and after %s its node is not tainted: the case is %s, held for %q; %s: %s",
+		wrong = append(wrong, fmt.Sprintf("no further fault occurs and the machine is off, but after %s its node is not tainted: the case is %s, held for %q; %s: %s",
 			taintedWithin, off.Case.State, off.Case.Hold.Reason, off.Case.Verdict.Kind, off.Case.Verdict.Message))
 	}
 	back := play(w, calm+"workloads leave\nmachine reset boot=60s\nrun 70s", closedWithin-70*time.Second, func(f scenario.Facts) bool {
@@ -82,7 +82,7 @@ func brokenFor(w *scenario.World) []string {
 		// A node that is cut off from its storage keeps the taint instead, and operators are told to restart it.
 		cutOff := (isFenced(runsOn) || runsOn.Case.Storage.DriverFences) && runsOn.Case.Held() && !runsOn.Case.Hold.AlertedAt.IsZero()
 		if t := runsOn.Node.Taint; runsOn.Power == fencing.On && t.Present && t.Case != "" && runsOn.Node.BootID == runsOn.Case.BootID && !cutOff {
-			wrong = append(wrong, "S11: from here on the world is calm, the kubelet speaks again from its old boot, and the taint is still there after "+withdrawnWithin.String())
+			wrong = append(wrong, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())
 		}
 	}
 	return append(wrong, append(off.Wrong, back.Wrong...)...)
