@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/aws"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/ec2api"
 )
@@ -108,6 +109,7 @@ func TestManyAreOneCall(t *testing.T) {
 		s.Put(ec2api.Instance{ID: ids[n], Zone: zone, State: "stopped"})
 	}
 	d := newDriver(t, s, "")
+	aws.GatherLong(d)
 	readAll := func(want fencing.FailureKind) {
 		t.Helper()
 		var wg sync.WaitGroup
@@ -126,15 +128,11 @@ func TestManyAreOneCall(t *testing.T) {
 		t.Errorf("%d calls to find the one that is gone", n)
 	}
 	s.Put(ec2api.Instance{ID: two, Zone: zone, State: "running"})
-	calls := 0
-	for range 10 { // on a machine with much to do they may not begin at once
-		before := len(s.Calls())
-		readAll(fencing.NoFailure)
-		if calls = len(s.Calls()) - before; calls <= 2 {
-			return
-		}
+	before := len(s.Calls())
+	readAll(fencing.NoFailure)
+	if calls := len(s.Calls()) - before; calls > 2 {
+		t.Errorf("%d calls for 31 machines that are read concurrently", calls)
 	}
-	t.Errorf("%d calls for 31 machines that are read at once", calls)
 }
 
 func TestPages(t *testing.T) {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/azure"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/azureapi"
 )
@@ -125,6 +126,7 @@ func TestManyAreOneCall(t *testing.T) {
 	}
 	all = append(all, azureapi.Machine{Set: set, Name: "99"})
 	d := newDriver(t, s, "")
+	azure.GatherLong(d)
 	readAll := func(all []azureapi.Machine) {
 		t.Helper()
 		var wg sync.WaitGroup
@@ -163,6 +165,7 @@ func TestListsThatMislead(t *testing.T) {
 		s := account(t)
 		s.Intercept(answers(http.StatusOK, strings.Replace(body, "URL", s.URL()+one.ID()[:strings.LastIndex(one.ID(), "/")], 1)))
 		d := newDriver(t, s, "")
+		azure.GatherLong(d)
 		var wg sync.WaitGroup
 		for n := range 6 {
 			wg.Go(func() {

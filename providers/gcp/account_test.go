@@ -12,6 +12,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/gcp"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/gceapi"
 )
@@ -118,6 +119,7 @@ func TestManyAreOneCall(t *testing.T) {
 	s, key := account(t)
 	s.PerPage(12)
 	d := newDriver(t, s, "")
+	gcp.GatherLong(d)
 	var wg sync.WaitGroup
 	for n := range 31 {
 		i := gceapi.Instance{Name: fmt.Sprintf("node-%d", n), ID: uint64(n + 1), Status: "TERMINATED"}
@@ -148,6 +150,7 @@ func TestListsThatMislead(t *testing.T) {
 		s, key := account(t)
 		s.Intercept(answers(http.StatusOK, body))
 		d := newDriver(t, s, "")
+		gcp.GatherLong(d)
 		var wg sync.WaitGroup
 		for _, n := range []string{"one", "two"} {
 			wg.Go(func() {

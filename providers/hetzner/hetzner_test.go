@@ -9,6 +9,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/hetzner"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/hetznerapi"
 )
@@ -80,6 +81,7 @@ func TestWhatStandsInTheWay(t *testing.T) {
 func TestManyAreOneList(t *testing.T) {
 	h := project(t)
 	d := newDriver(t, h)
+	hetzner.GatherLong(d)
 	for id := range int64(120) {
 		h.Put(hetznerapi.Server{ID: 100 + id, Status: "off"})
 	}

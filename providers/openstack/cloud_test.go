@@ -215,6 +215,7 @@ func TestManyAreOneList(t *testing.T) {
 		c.Put(openstackapi.Server{ID: ids[n], VM: "stopped", Power: 4})
 	}
 	d := newDriver(t, c, "")
+	openstack.GatherLong(d)
 	readAll := func(ids []string) {
 		t.Helper()
 		var wg sync.WaitGroup

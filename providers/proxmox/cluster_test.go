@@ -181,6 +181,7 @@ func TestCopyInItsPlace(t *testing.T) {
 // TestManyAreOneList: the cluster is asked once for all that are read at once.
 func TestManyAreOneList(t *testing.T) {
 	s, d, m := lab(t, pveapi.VM{Status: "running"})
+	proxmox.GatherLong(d)
 	for n := range 20 {
 		s.Put(pveapi.VM{ID: 200 + n, Name: fmt.Sprintf("other-%d", n), Node: "pve-1", UUID: fmt.Sprintf("7c9e6679-7425-40de-944b-e07fc1f900%02d", n), Status: "stopped"})
 	}

@@ -14,6 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/providers/vsphere"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/vcenter"
 )
@@ -190,6 +191,7 @@ func TestManyAreOneCall(t *testing.T) {
 	}
 	s, machines := room(t, ids...)
 	d := driverFor(t, s, "1m")
+	vsphere.GatherLong(d)
 	s.Intercept(func(_ http.ResponseWriter, _ *http.Request, c vcenter.Call) bool {
 		if c.Method == "RetrievePropertiesEx" {
 			s.Delete(machines[0])
