@@ -126,7 +126,9 @@ func (c *Controller) write(ctx context.Context, stored *v1alpha1.FencingCase, ka
 		c.workloads.NotRecorded(kase.Name)
 	}
 	if err != nil && created {
-		// The object exists now, so it must be tracked until it is closed.
+		// The object exists now, so it must be tracked until it is closed. A reused object still has its
+		// closed status, which would stop all decisions for the node.
+		stored.Status = v1alpha1.FencingCaseStatus{}
 		if begun, readErr := readCase(stored); readErr == nil {
 			c.memory.Cases.Created(begun.TakenOver(), stored)
 		}
