@@ -16,6 +16,7 @@ import (
 
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
+	"github.com/nodefence/nodefence/providers/libvirt"
 	"github.com/nodefence/nodefence/providers/providertest"
 	"github.com/nodefence/nodefence/test/lab/libvirthost"
 )
@@ -296,6 +297,7 @@ func TestWhichDomain(t *testing.T) {
 func TestOneConnection(t *testing.T) {
 	d, s := host(t)
 	driver := newDriver(t, "{"+byFiles(d)+"}", providers.TLS{})
+	libvirt.GatherLong(driver)
 	var wg sync.WaitGroup
 	var all []providers.Machine
 	for n := range 20 {
