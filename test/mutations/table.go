@@ -242,8 +242,7 @@ var ofOne = []mutation{
 		{"controller/yield.go", "o.Node.Host && o.Node.NotReady()", "false"},
 	}},
 	{"S9", "a decision is stored before its actions run", []edit{
-		{recordFile, "if err != nil {\n\t\tc.memory.Cases.NotStored", "if false {\n\t\tc.memory.Cases.NotStored"},
-		{recordFile, "c.memory.Cases.Put(dec.Case, updated)\n\tc.reporter.Decided(*dec, updated)", "if err == nil {\n\t\tc.memory.Cases.Put(dec.Case, updated)\n\t\tc.reporter.Decided(*dec, updated)\n\t}"},
+		{recordFile, `return fmt.Errorf("cannot act on node %s until its case is stored: %w", node, err)`, "return nil"},
 	}},
 	{"S10", "nodefence treats only its own taint as the case's taint", []edit{
 		{checkFile, "k.require(!n.Taint.Present || n.Taint.Case == k.c.Name,", "k.require(true,"},
