@@ -18,6 +18,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 	"github.com/nodefence/nodefence/providers"
 	"github.com/nodefence/nodefence/providers/providertest"
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 func serve(t *testing.T, h http.HandlerFunc) *httptest.Server {
@@ -289,12 +290,7 @@ func TestNoHTTP(t *testing.T) {
 }
 
 func TestNobodyThere(t *testing.T) {
-	l, err := net.Listen("tcp4", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	addr := l.Addr().String()
-	_ = l.Close()
+	addr := peers.RequirePort(t).Address()
 	began := time.Now()
 	for _, method := range []string{http.MethodGet, http.MethodPost} {
 		_, err := do(t, providers.Request{Method: method, URL: "http://" + addr}, 0, 3*time.Second)

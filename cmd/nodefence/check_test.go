@@ -15,6 +15,7 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/check"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 func configWith(t *testing.T, secret string) string {
@@ -56,10 +57,9 @@ func TestCheckWithoutACluster(t *testing.T) {
 	if clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), "--kubeconfig") || !strings.Contains(errs, "is valid") {
 		t.Errorf("no kubeconfig: %v", err)
 	}
-	server := httptest.NewServer(http.NotFoundHandler())
-	kubeconfig := clitest.Kubeconfig(t, server.URL)
-	server.Close()
-	if _, _, err := run(t, "check", "--config", good, "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), server.URL) {
+	stopped := "http://" + peers.RequirePort(t).Address()
+	kubeconfig := clitest.Kubeconfig(t, stopped)
+	if _, _, err := run(t, "check", "--config", good, "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFailure || !strings.Contains(err.Error(), stopped) {
 		t.Errorf("no API server: %v", err)
 	}
 }

@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"net/http/httptest"
 	"os/exec"
@@ -53,12 +52,7 @@ type alertmanager struct{ url string }
 func startAlertmanager(t *testing.T) alertmanager {
 	t.Helper()
 	program := peers.Require(t, "prometheus-alertmanager")
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	address := l.Addr().String()
-	_ = l.Close()
+	address := peers.RequirePort(t).Address()
 	settings := file(t, "route: {receiver: none, group_by: [alertname], group_wait: 1s}\nreceivers: [{name: none}]\n")
 	cmd := exec.Command(program, "--config.file="+settings, "--web.listen-address="+address, "--cluster.listen-address=", "--storage.path="+t.TempDir())
 	var said strings.Builder

@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"encoding/json"
 	"encoding/pem"
-	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -52,12 +51,7 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 	if err := json.Unmarshal(text, &settings); err != nil {
 		t.Fatal(err)
 	}
-	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	port := l.Addr().(*net.TCPAddr).Port
-	_ = l.Close()
+	port := peers.RequirePort(t)
 	known := httptest.NewTLSServer(http.NotFoundHandler())
 	pair := known.TLS.Certificates[0]
 	known.Close()
@@ -66,7 +60,7 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 		t.Fatal(err)
 	}
 	ca = pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: pair.Certificate[0]})
-	settings["host"], settings["port"], settings["program"] = "127.0.0.1", port, filepath.Join(dir, "power")
+	settings["host"], settings["port"], settings["program"] = "127.0.0.1", port.Number, filepath.Join(dir, "power")
 	settings["certificate"], settings["certificateKey"] = filepath.Join(dir, "crt"), filepath.Join(dir, "key")
 	for name, k := range settings["keys"].(map[string]any) {
 		k.(map[string]any)["key"] = "key of " + name
@@ -94,7 +88,7 @@ func startExample(t *testing.T) (dir, url string, ca []byte) {
 			t.Log(said.String())
 		}
 	})
-	address := fmt.Sprintf("127.0.0.1:%d", port)
+	address := port.Address()
 	for end := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) {
 		if c, err := net.Dial("tcp", address); err == nil {
 			_ = c.Close()

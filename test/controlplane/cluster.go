@@ -21,6 +21,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/nodefence/nodefence/test/internal/programs"
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 // Options configure a cluster.
@@ -53,12 +54,13 @@ type Cluster struct {
 	config     *rest.Config
 	kubeconfig string
 	token      string
-	etcdPort   int
-	peerPort   int
-	apiPort    int
+	etcdPort   *peers.Port
+	peerPort   *peers.Port
+	apiPort    *peers.Port
 
 	mu        sync.Mutex
 	processes []*Process
+	ports     []*peers.Port
 	apiServer *Process
 	nodes     map[string]*NodeAgent
 	stopped   bool
@@ -99,15 +101,14 @@ func (c *Cluster) prepare(context.Context) error {
 		return err
 	}
 	c.token = hex.EncodeToString(secret)
-	ports, err := freePorts(3)
-	if err != nil {
-		return err
+	for range 3 {
+		if _, err := c.ReservePort(); err != nil {
+			return err
+		}
 	}
-	c.etcdPort = ports[0]
-	c.peerPort = ports[1]
-	c.apiPort = ports[2]
+	c.etcdPort, c.peerPort, c.apiPort = c.ports[0], c.ports[1], c.ports[2]
 	c.config = &rest.Config{
-		Host: fmt.Sprintf("https://127.0.0.1:%d", c.apiPort), BearerToken: c.token,
+		Host: "https://" + c.apiPort.Address(), BearerToken: c.token,
 		TLSClientConfig: rest.TLSClientConfig{CAFile: filepath.Join(c.Dir, "pki", "apiserver.crt")}, QPS: 200, Burst: 400,
 	}
 	if err := writeKey(filepath.Join(c.Dir, "sa.key")); err != nil {
@@ -122,6 +123,18 @@ func (c *Cluster) prepare(context.Context) error {
 	}
 	c.kubeconfig = filepath.Join(c.Dir, "admin.kubeconfig")
 	return WriteKubeconfig(c.config, c.kubeconfig)
+}
+
+// ReservePort reserves a loopback port until Stop, for a program that runs with the cluster.
+func (c *Cluster) ReservePort() (*peers.Port, error) {
+	p, err := peers.ReservePort()
+	if err != nil {
+		return nil, err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.ports = append(c.ports, p)
+	return p, nil
 }
 
 // ProcessorTimes returns the CPU time of each control plane program, by name.
@@ -154,8 +167,8 @@ func (c *Cluster) start(name, path string, args ...string) (*Process, error) {
 }
 
 func (c *Cluster) startEtcd(ctx context.Context) error {
-	client := fmt.Sprintf("http://127.0.0.1:%d", c.etcdPort)
-	peer := fmt.Sprintf("http://127.0.0.1:%d", c.peerPort)
+	client := "http://" + c.etcdPort.Address()
+	peer := "http://" + c.peerPort.Address()
 	p, err := c.start("etcd", c.options.Binaries.Etcd, "--data-dir", filepath.Join(c.Dir, "etcd"), "--unsafe-no-fsync", "--log-level", "warn",
 		"--listen-client-urls", client, "--advertise-client-urls", client,
 		"--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer, "--initial-cluster", "default="+peer)
@@ -169,7 +182,7 @@ func (c *Cluster) startEtcd(ctx context.Context) error {
 func (c *Cluster) StartAPIServer(ctx context.Context) error {
 	key := filepath.Join(c.Dir, "sa.key")
 	p, err := c.start("kube-apiserver", c.options.Binaries.APIServer,
-		"--etcd-servers", fmt.Sprintf("http://127.0.0.1:%d", c.etcdPort), "--secure-port", fmt.Sprint(c.apiPort),
+		"--etcd-servers", "http://"+c.etcdPort.Address(), "--secure-port", fmt.Sprint(c.apiPort.Number),
 		"--bind-address", "127.0.0.1", "--advertise-address", "127.0.0.1", "--allow-privileged", "--cert-dir", filepath.Join(c.Dir, "pki"),
 		"--service-account-key-file", key, "--service-account-signing-key-file", key, "--service-account-issuer", "https://kubernetes.default.svc",
 		"--token-auth-file", filepath.Join(c.Dir, "tokens.csv"), "--authorization-mode", "Node,RBAC",
@@ -199,7 +212,7 @@ func (c *Cluster) StartAPIServer(ctx context.Context) error {
 	})
 }
 
-// StopAPIServer simulates an outage of the API server.
+// StopAPIServer simulates an outage of the API server. Its port stays reserved.
 func (c *Cluster) StopAPIServer() { c.apiServer.Stop(10 * time.Second) }
 
 func (c *Cluster) startControllers(ctx context.Context) error {
@@ -271,7 +284,7 @@ func (c *Cluster) Stop() {
 		return
 	}
 	c.stopped = true
-	processes := c.processes
+	processes, ports := c.processes, c.ports
 	c.mu.Unlock()
 	for _, n := range c.agents() {
 		n.Kill()
@@ -279,6 +292,9 @@ func (c *Cluster) Stop() {
 	// Stop in reverse order, so that etcd is last.
 	for i := len(processes) - 1; i >= 0; i-- {
 		processes[i].Stop(5 * time.Second)
+	}
+	for _, p := range ports {
+		p.Release()
 	}
 	_ = os.RemoveAll(c.Dir) // A leftover temporary directory is harmless.
 }

@@ -9,7 +9,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"io"
-	"net"
 	"net/http"
 	"os"
 	"time"
@@ -73,20 +72,6 @@ func (p *Process) waitFile(ctx context.Context, path string) error {
 		_, err := os.Stat(path)
 		return err
 	})
-}
-
-// freePorts returns n loopback ports that are currently unused.
-func freePorts(n int) ([]int, error) {
-	var ports []int
-	for range n {
-		l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not block
-		if err != nil {
-			return nil, fmt.Errorf("find a free port: %w", err)
-		}
-		defer l.Close() // Keep it open until all are found, so that they differ.
-		ports = append(ports, l.Addr().(*net.TCPAddr).Port)
-	}
-	return ports, nil
 }
 
 // writeKey writes a new private key that signs service account tokens.

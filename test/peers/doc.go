@@ -1,18 +1,14 @@
-// Package peers finds the programs that nodefence's tests run against and that
-// nodefence did not write: OpenIPMI's simulator, ipmitool, fence agents,
-// Redfish clients, Alertmanager.
+// Package peers finds the third-party programs that the tests use, such as OpenIPMI's simulator, ipmitool,
+// fence agents and Alertmanager, and reserves ports for programs to listen on.
 //
-// A test that needs one says so in its first line:
+// A test that needs a program starts with:
 //
 //	sim := peers.Require(t, "ipmi_sim")
 //
-// A missing peer is installed from its Debian package where that may be done
-// (root, apt-get, and not forbidden by NODEFENCE_INSTALL=no). Where it cannot,
-// the test is skipped in words that can be searched for, and its name is
-// appended to the file that NODEFENCE_NOT_RUN names, so that a run's summary
-// can tell what it did not test. Under CI=true a missing peer is a failure: a
-// pipeline must not go green because its peers are gone.
+// A missing program is installed from its Debian package if the test runs as root, apt-get exists and
+// NODEFENCE_INSTALL is not "no". Otherwise the test is skipped with a reason that starts with [Prefix], and
+// its name is appended to the file that NODEFENCE_NOT_RUN names, so that the summary can list it. With
+// CI=true, a missing program fails the test, so that a pipeline cannot pass by skipping.
 //
-// What must not live here: how a peer is run. That is with its simulator or
-// test.
+// The code that runs a program belongs with its simulator or test.
 package peers

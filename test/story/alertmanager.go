@@ -33,7 +33,7 @@ func findAlertmanager() string {
 
 // StartAlertmanager starts it for the life of the world; StartNodefence then has it told.
 func (w *World) StartAlertmanager(program string) error {
-	address, err := freeAddress()
+	address, err := w.reserveAddress()
 	if err != nil {
 		return err
 	}

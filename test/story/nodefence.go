@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
-	"net"
 	"os"
 	"path/filepath"
 	"text/template"
@@ -255,7 +254,7 @@ func (w *World) StartNodefence(ctx context.Context) error {
 		return err
 	}
 	if w.listen == "" {
-		w.listen, err = freeAddress()
+		w.listen, err = w.reserveAddress()
 		if err != nil {
 			return err
 		}
@@ -270,13 +269,13 @@ func (w *World) StartNodefence(ctx context.Context) error {
 	return nil
 }
 
-// freeAddress gives a loopback address that nobody listens at, for a program to take.
-func freeAddress() (string, error) {
-	l, err := net.Listen("tcp", "127.0.0.1:0") //nolint:noctx // it does not block
+// reserveAddress returns a loopback address for a program to listen on. It stays reserved across restarts.
+func (w *World) reserveAddress() (string, error) {
+	port, err := w.Cluster.ReservePort()
 	if err != nil {
 		return "", err
 	}
-	return l.Addr().String(), l.Close()
+	return port.Address(), nil
 }
 
 // KillNodefence ends the controller without warning.

@@ -118,7 +118,7 @@ func (o *owner) openPage(ctx context.Context) (stop func(), err error) {
 	if err := errors.Join(os.WriteFile(crtFile, crt, 0o600), os.WriteFile(keyFile, key, 0o600)); err != nil {
 		return nil, err
 	}
-	address, err := freeAddress()
+	address, err := w.reserveAddress()
 	if err != nil {
 		return nil, err
 	}

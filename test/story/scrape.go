@@ -50,7 +50,7 @@ func (w *World) measured(ctx context.Context, line string) error {
 // GuardedMetrics starts a second controller that listens on every address, as in a pod, and
 // scrapes it: only who may get /metrics by the API server's word is told anything.
 func GuardedMetrics(ctx context.Context, w *World) error {
-	address, err := freeAddress()
+	address, err := w.reserveAddress()
 	if err != nil {
 		return err
 	}

@@ -27,6 +27,8 @@ import (
 	client "github.com/digitalocean/go-libvirt"
 	"github.com/digitalocean/go-libvirt/socket/dialers"
 	"golang.org/x/crypto/ssh/knownhosts"
+
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 // Daemon is a libvirtd of its own. Start it with [Start].
@@ -38,6 +40,7 @@ type Daemon struct {
 
 	// uri is what clients open.
 	uri    string
+	port   *peers.Port
 	cmd    *exec.Cmd
 	output bytes.Buffer // read it only when exited is closed
 	exited chan struct{}
@@ -58,11 +61,16 @@ func Start(ctx context.Context, exe string) (*Daemon, error) {
 }
 
 func start(ctx context.Context, exe, uri string, prepare func(*Daemon) error) (*Daemon, error) {
-	dir, err := os.MkdirTemp("", "lv-") // short: the path of a socket has 107 bytes
+	port, err := peers.ReservePort()
 	if err != nil {
 		return nil, err
 	}
-	d := &Daemon{Dir: dir, uri: uri, exited: make(chan struct{})}
+	dir, err := os.MkdirTemp("", "lv-") // short: the path of a socket has 107 bytes
+	if err != nil {
+		port.Release()
+		return nil, err
+	}
+	d := &Daemon{Dir: dir, uri: uri, port: port, exited: make(chan struct{})}
 	if err := d.start(ctx, exe, prepare); err != nil {
 		d.Close()
 		return nil, fmt.Errorf("libvirthost: %w", err)
@@ -71,12 +79,7 @@ func start(ctx context.Context, exe, uri string, prepare func(*Daemon) error) (*
 }
 
 func (d *Daemon) start(ctx context.Context, exe string, prepare func(*Daemon) error) error {
-	l, err := net.Listen("tcp4", "127.0.0.1:0") //nolint:noctx // it does not block
-	if err != nil {
-		return err
-	}
-	d.TLSAddr = l.Addr().String()
-	_ = l.Close()
+	d.TLSAddr = d.port.Address()
 	if err := writeCertificates(d.Dir); err != nil {
 		return err
 	}
@@ -190,6 +193,7 @@ func (d *Daemon) Close() {
 			<-d.exited
 		}
 	}
+	d.port.Release()
 	_ = os.RemoveAll(d.Dir)
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"net/url"
 	"testing"
+
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 // TestDialWithoutATunnel checks that a proxy that opens no tunnel does not cut off a reachable mail server.
@@ -17,9 +19,8 @@ func TestDialWithoutATunnel(t *testing.T) {
 	defer server.Close()
 	refusing := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusForbidden) }))
 	defer refusing.Close()
-	stopped := httptest.NewServer(nil)
-	stopped.Close()
-	for _, proxy := range []string{refusing.URL, stopped.URL, "socks5://" + refusing.Listener.Addr().String()} {
+	stopped := "http://" + peers.RequirePort(t).Address()
+	for _, proxy := range []string{refusing.URL, stopped, "socks5://" + refusing.Listener.Addr().String()} {
 		conn, err := dial(t.Context(), server.Addr().String(), func(*http.Request) (*url.URL, error) { return url.Parse(proxy) })
 		if err != nil {
 			t.Fatalf("%s: %v", proxy, err)
