@@ -2,6 +2,7 @@ package simulation
 
 import (
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -28,7 +29,7 @@ func (w *world) checkCall(c call, by types.UID) {
 		return
 	}
 	if w.removesTaint(c) {
-		w.checkUntaint(c.name)
+		w.checkUntaint(c.name, by)
 		return
 	}
 	w.checkTaint(c.name, by)
@@ -61,36 +62,15 @@ func (w *world) intendedBy(c call) types.UID {
 		return ""
 	}
 	fc := w.newestCase(c.name)
-	if fc != nil && (fc.Status.State == "Tainting" || fc.Status.State == "Untainting" || fc.Status.State == "Distrusted") {
+	if fc != nil && intendsPatch(fc) {
 		return fc.UID
 	}
-	// A case can be deleted during the final safety check, which cannot be atomic with the patch. The intent
-	// then covers its own taint until the deadline of that attempt.
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	for _, d := range w.deletedIntents {
-		if time.Since(d.at) < kube.PatchDeadline && bytes.Contains(c.patch, []byte(`"`+d.name+`"`)) {
-			return d.uid
-		}
-	}
-	return ""
+	return w.deletedIntents.covering(c, c.subresource == "" && !c.onlyCordons() && w.removesTaint(c))
 }
 
-// deletedIntent is a case that an operator deleted while it intended a taint.
-type deletedIntent struct {
-	name string
-	uid  types.UID
-	at   time.Time
-}
-
-// deleteCase deletes a case as an operator does.
-func (w *world) deleteCase(fc *v1alpha1.FencingCase) {
-	w.remove(v1alpha1.FencingCases, "", fc.Name)
-	if fc.Status.State == "Tainting" {
-		w.mu.Lock()
-		defer w.mu.Unlock()
-		w.deletedIntents = append(w.deletedIntents, deletedIntent{fc.Name, fc.UID, time.Now()})
-	}
+// intendsPatch reports whether a case intends to apply or remove the taint.
+func intendsPatch(fc *v1alpha1.FencingCase) bool {
+	return fc.Status.State == "Tainting" || fc.Status.State == "Untainting" || fc.Status.State == "Distrusted"
 }
 
 // checkLate holds a patch against the truth that is carried out after its sender has given
@@ -129,11 +109,11 @@ func (w *world) checkOff(what, node string) {
 	}
 }
 
-func (w *world) checkUntaint(node string) {
+func (w *world) checkUntaint(node string, by types.UID) {
 	w.mu.Lock()
 	w.untaints++
 	w.mu.Unlock()
-	fc := w.newestCase(node)
+	fc := cmp.Or(w.deletedIntents.get(by), w.newestCase(node))
 	if fc == nil || fc.Status.State != "Untainting" && fc.Status.State != "Distrusted" || fc.Status.Taint == nil || fc.Status.Taint.UntaintIntendedAt == nil {
 		w.violateFor(node, "S9: the removal of the taint is sent, and no stored case intends it:\n%s", w.describeNode(node))
 		return

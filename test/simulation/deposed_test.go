@@ -45,6 +45,7 @@ func (p *process) beginPause() {
 		p.misledUntil = resumes.Add(leaseDuration)
 	}
 	p.w.api.delayWatches(p.name, resumes)
+	p.w.deletedIntents.notePause(resumes)
 	time.AfterFunc(p.pause.lasts, p.thaw)
 }
 

@@ -125,7 +125,7 @@ type world struct {
 	onCall, onAnswer func(call) error
 	calls            []call
 	taints, untaints int
-	deletedIntents   []deletedIntent
+	deletedIntents   deletedIntents
 	violations       []string
 	marked           []string // the nodes that they are about
 	// requests counts what persons have asked.
