@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/nodefence/nodefence/test/controlplane"
+	"github.com/nodefence/nodefence/test/peers"
 )
 
 // deployment is an empty cluster, and an operator's directory with a link to config.
@@ -195,11 +196,14 @@ func TestCascadingDeletion(t *testing.T) {
 // TestHelmTakeover runs the documented takeover after each kind of installation, and then upgrades
 // to 5,000 pinned nodes. It uses the programs in $NODEFENCE_TEST_HELM, a list like $PATH, or else helm.
 func TestHelmTakeover(t *testing.T) {
+	if testing.Short() {
+		t.Skip("needs the control plane; skipped with -short")
+	}
 	for _, program := range filepath.SplitList(cmp.Or(os.Getenv("NODEFENCE_TEST_HELM"), "helm")) {
-		helm, err := exec.LookPath(program)
-		if err != nil && program == "helm" {
-			t.Skip("needs Helm: install it, or set NODEFENCE_TEST_HELM")
+		if program == "helm" {
+			program = peers.Require(t, program)
 		}
+		helm, err := exec.LookPath(program)
 		must(t, err)
 		version, err := exec.CommandContext(t.Context(), helm, "version", "--template={{.Version}}").Output()
 		must(t, err)
