@@ -30,13 +30,38 @@ var stateDir = func() (string, error) {
 }
 
 // run executes a program of the package manager; tests replace it.
+//
+// If ctx ends or this process exits, the program finishes in the background, because an interrupted
+// dpkg refuses every later installation until it is repaired manually. The program therefore shares
+// no process group, pipe or temporary directory with the tests.
 var run = func(ctx context.Context, args ...string) error {
-	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
-	cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive", "SYSTEMD_OFFLINE=1")
-	// apt-get ends its helpers when it is asked to, not when it is killed.
-	cmd.Cancel = func() error { return cmd.Process.Signal(syscall.SIGTERM) }
-	cmd.WaitDelay = 10 * time.Second
-	if out, err := cmd.CombinedOutput(); err != nil {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	log, err := os.CreateTemp("", "apt-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(log.Name())
+	defer log.Close()
+	cmd := exec.CommandContext(context.WithoutCancel(ctx), args[0], args[1:]...)
+	cmd.Env = append(os.Environ(), "DEBIAN_FRONTEND=noninteractive", "SYSTEMD_OFFLINE=1", "TMPDIR=/tmp")
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
+	cmd.Stdout = log
+	cmd.Stderr = log
+	err = cmd.Start()
+	if err != nil {
+		return err
+	}
+	exited := make(chan error, 1)
+	go func() { exited <- cmd.Wait() }()
+	select {
+	case <-ctx.Done():
+		return fmt.Errorf("%s is still running as process %d: %w", args[0], cmd.Process.Pid, ctx.Err())
+	case err = <-exited:
+	}
+	if err != nil {
+		out, _ := os.ReadFile(log.Name()) // The exit status is reported in any case.
 		return fmt.Errorf("%s: %w: %s", strings.Join(args, " "), err, lastLine(out))
 	}
 	return nil

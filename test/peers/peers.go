@@ -52,7 +52,7 @@ var modules = map[string]string{
 // extraDirs are searched after PATH: a user's PATH often lacks them.
 var extraDirs = []string{"/usr/sbin", "/sbin", "/usr/local/sbin", "/usr/libexec/fence-agents"}
 
-// installTime bounds one installation, including the wait for other tests that
+// installTime bounds the wait for one installation, including the wait for other tests that
 // install at the same time.
 const installTime = 4 * time.Minute
 
