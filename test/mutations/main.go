@@ -18,7 +18,6 @@ import (
 	"os/signal"
 	"path/filepath"
 	"regexp"
-	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -73,7 +72,7 @@ func run(ctx context.Context, dir string, chosen *regexp.Regexp, all bool) error
 			return err
 		}
 	}
-	last, err := lastTime(dir)
+	last, err := recordedTests(dir)
 	if err != nil {
 		return err
 	}
@@ -159,23 +158,6 @@ func plant(dir string, edits []edit) (undo func(), err error) {
 		}
 	}
 	return undo, nil
-}
-
-// lastTime returns, for each mutation, the test that detected it according to results.md.
-func lastTime(dir string) (map[string]suite, error) {
-	page, err := os.ReadFile(filepath.Join(dir, "test", "mutations", "results.md"))
-	if err != nil {
-		return nil, err
-	}
-	last := map[string]suite{}
-	for _, row := range regexp.MustCompile(`(?m)^\| (S\d+) \| (.+?) \| (.+?) \((Test\w+).*\) \|$`).FindAllStringSubmatch(string(page), -1) {
-		for _, s := range suites {
-			if s.name == row[3] {
-				last[row[1]+" "+row[2]] = suite{s.name, append(slices.Clone(s.args), "-run", "^"+row[4]+"$")}
-			}
-		}
-	}
-	return last, nil
 }
 
 // try applies the mutation, runs the tests and reverts it. It returns the suites and tests that

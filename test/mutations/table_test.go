@@ -29,3 +29,26 @@ func TestTableIsCurrent(t *testing.T) {
 		}
 	}
 }
+
+// TestEveryMutationHasAResult checks that results.md names an existing test for each mutation. A
+// mutation without a row may never have run.
+func TestEveryMutationHasAResult(t *testing.T) {
+	root, err := controlplane.Root()
+	if err != nil {
+		t.Fatal(err)
+	}
+	recorded, err := recordedTests(root)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, m := range mutations {
+		name := m.rule + " " + m.what
+		if _, ok := recorded[name]; !ok {
+			t.Errorf("results.md names no existing test; add the row from: go run ./test/mutations -only %q", name)
+		}
+		delete(recorded, name)
+	}
+	for name := range recorded {
+		t.Errorf("results.md has a row for %q, which is not a mutation", name)
+	}
+}
