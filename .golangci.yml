@@ -16,7 +16,7 @@ linters:
     - unconvert
     - unparam
   settings:
-    # Switches over the states and actions of the core say that they are complete.
+    # Check only the switches that are marked //exhaustive:enforce.
     exhaustive:
       explicit-exhaustive: true
     staticcheck:
@@ -24,13 +24,13 @@ linters:
     forbidigo:
       analyze-types: true
       forbid:
-        # fencing is pure: time enters as an argument, chance not at all.
+        # fencing is pure: it takes the time as an argument, and uses no randomness.
         - pattern: ^time\.(Now|Sleep|After|Since|Until|Tick|NewTimer|NewTicker)$
           pkg: ^time$
           msg: package fencing reads no clock
         - pattern: ^rand\.
           pkg: ^math/rand
-          msg: package fencing uses no chance
+          msg: package fencing uses no randomness
     depguard:
       rules:
         fencing:
@@ -39,15 +39,15 @@ linters:
   exclusions:
     presets: [std-error-handling, comments]
     rules:
-      # A cache folder or a closed file that resists is nobody's business.
+      # The caller can do nothing about a failed cleanup.
       - linters: [errcheck]
         text: (RemoveAll|Close)
       - path-except: ^fencing/
         linters: [forbidigo]
-      # Stories may be drawn by chance; what they are played by may not.
+      # The scenario generator is random, but the simulator that runs its output is not.
       - path: ^fencing/scenario/generate\.go$
         linters: [forbidigo]
-        text: uses no chance
+        text: uses no randomness
       - path: _test\.go
         linters: [forbidigo, noctx, unparam]
 formatters:

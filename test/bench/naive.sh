@@ -1,4 +1,4 @@
-# Every 10 s: a node that is not Ready, and whose machine says that it is off, is tainted.
+# Every 10 seconds, taint each NotReady node whose BMC reports that the machine is off.
 while sleep 10; do
   for node in $("$KUBECTL" get nodes --no-headers | awk '$2 ~ /^NotReady/ { print $1 }'); do
     for bmc in $BMCS; do
