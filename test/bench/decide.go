@@ -23,15 +23,15 @@ func measureDecide(context.Context, options) (r result, err error) {
 		var took time.Duration // CPU time, because the host may be busy
 		b := testing.Benchmark(func(b *testing.B) {
 			b.ReportAllocs()
-			before := used()
+			before := cpuTime()
 			for b.Loop() {
 				fencing.Decide(p, kase, o)
 			}
-			took = (used() - before) / time.Duration(b.N)
+			took = (cpuTime() - before) / time.Duration(b.N)
 		})
-		w := row{what: fmt.Sprintf("CPU time per decision, cases waiting: %d", others+1), value: short(took), ratio: "1.0",
-			more:   fmt.Sprintf("%.0f per second on one core; %d allocations, %d bytes", 1/took.Seconds(), b.AllocsPerOp(), b.AllocedBytesPerOp()),
-			target: "< 20 µs", met: took < 20*time.Microsecond}
+		w := row{what: fmt.Sprintf("CPU time per decision, cases waiting: %d", others+1), value: formatDuration(took), ratio: "1.0",
+			details: fmt.Sprintf("%.0f per second on one core; %d allocations, %d bytes", 1/took.Seconds(), b.AllocsPerOp(), b.AllocedBytesPerOp()),
+			target:  "< 20 µs", met: took < 20*time.Microsecond}
 		if others == 0 {
 			alone = b
 			aloneTook = took

@@ -24,11 +24,11 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		}
 		sizes = append(sizes, nodes)
 	}
-	stage, err := story.NewStage(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), PodsEach: o.Pods, Domains: o.Domains}, os.Stderr)
+	fleet, err := story.NewFakeFleet(ctx, o.Program, story.FleetOptions{Nodes: slices.Max(sizes), PodsEach: o.Pods, Domains: o.Domains}, os.Stderr)
 	if err != nil {
 		return result{}, err
 	}
-	defer stage.Close()
+	defer fleet.Close()
 	r := result{rows: make([]row, len(sizes))}
 	g, ctx := errgroup.WithContext(ctx)
 	for i, nodes := range sizes {
@@ -37,21 +37,21 @@ func measureGrowth(ctx context.Context, o options) (result, error) {
 		if i < len(sizes)-1 {
 			one.Profile = ""
 		}
-		g.Go(func() (err error) { r.rows[i], err = measurePlayed(ctx, stage, one); return err })
+		g.Go(func() (err error) { r.rows[i], err = measureFakeCluster(ctx, fleet, one); return err })
 	}
 	return r, g.Wait()
 }
 
-func measurePlayed(ctx context.Context, stage *story.Stage, o options) (row, error) {
-	played, err := stage.Play(o.Nodes, o.controllerFlags()...)
+func measureFakeCluster(ctx context.Context, fleet *story.FakeFleet, o options) (row, error) {
+	cluster, err := fleet.StartCluster(o.Nodes, o.controllerFlags()...)
 	if err != nil {
 		return row{}, err
 	}
-	defer played.Close()
+	defer cluster.Close()
 	if err := wait(ctx, settled); err != nil {
 		return row{}, err
 	}
-	before, err := played.Footprint()
+	before, err := cluster.Footprint()
 	if err != nil {
 		return row{}, err
 	}
@@ -59,13 +59,13 @@ func measurePlayed(ctx context.Context, stage *story.Stage, o options) (row, err
 	if err := wait(ctx, o.Watched); err != nil {
 		return row{}, err
 	}
-	after, err := played.Footprint()
+	after, err := cluster.Footprint()
 	if err != nil {
 		return row{}, err
 	}
 	return row{
-		what:  fmt.Sprintf("%d nodes", o.Nodes),
-		value: fmt.Sprintf("%.1f %%, %s", 100*(after.CPU-before.CPU).Seconds()/o.Watched.Seconds(), megabytes(after.Resident)),
-		more:  megabytes(after.Anonymous) + " anonymous; peak " + megabytes(after.Peak),
-	}, played.Idle()
+		what:    fmt.Sprintf("%d nodes", o.Nodes),
+		value:   fmt.Sprintf("%.1f %%, %s", 100*(after.CPU-before.CPU).Seconds()/o.Watched.Seconds(), megabytes(after.Resident)),
+		details: megabytes(after.Anonymous) + " anonymous; peak " + megabytes(after.Peak),
+	}, cluster.Idle()
 }

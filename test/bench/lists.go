@@ -31,7 +31,7 @@ func measureLists(ctx context.Context, o options) (r result, err error) {
 	all, err := story.Listings(ctx, w, listTries)
 	for i, l := range all {
 		took := median(l.Took)
-		line := row{what: l.What, value: short(took), ratio: fmt.Sprintf("%.2f", took.Seconds()/median(all[0].Took).Seconds()), more: "longest " + short(at(l.Took, 1))}
+		line := row{what: l.What, value: formatDuration(took), ratio: fmt.Sprintf("%.2f", took.Seconds()/median(all[0].Took).Seconds()), details: "longest " + formatDuration(at(l.Took, 1))}
 		if i == 0 {
 			line.what += fmt.Sprintf(", with %d cases and %d nodes", story.RecordCases, o.Nodes)
 		} else {

@@ -62,7 +62,7 @@ func measureOutage(ctx context.Context, o options) (r result, err error) {
 // outage cuts the power, and measures until the nodes are tainted. It reads the cases only afterwards, because listing
 // them would load the API server.
 func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, r *result) error {
-	before, err := take(ctx, w)
+	before, err := takeSample(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -74,13 +74,13 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	if err != nil {
 		return err
 	}
-	awaited := func(l story.Loss) bool { return l.Answer < fastBMC && !fleet.Tainted(l) }
+	awaited := func(l story.Loss) bool { return l.ResponseTime < fastBMC && !fleet.Tainted(l) }
 	for time.Since(before.at) < outageWatched || time.Since(before.at) < o.Patience && slices.ContainsFunc(losses, awaited) {
 		if err := wait(ctx, time.Second); err != nil {
 			return err
 		}
 	}
-	after, err := take(ctx, w)
+	after, err := takeSample(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -91,15 +91,15 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "Requests of all clients during the outage:\n%s", after.asked(before))
+	fmt.Fprintf(os.Stderr, "Requests of all clients during the outage:\n%s", after.topRequests(before))
 	counts := countRequests(requests, losses)
 	counts.print(os.Stdout)
 	addOutcomes(r, o, losses)
 	sum := counts.sum()
-	r.add(row{what: "API requests per node up to its taint", value: fmt.Sprintf("%.1f", sum.perNode), more: fmt.Sprintf("mean; %d requests in %s", len(sum.took), short(after.at.Sub(before.at))),
+	r.add(row{what: "API requests per node up to its taint", value: fmt.Sprintf("%.1f", sum.perNode), details: fmt.Sprintf("mean; %d requests in %s", len(sum.took), formatDuration(after.at.Sub(before.at))),
 		target: fmt.Sprintf("≤ %d", maxRequests), met: sum.perNode <= maxRequests})
 	ended, relists := countRestarts(requests, losses[0].Failed)
-	r.add(row{what: "watches that ended", value: fmt.Sprint(ended), more: fmt.Sprintf("%d relists", relists)})
+	r.add(row{what: "watches that ended", value: fmt.Sprint(ended), details: fmt.Sprintf("%d relists", relists)})
 	addLoad(r, before, after)
 	return nil
 }
@@ -110,7 +110,7 @@ func addOutcomes(r *result, o options, losses []story.Loss) {
 	held := map[string]int{}
 	fast := 0
 	for _, l := range losses {
-		if l.Answer < fastBMC {
+		if l.ResponseTime < fastBMC {
 			fast++
 		}
 		if l.Tainted.IsZero() {
@@ -121,17 +121,17 @@ func addOutcomes(r *result, o options, losses []story.Loss) {
 			continue
 		}
 		latency = append(latency, l.Latency)
-		if l.Answer < fastBMC {
+		if l.ResponseTime < fastBMC {
 			proved = append(proved, l.Proved.Sub(l.Failed))
 			sinceNotReady = append(sinceNotReady, l.Tainted.Sub(l.NotReady))
 			sinceLoss = append(sinceLoss, l.Tainted.Sub(l.Failed))
 		}
 	}
-	more := fmt.Sprintf("%d of the %d with fast BMCs", len(proved), fast)
+	details := fmt.Sprintf("%d of the %d with fast BMCs", len(proved), fast)
 	for _, reason := range slices.Sorted(maps.Keys(held)) {
-		more += fmt.Sprintf("; %d held as %s", held[reason], reason)
+		details += fmt.Sprintf("; %d held as %s", held[reason], reason)
 	}
-	r.add(row{what: fmt.Sprintf("%d of %d machines fail in 1 minute: tainted", o.Failures, o.Nodes), value: fmt.Sprint(len(latency)), more: more})
+	r.add(row{what: fmt.Sprintf("%d of %d machines fail in 1 minute: tainted", o.Failures, o.Nodes), value: fmt.Sprint(len(latency)), details: details})
 	r.addDurations("NotReady → case stored, held cases", stored, 0)
 	r.addDurations("power loss → proved off, fast BMCs", proved, 0)
 	r.addDurations("power loss → taint, fast BMCs", sinceLoss, 0)
@@ -145,9 +145,9 @@ func (r *result) addDurations(what string, all []time.Duration, target time.Dura
 		return
 	}
 	slices.Sort(all)
-	line := row{what: what, value: short(at(all, .5)), more: "p90 " + short(at(all, .9)) + ", p99 " + short(at(all, .99)) + ", longest " + short(at(all, 1))}
+	line := row{what: what, value: formatDuration(at(all, .5)), details: "p90 " + formatDuration(at(all, .9)) + ", p99 " + formatDuration(at(all, .99)) + ", longest " + formatDuration(at(all, 1))}
 	if target > 0 {
-		line.target, line.met = "p99 ≤ "+short(target), at(all, .99) <= target
+		line.target, line.met = "p99 ≤ "+formatDuration(target), at(all, .99) <= target
 	}
 	r.add(line)
 }
@@ -156,23 +156,23 @@ func (r *result) addDurations(what string, all []time.Duration, target time.Dura
 func addLoad(r *result, before, after sample) {
 	since := func(metric string) float64 { return after.sum(metric) - before.sum(metric) }
 	mean := func(histogram string) string {
-		return short(time.Duration(since(histogram+"_sum") / max(1, since(histogram+"_count")) * 1e9))
+		return formatDuration(time.Duration(since(histogram+"_sum") / max(1, since(histogram+"_count")) * 1e9))
 	}
 	const own = "nodefence_taint_own_duration_seconds"
-	r.add(row{what: "proved off and NotReady → taint, excluding API server time", value: bounded(after.atMost(before, own, .5)),
-		more: "p99 " + bounded(after.atMost(before, own, .99)), target: "p99 < 250 ms", met: after.atMost(before, own, .99) <= 250*time.Millisecond})
+	r.add(row{what: "proved off and NotReady → taint, excluding API server time", value: bounded(after.quantileBound(before, own, .5)),
+		details: "p99 " + bounded(after.quantileBound(before, own, .99)), target: "p99 < 250 ms", met: after.quantileBound(before, own, .99) <= 250*time.Millisecond})
 	r.add(row{what: "API server response time", value: mean("rest_client_request_duration_seconds"),
-		more: fmt.Sprintf("mean; includes %s in the API server's queues; excludes %s of client-side throttling", short(after.queued(before)), mean("rest_client_rate_limiter_duration_seconds"))})
-	busy, by := after.processors(before)
-	r.add(row{what: "test host CPU", value: busy, more: by})
-	r.add(row{what: "work queue wait", value: mean("workqueue_queue_duration_seconds"), more: fmt.Sprintf("mean of %.0f reconciles", since("workqueue_queue_duration_seconds_count"))})
+		details: fmt.Sprintf("mean; includes %s in the API server's queues; excludes %s of client-side throttling", formatDuration(after.queued(before)), mean("rest_client_rate_limiter_duration_seconds"))})
+	busy, by := after.cpuUsage(before)
+	r.add(row{what: "test host CPU", value: busy, details: by})
+	r.add(row{what: "work queue wait", value: mean("workqueue_queue_duration_seconds"), details: fmt.Sprintf("mean of %.0f reconciles", since("workqueue_queue_duration_seconds_count"))})
 	r.add(row{what: "controller's peak memory", value: megabytes(after.use.Peak)})
 }
 
-// bounded formats a result of atMost.
+// bounded formats a result of quantileBound.
 func bounded(d time.Duration) string {
 	if d == longest {
 		return "above the largest histogram bucket"
 	}
-	return "≤ " + short(d)
+	return "≤ " + formatDuration(d)
 }

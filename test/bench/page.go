@@ -55,11 +55,11 @@ func markdown(r result, machine string) string {
 	hasRatio := slices.ContainsFunc(r.rows, func(w row) bool { return w.ratio != "" })
 	published := func(w row) []string {
 		if hasRatio {
-			return []string{w.what, w.value, w.ratio, w.more}
+			return []string{w.what, w.value, w.ratio, w.details}
 		}
-		return []string{w.what, w.value, w.more}
+		return []string{w.what, w.value, w.details}
 	}
-	titles := published(row{what: "Measurement", value: "Median", ratio: "Ratio", more: "Details"})
+	titles := published(row{what: "Measurement", value: "Median", ratio: "Ratio", details: "Details"})
 	var b strings.Builder
 	fmt.Fprintf(&b, "| %s |\n|%s\n", strings.Join(titles, " | "), strings.Repeat("---|", len(titles)))
 	for _, w := range r.rows {

@@ -57,7 +57,7 @@ func plot(title string, bars []bar) string {
 			from += long
 			sum += p.took
 		}
-		fmt.Fprintf(&s, `<text x="%.1f" y="%d">%s</text>`+"\n", from+6, y+15, short(sum))
+		fmt.Fprintf(&s, `<text x="%.1f" y="%d">%s</text>`+"\n", from+6, y+15, formatDuration(sum))
 	}
 	return s.String() + "</svg>\n"
 }

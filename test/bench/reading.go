@@ -61,7 +61,7 @@ func measureReading(ctx context.Context, o options) (r result, err error) {
 		r.compared(group)
 	}
 	if s.IPMI == "" {
-		r.add(row{what: "IPMI", value: "not measured", more: "ipmi_sim is not installed (Debian package openipmi)"})
+		r.add(row{what: "IPMI", value: "not measured", details: "ipmi_sim is not installed (Debian package openipmi)"})
 	}
 	return r, nil
 }
@@ -101,9 +101,9 @@ func (r *result) compared(group []contender) {
 	for i, c := range group {
 		took := median(c.took)
 		cpu := median(c.cpu)
-		w := row{what: c.name, value: short(took), ratio: ratio(took, ours), more: fmt.Sprintf("CPU %s, ratio %s", short(cpu), ratio(cpu, oursCPU))}
+		w := row{what: c.name, value: formatDuration(took), ratio: ratio(took, ours), details: fmt.Sprintf("CPU %s, ratio %s", formatDuration(cpu), ratio(cpu, oursCPU))}
 		if c.target > 0 {
-			w.target = "response time + " + short(c.target)
+			w.target = "response time + " + formatDuration(c.target)
 			w.met = took <= c.target
 		}
 		if i == 0 && peer != nil && strings.HasPrefix(peer.name, "ipmitool") {
@@ -129,17 +129,17 @@ func driverRead(factory providers.Factory, opts string, m providers.Machine) (fu
 		return nil, err
 	}
 	return func(ctx context.Context) (time.Duration, error) {
-		before := used()
+		before := cpuTime()
 		reading := d.Read(ctx, m)
 		if reading.Power != fencing.On {
 			return 0, fmt.Errorf("read %s: %s", reading.Power, reading.Failure.Message)
 		}
-		return used() - before, nil
+		return cpuTime() - before, nil
 	}, nil
 }
 
-// used returns the CPU time of this process so far.
-func used() time.Duration {
+// cpuTime returns the CPU time of this process so far.
+func cpuTime() time.Duration {
 	var u syscall.Rusage
 	_ = syscall.Getrusage(syscall.RUSAGE_SELF, &u) // it fails only for a wrong first argument
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())

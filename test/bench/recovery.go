@@ -116,9 +116,9 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 			first = took
 		}
 		taint := median(each(all, func(m story.Moments) time.Duration { return m.Tainted.Sub(m.Failed) }))
-		w := row{what: s.name, value: short(took), ratio: ratio(took, first), more: fmt.Sprintf("tainted after %s; range %s to %s", short(taint), short(slices.Min(whole)), short(slices.Max(whole)))}
+		w := row{what: s.name, value: formatDuration(took), ratio: ratio(took, first), details: fmt.Sprintf("tainted after %s; range %s to %s", formatDuration(taint), formatDuration(slices.Min(whole)), formatDuration(slices.Max(whole)))}
 		if s.target > 0 {
-			w.target = "≤ " + short(s.target)
+			w.target = "≤ " + formatDuration(s.target)
 			w.met = took <= s.target
 		}
 		if s.leaderDies {
@@ -130,7 +130,7 @@ func measureRecovery(ctx context.Context, o options) (r result, err error) {
 	}
 	if len(latencies) > 0 {
 		m := median(latencies)
-		r.add(row{what: "proved off and NotReady → taint", value: short(m), more: fmt.Sprintf("longest of %d: %s", len(latencies), short(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
+		r.add(row{what: "proved off and NotReady → taint", value: formatDuration(m), details: fmt.Sprintf("longest of %d: %s", len(latencies), formatDuration(at(latencies, 1))), target: "p99 < 250 ms", met: at(latencies, .99) < 250*time.Millisecond})
 	}
 	return r, nil
 }
@@ -172,7 +172,7 @@ func (s setting) inOneWorld(ctx context.Context, losses int, delay time.Duration
 		}
 		nodes[fmt.Sprintf("node-%d", i)] = kind
 	}
-	w, err := story.New(ctx, story.Options{Timing: s.timers(), Out: io.Discard, Progress: io.Discard, Nodes: nodes, AtOnce: losses})
+	w, err := story.New(ctx, story.Options{Timing: s.timers(), Out: io.Discard, Progress: io.Discard, Nodes: nodes, MaxConcurrent: losses})
 	if err != nil {
 		return nil, err
 	}

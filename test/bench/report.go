@@ -24,8 +24,8 @@ type row struct {
 	what, value string
 	// ratio compares with the first row of the same kind in this run.
 	ratio string
-	// more is the Details column.
-	more string
+	// details is the Details column.
+	details string
 	// target is empty if there is none.
 	target string
 	met    bool
@@ -40,7 +40,7 @@ func (w row) cells() []string {
 	if w.target != "" {
 		verdict = map[bool]string{true: "met", false: "MISSED"}[w.met]
 	}
-	return []string{w.what, w.value, w.ratio, w.more, w.target, verdict}
+	return []string{w.what, w.value, w.ratio, w.details, w.target, verdict}
 }
 
 func printTable(out io.Writer, results []result) {
@@ -65,8 +65,8 @@ func median(d []time.Duration) time.Duration {
 	return at(d, .5)
 }
 
-// short formats a duration with about three digits.
-func short(d time.Duration) string {
+// formatDuration formats a duration with about three digits.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d >= 10*time.Second:
 		return fmt.Sprintf("%.1f s", d.Seconds())

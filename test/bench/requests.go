@@ -117,7 +117,7 @@ func (all usages) print(out io.Writer) {
 	fmt.Fprintln(t, "PURPOSE\tREQUESTS\tPER NODE UP TO ITS TAINT\tMEDIAN TIME IN THE API SERVER\tP99")
 	line := func(purpose string, u usage) {
 		if took := slices.Sorted(slices.Values(u.took)); len(took) > 0 {
-			fmt.Fprintf(t, "%s\t%d\t%.2f\t%s\t%s\n", purpose, len(took), u.perNode, short(at(took, .5)), short(at(took, .99)))
+			fmt.Fprintf(t, "%s\t%d\t%.2f\t%s\t%s\n", purpose, len(took), u.perNode, formatDuration(at(took, .5)), formatDuration(at(took, .99)))
 		}
 	}
 	for _, purpose := range slices.Sorted(maps.Keys(all)) {

@@ -30,7 +30,7 @@ type sample struct {
 	idle  time.Duration
 }
 
-func take(ctx context.Context, w *story.World) (s sample, err error) {
+func takeSample(ctx context.Context, w *story.World) (s sample, err error) {
 	body, err := get(ctx, w.MetricsURL())
 	if err != nil {
 		_, ended := w.Footprint() // includes the end of its log
@@ -50,13 +50,13 @@ func take(ctx context.Context, w *story.World) (s sample, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.spent["nodefence"], s.spent["nodes and BMCs"] = s.use.CPU, used()
-	s.idle, err = unused()
+	s.spent["nodefence"], s.spent["nodes and BMCs"] = s.use.CPU, cpuTime()
+	s.idle, err = hostIdleTime()
 	return s, err
 }
 
-// unused returns the idle time of all CPUs together (proc(5)).
-func unused() (time.Duration, error) {
+// hostIdleTime returns the idle time of all CPUs together (proc(5)).
+func hostIdleTime() (time.Duration, error) {
 	const path = "/proc/stat"
 	stat, err := os.ReadFile(path)
 	if err != nil {
@@ -69,8 +69,8 @@ func unused() (time.Duration, error) {
 	return time.Duration(idle+waiting) * 10 * time.Millisecond, nil
 }
 
-// processors returns the host's CPU use since before, in total and by program.
-func (s sample) processors(before sample) (busy, by string) {
+// cpuUsage returns the host's CPU use since before, in total and by program.
+func (s sample) cpuUsage(before sample) (busy, by string) {
 	took := s.at.Sub(before.at)
 	share := func(d time.Duration) float64 { return 100 * d.Seconds() / took.Seconds() }
 	var parts []string
@@ -84,8 +84,8 @@ func (s sample) processors(before sample) (busy, by string) {
 	return fmt.Sprintf("%.0f %% busy", 100-share(s.idle-before.idle)/float64(runtime.NumCPU())), "in % of a core: " + strings.Join(parts, ", ")
 }
 
-// asked lists the most frequent kinds of API request since before.
-func (s sample) asked(before sample) string {
+// topRequests lists the most frequent kinds of API request since before.
+func (s sample) topRequests(before sample) string {
 	calls := before.calls()
 	type kind struct {
 		name  string
@@ -134,9 +134,9 @@ func (s sample) sum(name string) float64 { return sumOf(s.metrics, name) }
 // longest stands for a duration above every histogram bucket.
 const longest time.Duration = math.MaxInt64
 
-// atMost returns the bucket bound that contains the given quantile of the observations since
+// quantileBound returns the bucket bound that contains the given quantile of the observations since
 // before, or longest.
-func (s sample) atMost(before sample, histogram string, part float64) time.Duration {
+func (s sample) quantileBound(before sample, histogram string, part float64) time.Duration {
 	all := s.sum(histogram+"_count") - before.sum(histogram+"_count")
 	for line := range strings.Lines(s.metrics) {
 		bound, isBucket := strings.CutPrefix(line, histogram+`_bucket{le="`)

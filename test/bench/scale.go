@@ -58,7 +58,7 @@ func measureCluster(ctx context.Context, o options, r *result) error {
 
 func newLargeWorld(ctx context.Context, o options) (*story.World, error) {
 	debug.SetGCPercent(400) // This process simulates the nodes, and should leave the CPUs to the others.
-	return story.New(ctx, story.Options{Timing: story.Defaults(), Out: io.Discard, Progress: os.Stderr, Large: true, AtOnce: o.Nodes, Flags: o.controllerFlags()})
+	return story.New(ctx, story.Options{Timing: story.Defaults(), Out: io.Discard, Progress: os.Stderr, Large: true, MaxConcurrent: o.Nodes, Flags: o.controllerFlags()})
 }
 
 // whileFlapping calls measure while 1% of the nodes repeatedly become unresponsive and recover.
@@ -84,19 +84,19 @@ func flaps(ctx context.Context, w *story.World, o options, r *result) error {
 	if err := wait(ctx, w.Timing.GracePeriod+15*time.Second); err != nil { // until the first have come back
 		return err
 	}
-	before, err := take(ctx, w)
+	before, err := takeSample(ctx, w)
 	if err != nil {
 		return err
 	}
 	if err := wait(ctx, o.Watched); err != nil {
 		return err
 	}
-	after, err := take(ctx, w)
+	after, err := takeSample(ctx, w)
 	if err != nil {
 		return err
 	}
 	r.add(row{what: fmt.Sprintf("%d of %d nodes are flapping", o.Nodes/100, o.Nodes), value: fmt.Sprintf("%.1f %% of a core", 100*(after.use.CPU-before.use.CPU).Seconds()/o.Watched.Seconds()),
-		more: fmt.Sprintf("%s; %.1f API requests/s; no node was tainted", megabytes(after.use.Resident), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/o.Watched.Seconds())})
+		details: fmt.Sprintf("%s; %.1f API requests/s; no node was tainted", megabytes(after.use.Resident), (after.sum("rest_client_requests_total")-before.sum("rest_client_requests_total"))/o.Watched.Seconds())})
 	return w.GroundTruth()
 }
 
@@ -115,7 +115,7 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	if err := wait(ctx, rest); err != nil {
 		return err
 	}
-	before, err := take(ctx, w)
+	before, err := takeSample(ctx, w)
 	if err != nil {
 		return err
 	}
@@ -123,12 +123,12 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	if err := wait(ctx, o.Watched); err != nil {
 		return err
 	}
-	after, err := take(ctx, w)
+	after, err := takeSample(ctx, w)
 	stop()
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(os.Stderr, "Calls to the API server in %s:\n%s", o.Watched, after.asked(before))
+	fmt.Fprintf(os.Stderr, "Calls to the API server in %s:\n%s", o.Watched, after.topRequests(before))
 	size := fmt.Sprintf("%d nodes, %d pods, %s: ", o.Nodes, o.Nodes*o.Pods, when)
 	core := 100 * (after.use.CPU - before.use.CPU).Seconds() / o.Watched.Seconds()
 	requests := (after.sum("rest_client_requests_total") - before.sum("rest_client_requests_total")) / o.Watched.Seconds()
@@ -138,9 +138,9 @@ func idleAfter(ctx context.Context, w *story.World, o options, rest time.Duratio
 	for _, call := range []string{"POST fencingmachines", "PUT fencingmachines status"} {
 		first += (after.calls()[call] - before.calls()[call]) / o.Watched.Seconds()
 	}
-	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), more: megabytes(after.use.Anonymous) + " anonymous; peak " + megabytes(after.use.Peak), target: "< " + megabytes(idleMemory), met: after.use.Resident < idleMemory})
+	r.add(row{what: size + "memory", value: megabytes(after.use.Resident), details: megabytes(after.use.Anonymous) + " anonymous; peak " + megabytes(after.use.Peak), target: "< " + megabytes(idleMemory), met: after.use.Resident < idleMemory})
 	r.add(row{what: size + "CPU", value: fmt.Sprintf("%.1f %% of a core", core), target: fmt.Sprintf("< %d %%", idleCore), met: core < idleCore})
-	r.add(row{what: size + "API requests", value: fmt.Sprintf("%.1f /s", requests), more: fmt.Sprintf("%.1f /s excluding the first write of each FencingMachine; includes leader election; %.1f readings per second", requests-first, surveyed), target: "< 5 /s", met: requests-first < 5})
+	r.add(row{what: size + "API requests", value: fmt.Sprintf("%.1f /s", requests), details: fmt.Sprintf("%.1f /s excluding the first write of each FencingMachine; includes leader election; %.1f readings per second", requests-first, surveyed), target: "< 5 /s", met: requests-first < 5})
 	return nil
 }
 

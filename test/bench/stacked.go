@@ -58,9 +58,9 @@ func measureStacked(ctx context.Context, o options) (r result, err error) {
 			continue
 		}
 		r.add(row{
-			what: t.name + ": " + t.what, value: short(median(running)),
-			more:   fmt.Sprintf("tainted after %s; range %s to %s", short(median(tainted)), short(slices.Min(running)), short(slices.Max(running))),
-			target: "tainted ≤ " + short(t.target), met: median(tainted) <= t.target,
+			what: t.name + ": " + t.what, value: formatDuration(median(running)),
+			details: fmt.Sprintf("tainted after %s; range %s to %s", formatDuration(median(tainted)), formatDuration(slices.Min(running)), formatDuration(slices.Max(running))),
+			target:  "tainted ≤ " + formatDuration(t.target), met: median(tainted) <= t.target,
 		})
 	}
 	if r.printOnly {
@@ -101,7 +101,7 @@ func repeatTrial(ctx context.Context, base stacked.Options, o options) (tainted,
 			if err != nil {
 				return err
 			}
-			fmt.Fprintf(os.Stderr, "  %s: tainted after %s, running after %s\n", base.Trial, short(r.Tainted), short(r.Running))
+			fmt.Fprintf(os.Stderr, "  %s: tainted after %s, running after %s\n", base.Trial, formatDuration(r.Tainted), formatDuration(r.Running))
 			tainted[i] = r.Tainted
 			running[i] = r.Running
 			return nil

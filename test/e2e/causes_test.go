@@ -23,7 +23,7 @@ func TestCauses(t *testing.T) {
 	must(t, l.Close())
 	timing := story.Shortened()
 	timing.ShutdownGrace = 4 * time.Second
-	ctx, w := worldOf(t, story.Options{Timing: timing, LooksAhead: true, Flags: []string{"--kdump-listen", dumps}, Nodes: map[string]story.Kind{
+	ctx, w := worldOf(t, story.Options{Timing: timing, PeriodicImpact: true, Flags: []string{"--kdump-listen", dumps}, Nodes: map[string]story.Kind{
 		"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.IPMI, "node-4": story.Redfish, "cloud-1": story.EC2,
 	}})
 	n := w.Nodes
@@ -31,17 +31,17 @@ func TestCauses(t *testing.T) {
 	must(t, w.StartNodefence(ctx))
 	for _, s := range []struct {
 		name string
-		tell func() error
+		run  func() error
 	}{
 		{"an orderly shutdown", func() error { return story.ShutDown(ctx, w, n["node-1"], "shut") }},
-		{"a deleted instance", func() error { return story.Deleted(ctx, w, n["cloud-1"], "cloud") }},
+		{"a deleted instance", func() error { return story.DeletedInstance(ctx, w, n["cloud-1"], "cloud") }},
 		{"a node without network", func() error { return story.Unplugged(ctx, w, n["node-2"], "cut") }},
-		{"a loss that was foreseen", func() error { return story.Foreseen(ctx, w) }},
+		{"a loss that was foreseen", func() error { return story.AwaitFragileWorkload(ctx, w) }},
 		{"a node without memory", func() error { return story.OutOfMemory(ctx, w, n["node-3"]) }},
-		{"a crashed kernel", func() error { return story.Panic(ctx, w, n["node-4"], "dump", dumps, sender) }},
-		{"a switch", func() error { return story.Switch(ctx, w, n["node-1"], n["node-2"], n["node-3"]) }},
+		{"a crashed kernel", func() error { return story.KernelPanic(ctx, w, n["node-4"], "dump", dumps, sender) }},
+		{"a switch", func() error { return story.SwitchFailure(ctx, w, n["node-1"], n["node-2"], n["node-3"]) }},
 	} {
-		if !t.Run(s.name, func(t *testing.T) { must(t, s.tell()) }) {
+		if !t.Run(s.name, func(t *testing.T) { must(t, s.run()) }) {
 			break // the world is not as the next story expects it
 		}
 	}

@@ -35,8 +35,8 @@ groups:
   taint: {fast: true}
 `
 
-// others are what Medik8s and the Prometheus Operator bring, as far as manifests need it.
-const others = `apiVersion: v1
+// thirdPartyObjects are what Medik8s and the Prometheus Operator bring, as far as manifests need it.
+const thirdPartyObjects = `apiVersion: v1
 kind: Namespace
 metadata: {name: medik8s-leases}
 ---
@@ -59,8 +59,8 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
 `
 
-// pieces are findings of each kind, which all have to be told as long as nothing is there.
-var pieces = []string{
+// expectedFindings are findings of each kind, which all have to be told as long as nothing is there.
+var expectedFindings = []string{
 	"CustomResourceDefinition fencingcases.nodefence.io", "ValidatingAdmissionPolicy nodefence-nodes", "permission for nodes",
 	"permission for leases.coordination.k8s.io", "permission for secrets bmc-account in hardware",
 	"Secret bmc-account in hardware", "ClusterRole nodefence-viewer", "ClusterRole nodefence-operator",
@@ -94,15 +94,15 @@ func TestRemedies(t *testing.T) {
 	for name, text := range map[string]string{"nodefence.yaml": checkedConfig, "username": "fencer\n", "password": "a long one\n"} {
 		must(t, os.WriteFile(filepath.Join(dir, name), []byte(text), 0o600))
 	}
-	r := reader{dir: dir, env: append(os.Environ(), "KUBECONFIG="+cluster.Kubeconfig(), "PATH="+dir+":"+binaries.Dir+":"+os.Getenv("PATH"))}
+	r := shell{dir: dir, env: append(os.Environ(), "KUBECONFIG="+cluster.Kubeconfig(), "PATH="+dir+":"+binaries.Dir+":"+os.Getenv("PATH"))}
 
-	r.applies(ctx, t, others)
+	r.apply(ctx, t, thirdPartyObjects)
 
 	findings, status := r.check(ctx, t)
 	if status != 2 {
 		t.Errorf("without anything: status %d", status)
 	}
-	for _, piece := range pieces {
+	for _, piece := range expectedFindings {
 		if !slices.ContainsFunc(findings, func(f finding) bool { return f.What == piece && f.Status != "ok" }) {
 			t.Errorf("nothing is said of %s, which is not there", piece)
 		}
@@ -150,16 +150,16 @@ func TestRemedies(t *testing.T) {
 	}
 }
 
-// applies brings resources, and waits until the API server knows them.
-func (r reader) applies(ctx context.Context, t *testing.T, manifests string) {
+// apply brings resources, and waits until the API server knows them.
+func (r shell) apply(ctx context.Context, t *testing.T, manifests string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "manifests.yaml")
 	must(t, os.WriteFile(file, []byte(manifests), 0o600))
-	r.runs(ctx, t, "kubectl apply -f "+file+" && kubectl wait --for=condition=Established crd --all")
+	r.run(ctx, t, "kubectl apply -f "+file+" && kubectl wait --for=condition=Established crd --all")
 }
 
 // check runs the command as somebody types it.
-func (r reader) check(ctx context.Context, t *testing.T) (findings []finding, status int) {
+func (r shell) check(ctx context.Context, t *testing.T) (findings []finding, status int) {
 	t.Helper()
 	var out, errs bytes.Buffer
 	cmd := r.command(ctx, "nodefence check --cluster --config nodefence.yaml -o json")
@@ -176,7 +176,7 @@ func (r reader) check(ctx context.Context, t *testing.T) (findings []finding, st
 }
 
 // inBackground runs a command until the test ends.
-func (r reader) inBackground(ctx context.Context, t *testing.T, line string) {
+func (r shell) inBackground(ctx context.Context, t *testing.T, line string) {
 	t.Helper()
 	out := &sharedBuffer{}
 	// The test's own context ends before its clean-up.

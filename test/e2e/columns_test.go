@@ -36,27 +36,27 @@ func TestColumns(t *testing.T) {
 		}))
 		stored += len(all)
 	}
-	calls := &dearCalls{}
+	calls := &fullListCounter{}
 	cfg := w.Cluster.RESTConfig()
 	cfg.Wrap(func(next http.RoundTripper) http.RoundTripper { calls.next = next; return calls })
-	reader, err := cases.NewReader(cfg)
+	caseReader, err := cases.NewReader(cfg)
 	must(t, err)
 	history := func(all []*v1alpha1.FencingCase) []inspect.Past {
 		return inspect.Cluster{Cases: all}.History(inspect.Filter{})
 	}
-	same := func(when string, dear int32) {
+	same := func(when string, wantFullLists int32) {
 		t.Helper()
-		whole, _, err := cases.List[v1alpha1.FencingCase](ctx, reader, v1alpha1.FencingCases.Resource)
+		whole, _, err := cases.List[v1alpha1.FencingCase](ctx, caseReader, v1alpha1.FencingCases.Resource)
 		must(t, err)
 		calls.Store(0)
-		outlines, _, err := reader.Outlines(ctx)
+		outlines, _, err := caseReader.Outlines(ctx)
 		must(t, err)
-		rows, err := reader.Rows(ctx)
+		rows, err := caseReader.Rows(ctx)
 		must(t, err)
-		if diff := cmp.Diff(history(whole), history(outlines)); diff != "" || len(whole) != stored || calls.Load() != dear {
+		if diff := cmp.Diff(history(whole), history(outlines)); diff != "" || len(whole) != stored || calls.Load() != wantFullLists {
 			t.Errorf("%s: %d cases, %d calls for more than columns (-whole +outlines):\n%s", when, len(whole), calls.Load(), diff)
 		}
-		status, _, err := w.Took(ctx, "status", "-o", "json")
+		status, _, err := w.RunCLI(ctx, "status", "-o", "json")
 		must(t, err)
 		for _, fc := range whole {
 			if !slices.ContainsFunc(rows, func(r cases.Row) bool {
@@ -73,14 +73,14 @@ func TestColumns(t *testing.T) {
 	for _, fc := range night.Cluster(t).Cases {
 		store(fc.Status)
 	}
-	poweredOff := endedBy("")
+	poweredOff := closedCase("")
 	poweredOff.PowerOff = &v1alpha1.PowerOff{Provider: "bmc", Attempts: 2}
-	untold := endedBy("")
-	untold.Timeline = nil
-	store(endedBy(""), endedBy(string(fencing.ReasonEnded)), poweredOff, untold)
+	noTimeline := closedCase("")
+	noTimeline.Timeline = nil
+	store(closedCase(""), closedCase(string(fencing.ReasonEnded)), poweredOff, noTimeline)
 	same("today", 0)
 
-	store(endedBy("OfALaterVersion"))
+	store(closedCase("OfALaterVersion"))
 	same("with a reason that has no words", 1)
 
 	out, _, err := w.Kubectl(ctx, "replace", "-f", "../promises/testdata/crd/fencingcases.yaml")
@@ -91,8 +91,8 @@ func TestColumns(t *testing.T) {
 	same("with the first definition", 2)
 }
 
-// endedBy gives a closed case without a taint.
-func endedBy(exactReason string) v1alpha1.FencingCaseStatus {
+// closedCase gives a closed case without a taint.
+func closedCase(exactReason string) v1alpha1.FencingCaseStatus {
 	opened := metav1.NewMicroTime(time.Now().Add(-time.Hour))
 	closed := metav1.NowMicro()
 	return v1alpha1.FencingCaseStatus{State: "Closed", Group: "workers", OpenedAt: &opened, ClosedAt: &closed, Timeline: []v1alpha1.TimelineEntry{
@@ -101,16 +101,16 @@ func endedBy(exactReason string) v1alpha1.FencingCaseStatus {
 	}}
 }
 
-// dearCalls counts the lists that bring more than columns.
-type dearCalls struct {
+// fullListCounter counts the lists that bring more than columns.
+type fullListCounter struct {
 	atomic.Int32
 	next http.RoundTripper
 }
 
-func (d *dearCalls) RoundTrip(r *http.Request) (*http.Response, error) {
-	answer, err := d.next.RoundTrip(r)
-	if err == nil && answer.StatusCode == http.StatusOK && !r.URL.Query().Has("includeObject") {
+func (d *fullListCounter) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := d.next.RoundTrip(r)
+	if err == nil && response.StatusCode == http.StatusOK && !r.URL.Query().Has("includeObject") {
 		d.Add(1)
 	}
-	return answer, err
+	return response, err
 }

@@ -43,7 +43,7 @@ func newDeployment(t *testing.T, o controlplane.Options) (context.Context, *depl
 	t.Cleanup(c.Stop)
 	env := append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+dir+"/bin:"+o.Binaries.Dir+":"+os.Getenv("PATH"),
 		"HELM_CACHE_HOME="+dir, "HELM_CONFIG_HOME="+dir, "HELM_DATA_HOME="+dir)
-	return ctx, &deployment{guide{reader: reader{dir: dir, env: env}, cluster: c}, filepath.Join(root, "docs")}
+	return ctx, &deployment{guide{shell: shell{dir: dir, env: env}, cluster: c}, filepath.Join(root, "docs")}
 }
 
 // documented returns the first command of the page's section that contains part.
@@ -93,7 +93,7 @@ groups:
 // wantInstalled compares the ConfigMap with a file, decoding it as the deployment reference says.
 func (d *deployment) wantInstalled(ctx context.Context, t *testing.T, file, decode string) {
 	t.Helper()
-	d.runs(ctx, t, `kubectl -n nodefence get configmap nodefence -o jsonpath='{.data.config\.yaml}' `+decode+" | cmp - "+file)
+	d.run(ctx, t, `kubectl -n nodefence get configmap nodefence -o jsonpath='{.data.config\.yaml}' `+decode+" | cmp - "+file)
 }
 
 const decompress = "| base64 -d | gunzip"
@@ -113,14 +113,14 @@ func TestInstallFiveThousandNodes(t *testing.T) {
 			t.Errorf("%d nodes: %v\n%s", nodes, err, out)
 		}
 	}
-	if out := d.runs(ctx, t, "kubectl get namespaces,crds,clusterroles,validatingadmissionpolicies -o name"); strings.Contains(out, "nodefence") {
+	if out := d.run(ctx, t, "kubectl get namespaces,crds,clusterroles,validatingadmissionpolicies -o name"); strings.Contains(out, "nodefence") {
 		t.Fatal("a configuration that is too large has created objects")
 	}
 
 	if text := d.configure(t, file, "Observe", 5000); len(text) <= 1<<20 {
 		t.Fatalf("%d bytes would fit into a ConfigMap", len(text))
 	}
-	d.runs(ctx, t, install+" && kubectl wait --for=condition=Established crd --all")
+	d.run(ctx, t, install+" && kubectl wait --for=condition=Established crd --all")
 	d.wantInstalled(ctx, t, file, decompress)
 	stop := d.controller(ctx, t)
 	waitFor(t, 2*time.Minute, "a leader", func() bool {
@@ -132,7 +132,7 @@ func TestInstallFiveThousandNodes(t *testing.T) {
 		decode string
 	}{{5000, decompress}, {3, ""}, {10_000, decompress}} {
 		d.configure(t, file, "Confirm", change.nodes)
-		d.runs(ctx, t, update)
+		d.run(ctx, t, update)
 		d.wantInstalled(ctx, t, file, change.decode)
 		d.mount(ctx, t)
 		waitFor(t, 2*time.Minute, "the reload", func() bool {
@@ -149,28 +149,28 @@ func TestInstallFiveThousandNodes(t *testing.T) {
 	kustomization, _, _ = strings.Cut(strings.Replace(kustomization, "nodefence.yaml", "nodefence.b64", 1), "```")
 	must(t, os.WriteFile(filepath.Join(d.dir, "cluster/kustomization.yaml"), []byte(kustomization), 0o600))
 	d.configure(t, file, "Fence", 5000)
-	d.runs(ctx, t, "cd cluster && "+d.documented(t, "install.md", "Large configurations", "gzip"))
-	d.runs(ctx, t, strings.Join(printed(t, filepath.Join(d.docs, "install.md"), "## Install with kustomize"), " && "))
+	d.run(ctx, t, "cd cluster && "+d.documented(t, "install.md", "Large configurations", "gzip"))
+	d.run(ctx, t, strings.Join(documentedCommands(t, filepath.Join(d.docs, "install.md"), "## Install with kustomize"), " && "))
 	d.wantInstalled(ctx, t, file, decompress)
 
-	d.runs(ctx, t, d.documented(t, "install.md", "Upgrade and uninstall", "nodefence manifests"))
+	d.run(ctx, t, d.documented(t, "install.md", "Upgrade and uninstall", "nodefence manifests"))
 }
 
 // TestCascadingDeletion deletes records in the ways that need the garbage collector, which runs
 // under its own service account and is therefore subject to the admission policies.
 func TestCascadingDeletion(t *testing.T) {
 	ctx, d := newDeployment(t, controlplane.Options{NoStorage: true})
-	d.runs(ctx, t, "kubectl apply -k config/deploy && kubectl wait --for=condition=Established crd --all")
-	d.runs(ctx, t, "kubectl -n kube-system get serviceaccount generic-garbage-collector")
+	d.run(ctx, t, "kubectl apply -k config/deploy && kubectl wait --for=condition=Established crd --all")
+	d.run(ctx, t, "kubectl -n kube-system get serviceaccount generic-garbage-collector")
 	const header = "---\napiVersion: nodefence.io/v1alpha1\n"
 	for _, name := range []string{"foreground", "orphan"} {
-		d.applies(ctx, t, strings.ReplaceAll(
+		d.apply(ctx, t, strings.ReplaceAll(
 			header+"kind: FencingCase\nmetadata: {name: NAME}\nspec: {nodeName: NAME, nodeUID: '1'}\n"+
 				header+"kind: FencingMachine\nmetadata: {name: NAME}\n"+
 				header+"kind: FencingRequest\nmetadata: {name: NAME}\nspec: {action: Pause, reason: test, requestedBy: admin, until: '2099-01-01T00:00:00Z'}\n"+
 				"---\napiVersion: v1\nkind: Node\nmetadata: {name: owner-NAME}\n", "NAME", name))
-		uid := d.runs(ctx, t, "kubectl get node owner-"+name+" -o jsonpath={.metadata.uid}")
-		d.applies(ctx, t, fmt.Sprintf(header+"kind: FencingMachine\nmetadata: {name: owner-%s, ownerReferences: [{apiVersion: v1, kind: Node, name: owner-%[1]s, uid: %q}]}\n", name, uid))
+		uid := d.run(ctx, t, "kubectl get node owner-"+name+" -o jsonpath={.metadata.uid}")
+		d.apply(ctx, t, fmt.Sprintf(header+"kind: FencingMachine\nmetadata: {name: owner-%s, ownerReferences: [{apiVersion: v1, kind: Node, name: owner-%[1]s, uid: %q}]}\n", name, uid))
 	}
 	// The policy is in force once it rejects the collector's other updates.
 	const forge = "kubectl --as system:serviceaccount:kube-system:generic-garbage-collector patch --dry-run=server --type=merge "
@@ -183,9 +183,9 @@ func TestCascadingDeletion(t *testing.T) {
 		}
 	}
 	// The collector takes up to 30 s to discover new resources. It has done so when it deletes this dependent.
-	d.runs(ctx, t, "kubectl delete node owner-foreground --cascade=foreground --timeout=2m && kubectl wait --for=delete fencingmachine/owner-foreground --timeout=2m")
+	d.run(ctx, t, "kubectl delete node owner-foreground --cascade=foreground --timeout=2m && kubectl wait --for=delete fencingmachine/owner-foreground --timeout=2m")
 	for _, cascade := range []string{"foreground", "orphan"} {
-		d.runs(ctx, t, "kubectl delete fencingcase,fencingmachine,fencingrequest "+cascade+" --timeout=2m --cascade="+cascade)
+		d.run(ctx, t, "kubectl delete fencingcase,fencingmachine,fencingrequest "+cascade+" --timeout=2m --cascade="+cascade)
 	}
-	d.runs(ctx, t, "kubectl delete node owner-orphan --cascade=orphan --timeout=2m && kubectl get fencingmachine owner-orphan")
+	d.run(ctx, t, "kubectl delete node owner-orphan --cascade=orphan --timeout=2m && kubectl get fencingmachine owner-orphan")
 }

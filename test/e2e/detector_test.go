@@ -42,7 +42,7 @@ func TestClusterAPI(t *testing.T) {
 				defer management.Stop()
 			}
 			must(t, w.SetMode("Fence"))
-			check, err := story.Manage(ctx, w, management, capi)
+			check, err := story.StartClusterAPI(ctx, w, management, capi)
 			must(t, err)
 			err = story.MachineHealthCheck(ctx, w, management, w.Nodes["node-1"], "db")
 			check.Kill()
@@ -63,5 +63,5 @@ func TestClusterAPI(t *testing.T) {
 func TestIllness(t *testing.T) {
 	t.Parallel()
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.IPMI, "node-3": story.IPMI}, story.Shortened())
-	must(t, story.Illness(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.DegradedNode(ctx, w, w.Nodes["node-1"], "db"))
 }

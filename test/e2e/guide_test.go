@@ -17,18 +17,18 @@ import (
 
 // guide is a page whose commands somebody types as they are printed.
 type guide struct {
-	reader
+	shell
 	cluster *controlplane.Cluster
 	// namespace is where nodefence is installed, if not in "nodefence".
 	namespace string
 	// blocks are the page's, by the heading above them.
 	blocks map[string][]string
-	// own replaces what the page says is the reader's own.
-	own *strings.Replacer
+	// placeholders replaces what the page says is the reader's own.
+	placeholders *strings.Replacer
 	// typed is what the reader types when a command asks.
 	typed string
-	// taken are the blocks that the reader has come to.
-	taken []string
+	// used are the blocks that the reader has come to.
+	used []string
 }
 
 // block gives a block of a step, as the reader types it.
@@ -37,8 +37,8 @@ func (g *guide) block(t *testing.T, step string, i int) string {
 	if i >= len(g.blocks[step]) {
 		t.Fatalf("step %q has %d blocks", step, len(g.blocks[step]))
 	}
-	g.taken = append(g.taken, g.blocks[step][i])
-	return g.own.Replace(g.blocks[step][i])
+	g.used = append(g.used, g.blocks[step][i])
+	return g.placeholders.Replace(g.blocks[step][i])
 }
 
 // step runs blocks of a step.
@@ -101,7 +101,7 @@ func (g *guide) controller(ctx context.Context, t *testing.T) (stop func()) {
 }
 
 // pod returns a guide whose commands have the network of the controller's pod.
-func (g *guide) pod() *guide { return &guide{reader: reader{dir: g.dir, env: g.env}} }
+func (g *guide) pod() *guide { return &guide{shell: shell{dir: g.dir, env: g.env}} }
 
 // podFlags returns the flags that give a command the pod's configuration, account and namespace.
 func (g *guide) podFlags(ctx context.Context, t *testing.T) string {
@@ -117,7 +117,7 @@ func (g *guide) podFlags(ctx context.Context, t *testing.T) string {
 // background starts a command, and gives what ends it.
 func (g *guide) background(ctx context.Context, t *testing.T, line string) (stop func()) {
 	t.Helper()
-	free := listens(line)
+	free := lockDefaultPort(line)
 	cmd, out := g.command(ctx, "exec "+line), &sharedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out
 	must(t, cmd.Start())

@@ -44,24 +44,24 @@ func TestHelmTakeover(t *testing.T) {
 			"kubectl apply -k config/deploy",
 			"nodefence manifests --all --image registry.example.com/nodefence:earlier | kubectl apply --server-side --force-conflicts -f -",
 		} {
-			d.runs(ctx, t, "helm uninstall nodefence -n nodefence --ignore-not-found && "+install)
-			d.runs(ctx, t, takeover)
+			d.run(ctx, t, "helm uninstall nodefence -n nodefence --ignore-not-found && "+install)
+			d.run(ctx, t, takeover)
 			d.wantInstalled(ctx, t, "nodefence.yaml", "")
 			const template = `'{.metadata.labels.app\.kubernetes\.io/managed-by} {..image}'`
-			if got := d.runs(ctx, t, "kubectl -n nodefence get deployment nodefence -o jsonpath="+template); got != "Helm registry.example.com/nodefence:mine" {
+			if got := d.run(ctx, t, "kubectl -n nodefence get deployment nodefence -o jsonpath="+template); got != "Helm registry.example.com/nodefence:mine" {
 				t.Errorf("after %s, the Deployment has %q", install, got)
 			}
 		}
 		d.configure(t, "nodefence.yaml", "Confirm", 5000)
-		d.runs(ctx, t, d.documented(t, "install.md", "Large configurations", "gzip"))
-		d.runs(ctx, t, "helm upgrade nodefence config/chart -n nodefence --reuse-values --set-file config=nodefence.b64")
+		d.run(ctx, t, d.documented(t, "install.md", "Large configurations", "gzip"))
+		d.run(ctx, t, "helm upgrade nodefence config/chart -n nodefence --reuse-values --set-file config=nodefence.b64")
 		d.wantInstalled(ctx, t, "nodefence.yaml", decompress)
 
 		noise := make([]byte, (460_000-4)/4*3)
 		rand.Read(noise)
 		must(t, os.WriteFile(filepath.Join(d.dir, "limit.b64"), base64.StdEncoding.AppendEncode([]byte("H4sI"), noise), 0o600))
-		d.applies(ctx, t, others)
-		d.runs(ctx, t, "helm upgrade nodefence config/chart -n nodefence --set-file config=limit.b64 --set alerts=true,watchdog.enabled=true,detectors=true,fast=true,drain=true")
+		d.apply(ctx, t, thirdPartyObjects)
+		d.run(ctx, t, "helm upgrade nodefence config/chart -n nodefence --set-file config=limit.b64 --set alerts=true,watchdog.enabled=true,detectors=true,fast=true,drain=true")
 	})
 }
 
@@ -83,34 +83,34 @@ func TestHelmUpgrade(t *testing.T) {
 		}
 		text := strings.Replace(d.configure(t, "nodefence.yaml", "Confirm", 3), "namespace: nodefence", "namespace: fencing", 1) + "  taint: {fast: true}\n"
 		must(t, os.WriteFile(filepath.Join(d.dir, "nodefence.yaml"), []byte(text), 0o600))
-		d.runs(ctx, t, "(echo config:; sed 's/^/  /' nodefence.yaml) > values.yaml")
-		d.runs(ctx, t, "git -C "+filepath.Dir(d.docs)+" archive --prefix=earlier/ 9a4d9be config | tar -x")
-		d.runs(ctx, t, "helm install fence earlier/config/chart -n fencing --create-namespace --set-file config=nodefence.yaml")
-		d.runs(ctx, t, "kubectl -n fencing create secret generic bmc --from-literal=username=a --from-literal=password=b")
-		want := d.runs(ctx, t, snapshot)
+		d.run(ctx, t, "(echo config:; sed 's/^/  /' nodefence.yaml) > values.yaml")
+		d.run(ctx, t, "git -C "+filepath.Dir(d.docs)+" archive --prefix=earlier/ 9a4d9be config | tar -x")
+		d.run(ctx, t, "helm install fence earlier/config/chart -n fencing --create-namespace --set-file config=nodefence.yaml")
+		d.run(ctx, t, "kubectl -n fencing create secret generic bmc --from-literal=username=a --from-literal=password=b")
+		want := d.run(ctx, t, snapshot)
 		for _, values := range []string{"--reuse-values", "-f earlier/config/chart/values.yaml --set-file config=nodefence.yaml"} {
-			d.runs(ctx, t, upgrade+values)
-			if got := d.runs(ctx, t, snapshot); got != want {
+			d.run(ctx, t, upgrade+values)
+			if got := d.run(ctx, t, snapshot); got != want {
 				t.Errorf("after an upgrade with %s: got\n%s\nwant\n%s", values, got, want)
 			}
 		}
 		fails(check, "set the value fast to true")
-		d.runs(ctx, t, upgrade+"--reuse-values --set fast=true && "+check)
-		d.runs(ctx, t, upgrade+"-f values.yaml && "+check)
+		d.run(ctx, t, upgrade+"--reuse-values --set fast=true && "+check)
+		d.run(ctx, t, upgrade+"-f values.yaml && "+check)
 		fails("sed s/Confirm/fence/ values.yaml | "+upgrade+"-f -", "mode")
 
 		// No kubelet runs the hook here, so the release fails, and the test runs the hook's command.
 		fails("sed 's/driver:/options: {typo: 1}, driver:/' values.yaml | "+upgrade+"-f - --set configCheck=true --timeout 2s", "pre-upgrade hooks failed")
-		if got := d.runs(ctx, t, snapshot); strings.Contains(got, "typo") {
+		if got := d.run(ctx, t, snapshot); strings.Contains(got, "typo") {
 			t.Errorf("after a failed hook: got %s, want the previous configuration", got)
 		}
 		// Helm has already deleted the hook's ConfigMap.
-		d.runs(ctx, t, `helm get hooks fence -n fencing | kubectl create --dry-run=client -f - -o jsonpath='{.data.config\.yaml}' > config.yaml`)
+		d.run(ctx, t, `helm get hooks fence -n fencing | kubectl create --dry-run=client -f - -o jsonpath='{.data.config\.yaml}' > config.yaml`)
 		fails("nodefence $(kubectl -n fencing get job nodefence-check -o jsonpath='{..args[*]}' | sed s,/etc/nodefence/,,)", "options.typo: no such option")
-		d.runs(ctx, t, "helm rollback fence 1 -n fencing && helm uninstall fence -n fencing")
+		d.run(ctx, t, "helm rollback fence 1 -n fencing && helm uninstall fence -n fencing")
 
 		const sync = " | kubectl apply --server-side --force-conflicts -f -"
-		d.runs(ctx, t, "helm template fence config/chart -n fencing -f values.yaml --set fast=false"+sync)
+		d.run(ctx, t, "helm template fence config/chart -n fencing -f values.yaml --set fast=false"+sync)
 		fails(check, "set the value fast to true")
 	})
 }

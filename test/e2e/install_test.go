@@ -36,38 +36,38 @@ func TestInstall(t *testing.T) {
 	}
 	root, err := controlplane.Root()
 	must(t, err)
-	operator := reader{dir: root, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"))}
+	operator := shell{dir: root, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"))}
 
-	operator.runs(ctx, t, "kubectl apply -f config/rbac/namespace.yaml")
-	operator.runs(ctx, t, "kubectl label namespace nodefence pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted")
-	out := operator.runs(ctx, t, "kubectl apply --validate=strict -k config/deploy")
+	operator.run(ctx, t, "kubectl apply -f config/rbac/namespace.yaml")
+	operator.run(ctx, t, "kubectl label namespace nodefence pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted")
+	out := operator.run(ctx, t, "kubectl apply --validate=strict -k config/deploy")
 	if strings.Contains(out, "Warning") || !strings.Contains(out, "deployment.apps/nodefence created") {
 		t.Errorf("the API server is not content")
 	}
-	if out := operator.runs(ctx, t, "kubectl apply -k config/deploy"); !strings.Contains(out, "deployment.apps/nodefence unchanged") {
+	if out := operator.run(ctx, t, "kubectl apply -k config/deploy"); !strings.Contains(out, "deployment.apps/nodefence unchanged") {
 		t.Errorf("applied once more, the same restarts the pods")
 	}
-	operator.applies(ctx, t, others)
-	operator.runs(ctx, t, "kubectl apply --validate=strict --dry-run=server -k test/deploy/testdata/everything")
-	placedApart(ctx, t, c)
+	operator.apply(ctx, t, thirdPartyObjects)
+	operator.run(ctx, t, "kubectl apply --validate=strict --dry-run=server -k test/deploy/testdata/everything")
+	expectReplicasApart(ctx, t, c)
 
 	// What is printed for an uninstallation, with a taint of ours on a node.
-	operator.runs(ctx, t, "kubectl annotate node node-2 nodefence.io/out-of-service-case=node-2-1")
+	operator.run(ctx, t, "kubectl annotate node node-2 nodefence.io/out-of-service-case=node-2-1")
 	tainted := shellBlocks(t, filepath.Join(root, "docs", "manual", "6-upgrade.md"))["Uninstall"]
-	commands := printed(t, filepath.Join(root, "docs", "install.md"), "## Upgrade and uninstall")
+	commands := documentedCommands(t, filepath.Join(root, "docs", "install.md"), "## Upgrade and uninstall")
 	if len(tainted) == 0 || len(commands) != 2 {
 		t.Fatalf("commands %q and %q", tainted, commands)
 	}
-	if out := operator.runs(ctx, t, tainted[0]); out != "node-2\n" {
+	if out := operator.run(ctx, t, tainted[0]); out != "node-2\n" {
 		t.Errorf("tainted is node-2, and listed %q", out)
 	}
 	for _, command := range commands {
-		operator.runs(ctx, t, command)
+		operator.run(ctx, t, command)
 	}
 }
 
-// runs types a command, which has to work, and gives what it says.
-func (r reader) runs(ctx context.Context, t *testing.T, line string) string {
+// run types a command, which has to work, and gives what it says.
+func (r shell) run(ctx context.Context, t *testing.T, line string) string {
 	t.Helper()
 	out, err := r.command(ctx, line).CombinedOutput()
 	t.Logf("$ %s\n%s", line, out)
@@ -77,8 +77,8 @@ func (r reader) runs(ctx context.Context, t *testing.T, line string) string {
 	return string(out)
 }
 
-// placedApart waits until both replicas have a node, each its own.
-func placedApart(ctx context.Context, t *testing.T, c *controlplane.Cluster) {
+// expectReplicasApart waits until both replicas have a node, each its own.
+func expectReplicasApart(ctx context.Context, t *testing.T, c *controlplane.Cluster) {
 	t.Helper()
 	var pods *corev1.PodList
 	waitFor(t, 30*time.Second, "two pods to be placed", func() bool {

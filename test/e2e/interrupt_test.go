@@ -125,11 +125,11 @@ func outsideTMPDIR(t *testing.T) []string {
 	return found
 }
 
-func waitFor(t *testing.T, most time.Duration, what string, ok func() bool) {
+func waitFor(t *testing.T, timeout time.Duration, what string, ok func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(most); !ok(); time.Sleep(50 * time.Millisecond) {
+	for deadline := time.Now().Add(timeout); !ok(); time.Sleep(50 * time.Millisecond) {
 		if time.Now().After(deadline) {
-			t.Fatalf("waited %s for %s", most, what)
+			t.Fatalf("waited %s for %s", timeout, what)
 		}
 	}
 }

@@ -29,11 +29,11 @@ func TestManual(t *testing.T) {
 	stop := n.controller(ctx, t)
 	defer func() { stop() }()
 	n.pin(ctx, t)
-	n.look(ctx, t)
+	n.inspect(ctx, t)
 	n.maintain(ctx, t)
-	n.settleIn(ctx, t)
+	n.operate(ctx, t)
 	n.tryFailures(ctx, t)
-	n.answer(ctx, t)
+	n.resolveHeldCase(ctx, t)
 
 	stop()
 	n.until(ctx, t, "kubectl -n fencing get lease nodefence -o jsonpath='held by [{.spec.holderIdentity}]'", "held by []")
@@ -47,7 +47,7 @@ func TestManual(t *testing.T) {
 		for _, block := range blocks {
 			// The binary is already built, and there is neither a container engine nor a registry.
 			outside := strings.Contains(block, "make build") || strings.Contains(block, "docker push")
-			if !outside && !slices.Contains(n.taken, block) {
+			if !outside && !slices.Contains(n.used, block) {
 				t.Errorf("%s: nobody has tried\n%s", step, block)
 			}
 		}
@@ -90,8 +90,8 @@ func newNewcomer(ctx context.Context, t *testing.T, w *story.World) *newcomer {
 	t.Cleanup(chat.Close)
 	laptop.network = isolatedNetwork(t, strings.TrimPrefix(w.Cluster.RESTConfig().Host, "https://"), chat.Listener.Addr().String())
 	n.guide = guide{
-		reader: laptop, cluster: w.Cluster, namespace: "fencing", blocks: map[string][]string{}, typed: "adminpass\n",
-		own: strings.NewReplacer(
+		shell: laptop, cluster: w.Cluster, namespace: "fencing", blocks: map[string][]string{}, typed: "adminpass\n",
+		placeholders: strings.NewReplacer(
 			"username=nodefence2", "username=admin", "username=nodefence", "username=admin", "https://hooks.slack.com/services/…", "generic+"+chat.URL, " --watch", "",
 			"-n nodefence", "-n fencing", "namespace nodefence", "namespace fencing", "namespace: nodefence", "namespace: fencing", "namespace/nodefence", "namespace/fencing"),
 	}
@@ -133,7 +133,7 @@ func (n *newcomer) pin(ctx context.Context, t *testing.T) {
 	if got := len(bmc.Requests()); got != 0 {
 		t.Errorf("before its certificate was accepted, the BMC got %d requests, want 0", got)
 	}
-	n.types(ctx, t, "set -e\n"+n.block(t, "Pin the certificates", 0), "yes\n")
+	n.runInTerminal(ctx, t, "set -e\n"+n.block(t, "Pin the certificates", 0), "yes\n")
 	n.mount(ctx, t)
 }
 
@@ -144,12 +144,12 @@ func (n *newcomer) execInPod(ctx context.Context, t *testing.T, block string) {
 	if !found {
 		t.Fatalf("got %q, want a command in the controller's pod", block)
 	}
-	n.pod().runs(ctx, t, command+n.podFlags(ctx, t))
+	n.pod().run(ctx, t, command+n.podFlags(ctx, t))
 }
 
-func (n *newcomer) look(ctx context.Context, t *testing.T) {
+func (n *newcomer) inspect(ctx context.Context, t *testing.T) {
 	t.Helper()
-	n.watchesAll(ctx, t)
+	n.awaitAllFenceable(ctx, t)
 	n.execInPod(ctx, t, n.block(t, "Rehearse a failure", 0))
 	n.step(ctx, t, "Check that machines can be fenced", 0)
 }
@@ -158,10 +158,10 @@ func (n *newcomer) look(ctx context.Context, t *testing.T) {
 func (n *newcomer) maintain(ctx context.Context, t *testing.T) {
 	t.Helper()
 	must(t, n.node.BMC.(simulatedRedfish).SetCertificate(redfishbmc.CertSelfSigned))
-	n.runs(ctx, t, "sed -i 's|node-3: .*|node-3: "+n.node.BMC.Address()+"|' cluster/values.yaml")
+	n.run(ctx, t, "sed -i 's|node-3: .*|node-3: "+n.node.BMC.Address()+"|' cluster/values.yaml")
 	n.reconfigure(ctx, t)
 	n.until(ctx, t, machineReasons, "node-3=Untrusted")
-	n.types(ctx, t, "set -e\n"+n.block(t, "Add a node", 0), "yes\n")
+	n.runInTerminal(ctx, t, "set -e\n"+n.block(t, "Add a node", 0), "yes\n")
 	n.mount(ctx, t)
 	n.until(ctx, t, machineReasons, "node-3=Ready")
 	n.step(ctx, t, "Replace a mainboard", 0)
@@ -169,7 +169,7 @@ func (n *newcomer) maintain(ctx context.Context, t *testing.T) {
 	n.execInPod(ctx, t, n.block(t, "Check that machines can be fenced", 1))
 }
 
-func (n *newcomer) settleIn(ctx context.Context, t *testing.T) {
+func (n *newcomer) operate(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.step(ctx, t, "Check the status", 0)
 	n.step(ctx, t, "Grant access", 0)
@@ -184,9 +184,9 @@ func (n *newcomer) settleIn(ctx context.Context, t *testing.T) {
 func (n *newcomer) reconfigure(ctx context.Context, t *testing.T) {
 	t.Helper()
 	const pods = "kubectl -n fencing get deployment nodefence -o jsonpath='{.spec.template}'"
-	before := n.runs(ctx, t, pods)
+	before := n.run(ctx, t, pods)
 	n.step(ctx, t, changing, 0)
-	if n.runs(ctx, t, pods) != before {
+	if n.run(ctx, t, pods) != before {
 		t.Error("a change of the configuration has the pods replaced")
 	}
 	n.mount(ctx, t)
@@ -210,8 +210,8 @@ func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	n.step(ctx, t, "Clean up", 0)
 }
 
-// answer has a machine die with its BMC.
-func (n *newcomer) answer(ctx context.Context, t *testing.T) {
+// resolveHeldCase has a machine die with its BMC.
+func (n *newcomer) resolveHeldCase(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.until(ctx, t, canary, "not found")
 	n.step(ctx, t, preparing, 0)

@@ -24,9 +24,9 @@ func TestReadme(t *testing.T) {
 	root, err := controlplane.Root()
 	must(t, err)
 	readme := filepath.Join(root, "README.md")
-	g := guide{cluster: w.Cluster, reader: newWorkstation(t, w.Cluster)}
-	checkout := reader{dir: root, env: append(g.env, "GOBIN="+filepath.Join(g.dir, "bin"))}
-	checkout.runs(ctx, t, strings.Join(printed(t, readme, "## Install"), " && "))
+	g := guide{cluster: w.Cluster, shell: newWorkstation(t, w.Cluster)}
+	checkout := shell{dir: root, env: append(g.env, "GOBIN="+filepath.Join(g.dir, "bin"))}
+	checkout.run(ctx, t, strings.Join(documentedCommands(t, readme, "## Install"), " && "))
 
 	page, err := os.ReadFile(readme)
 	must(t, err)
@@ -37,28 +37,28 @@ func TestReadme(t *testing.T) {
 		return node + ": " + w.Nodes[node].BMC.Address()
 	})
 	must(t, os.WriteFile(filepath.Join(g.dir, "values.yaml"), []byte(values), 0o600))
-	own := strings.NewReplacer("=NAME", "=admin", "=PASSWORD", "=adminpass")
-	for _, command := range printed(t, readme, "## Try it on your cluster") {
+	placeholders := strings.NewReplacer("=NAME", "=admin", "=PASSWORD", "=adminpass")
+	for _, command := range documentedCommands(t, readme, "## Try it on your cluster") {
 		if strings.HasSuffix(command, "--watch") {
 			t.Cleanup(g.controller(ctx, t))
 			g.until(ctx, t, machineReasons, "node-1=Untrusted node-2=Untrusted node-3=Untrusted")
 			continue
 		}
-		g.types(ctx, t, own.Replace(command), "yes\n")
+		g.runInTerminal(ctx, t, placeholders.Replace(command), "yes\n")
 	}
 	g.mount(ctx, t)
 	g.until(ctx, t, machineReasons, "node-1=Ready node-2=Ready node-3=Ready")
 }
 
-// reader is somebody who types what the README prints.
-type reader struct {
+// shell is somebody who types what the README prints.
+type shell struct {
 	dir string
 	env []string
 	// network is the path of the network namespace in which commands run, or empty.
 	network string
 }
 
-func (r reader) command(ctx context.Context, line string) *exec.Cmd {
+func (r shell) command(ctx context.Context, line string) *exec.Cmd {
 	cmd := exec.CommandContext(ctx, "sh", "-c", line)
 	if r.network != "" {
 		cmd = exec.CommandContext(ctx, "nsenter", "--net="+r.network, "sh", "-c", line)
@@ -72,9 +72,9 @@ func (r reader) command(ctx context.Context, line string) *exec.Cmd {
 // defaultPort is for one controller at a time that listens where all do unless told otherwise.
 var defaultPort sync.Mutex
 
-// listens waits until the command may have the default port, if it wants it, and gives what
+// lockDefaultPort waits until the command may have the default port, if it wants it, and gives what
 // gives the port back.
-func listens(line string) (free func()) {
+func lockDefaultPort(line string) (free func()) {
 	if !strings.Contains(line, "nodefence controller") || strings.Contains(line, "--listen") {
 		return func() {}
 	}
@@ -82,9 +82,9 @@ func listens(line string) (free func()) {
 	return defaultPort.Unlock
 }
 
-// printed gives the commands of a section: its indented lines that begin with a
+// documentedCommands gives the commands of a section: its indented lines that begin with a
 // command, without their comments.
-func printed(t *testing.T, page, heading string) []string {
+func documentedCommands(t *testing.T, page, heading string) []string {
 	t.Helper()
 	body, err := os.ReadFile(page)
 	if err != nil {

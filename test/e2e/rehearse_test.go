@@ -7,9 +7,9 @@ import (
 )
 
 // What a rehearsal foretells comes true: of a loss of power, and of a machine that hangs.
-func TestRehearsed(t *testing.T) {
+func TestRehearsalPredictions(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI})
-	must(t, story.Rehearsed(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.RehearsedPowerLoss(ctx, w, w.Nodes["node-1"], "db"))
 	must(t, story.RehearsedHang(ctx, w, w.Nodes["node-2"], "mail"))
 }

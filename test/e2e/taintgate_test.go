@@ -41,8 +41,8 @@ func TestTaintGate(t *testing.T) {
 			if kube.ServerSuffices(server, fencing.Confirm, false) == nil || kube.ServerSuffices(server, fencing.Confirm, true) != nil {
 				t.Errorf("Kubernetes %s suffices without the gate, or does not with it", server.GitVersion)
 			}
-			must(t, silentNode(ctx, c.Admin))
-			if gone := podLeaves(ctx, t, c.Admin); gone != on {
+			must(t, createTaintedNode(ctx, c.Admin))
+			if gone := podIsRemoved(ctx, t, c.Admin); gone != on {
 				t.Errorf("the pod has left: %t", gone)
 			}
 			must(t, c.Check())
@@ -59,11 +59,11 @@ func TestOnOldest(t *testing.T) {
 	fleet, err := w.AddFleet(ctx, story.FleetOptions{Nodes: 3, PodsEach: 1, BMCs: true})
 	must(t, err)
 	must(t, w.StartNodefence(ctx))
-	must(t, fleet.MovesOne(ctx))
+	must(t, fleet.FailOverOne(ctx))
 }
 
-// silentNode makes a node that no kubelet speaks for, with a pod and the taint.
-func silentNode(ctx context.Context, admin kubernetes.Interface) error {
+// createTaintedNode makes a node that no kubelet speaks for, with a pod and the taint.
+func createTaintedNode(ctx context.Context, admin kubernetes.Interface) error {
 	_, err := admin.CoreV1().Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}, metav1.CreateOptions{})
 	if err != nil {
 		return err
@@ -80,8 +80,8 @@ func silentNode(ctx context.Context, admin kubernetes.Interface) error {
 	return err
 }
 
-// podLeaves tells whether the pod is removed within a minute, by the pod garbage collector, which looks every 20 s.
-func podLeaves(ctx context.Context, t *testing.T, admin kubernetes.Interface) bool {
+// podIsRemoved tells whether the pod is removed within a minute, by the pod garbage collector, which looks every 20 s.
+func podIsRemoved(ctx context.Context, t *testing.T, admin kubernetes.Interface) bool {
 	deleted := false
 	err := wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
 		pod, err := admin.CoreV1().Pods("default").Get(ctx, "db-0", metav1.GetOptions{})

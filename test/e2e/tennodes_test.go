@@ -49,28 +49,28 @@ func TestTenNodes(t *testing.T) {
 	must(t, os.Symlink(w.Binary(), filepath.Join(dir, "bin", "nodefence")))
 	writeSpreadsheet(t, w, filepath.Join(dir, "racks.xlsx"))
 	must(t, os.WriteFile(filepath.Join(dir, "bmc.yaml"), []byte(labAccount), 0o600))
-	g := guide{cluster: w.Cluster, reader: reader{dir: dir, env: append(os.Environ(),
+	g := guide{cluster: w.Cluster, shell: shell{dir: dir, env: append(os.Environ(),
 		"KUBECONFIG="+w.Cluster.Kubeconfig(), "PATH="+filepath.Join(dir, "bin")+":"+w.Cluster.Binaries().Dir+":"+os.Getenv("PATH"))}}
 
 	// The account is nowhere but in the file, as for somebody who has just begun.
 	must(t, w.Cluster.Admin.CoreV1().Secrets("nodefence").Delete(ctx, "bmc", metav1.DeleteOptions{}))
-	out := g.types(ctx, t, "nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml", "yes\n")
-	g.runs(ctx, t, "cat nodefence.yaml")
-	if out := g.runs(ctx, t, "nodefence check --config nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
+	out := g.runInTerminal(ctx, t, "nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml", "yes\n")
+	g.run(ctx, t, "cat nodefence.yaml")
+	if out := g.run(ctx, t, "nodefence check --config nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
 		t.Error("check does not prove each machine")
 	}
 	install := regexp.MustCompile(`(?s)nodefence manifests .*?kubectl apply .*?-f -`).FindString(strings.ReplaceAll(out, "\r\n", "\n"))
 	if install == "" {
 		t.Fatalf("init does not say how to go on:\n%s", out)
 	}
-	g.runs(ctx, t, strings.Replace(install, "IMAGE", "registry.example.com/nodefence:mine", 1))
+	g.run(ctx, t, strings.Replace(install, "IMAGE", "registry.example.com/nodefence:mine", 1))
 	defer g.controller(ctx, t)()
-	g.watchesAll(ctx, t)
+	g.awaitAllFenceable(ctx, t)
 }
 
-// watchesAll waits until a controller has found that each node could be fenced.
-func (g *guide) watchesAll(ctx context.Context, t *testing.T) {
+// awaitAllFenceable waits until a controller has found that each node could be fenced.
+func (g *guide) awaitAllFenceable(ctx context.Context, t *testing.T) {
 	t.Helper()
 	g.until(ctx, t, `kubectl get fencingmachines -o jsonpath='{range .items[*]}{.status.conditions[?(@.type=="Fenceable")].status}{end}'`, strings.Repeat("True", len(threeKinds)))
-	g.runs(ctx, t, "kubectl get fencingmachines")
+	g.run(ctx, t, "kubectl get fencingmachines")
 }

@@ -26,11 +26,11 @@ func TestUpgrade(t *testing.T) {
 	ctx, c := bareCluster(t, 3*time.Minute, controlplane.Options{})
 	root, err := controlplane.Root()
 	must(t, err)
-	operator := reader{dir: root, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"))}
+	operator := shell{dir: root, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"))}
 	const before = "kubectl apply -f test/promises/testdata/installed.yaml"
 
-	operator.runs(ctx, t, before)
-	operator.runs(ctx, t, "kubectl create clusterrolebinding ada --clusterrole nodefence-viewer --user ada")
+	operator.run(ctx, t, before)
+	operator.run(ctx, t, "kubectl create clusterrolebinding ada --clusterrole nodefence-viewer --user ada")
 	client, err := dynamic.NewForConfig(c.RESTConfig())
 	must(t, err)
 	written := map[schema.GroupVersionResource]map[string]any{}
@@ -40,7 +40,7 @@ func TestUpgrade(t *testing.T) {
 	// Who could look before sees whether the notifications arrive, and no Lease but that one.
 	const after = "kubectl apply --validate=strict -k config/deploy && kubectl get leases -A --as ada --field-selector metadata.name=nodefence-storm && ! kubectl get leases -A --as ada"
 	for _, line := range []string{after, before} {
-		if out := operator.runs(ctx, t, line); strings.Contains(out, "Warning") || !strings.Contains(out, "customresourcedefinition.apiextensions.k8s.io/fencingcases.nodefence.io configured") {
+		if out := operator.run(ctx, t, line); strings.Contains(out, "Warning") || !strings.Contains(out, "customresourcedefinition.apiextensions.k8s.io/fencingcases.nodefence.io configured") {
 			t.Errorf("%s: the API server is not content, or nothing has changed", line)
 		}
 		for kind, want := range written {

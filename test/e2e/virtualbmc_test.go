@@ -36,14 +36,14 @@ func TestVirtualBMC(t *testing.T) {
 		must(t, err)
 		_, configuration, _ := strings.Cut(string(page), "```yaml\n")
 		configuration, _, _ = strings.Cut(configuration, "```")
-		g := guide{cluster: w.Cluster, reader: reader{dir: t.TempDir(), env: append(os.Environ(),
+		g := guide{cluster: w.Cluster, shell: shell{dir: t.TempDir(), env: append(os.Environ(),
 			"KUBECONFIG="+w.Cluster.Kubeconfig(), "PATH="+w.Cluster.Binaries().Dir+":"+os.Getenv("PATH"))}}
 		must(t, os.Symlink(filepath.Dir(w.Binary()), filepath.Join(g.dir, "bin")))
 		must(t, os.WriteFile(filepath.Join(g.dir, "nodefence.yaml"), []byte(strings.ReplaceAll(configuration, "192.0.2.1", "127.0.0.1")), 0o600))
 		must(t, os.WriteFile(filepath.Join(g.dir, "account.yaml"), []byte("username: "+pyghmi.Username+"\npassword: "+pyghmi.Password+"\n"), 0o600))
 		const flags = " --config nodefence.yaml --account virtualbmc=account.yaml"
-		g.runs(ctx, t, "bin/nodefence check"+flags)
-		g.runs(ctx, t, "bin/nodefence manifests --all --image example.com/nodefence:test"+flags+" | kubectl apply --server-side --force-conflicts -f -")
+		g.run(ctx, t, "bin/nodefence check"+flags)
+		g.run(ctx, t, "bin/nodefence manifests --all --image example.com/nodefence:test"+flags+" | kubectl apply --server-side --force-conflicts -f -")
 		defer g.controller(ctx, t)()
 		stopCapture := g.background(ctx, t, "bin/nodefence capture node-1 --watch 20m"+flags)
 		must(t, w.Place(ctx, "db", node))

@@ -28,7 +28,7 @@ func helmPrograms(t *testing.T) []string {
 }
 
 // newWorkstation returns an operator's directory, with kubectl, Helm and a link to config. The caller adds bin/nodefence.
-func newWorkstation(t *testing.T, c *controlplane.Cluster) reader {
+func newWorkstation(t *testing.T, c *controlplane.Cluster) shell {
 	t.Helper()
 	root, err := controlplane.Root()
 	must(t, err)
@@ -36,7 +36,7 @@ func newWorkstation(t *testing.T, c *controlplane.Cluster) reader {
 	must(t, os.Mkdir(filepath.Join(dir, "bin"), 0o755))
 	must(t, os.Symlink(helmPrograms(t)[0], filepath.Join(dir, "bin", "helm")))
 	must(t, os.Symlink(filepath.Join(root, "config"), filepath.Join(dir, "config")))
-	return reader{dir: dir, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+dir+"/bin:"+c.Binaries().Dir+":"+os.Getenv("PATH"),
+	return shell{dir: dir, env: append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+dir+"/bin:"+c.Binaries().Dir+":"+os.Getenv("PATH"),
 		"HELM_CACHE_HOME="+dir, "HELM_CONFIG_HOME="+dir, "HELM_DATA_HOME="+dir)}
 }
 

@@ -17,8 +17,8 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// drawn is a small cluster that chance has made: nodes without machines, which the scheduler does not miss.
-type drawn struct {
+// randomCluster is a small cluster that chance has made: nodes without machines, which the scheduler does not miss.
+type randomCluster struct {
 	*rand.Rand
 	api   kubernetes.Interface
 	name  string
@@ -29,9 +29,9 @@ type drawn struct {
 
 const zones = 3
 
-func draw(ctx context.Context, t *testing.T, api kubernetes.Interface, number int, seed uint64) *drawn {
+func newRandomCluster(ctx context.Context, t *testing.T, api kubernetes.Interface, number int, seed uint64) *randomCluster {
 	t.Helper()
-	c := &drawn{Rand: rand.New(rand.NewPCG(seed, uint64(number))), api: api, name: fmt.Sprintf("draw-%d", number), replicas: map[string]int{}}
+	c := &randomCluster{Rand: rand.New(rand.NewPCG(seed, uint64(number))), api: api, name: fmt.Sprintf("draw-%d", number), replicas: map[string]int{}}
 	_, err := api.CoreV1().Namespaces().Create(ctx, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: c.name}}, metav1.CreateOptions{})
 	must(t, err)
 	for i := range 3 + c.IntN(4) {
@@ -43,9 +43,9 @@ func draw(ctx context.Context, t *testing.T, api kubernetes.Interface, number in
 	return c
 }
 
-func (c *drawn) one(of int) bool { return c.IntN(of) == 0 }
+func (c *randomCluster) oneIn(of int) bool { return c.IntN(of) == 0 }
 
-func (c *drawn) addNode(ctx context.Context, name string, i int) error {
+func (c *randomCluster) addNode(ctx context.Context, name string, i int) error {
 	n := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name, corev1.LabelTopologyZone: fmt.Sprint("z", i%zones), "disk": []string{"ssd", "hdd"}[c.IntN(2)]}},
 		Status: corev1.NodeStatus{
@@ -53,10 +53,10 @@ func (c *drawn) addNode(ctx context.Context, name string, i int) error {
 			Conditions:  []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue, LastHeartbeatTime: metav1.Now(), LastTransitionTime: metav1.Now()}},
 		},
 	}
-	if c.one(5) {
+	if c.oneIn(5) {
 		n.Spec.Taints = []corev1.Taint{{Key: "for", Value: "some", Effect: corev1.TaintEffectNoSchedule}}
 	}
-	if i > 2 && c.one(8) {
+	if i > 2 && c.oneIn(8) {
 		n.Spec.Unschedulable = true
 	}
 	n.Status.Capacity = n.Status.Allocatable
@@ -64,15 +64,15 @@ func (c *drawn) addNode(ctx context.Context, name string, i int) error {
 		return err
 	}
 	c.nodes = append(c.nodes, name)
-	return c.change(ctx, name, func(made *corev1.Node) error {
+	return c.updateNode(ctx, name, func(made *corev1.Node) error {
 		made.Status = n.Status
 		_, err := c.api.CoreV1().Nodes().UpdateStatus(ctx, made, metav1.UpdateOptions{})
 		return err
 	})
 }
 
-// change changes a node, beside the controllers that do.
-func (c *drawn) change(ctx context.Context, name string, update func(*corev1.Node) error) error {
+// updateNode changes a node, beside the controllers that do.
+func (c *randomCluster) updateNode(ctx context.Context, name string, update func(*corev1.Node) error) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		n, err := c.api.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
 		if err != nil {
@@ -83,13 +83,13 @@ func (c *drawn) change(ctx context.Context, name string, update func(*corev1.Nod
 }
 
 // addWorkload makes a Deployment or a StatefulSet, with rules that chance has chosen.
-func (c *drawn) addWorkload(ctx context.Context, name string) error {
+func (c *randomCluster) addWorkload(ctx context.Context, name string) error {
 	replicas := int32(1 + c.IntN(4))
 	c.replicas[name] = int(replicas)
 	labels := map[string]string{"app": name}
 	selector := &metav1.LabelSelector{MatchLabels: labels}
 	template := corev1.PodTemplateSpec{ObjectMeta: metav1.ObjectMeta{Labels: labels}, Spec: c.podSpec(name)}
-	if c.one(2) {
+	if c.oneIn(2) {
 		d := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: appsv1.DeploymentSpec{Replicas: &replicas, Selector: selector, Template: template}}
 		_, err := c.api.AppsV1().Deployments(c.name).Create(ctx, d, metav1.CreateOptions{})
 		return err
@@ -97,10 +97,10 @@ func (c *drawn) addWorkload(ctx context.Context, name string) error {
 	s := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: appsv1.StatefulSetSpec{
 		Replicas: &replicas, Selector: selector, Template: template, ServiceName: name, PodManagementPolicy: appsv1.ParallelPodManagement,
 	}}
-	if c.one(2) {
+	if c.oneIn(2) {
 		s.Spec.VolumeClaimTemplates = []corev1.PersistentVolumeClaim{{ObjectMeta: metav1.ObjectMeta{Name: "data"}, Spec: claimSpec("")}}
 		key := corev1.LabelHostname
-		if c.one(2) {
+		if c.oneIn(2) {
 			key = corev1.LabelTopologyZone
 		}
 		for i := range replicas {
@@ -125,7 +125,7 @@ func claimSpec(volume string) corev1.PersistentVolumeClaimSpec {
 }
 
 // addDisk makes a volume that can be used where the nodes' label has a value, and its claim.
-func (c *drawn) addDisk(ctx context.Context, claim, key, value string) error {
+func (c *randomCluster) addDisk(ctx context.Context, claim, key, value string) error {
 	name := c.name + "-" + claim
 	_, err := c.api.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: name},
@@ -147,7 +147,7 @@ func (c *drawn) addDisk(ctx context.Context, claim, key, value string) error {
 }
 
 // podSpec draws what the pods of a workload ask for. The lower half of the workloads may be the neighbours that others want.
-func (c *drawn) podSpec(name string) corev1.PodSpec {
+func (c *randomCluster) podSpec(name string) corev1.PodSpec {
 	p := corev1.PodSpec{
 		AutomountServiceAccountToken: ptr.To(false),
 		Containers: []corev1.Container{{Name: "c", Image: "lab/c", Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{
@@ -166,24 +166,24 @@ func (c *drawn) podSpec(name string) corev1.PodSpec {
 		p.Affinity = &corev1.Affinity{PodAffinity: &corev1.PodAffinity{RequiredDuringSchedulingIgnoredDuringExecution: []corev1.PodAffinityTerm{{LabelSelector: other, TopologyKey: by}}}}
 	case 3, 4:
 		rule := corev1.TopologySpreadConstraint{MaxSkew: int32(1 + c.IntN(2)), TopologyKey: by, WhenUnsatisfiable: corev1.DoNotSchedule, LabelSelector: self}
-		if c.one(2) {
+		if c.oneIn(2) {
 			rule.NodeTaintsPolicy = ptr.To(corev1.NodeInclusionPolicyHonor)
 		}
-		if c.one(3) {
+		if c.oneIn(3) {
 			rule.NodeAffinityPolicy = ptr.To(corev1.NodeInclusionPolicyIgnore)
 		}
 		p.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{rule}
 	}
-	if c.one(5) {
+	if c.oneIn(5) {
 		p.NodeSelector = map[string]string{"disk": "ssd"}
 	}
-	if c.one(4) {
+	if c.oneIn(4) {
 		p.Tolerations = []corev1.Toleration{{Key: "for", Operator: corev1.TolerationOpExists}}
 	}
-	if c.one(8) {
+	if c.oneIn(8) {
 		p.Containers[0].Ports = []corev1.ContainerPort{{ContainerPort: 80, HostPort: int32(8000 + c.IntN(2))}}
 	}
-	if c.one(6) {
+	if c.oneIn(6) {
 		p.PriorityClassName = important
 	}
 	return p
@@ -193,7 +193,7 @@ func (c *drawn) podSpec(name string) corev1.PodSpec {
 const important = "important"
 
 // settle waits until every pod has a node or no hope of one, for a while, and gives them by their workloads.
-func (c *drawn) settle(ctx context.Context, t *testing.T) map[string][]corev1.Pod {
+func (c *randomCluster) settle(ctx context.Context, t *testing.T) map[string][]corev1.Pod {
 	t.Helper()
 	const still = 2500 * time.Millisecond
 	last := ""
@@ -206,7 +206,7 @@ func (c *drawn) settle(ctx context.Context, t *testing.T) map[string][]corev1.Po
 		open := false
 		for _, p := range all.Items {
 			if p.DeletionTimestamp != nil {
-				c.end(ctx, &p)
+				c.forceDelete(ctx, &p)
 				open = true
 				continue
 			}
@@ -231,8 +231,8 @@ func (c *drawn) settle(ctx context.Context, t *testing.T) map[string][]corev1.Po
 	}
 }
 
-// end ends a pod that is being deleted, as its kubelet would if there was one.
-func (c *drawn) end(ctx context.Context, p *corev1.Pod) {
+// forceDelete ends a pod that is being deleted, as its kubelet would if there was one.
+func (c *randomCluster) forceDelete(ctx context.Context, p *corev1.Pod) {
 	now := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: &metav1.Preconditions{UID: &p.UID}}
 	_ = c.api.CoreV1().Pods(c.name).Delete(ctx, p.Name, now) // it may be gone, and is looked for again
 }
@@ -248,7 +248,7 @@ func refusal(p *corev1.Pod) string {
 }
 
 // drop deletes a workload, and its pods as if they had ended.
-func (c *drawn) drop(ctx context.Context, t *testing.T, name string) {
+func (c *randomCluster) drop(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
 	now := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), PropagationPolicy: ptr.To(metav1.DeletePropagationBackground)}
 	_ = c.api.AppsV1().Deployments(c.name).Delete(ctx, name, now)  // it is one
@@ -261,14 +261,14 @@ func (c *drawn) drop(ctx context.Context, t *testing.T, name string) {
 			return
 		}
 		for i := range left.Items {
-			c.end(ctx, &left.Items[i])
+			c.forceDelete(ctx, &left.Items[i])
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
 }
 
 // clear takes everything away that the next one could see.
-func (c *drawn) clear(ctx context.Context, t *testing.T) {
+func (c *randomCluster) clear(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for name := range c.replicas {
 		c.drop(ctx, t, name)

@@ -23,18 +23,18 @@ var (
 	clusters = flag.Int("clusters", 12, "how many clusters are drawn; each loses three times a node or two")
 )
 
-// says are the words by which the scheduler refuses a node, for each cause.
-var says = map[impact.Cause][]string{
+// schedulerMessages are the words by which the scheduler refuses a node, for each cause.
+var schedulerMessages = map[impact.Cause][]string{
 	impact.Room: {"Insufficient", "Too many pods"}, impact.NodeAffinity: {"node affinity/selector"}, impact.Taints: {"untolerated taint", "unschedulable"},
 	impact.LocalDisk: {"volume node affinity", "PersistentVolume's node affinity"}, impact.VolumeZone: {"volume node affinity", "PersistentVolume's node affinity"},
 	impact.HostPort: {"free ports"}, impact.PodAffinity: {"pod affinity rules"}, impact.PodAntiAffinity: {"anti-affinity rules"}, impact.TopologySpread: {"topology spread constraints"},
 }
 
-// TestAsTheScheduler foretells what the loss of nodes does to clusters that chance has made, takes the nodes away, and
+// TestPredictionsMatchScheduler foretells what the loss of nodes does to clusters that chance has made, takes the nodes away, and
 // compares with what the real scheduler does with the pods' successors. Where one pod alone has to move, both have to say
 // the same, and for the same cause. Where several compete, the scheduler's choice of a node decides who is left over: there
 // they may differ now and then.
-func TestAsTheScheduler(t *testing.T) {
+func TestPredictionsMatchScheduler(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
 	}
@@ -50,11 +50,11 @@ func TestAsTheScheduler(t *testing.T) {
 	must(t, err)
 	var sum tally
 	for i := range *clusters {
-		c := draw(ctx, t, cp.Admin, i, *seed)
+		c := newRandomCluster(ctx, t, cp.Admin, i, *seed)
 		for range 3 {
-			c.runs(ctx, t)
+			c.dropUnschedulable(ctx, t)
 			lost := []string{c.nodes[c.IntN(len(c.nodes))]}
-			if other := c.nodes[c.IntN(len(c.nodes))]; c.one(3) && other != lost[0] {
+			if other := c.nodes[c.IntN(len(c.nodes))]; c.oneIn(3) && other != lost[0] {
 				lost = append(lost, other)
 			}
 			c.compare(ctx, t, lost, &sum)
@@ -62,27 +62,27 @@ func TestAsTheScheduler(t *testing.T) {
 		t.Logf("%s with %d nodes and %d workloads: so far %+v", c.name, len(c.nodes), len(c.replicas), sum)
 		c.clear(ctx, t)
 	}
-	t.Logf("%d workloads were hit, of %d pods were stuck; alone: %d losses; in competition %d workloads of %d went another way", sum.workloads, sum.stuck, sum.alone, sum.others, sum.competing)
+	t.Logf("%d workloads were hit, of %d pods were stuck; alone: %d losses; in competition %d workloads of %d went another way", sum.workloads, sum.stuck, sum.alone, sum.mismatches, sum.competing)
 	if sum.stuck < 10 || sum.alone < 3 || sum.competing < 10 {
 		t.Error("too little happened to show anything: draw more clusters")
 	}
-	if 5*sum.others > sum.competing {
+	if 5*sum.mismatches > sum.competing {
 		t.Error("more than a fifth of what competes went another way")
 	}
 }
 
 // tally counts what was compared.
-type tally struct{ workloads, stuck, alone, competing, others int }
+type tally struct{ workloads, stuck, alone, competing, mismatches int }
 
 // compare foretells the loss, brings it about, and undoes it.
-func (c *drawn) compare(ctx context.Context, t *testing.T, lost []string, sum *tally) {
+func (c *randomCluster) compare(ctx context.Context, t *testing.T, lost []string, sum *tally) {
 	t.Helper()
 	s, err := kube.ReadSnapshot(ctx, c.api)
 	must(t, err)
 	loss, err := s.Lose(lost...)
 	must(t, err)
 	c.taint(ctx, t, lost, corev1.Taint{Key: corev1.TaintNodeOutOfService, Value: "nodeshutdown", Effect: corev1.TaintEffectNoExecute})
-	c.forget(ctx, t, lost)
+	c.deletePodsOn(ctx, t, lost)
 	after := c.settle(ctx, t)
 	moving := 0
 	for _, w := range loss.Workloads {
@@ -101,13 +101,13 @@ func (c *drawn) compare(ctx context.Context, t *testing.T, lost []string, sum *t
 			}
 		}
 		sum.stuck += len(refused)
-		same := len(refused) == w.Stuck && named(w, refused)
+		same := len(refused) == w.Stuck && causesMatch(w, refused)
 		switch {
 		case w.Lost == 0 && len(refused) == 0: // neither says anything of it
 		case moving > 1:
 			sum.competing++
 			if !same {
-				sum.others++
+				sum.mismatches++
 				t.Logf("%s without %v, %d pods move: %s: foretold %+v, the scheduler says %q", c.name, lost, moving, name, w, refused)
 			}
 		case !same:
@@ -120,8 +120,8 @@ func (c *drawn) compare(ctx context.Context, t *testing.T, lost []string, sum *t
 	c.taint(ctx, t, lost)
 }
 
-// runs leaves only workloads all of whose pods have a node: what does not run cannot be lost.
-func (c *drawn) runs(ctx context.Context, t *testing.T) {
+// dropUnschedulable leaves only workloads all of whose pods have a node: what does not run cannot be lost.
+func (c *randomCluster) dropUnschedulable(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for dropped := true; dropped; {
 		dropped = false
@@ -134,10 +134,10 @@ func (c *drawn) runs(ctx context.Context, t *testing.T) {
 	}
 }
 
-// named tells whether the scheduler gives the cause that was foretold, among others.
-func named(w impact.Workload, refused []string) bool {
+// causesMatch tells whether the scheduler gives the cause that was foretold, among others.
+func causesMatch(w impact.Workload, refused []string) bool {
 	for _, r := range w.Reasons {
-		words := says[r.Cause]
+		words := schedulerMessages[r.Cause]
 		if len(words) > 0 && !slices.ContainsFunc(refused, func(message string) bool {
 			return slices.ContainsFunc(words, func(word string) bool { return strings.Contains(message, word) })
 		}) {
@@ -148,10 +148,10 @@ func named(w impact.Workload, refused []string) bool {
 }
 
 // taint replaces the out-of-service taint of some nodes.
-func (c *drawn) taint(ctx context.Context, t *testing.T, names []string, with ...corev1.Taint) {
+func (c *randomCluster) taint(ctx context.Context, t *testing.T, names []string, with ...corev1.Taint) {
 	t.Helper()
 	for _, name := range names {
-		must(t, c.change(ctx, name, func(n *corev1.Node) error {
+		must(t, c.updateNode(ctx, name, func(n *corev1.Node) error {
 			n.Spec.Taints = append(slices.DeleteFunc(n.Spec.Taints, func(t corev1.Taint) bool { return t.Key == corev1.TaintNodeOutOfService }), with...)
 			_, err := c.api.CoreV1().Nodes().Update(ctx, n, metav1.UpdateOptions{})
 			return err
@@ -159,14 +159,14 @@ func (c *drawn) taint(ctx context.Context, t *testing.T, names []string, with ..
 	}
 }
 
-// forget deletes the pods of lost nodes as Kubernetes' pod garbage collector does, which would take up to 20 s.
-func (c *drawn) forget(ctx context.Context, t *testing.T, lost []string) {
+// deletePodsOn deletes the pods of lost nodes as Kubernetes' pod garbage collector does, which would take up to 20 s.
+func (c *randomCluster) deletePodsOn(ctx context.Context, t *testing.T, lost []string) {
 	t.Helper()
 	for _, node := range lost {
 		pods, err := c.api.CoreV1().Pods(c.name).List(ctx, metav1.ListOptions{FieldSelector: "spec.nodeName=" + node})
 		must(t, err)
 		for i := range pods.Items {
-			c.end(ctx, &pods.Items[i])
+			c.forceDelete(ctx, &pods.Items[i])
 		}
 	}
 }

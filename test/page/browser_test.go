@@ -21,8 +21,8 @@ import (
 // (https://github.com/dequelabs/axe-core). It is fetched and not kept: it is not ours.
 const axePackage = "axe-core@4.14.1"
 
-// accessibilityCheck gives the program that axePackage is.
-func accessibilityCheck(t *testing.T) string {
+// fetchAxe gives the program that axePackage is.
+func fetchAxe(t *testing.T) string {
 	t.Helper()
 	npm, dir := peers.Require(t, "npm"), t.TempDir()
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Minute)
@@ -67,7 +67,7 @@ func open(ctx context.Context, t *testing.T, chromium string, s screen) browser 
 // visit opens a page that does not renew itself, and gives its text.
 func (b browser) visit(t *testing.T, url string) string {
 	t.Helper()
-	must(t, chromedp.Do(b.ctx, chromedp.Navigate(still(url))))
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))
 	return evaluate[string](t, b, `document.querySelector("main").innerText`)
 }
 
@@ -92,8 +92,8 @@ func evaluate[T any](t *testing.T, b browser, script string) T {
 	return v
 }
 
-// still gives the address of a page that does not renew itself while it is looked at.
-func still(address string) string {
+// withoutRefresh gives the address of a page that does not renew itself while it is looked at.
+func withoutRefresh(address string) string {
 	if strings.Contains(address, "?") {
 		return address + "&still"
 	}
@@ -108,8 +108,8 @@ func (b browser) checkWidth(t *testing.T) {
 	}
 }
 
-// checkPicture: one drawing is shown, the one for this screen, and with the fonts of this machine no words cover others or leave it.
-func (b browser) checkPicture(t *testing.T, drawn bool) {
+// checkDiagram: one drawing is shown, the one for this screen, and with the fonts of this machine no words cover others or leave it.
+func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 	t.Helper()
 	found := evaluate[string](t, b, `(() => {
 		const shown = [...document.querySelectorAll("svg.picture")].filter(p => p.getBoundingClientRect().width > 0);
@@ -130,7 +130,7 @@ func (b browser) checkPicture(t *testing.T, drawn bool) {
 		Wrong []string
 	}
 	must(t, json.Unmarshal([]byte(found), &picture))
-	if len(picture.Wrong) > 0 || drawn != (picture.Shown == 1) || !drawn && picture.Shown > 0 {
+	if len(picture.Wrong) > 0 || hasDiagram != (picture.Shown == 1) || !hasDiagram && picture.Shown > 0 {
 		t.Errorf("%d pictures are shown: %q", picture.Shown, picture.Wrong)
 	}
 }
@@ -138,14 +138,14 @@ func (b browser) checkPicture(t *testing.T, drawn bool) {
 // checkCopy: one click on a command selects it whole, and nothing else.
 func (b browser) checkCopy(t *testing.T, url, command string) {
 	t.Helper()
-	must(t, chromedp.Do(b.ctx, chromedp.Navigate(still(url)), chromedp.Click(chromedp.CSS(".command"))))
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url)), chromedp.Click(chromedp.CSS(".command"))))
 	if selected := evaluate[string](t, b, `getSelection().toString().trim()`); selected != command {
 		t.Errorf("a click selects %q", selected)
 	}
 }
 
-// checkAccess runs every rule that the program has.
-func (b browser) checkAccess(t *testing.T, axe string) {
+// checkAccessibility runs every rule that the program has.
+func (b browser) checkAccessibility(t *testing.T, axe string) {
 	t.Helper()
 	evaluate[bool](t, b, axe+"; true")
 	found := evaluate[string](t, b, `axe.run().then(r => JSON.stringify({checked: r.passes.length, violations: r.violations.map(v => ({rule: v.id, help: v.help, where: v.nodes.map(n => n.html + " " + n.failureSummary)}))}))`)
@@ -168,7 +168,7 @@ func (b browser) checkAccess(t *testing.T, axe string) {
 // checkKeyboard goes from the top of the first page to a case by the keyboard alone.
 func (b browser) checkKeyboard(t *testing.T, url string) {
 	t.Helper()
-	must(t, chromedp.Do(b.ctx, chromedp.Navigate(still(url))))
+	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))
 	for range 20 {
 		must(t, chromedp.Do(b.ctx, chromedp.KeyEvent(kb.Tab)))
 		if strings.HasPrefix(evaluate[string](t, b, `document.activeElement.getAttribute("href") || ""`), "/fleet/cases/") {
@@ -179,7 +179,7 @@ func (b browser) checkKeyboard(t *testing.T, url string) {
 	t.Error("no case can be reached by the keyboard")
 }
 
-func (b browser) picture(t *testing.T, path string) {
+func (b browser) screenshot(t *testing.T, path string) {
 	t.Helper()
 	png, err := chromedp.Run(b.ctx, chromedp.FullScreenshot(100))
 	must(t, err)

@@ -32,7 +32,7 @@ func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
 	}
-	chromium, axe := peers.Require(t, "chromium"), accessibilityCheck(t)
+	chromium, axe := peers.Require(t, "chromium"), fetchAxe(t)
 	ctx, w := world(t)
 	must(t, w.Place(ctx, "db", w.Nodes["node-1"]))
 	must(t, w.Place(ctx, "queue", w.Nodes["node-2"]))
@@ -57,7 +57,7 @@ func TestPages(t *testing.T) {
 			for _, p := range []struct {
 				name, path string
 				want       []string
-				drawn      bool
+				hasDiagram bool
 			}{
 				{"fleet", "", []string{"1 node needs attention", "Needs attention", "node-2", "default statefulset/queue", "nodefence confirm-off node-2 --reason WHY", "Can wait", "node-1", "Node health"}, false},
 				{"case", "/cases/" + held.Name, []string{"Case of node-2", "What to do", "nodefence confirm-off node-2 --reason WHY", "Timeline (newest first)"}, true},
@@ -74,10 +74,10 @@ func TestPages(t *testing.T) {
 						}
 					}
 					b.checkWidth(t)
-					b.checkPicture(t, p.drawn)
-					b.checkAccess(t, axe)
+					b.checkDiagram(t, p.hasDiagram)
+					b.checkAccessibility(t, axe)
 					if *pictures != "" && p.name != "no-page" {
-						b.picture(t, filepath.Join(*pictures, p.name+"-"+s.name+".png"))
+						b.screenshot(t, filepath.Join(*pictures, p.name+"-"+s.name+".png"))
 					}
 				})
 			}

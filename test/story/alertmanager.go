@@ -16,8 +16,8 @@ import (
 // alerts is an Alertmanager that nodefence tells, and what it has had.
 type alerts struct {
 	url string
-	// had are all alerts so far, by their fingerprints.
-	had map[string]alert
+	// seen are all alerts so far, by their fingerprints.
+	seen map[string]alert
 }
 
 // findAlertmanager gives Alertmanager's program, by Debian's name or its own; empty when there
@@ -46,7 +46,7 @@ func (w *World) StartAlertmanager(program string) error {
 	if err != nil {
 		return err
 	}
-	w.alerts = &alerts{url: "http://" + address, had: map[string]alert{}}
+	w.alerts = &alerts{url: "http://" + address, seen: map[string]alert{}}
 	w.followers.Go(func() {
 		defer p.Kill()
 		w.followAlerts(w.background)
@@ -63,7 +63,7 @@ func (w *World) followAlerts(ctx context.Context) {
 				if active[id] == "" {
 					active[id] = a.Labels["alertname"] + " for " + a.Labels["node"]
 					w.mu.Lock()
-					w.alerts.had[id] = a
+					w.alerts.seen[id] = a
 					w.mu.Unlock()
 					w.Timeline.Add("alerts", "%s: %s", a.Labels["alertname"], a.Annotations["summary"])
 				}
@@ -102,7 +102,7 @@ func (a *alerts) active(ctx context.Context) (map[string]alert, error) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, wrong("Alertmanager answers %s", res.Status)
+		return nil, failf("Alertmanager answers %s", res.Status)
 	}
 	var all []alert
 	if err := json.NewDecoder(res.Body).Decode(&all); err != nil {
@@ -115,34 +115,34 @@ func (a *alerts) active(ctx context.Context) (map[string]alert, error) {
 	return by, nil
 }
 
-// alertedBy sees that Alertmanager was told of what the stories are about.
-func (w *World) alertedBy(names ...string) error {
-	had := w.alertsHad(func(alert) bool { return true })
+// expectAlerts sees that Alertmanager was told of what the stories are about.
+func (w *World) expectAlerts(names ...string) error {
+	seen := w.alertNames(func(alert) bool { return true })
 	for _, name := range names {
-		if w.alerts != nil && !slices.Contains(had, name) {
-			return wrong("Alertmanager has had no alert %s", name)
+		if w.alerts != nil && !slices.Contains(seen, name) {
+			return failf("Alertmanager has had no alert %s", name)
 		}
 	}
 	return nil
 }
 
-// alertedOnce sees that one alert has asked people to look at something, whatever else they may read of.
-func (w *World) alertedOnce(name string) error {
-	had := w.alertsHad(func(a alert) bool { return a.Labels["severity"] != "info" })
-	if w.alerts != nil && !slices.Equal(had, []string{name}) {
-		return wrong("people were alerted by %v, and not once by %s", had, name)
+// expectOnlyAlert sees that one alert has asked people to look at something, whatever else they may read of.
+func (w *World) expectOnlyAlert(name string) error {
+	seen := w.alertNames(func(a alert) bool { return a.Labels["severity"] != "info" })
+	if w.alerts != nil && !slices.Equal(seen, []string{name}) {
+		return failf("people were alerted by %v, and not once by %s", seen, name)
 	}
 	return nil
 }
 
-// alertsHad gives the names of the alerts so far that are of a kind.
-func (w *World) alertsHad(kind func(alert) bool) (names []string) {
+// alertNames gives the names of the alerts so far that are of a kind.
+func (w *World) alertNames(kind func(alert) bool) (names []string) {
 	if w.alerts == nil {
 		return nil
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	for _, a := range w.alerts.had {
+	for _, a := range w.alerts.seen {
 		if kind(a) {
 			names = append(names, a.Labels["alertname"])
 		}

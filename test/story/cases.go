@@ -54,8 +54,8 @@ func (w *World) awaitChange(ctx context.Context, version string) {
 	<-changes.ResultChan() // closed when ctx ends
 }
 
-// newest gives the node's newest case that was opened after since, or nil.
-func (w *World) newest(ctx context.Context, node string, since time.Time) (*v1alpha1.FencingCase, error) {
+// newestCase gives the node's newest case that was opened after since, or nil.
+func (w *World) newestCase(ctx context.Context, node string, since time.Time) (*v1alpha1.FencingCase, error) {
 	all, err := w.allCases(ctx)
 	return newestOf(all, node, since), err
 }
@@ -76,7 +76,7 @@ func newestOf(all []*v1alpha1.FencingCase, node string, since time.Time) *v1alph
 
 // WaitCase waits until the node's case of this story is as it should be.
 func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what string, ok func(*v1alpha1.FencingCase) bool) (*v1alpha1.FencingCase, error) {
-	ctx, cancel := context.WithTimeout(ctx, w.patience())
+	ctx, cancel := context.WithTimeout(ctx, w.stepTimeout())
 	defer cancel()
 	last := "it has none"
 	for {
@@ -91,17 +91,17 @@ func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what str
 			last = describe(fc)
 		}
 		if w.nodefence != nil && w.nodefence.Exited() {
-			return nil, wrong("while waiting for the case of %s to be %s: %v", n.Name, what, w.nodefence.Failure())
+			return nil, failf("while waiting for the case of %s to be %s: %v", n.Name, what, w.nodefence.Failure())
 		}
 		w.awaitChange(ctx, version)
 		if ctx.Err() != nil {
-			return nil, wrong("waiting for the case of %s to be %s: %s", n.Name, what, last)
+			return nil, failf("waiting for the case of %s to be %s: %s", n.Name, what, last)
 		}
 	}
 }
 
-// patience is how long any step of a story may take.
-func (w *World) patience() time.Duration {
+// stepTimeout is how long any step of a story may take.
+func (w *World) stepTimeout() time.Duration {
 	t := w.Timing
 	return 30*time.Second + 3*(t.GracePeriod+t.Boot+t.Hold+t.PowerOffAfter+t.StableFor)
 }
@@ -142,8 +142,8 @@ func evacuated(fc *v1alpha1.FencingCase) bool {
 	return fc.Status.Taint != nil && fc.Status.Taint.EvacuatedAt != nil
 }
 
-// alerted tells whether an Event on the Node tells people of the reason.
-func (w *World) alerted(ctx context.Context, n *Node, reason string) error {
+// awaitWarning tells whether an Event on the Node tells people of the reason.
+func (w *World) awaitWarning(ctx context.Context, n *Node, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	for {
@@ -157,7 +157,7 @@ func (w *World) alerted(ctx context.Context, n *Node, reason string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return wrong("no Warning event %s on node %s", reason, n.Name)
+			return failf("no Warning event %s on node %s", reason, n.Name)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}

@@ -48,19 +48,19 @@ func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 	return w.untainted(ctx, n)
 }
 
-// Deleted: a cloud instance is deleted by mistake. It is off for good, and its workload moves. Then the cloud's own
+// DeletedInstance: a cloud instance is deleted by mistake. It is off for good, and its workload moves. Then the cloud's own
 // controller deletes the Node, and the case ends.
-func Deleted(ctx context.Context, w *World, n *Node, app string) error {
+func DeletedInstance(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("The instance of "+n.Name+" is deleted", "EC2 reports the instance as terminated, which counts as off.")
 	i, ok := n.BMC.(interface{ Delete(by string) error })
 	if !ok {
-		return wrong("%s is no cloud instance", n.Name)
+		return failf("%s is no cloud instance", n.Name)
 	}
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
 	since := w.fail(n, "the instance of %s is deleted", i.Delete)
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
 	w.Timeline.Add("operator", "the cloud controller manager deletes Node %s", n.Name)
@@ -79,14 +79,14 @@ func Unplugged(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	since := w.fail(n, "%s is unplugged from the network", n.unplug)
-	if err := w.staysHeld(ctx, n, since, "PoweredOn"); err != nil {
+	if err := w.expectHeld(ctx, n, since, "PoweredOn"); err != nil {
 		return err
 	}
-	return w.runsOn(ctx, since, n)
+	return w.reconnect(ctx, since, n)
 }
 
-// Switch: a switch fails, and hides several nodes whose machines run on. Not even mode Fence powers one off.
-func Switch(ctx context.Context, w *World, hidden ...*Node) error {
+// SwitchFailure: a switch fails, and hides several nodes whose machines run on. Not even mode Fence powers one off.
+func SwitchFailure(ctx context.Context, w *World, hidden ...*Node) error {
 	w.Timeline.Title("A switch fails", fmt.Sprintf("%d nodes become unreachable, but their machines keep running. nodefence does not power them off, even in Fence mode.", len(hidden)))
 	if err := w.SetMode("Fence"); err != nil {
 		return err
@@ -101,12 +101,12 @@ func Switch(ctx context.Context, w *World, hidden ...*Node) error {
 	if err := pause(ctx, w.Timing.poweredOffWithin()); err != nil {
 		return err
 	}
-	return w.runsOn(ctx, since, hidden...)
+	return w.reconnect(ctx, since, hidden...)
 }
 
-// Panic: a kernel crashes and writes its memory to disk, which a power-off would destroy. kdump says so, and mode Fence
+// KernelPanic: a kernel crashes and writes its memory to disk, which a power-off would destroy. kdump says so, and mode Fence
 // waits until the machine restarts by itself. w.Flags has nodefence listen at address, and sender is ClusterLabs'.
-func Panic(ctx context.Context, w *World, n *Node, app, address, sender string) error {
+func KernelPanic(ctx context.Context, w *World, n *Node, app, address, sender string) error {
 	w.Timeline.Title("The kernel of "+n.Name+" crashes", "kdump reports that it is writing a crash dump, so nodefence does not power the machine off.")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
@@ -136,7 +136,7 @@ func Panic(ctx context.Context, w *World, n *Node, app, address, sender string) 
 	if err := n.Machine.Reset("the kernel"); err != nil {
 		return err
 	}
-	return w.neverTainted(ctx, n, since)
+	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
 // OutOfMemory: a node without memory cannot start containers. Its kubelet goes on to speak, and says so: that is no matter
@@ -156,7 +156,7 @@ func OutOfMemory(ctx context.Context, w *World, n *Node) error {
 	if err := n.os.current().BreakRuntime(); err != nil {
 		return err
 	}
-	return w.runsOn(ctx, since, n)
+	return w.reconnect(ctx, since, n)
 }
 
 // pinned runs on one node, or nowhere.
@@ -184,9 +184,9 @@ func Pin(ctx context.Context, w *World, n *Node) error {
 	})
 }
 
-// Foreseen sees that nodefence has found that workload, and no other one.
-func Foreseen(ctx context.Context, w *World) error {
-	return until(ctx, "what would not survive", func() bool { return w.measured(ctx, "nodefence_fragile_workloads 1") == nil })
+// AwaitFragileWorkload sees that nodefence has found that workload, and no other one.
+func AwaitFragileWorkload(ctx context.Context, w *World) error {
+	return until(ctx, "what would not survive", func() bool { return w.expectMetric(ctx, "nodefence_fragile_workloads 1") == nil })
 }
 
 // poweredOffWithin is after how long a silence mode Fence would have powered a machine off that hangs.
@@ -197,8 +197,8 @@ func (t Timing) poweredOffWithin() time.Duration {
 // unplug cuts the node's network.
 func (n *Node) unplug(string) error { n.os.network.Cut(true); return nil }
 
-// runsOn mends the network, and sees that the nodes are well again without having been touched.
-func (w *World) runsOn(ctx context.Context, since time.Time, nodes ...*Node) error {
+// reconnect mends the network, and sees that the nodes are well again without having been touched.
+func (w *World) reconnect(ctx context.Context, since time.Time, nodes ...*Node) error {
 	for _, n := range nodes {
 		w.Timeline.Add("machine", "%s is healthy again", n.Name)
 		n.os.network.Cut(false)
@@ -208,13 +208,13 @@ func (w *World) runsOn(ctx context.Context, since time.Time, nodes ...*Node) err
 			return err
 		}
 		if s := n.Machine.State(); s.OnFor < time.Since(since) {
-			return wrong("machine %s was switched off by %q", n.Name, s.LastOffBy)
+			return failf("machine %s was switched off by %q", n.Name, s.LastOffBy)
 		}
 		if seen := w.watch.tainted(n.Name, since); len(seen) > 0 {
-			return wrong("node %s was tainted, and its machine ran", n.Name)
+			return failf("node %s was tainted, and its machine ran", n.Name)
 		}
 		return until(ctx, "the end of the case of "+n.Name, func() bool {
-			fc, err := w.newest(ctx, n.Name, since)
+			fc, err := w.newestCase(ctx, n.Name, since)
 			return err == nil && (fc == nil || fc.Status.State == "Closed")
 		})
 	})
@@ -231,7 +231,7 @@ func until(ctx context.Context, what string, done func() bool) error {
 	defer cancel()
 	for !done() {
 		if err := pause(ctx, 100*time.Millisecond); err != nil {
-			return wrong("waited in vain for %s: %v", what, err)
+			return failf("waited in vain for %s: %v", what, err)
 		}
 	}
 	return nil

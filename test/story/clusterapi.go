@@ -26,9 +26,9 @@ spec:
   infrastructureRef: {apiGroup: infrastructure.example.com, kind: LabMachine, name: %[1]s}`
 )
 
-// Manage has Cluster API's MachineHealthCheck watch the world from a management cluster, which may be the world's own,
+// StartClusterAPI has Cluster API's MachineHealthCheck watch the world from a management cluster, which may be the world's own,
 // with its published definitions and roles; and starts nodefence as docs/detectors.md says. The caller ends the process.
-func Manage(ctx context.Context, w *World, management *controlplane.Cluster, capi controlplane.ClusterAPI) (*controlplane.Process, error) {
+func StartClusterAPI(ctx context.Context, w *World, management *controlplane.Cluster, capi controlplane.ClusterAPI) (*controlplane.Process, error) {
 	example, err := documented("kind: MachineHealthCheck")
 	s := &script{cluster: management, err: err}
 	s.install(ctx, w, "rbac/namespace.yaml", "rbac/detectors/detectors.yaml")
@@ -92,8 +92,8 @@ func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.
 	if err := pause(ctx, time.Until(since.Add(w.Timing.StartWithin))+w.Timing.Hold); err != nil {
 		return err
 	}
-	if fc, err := w.newest(ctx, n.Name, since); err != nil || fc == nil || fc.Status.State != "Suspected" {
-		return wrong("the case of %s has gone on for another node's Machine (%v)", n.Name, err)
+	if fc, err := w.newestCase(ctx, n.Name, since); err != nil || fc == nil || fc.Status.State != "Suspected" {
+		return failf("the case of %s has gone on for another node's Machine (%v)", n.Name, err)
 	}
 	s.kubectl(ctx, "delete", "machine", n.Name)
 	addMachine("workers-x7k2p", "lab://ours")
@@ -101,10 +101,10 @@ func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.
 	if s.err != nil {
 		return s.err
 	}
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
-	s.err = w.comesBack(ctx, n, since, n.Machine.PowerOn)
+	s.err = w.restore(ctx, n, since, n.Machine.PowerOn)
 	await("fencingremediation/workers-x7k2p", "delete")
 	await("machine/workers-x7k2p", "condition=HealthCheckSucceeded")
 	return s.err

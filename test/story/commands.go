@@ -27,14 +27,14 @@ func Check(ctx context.Context, w *World) error {
 		Fenceable             bool
 	}
 	if err := json.Unmarshal([]byte(out), &rows); err != nil {
-		return wrong("nodefence check -o json: %v in %s", err, out)
+		return failf("nodefence check -o json: %v in %s", err, out)
 	}
 	if len(rows) != len(w.Nodes) {
-		return wrong("nodefence check has %d rows for %d nodes", len(rows), len(w.Nodes))
+		return failf("nodefence check has %d rows for %d nodes", len(rows), len(w.Nodes))
 	}
 	for _, r := range rows {
 		if w.Nodes[r.Node] == nil || r.Identity != "Proved" || r.Power != "On" || !r.Fenceable {
-			return wrong("nodefence check says %+v", r)
+			return failf("nodefence check says %+v", r)
 		}
 	}
 	return nil
@@ -78,7 +78,7 @@ func outputOf(ctx context.Context, input, path string, args ...string) (string, 
 	cmd.Stdout = &out
 	cmd.Stderr = &errs
 	if err := cmd.Run(); err != nil {
-		return "", wrong("%s %v: %v\n%s%s", filepath.Base(path), args, err, out.String(), errs.String())
+		return "", failf("%s %v: %v\n%s%s", filepath.Base(path), args, err, out.String(), errs.String())
 	}
 	return out.String(), nil
 }

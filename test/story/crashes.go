@@ -16,9 +16,9 @@ import (
 // each time; the case goes on where it was.
 func Crashes(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Controller crash in every case state", "nodefence is killed in each state of a case for "+n.Name+", and resumes the case after each restart.")
-	if err := w.inEachState(ctx, n, app, func(goOn func() error) error {
+	if err := w.inEachState(ctx, n, app, func(unblock func() error) error {
 		w.KillNodefence()
-		if err := goOn(); err != nil {
+		if err := unblock(); err != nil {
 			return err
 		}
 		return w.StartNodefence(ctx)
@@ -32,10 +32,10 @@ func Crashes(ctx context.Context, w *World, n *Node, app string) error {
 // nodefence anew; the case has to go on where it was. States that pass in a moment are held
 // open by what holds them open in the field: a BMC that ignores the command, a
 // permission that is missing. goOn ends that; it is to be called while nodefence does not run.
-func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt func(goOn func() error) error) error {
+func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt func(unblock func() error) error) error {
 	bmc, ok := n.BMC.(*redfishBMC)
 	if !ok {
-		return wrong("the story needs a Redfish BMC on %s", n.Name)
+		return failf("the story needs a Redfish BMC on %s", n.Name)
 	}
 	if err := w.place(ctx, app, n); err != nil {
 		return err
@@ -48,17 +48,17 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 		after  func() error // lets it go on from there
 	}{
 		{state: "Suspected", after: func() error { return w.SetMode("Fence") }},
-		{state: "PoweringOff", after: func() error { bmc.Clear(); return w.mayPatchNodes(ctx, false) }},
-		{state: "Tainting", after: func() error { return w.mayPatchNodes(ctx, true) }},
+		{state: "PoweringOff", after: func() error { bmc.Clear(); return w.allowNodePatches(ctx, false) }},
+		{state: "Tainting", after: func() error { return w.allowNodePatches(ctx, true) }},
 		{state: "Tainted", after: func() error { return nil }},
 		{state: "Recovering", before: func() error {
-			if err := w.moves(ctx, n, app, since); err != nil {
+			if err := w.awaitFailover(ctx, n, app, since); err != nil {
 				return err
 			}
 			w.Timeline.Add("machine", "%s is powered on", n.Name)
 			return n.Machine.PowerOn("the story")
-		}, after: func() error { return w.mayPatchNodes(ctx, false) }},
-		{state: "Untainting", after: func() error { return w.mayPatchNodes(ctx, true) }},
+		}, after: func() error { return w.allowNodePatches(ctx, false) }},
+		{state: "Untainting", after: func() error { return w.allowNodePatches(ctx, true) }},
 	}
 	for _, s := range steps {
 		if s.before != nil {
@@ -79,14 +79,14 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 			return err
 		}
 		if again.Name != fc.Name {
-			return wrong("after state %s there is another case: %s, not %s", s.state, again.Name, fc.Name)
+			return failf("after state %s there is another case: %s, not %s", s.state, again.Name, fc.Name)
 		}
 	}
 	closed, err := w.WaitCase(ctx, n, since, "closed", inState("Closed"))
 	if err != nil {
 		return err
 	}
-	if err := w.onceEach(closed, "TaintApplied", "WorkloadsGone", "TaintGone", "NodeRecovered"); err != nil {
+	if err := w.expectOnce(closed, "TaintApplied", "WorkloadsGone", "TaintGone", "NodeRecovered"); err != nil {
 		return err
 	}
 	if err := w.SetMode("Confirm"); err != nil {
@@ -95,8 +95,8 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 	return w.WaitReady(ctx, n)
 }
 
-// onceEach holds the timeline against what must have happened exactly once.
-func (w *World) onceEach(fc *v1alpha1.FencingCase, reasons ...string) error {
+// expectOnce holds the timeline against what must have happened exactly once.
+func (w *World) expectOnce(fc *v1alpha1.FencingCase, reasons ...string) error {
 	for _, r := range reasons {
 		count := 0
 		for _, e := range fc.Status.Timeline {
@@ -105,14 +105,14 @@ func (w *World) onceEach(fc *v1alpha1.FencingCase, reasons ...string) error {
 			}
 		}
 		if count != 1 {
-			return wrong("%s is %d times in the timeline of %s", r, count, fc.Name)
+			return failf("%s is %d times in the timeline of %s", r, count, fc.Name)
 		}
 	}
 	return nil
 }
 
-// mayPatchNodes gives nodefence the permission to patch nodes, or takes it away.
-func (w *World) mayPatchNodes(ctx context.Context, may bool) error {
+// allowNodePatches gives nodefence the permission to patch nodes, or takes it away.
+func (w *World) allowNodePatches(ctx context.Context, may bool) error {
 	roles := w.Cluster.Admin.RbacV1().ClusterRoles()
 	role, err := roles.Get(ctx, namespace, metav1.GetOptions{})
 	if err != nil {
@@ -140,7 +140,7 @@ func (w *World) mayPatchNodes(ctx context.Context, may bool) error {
 			},
 		}, metav1.CreateOptions{})
 		if err == nil && review.Status.Allowed != may {
-			return wrong("the API server still reports the permission to patch nodes as %t", !may)
+			return failf("the API server still reports the permission to patch nodes as %t", !may)
 		}
 		return err
 	})

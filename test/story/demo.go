@@ -6,22 +6,22 @@ import (
 	"path/filepath"
 )
 
-// Told is a story with its parts given.
-type Told struct {
+// Scenario is a story with its parts given.
+type Scenario struct {
 	Name string
-	Tell func(context.Context, *World) error
+	Run  func(context.Context, *World) error
 }
 
 // All are the stories of the demonstration, in the order that they are told in:
 // each leaves the world as the next one needs it.
-func All() []Told {
-	on := func(node string, tell func(context.Context, *World, *Node) error) func(context.Context, *World) error {
-		return func(ctx context.Context, w *World) error { return tell(ctx, w, w.Nodes[node]) }
+func All() []Scenario {
+	on := func(node string, run func(context.Context, *World, *Node) error) func(context.Context, *World) error {
+		return func(ctx context.Context, w *World) error { return run(ctx, w, w.Nodes[node]) }
 	}
-	with := func(app string, tell func(context.Context, *World, *Node, string) error) func(context.Context, *World, *Node) error {
-		return func(ctx context.Context, w *World, n *Node) error { return tell(ctx, w, n, app) }
+	with := func(app string, run func(context.Context, *World, *Node, string) error) func(context.Context, *World, *Node) error {
+		return func(ctx context.Context, w *World, n *Node) error { return run(ctx, w, n, app) }
 	}
-	return []Told{
+	return []Scenario{
 		{"Check", Check},
 		{"PowerLoss/ipmi", on("node-1", with("db", PowerLoss))},
 		{"Reset/redfish", on("node-2", with("cache", Reset))},
@@ -37,7 +37,7 @@ func Demo(ctx context.Context, o Options) error {
 	o.Nodes = map[string]Kind{"node-1": IPMI, "node-2": Redfish, "node-3": IPMI, "node-4": Redfish}
 	return demonstrate(ctx, o, func(w *World) error {
 		for _, s := range All() {
-			if err := s.Tell(ctx, w); err != nil {
+			if err := s.Run(ctx, w); err != nil {
 				return fmt.Errorf("%s: %w", s.Name, err)
 			}
 		}
@@ -50,7 +50,7 @@ func Demo(ctx context.Context, o Options) error {
 		if err := w.showHistory(ctx); err != nil {
 			return err
 		}
-		return w.alertedBy("NodeFenced", "FencingHeld")
+		return w.expectAlerts("NodeFenced", "FencingHeld")
 	})
 }
 
@@ -60,7 +60,7 @@ func DemoOfZones(ctx context.Context, o Options) error {
 		if err := ZoneOutage(ctx, w, "a", "db"); err != nil {
 			return err
 		}
-		if err := DarkZone(ctx, w, "b", "mail"); err != nil {
+		if err := ZoneOutageWithBMCs(ctx, w, "b", "mail"); err != nil {
 			return err
 		}
 		return w.showHistory(ctx)
@@ -68,7 +68,7 @@ func DemoOfZones(ctx context.Context, o Options) error {
 }
 
 // demonstrate tells something in a world that people can look around in.
-func demonstrate(ctx context.Context, o Options, tell func(*World) error) error {
+func demonstrate(ctx context.Context, o Options, run func(*World) error) error {
 	w, err := New(ctx, o)
 	if err != nil {
 		return err
@@ -85,7 +85,7 @@ func demonstrate(ctx context.Context, o Options, tell func(*World) error) error 
 		return err
 	}
 	fmt.Fprint(o.Progress, w.howToFollow())
-	if err := tell(w); err != nil {
+	if err := run(w); err != nil {
 		return err
 	}
 	if err := w.GroundTruth(); err != nil || !o.Stay {

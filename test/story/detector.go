@@ -110,7 +110,7 @@ func MarkedByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 	if s.err != nil {
 		return s.err
 	}
-	return w.moves(ctx, n, app, since)
+	return w.awaitFailover(ctx, n, app, since)
 }
 
 // takeLease takes a node's Lease as Medik8s does.
@@ -138,13 +138,13 @@ func Detector(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.Cluster.WaitNode(ctx, n.Name, "not Ready", func(node *corev1.Node) bool { return controlplane.Ready(node) == corev1.ConditionUnknown }); err != nil {
 		return err
 	}
-	if err := h.ask(ctx); err != nil {
+	if err := h.requestRemediation(ctx); err != nil {
 		return err
 	}
 	if err := h.await(ctx, "Succeeded", "True"); err != nil {
 		return err
 	}
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
 	if err := n.Machine.PowerOn("the story"); err != nil {
@@ -224,15 +224,15 @@ func (h *healthCheck) remediations() dynamic.ResourceInterface {
 	return h.client.Resource(v1alpha1.FencingRemediations).Namespace(namespace)
 }
 
-// ask takes the node's Lease and makes the resource from the template, with what NodeHealthCheck puts into it.
-func (h *healthCheck) ask(ctx context.Context) error {
+// requestRemediation takes the node's Lease and makes the resource from the template, with what NodeHealthCheck puts into it.
+func (h *healthCheck) requestRemediation(ctx context.Context) error {
 	template, err := h.client.Resource(v1alpha1.GroupVersion.WithResource("fencingremediationtemplates")).Namespace(namespace).Get(ctx, "nodefence", metav1.GetOptions{})
 	if err != nil {
 		return err
 	}
 	spec, found, err := unstructured.NestedMap(template.Object, "spec", "template", "spec")
 	if err != nil || !found {
-		return wrong("the template has no spec.template.spec: %v", err)
+		return failf("the template has no spec.template.spec: %v", err)
 	}
 	if err := h.w.takeLease(ctx, h.node, "NodeHealthCheck-workers", time.Now()); err != nil {
 		return err
@@ -255,18 +255,18 @@ func (h *healthCheck) ask(ctx context.Context) error {
 func (h *healthCheck) await(ctx context.Context, kind, status string) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
-	said := ""
+	last := ""
 	for {
 		r, err := h.remediations().Get(ctx, h.node, metav1.GetOptions{})
 		if err != nil {
-			return wrong("waiting for %s=%s, last %s: %v", kind, status, said, err)
+			return failf("waiting for %s=%s, last %s: %v", kind, status, last, err)
 		}
 		conditions, _, _ := unstructured.NestedSlice(r.Object, "status", "conditions")
 		for _, c := range conditions {
 			if c, ok := c.(map[string]any); ok && c["type"] == kind {
-				if now := fmt.Sprintf("%s=%s (%s): %s", kind, c["status"], c["reason"], c["message"]); now != said {
-					said = now
-					h.w.Timeline.Add("detector", "sees the condition %s", said)
+				if now := fmt.Sprintf("%s=%s (%s): %s", kind, c["status"], c["reason"], c["message"]); now != last {
+					last = now
+					h.w.Timeline.Add("detector", "sees the condition %s", last)
 				}
 				if c["status"] == status {
 					return nil
@@ -275,7 +275,7 @@ func (h *healthCheck) await(ctx context.Context, kind, status string) error {
 		}
 		select {
 		case <-ctx.Done():
-			return wrong("waiting for %s=%s, last %s", kind, status, said)
+			return failf("waiting for %s=%s, last %s", kind, status, last)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
@@ -291,13 +291,13 @@ func (h *healthCheck) end(ctx context.Context) error {
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
-		return wrong("it is there still (%v)", err)
+		return failf("it is there still (%v)", err)
 	}); err != nil {
 		return err
 	}
 	h.w.Timeline.Add("detector", "the remediation resource has been removed")
 	if node, err := h.w.node(ctx, h.node); err != nil || outOfService(node) {
-		return wrong("the resource is gone, and %s still carries the taint (%v)", h.node, err)
+		return failf("the resource is gone, and %s still carries the taint (%v)", h.node, err)
 	}
 	return h.w.Cluster.Admin.CoordinationV1().Leases(medik8sNamespace).Delete(ctx, "node-"+h.node, metav1.DeleteOptions{})
 }

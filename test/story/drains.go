@@ -14,12 +14,12 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// applications is the namespace of those of an upgrade. Its owner has no other rights.
-const applications = "shop"
+// appNamespace is the namespace of those of an upgrade. Its owner has no other rights.
+const appNamespace = "shop"
 
-// upgraded are the applications of the story of an upgrade: the budget of one lets it lose
+// budgetedDeployment are the applications of the story of an upgrade: the budget of one lets it lose
 // one replica, the other has none. Both spread over the nodes.
-const upgraded = `apiVersion: policy/v1
+const budgetedDeployment = `apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: shop, namespace: shop}
 spec:
@@ -53,7 +53,7 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
-	o, err := w.newOwner(ctx, applications)
+	o, err := w.newOwner(ctx, appNamespace)
 	if err != nil {
 		return err
 	}
@@ -62,7 +62,7 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 		return err
 	}
 	defer stop()
-	if err := w.apply(ctx, fmt.Appendf(nil, upgraded, "shop", 3)); err != nil {
+	if err := w.apply(ctx, fmt.Appendf(nil, budgetedDeployment, "shop", 3)); err != nil {
 		return err
 	}
 	if err := w.apply(ctx, fmt.Appendf(nil, deployment, "blog", 2)); err != nil {
@@ -77,41 +77,41 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	if err := w.kubectl(ctx, "uncordon", first.Name); err != nil {
 		return err
 	}
-	since, err := w.drainCutShort(ctx, o, second, third)
+	since, err := w.drainDuringPowerLoss(ctx, o, second, third)
 	if err != nil {
 		return err
 	}
 	if err := w.available(ctx, "shop", "blog"); err != nil {
 		return err
 	}
-	if f := w.said("shop"); f.Kind != "Deployment" || f.Stuck != 0 {
-		return wrong("all replicas of shop run again, and nodefence impact had said %+v", f)
+	if f := w.predictionFor("shop"); f.Kind != "Deployment" || f.Stuck != 0 {
+		return failf("all replicas of shop run again, and nodefence impact had said %+v", f)
 	}
 	if err := w.kubectl(ctx, "uncordon", second.Name); err != nil {
 		return err
 	}
 	for _, c := range []struct{ want, command string }{{"started", "history"}, {"None.", "status"}} {
-		if err := o.reads(ctx, c.want, c.command); err != nil {
+		if err := o.expectOutput(ctx, c.want, c.command); err != nil {
 			return err
 		}
 	}
-	if err := w.comesBack(ctx, third, since, third.Machine.PowerRestore); err != nil {
+	if err := w.restore(ctx, third, since, third.Machine.PowerRestore); err != nil {
 		return err
 	}
 	for _, n := range []*Node{first, second, third} {
 		if s := n.Machine.State(); n != third && s.Boots != 1 || s.LastOffBy != "" && s.LastOffBy != "the story" {
-			return wrong("machine %s was switched off by %q, and has booted %d times", n.Name, s.LastOffBy, s.Boots)
+			return failf("machine %s was switched off by %q, and has booted %d times", n.Name, s.LastOffBy, s.Boots)
 		}
 	}
 	return w.GroundTruth()
 }
 
-// drainCutShort drains a node while the machine of another one loses its power, and gives when that was.
-func (w *World) drainCutShort(ctx context.Context, o *owner, drained, lost *Node) (time.Time, error) {
+// drainDuringPowerLoss drains a node while the machine of another one loses its power, and gives when that was.
+func (w *World) drainDuringPowerLoss(ctx context.Context, o *owner, drained, lost *Node) (time.Time, error) {
 	if err := w.drain(ctx, drained, "--pod-selector", "app=blog"); err != nil {
 		return time.Time{}, err
 	}
-	if err := w.foretell(ctx, lost); err != nil {
+	if err := w.predictImpact(ctx, lost); err != nil {
 		return time.Time{}, err
 	}
 	since := w.fail(lost, "%s loses power", lost.Machine.PowerLoss)
@@ -123,19 +123,19 @@ func (w *World) drainCutShort(ctx context.Context, o *owner, drained, lost *Node
 	waits := func(d v1alpha1.WaitingDrain) bool { return d.Node == drained.Name && d.Budget == "shop/shop" }
 	_, err := w.WaitCase(ctx, lost, since, "said to hold up the drain", func(fc *v1alpha1.FencingCase) bool {
 		d := fc.Status.Disruption
-		told := slices.ContainsFunc(fc.Status.Timeline, func(e v1alpha1.TimelineEntry) bool { return e.Why() == "DrainWaits" })
-		return told && d != nil && slices.ContainsFunc(d.Drains, waits)
+		reported := slices.ContainsFunc(fc.Status.Timeline, func(e v1alpha1.TimelineEntry) bool { return e.Why() == "DrainWaits" })
+		return reported && d != nil && slices.ContainsFunc(d.Drains, waits)
 	})
 	if err != nil {
 		return since, err
 	}
 	select {
 	case err := <-done:
-		return since, wrong("the drain of %s did not wait: %v", drained.Name, err)
+		return since, failf("the drain of %s did not wait: %v", drained.Name, err)
 	default:
 		w.Timeline.Add("scenario", "the case for %s reports that the drain of %s is blocked", lost.Name, drained.Name)
 	}
-	if err := o.reads(ctx, "deployment/shop", "status"); err != nil {
+	if err := o.expectOutput(ctx, "deployment/shop", "status"); err != nil {
 		return since, err
 	}
 	if _, err := w.WaitCase(ctx, lost, since, "evacuated", evacuated); err != nil {
@@ -146,7 +146,7 @@ func (w *World) drainCutShort(ctx context.Context, o *owner, drained, lost *Node
 
 // drain empties a node as people do. The command waits for as long as a budget refuses.
 func (w *World) drain(ctx context.Context, n *Node, more ...string) error {
-	return w.kubectl(ctx, append([]string{"drain", n.Name, "--ignore-daemonsets", "--timeout", w.patience().String()}, more...)...)
+	return w.kubectl(ctx, append([]string{"drain", n.Name, "--ignore-daemonsets", "--timeout", w.stepTimeout().String()}, more...)...)
 }
 
 func (w *World) kubectl(ctx context.Context, args ...string) error {
@@ -157,16 +157,16 @@ func (w *World) kubectl(ctx context.Context, args ...string) error {
 
 // available waits until each of the Deployments has all its replicas.
 func (w *World) available(ctx context.Context, names ...string) error {
-	ctx, cancel := context.WithTimeout(ctx, w.patience())
+	ctx, cancel := context.WithTimeout(ctx, w.stepTimeout())
 	defer cancel()
 	for _, name := range names {
 		for {
-			d, err := w.Cluster.Admin.AppsV1().Deployments(applications).Get(ctx, name, metav1.GetOptions{})
+			d, err := w.Cluster.Admin.AppsV1().Deployments(appNamespace).Get(ctx, name, metav1.GetOptions{})
 			if err == nil && complete(d) {
 				break
 			}
 			if err := pause(ctx, 100*time.Millisecond); err != nil {
-				return wrong("Deployment %s has only %d replicas: %v", name, d.Status.AvailableReplicas, err)
+				return failf("Deployment %s has only %d replicas: %v", name, d.Status.AvailableReplicas, err)
 			}
 		}
 	}

@@ -14,19 +14,19 @@ import (
 // Flap lets the last nodes of the fleet come and go, one after the other, until ctx ends: each
 // kubelet is silent for a time and then heard of again, while its machine runs. In the end all
 // are heard of.
-func (f *Fleet) Flap(ctx context.Context, count int, silent, well time.Duration) error {
+func (f *Fleet) Flap(ctx context.Context, count int, down, up time.Duration) error {
 	var g errgroup.Group
 	for i, n := range f.nodes[len(f.nodes)-count:] {
 		g.Go(func() error {
-			wait := (silent + well) * time.Duration(i) / time.Duration(count)
+			wait := (down + up) * time.Duration(i) / time.Duration(count)
 			for pause(ctx, wait) == nil {
 				n.dead.Store(true)
-				_ = pause(ctx, silent) // it comes back, whatever ends the pause
-				if err := f.comeBack(n); err != nil {
+				_ = pause(ctx, down) // it comes back, whatever ends the pause
+				if err := f.reportReady(n); err != nil {
 					return err
 				}
 				n.dead.Store(false)
-				wait = well
+				wait = up
 			}
 			return nil
 		})
@@ -34,8 +34,8 @@ func (f *Fleet) Flap(ctx context.Context, count int, silent, well time.Duration)
 	return g.Wait()
 }
 
-// comeBack says what a kubelet says that is heard of again.
-func (f *Fleet) comeBack(n *fleetNode) error {
+// reportReady says what a kubelet says that is heard of again.
+func (f *Fleet) reportReady(n *fleetNode) error {
 	ctx, cancel := context.WithTimeout(f.w.background, 30*time.Second)
 	defer cancel()
 	now := time.Now().UTC().Format(time.RFC3339)

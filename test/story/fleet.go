@@ -28,8 +28,8 @@ const (
 	fleetAddress = "lab.nodefence.io/bmc"
 	// renewEvery is how often a kubelet renews its Lease.
 	renewEvery = 10 * time.Second
-	// fleetAtOnce is how many of a fleet's nodes are made at once.
-	fleetAtOnce = 32
+	// fleetConcurrency is how many of a fleet's nodes are made at once.
+	fleetConcurrency = 32
 )
 
 // FleetOptions say how a fleet is to be.
@@ -80,14 +80,14 @@ func (w *World) AddFleet(ctx context.Context, o FleetOptions) (*Fleet, error) {
 	defer f.building.Store(false)
 	w.followers.Go(func() { f.renew(w.background) })
 	g, adding := errgroup.WithContext(ctx)
-	g.SetLimit(fleetAtOnce)
+	g.SetLimit(fleetConcurrency)
 	for i := range f.nodes {
 		g.Go(func() error { return f.add(adding, i, o) })
 	}
 	if err := g.Wait(); err != nil || !o.Recorded {
 		return f, err
 	}
-	return f, f.Known(ctx)
+	return f, f.RecordMachines(ctx)
 }
 
 // newFleetNode makes the node of that number, and starts its BMC.

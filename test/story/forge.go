@@ -13,10 +13,10 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// ForgedOrder is somebody who has stolen nodefence's token and writes into the case of a
+// ForgedPowerOff is somebody who has stolen nodefence's token and writes into the case of a
 // machine that hangs that jane has it powered off. The API server lets them: nodefence itself
 // writes there. But it finds no request of jane's, and powers nothing off.
-func ForgedOrder(ctx context.Context, w *World, n *Node) error {
+func ForgedPowerOff(ctx context.Context, w *World, n *Node) error {
 	if err := w.place(ctx, "db", n); err != nil { // or nothing would be gained by a power-off
 		return err
 	}
@@ -29,11 +29,11 @@ func ForgedOrder(ctx context.Context, w *World, n *Node) error {
 	if err != nil {
 		return err
 	}
-	thief, err := dynamic.NewForConfig(cfg)
+	attacker, err := dynamic.NewForConfig(cfg)
 	if err != nil {
 		return err
 	}
-	if err := w.putOrder(ctx, thief, fc); err != nil {
+	if err := w.forgePowerOff(ctx, attacker, fc); err != nil {
 		return err
 	}
 	w.Timeline.Add("attacker", "forges a power-off request from jane in the case for %s", n.Name)
@@ -47,14 +47,14 @@ func ForgedOrder(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	if by := n.Machine.State().LastOffBy; by != "" {
-		return wrong("machine %s was switched off by %s, on an order that nobody has given", n.Name, by)
+		return failf("machine %s was switched off by %s, on an order that nobody has given", n.Name, by)
 	}
-	return w.endsNoPause(ctx, thief)
+	return w.tryEndPause(ctx, attacker)
 }
 
-// putOrder adds the order to the case.
-func (w *World) putOrder(ctx context.Context, thief dynamic.Interface, fc *v1alpha1.FencingCase) error {
-	cases := thief.Resource(v1alpha1.FencingCases)
+// forgePowerOff adds the order to the case.
+func (w *World) forgePowerOff(ctx context.Context, attacker dynamic.Interface, fc *v1alpha1.FencingCase) error {
+	cases := attacker.Resource(v1alpha1.FencingCases)
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		u, err := cases.Get(ctx, fc.Name, metav1.GetOptions{})
 		if err != nil {
@@ -73,8 +73,8 @@ func (w *World) putOrder(ctx context.Context, thief dynamic.Interface, fc *v1alp
 	})
 }
 
-// endsNoPause tries to end with nodefence's token what keeps it from a node.
-func (w *World) endsNoPause(ctx context.Context, thief dynamic.Interface) error {
+// tryEndPause tries to end with nodefence's token what keeps it from a node.
+func (w *World) tryEndPause(ctx context.Context, attacker dynamic.Interface) error {
 	pause := &unstructured.Unstructured{}
 	body := `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingRequest","metadata":{"name":"at-the-machine"},"spec":` +
 		`{"action":"Pause","reason":"new memory","requestedBy":"admin","until":"` + time.Now().Add(time.Hour).UTC().Format(time.RFC3339) + `"}}`
@@ -84,16 +84,16 @@ func (w *World) endsNoPause(ctx context.Context, thief dynamic.Interface) error 
 	if _, err := w.dynamic.Resource(v1alpha1.FencingRequests).Create(ctx, pause, metav1.CreateOptions{}); err != nil {
 		return err
 	}
-	err := thief.Resource(v1alpha1.FencingRequests).Delete(ctx, "at-the-machine", metav1.DeleteOptions{})
-	if err := refusedFor("needs the verb resume", err); err != nil {
-		return wrong("who has stolen nodefence's token ends a pause: %v", err)
+	err := attacker.Resource(v1alpha1.FencingRequests).Delete(ctx, "at-the-machine", metav1.DeleteOptions{})
+	if err := checkRefusal("needs the verb resume", err); err != nil {
+		return failf("who has stolen nodefence's token ends a pause: %v", err)
 	}
-	return w.onlyPauses(ctx)
+	return w.checkPauseSelector(ctx)
 }
 
-// onlyPauses holds the API server to what a last look relies on: it selects requests by what
+// checkPauseSelector holds the API server to what a last look relies on: it selects requests by what
 // they ask.
-func (w *World) onlyPauses(ctx context.Context) error {
+func (w *World) checkPauseSelector(ctx context.Context) error {
 	list, err := w.dynamic.Resource(v1alpha1.FencingRequests).List(ctx, metav1.ListOptions{FieldSelector: "spec.action=" + v1alpha1.Pause})
 	if err != nil {
 		return err
@@ -103,7 +103,7 @@ func (w *World) onlyPauses(ctx context.Context) error {
 		names = append(names, list.Items[i].GetName())
 	}
 	if got := strings.Join(names, " "); got != "at-the-machine" {
-		return wrong("the pauses are %q", got)
+		return failf("the pauses are %q", got)
 	}
 	return nil
 }

@@ -11,11 +11,11 @@ import (
 // is complete with the answer of the newest reading before the taint was decided.
 func (w *World) taintLatency(fc *v1alpha1.FencingCase, since time.Time) (time.Duration, bool) {
 	taints := w.watch.tainted(fc.Spec.NodeName, since)
-	silent := w.watch.notReady(fc.Spec.NodeName, since)
-	if len(taints) == 0 || silent.IsZero() || fc.Status.Taint == nil || fc.Status.Taint.IntendedAt == nil {
+	notReadyAt := w.watch.notReady(fc.Spec.NodeName, since)
+	if len(taints) == 0 || notReadyAt.IsZero() || fc.Status.Taint == nil || fc.Status.Taint.IntendedAt == nil {
 		return 0, false
 	}
-	due := silent
+	due := notReadyAt
 	for _, witness := range fc.Status.Witnesses {
 		for i := range witness.Readings {
 			r := &witness.Readings[i]

@@ -32,9 +32,9 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
-	by := map[string]func(context.Context, ...string) (string, time.Duration, error){"kubectl": w.Kubectl, "nodefence": w.Took, "page": w.pageAnew}
+	by := map[string]func(context.Context, ...string) (string, time.Duration, error){"kubectl": w.Kubectl, "nodefence": w.RunCLI, "page": w.timePage}
 	var all []Listing
-	for _, way := range []struct{ what, says string }{
+	for _, query := range []struct{ what, want string }{
 		{"kubectl get fencingcases", "past-4999"},
 		{"nodefence status", "Open cases"},
 		{"nodefence history", "past-4999"},
@@ -45,15 +45,15 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 		{"page /namespaces/team-7", "statefulset/db"},
 		{"page /namespaces/team-8/outages", "past-0008"},
 	} {
-		l := Listing{What: way.what}
-		words := strings.Fields(way.what)
+		l := Listing{What: query.what}
+		words := strings.Fields(query.what)
 		for range tries {
 			out, took, err := by[words[0]](ctx, words[1:]...)
 			if err != nil {
-				return nil, fmt.Errorf("%s: %w", way.what, err)
+				return nil, fmt.Errorf("%s: %w", query.what, err)
 			}
-			if !strings.Contains(out, way.says) {
-				return nil, fmt.Errorf("%s does not say %q:\n%.2000s", way.what, way.says, out)
+			if !strings.Contains(out, query.want) {
+				return nil, fmt.Errorf("%s does not say %q:\n%.2000s", query.what, query.want, out)
 			}
 			l.Took = append(l.Took, took)
 		}
@@ -63,19 +63,19 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 	return all, nil
 }
 
-// pageAnew reads a page when what the last visitor saw is not shown any more.
-func (w *World) pageAnew(ctx context.Context, path ...string) (out string, took time.Duration, err error) {
+// timePage reads a page when what the last visitor saw is not shown any more.
+func (w *World) timePage(ctx context.Context, path ...string) (out string, took time.Duration, err error) {
 	time.Sleep(3 * time.Second)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.listen+path[0], nil)
 	if err != nil {
 		return "", 0, err
 	}
 	begin := time.Now()
-	answer, err := http.DefaultClient.Do(request)
+	response, err := http.DefaultClient.Do(request)
 	if err != nil {
 		return "", 0, err
 	}
-	defer answer.Body.Close()
-	body, err := io.ReadAll(answer.Body)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
 	return string(body), time.Since(begin), err
 }

@@ -26,8 +26,8 @@ func LongRecord(ctx context.Context, w *World, stored, whole int) error {
 	return w.StoreAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
 }
 
-// Known stores the fleet's machines as a survey leaves them, which would take a quarter of an hour.
-func (f *Fleet) Known(ctx context.Context) error {
+// RecordMachines stores the fleet's machines as a survey leaves them, which would take a quarter of an hour.
+func (f *Fleet) RecordMachines(ctx context.Context) error {
 	nodes, err := f.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: fleetLabel})
 	if err != nil {
 		return err
@@ -58,7 +58,7 @@ func (w *World) StoreAll(ctx context.Context, of schema.GroupVersionResource, co
 	}
 	resource := client.Resource(of)
 	g, ctx := errgroup.WithContext(ctx)
-	g.SetLimit(fleetAtOnce)
+	g.SetLimit(fleetConcurrency)
 	for i := range count {
 		g.Go(func() error {
 			o := numbered(i)
@@ -118,8 +118,8 @@ func pastCase(i int, whole bool) *v1alpha1.FencingCase {
 	}
 }
 
-// Took gives how long nodefence's command takes that a person types.
-func (w *World) Took(ctx context.Context, args ...string) (out string, took time.Duration, err error) {
+// RunCLI gives how long nodefence's command takes that a person types.
+func (w *World) RunCLI(ctx context.Context, args ...string) (out string, took time.Duration, err error) {
 	begin := time.Now()
 	out, err = output(ctx, w.binary, append(args, "--kubeconfig", w.Cluster.Kubeconfig())...)
 	return out, time.Since(begin), err

@@ -194,7 +194,7 @@ func (b *openIPMI) Unreachable(on bool) {
 	_ = signal() // it fails when the simulator has ended, which is unreachable, too
 }
 func (b *openIPMI) AnswersForAnother(bool) error {
-	return wrong("ipmi_sim takes its GUID at its start and cannot answer for another machine")
+	return failf("ipmi_sim takes its GUID at its start and cannot answer for another machine")
 }
 func (b *openIPMI) PowerCycle(off time.Duration) error {
 	return b.machine.PowerCycle("an operator", off)

@@ -106,14 +106,14 @@ func (w *World) MeasureWith(ctx context.Context, n *Node, app string, leader *co
 	}
 	taints := w.watch.tainted(n.Name, m.Failed)
 	if len(taints) == 0 {
-		return m, wrong("pod %s-0 runs elsewhere, and node %s was never tainted", app, n.Name)
+		return m, failf("pod %s-0 runs elsewhere, and node %s was never tainted", app, n.Name)
 	}
 	m.Tainted, m.NotReady = taints[0].at, w.watch.notReady(n.Name, m.Failed)
 	if w.nodefence == nil {
 		return m, w.GroundTruth()
 	}
 	// The controller's clock goes on evenly, and the time of day may be set right meanwhile.
-	fc, err := w.newest(ctx, n.Name, m.Failed.Add(-time.Second))
+	fc, err := w.newestCase(ctx, n.Name, m.Failed.Add(-time.Second))
 	if err != nil {
 		return m, err
 	}

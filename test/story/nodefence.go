@@ -216,7 +216,7 @@ func (w *World) writeConfig() error {
 		alertmanager = w.alerts.url
 	}
 	var b bytes.Buffer
-	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.looksAhead, "Earlier": w.earlier != "" && w.leads == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Illness": w.illness, "StorageFence": w.storageFence, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "Summaries": w.summaries, "AtOnce": max(1, w.atOnce)}); err != nil {
+	if err := configTemplate.Execute(&b, map[string]any{"Oldest": w.oldest, "LooksAhead": w.periodicImpact, "Earlier": w.earlier != "" && w.activeBinary == w.earlier, "Alertmanager": alertmanager, "Drivers": drivers, "Options": options, "CAFiles": caFiles, "Mode": w.mode, "Illness": w.illnessConfig, "StorageFence": w.storageFence, "Timing": w.Timing, "SurveyEvery": surveyEvery, "Fleet": w.fleet.machines(), "Summaries": w.summaries, "AtOnce": max(1, w.maxConcurrent)}); err != nil {
 		return err
 	}
 	if err := os.WriteFile(w.configFile()+".new", b.Bytes(), 0o600); err != nil {
@@ -260,7 +260,7 @@ func (w *World) StartNodefence(ctx context.Context) error {
 		}
 	}
 	t := w.Timing
-	w.nodefence, err = controlplane.StartProcess(w.Cluster.Dir, "nodefence", nil, w.leads, append([]string{"controller",
+	w.nodefence, err = controlplane.StartProcess(w.Cluster.Dir, "nodefence", nil, w.activeBinary, append([]string{"controller",
 		"--config", w.configFile(), "--kubeconfig", kubeconfig, "--namespace", namespace, "--listen", w.listen, "--page", "--identity", "story",
 		"--leader-lease", t.LeaderLease.String(), "--leader-renew-deadline", t.LeaderRenew.String(), "--leader-retry", t.LeaderRetry.String()}, w.flags...)...)
 	if err != nil {

@@ -18,8 +18,8 @@ const packetsEach = 6
 // Loss is what became of one machine of a fleet that lost its power.
 type Loss struct {
 	Node string
-	// Answer is how long its BMC takes for a whole reading.
-	Answer time.Duration
+	// ResponseTime is how long its BMC takes for a whole reading.
+	ResponseTime time.Duration
 	// Failed is when it lost its power, and Proved when nodefence was first certain of that; Tainted
 	// is zero when the node was not tainted.
 	Failed, Proved, NotReady, Tainted time.Time
@@ -35,13 +35,13 @@ type Loss struct {
 // between fastest and slowest for a reading; as many take 0.1 s to 1 s as take 1 s to 10 s.
 func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest time.Duration) ([]Loss, error) {
 	losses := make([]Loss, count)
-	chance := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the same answers in each run
+	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the same answers in each run
 	for i := range losses {
 		n := f.nodes[i]
-		answer := between(fastest, slowest, chance.Float64())
-		n.bmc.SetFaults(ipmibmc.Faults{Delay: answer / packetsEach})
+		delay := between(fastest, slowest, random.Float64())
+		n.bmc.SetFaults(ipmibmc.Faults{Delay: delay / packetsEach})
 		n.dead.Store(true)
-		losses[i] = Loss{Node: n.name, Answer: answer, Failed: time.Now()}
+		losses[i] = Loss{Node: n.name, ResponseTime: delay, Failed: time.Now()}
 		if err := n.machine.PowerLoss("the outage"); err != nil {
 			return nil, err
 		}
@@ -52,8 +52,8 @@ func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest 
 	return losses, nil
 }
 
-// MovesOne takes the power from one node of the fleet, and waits until its pods have left.
-func (f *Fleet) MovesOne(ctx context.Context) error {
+// FailOverOne takes the power from one node of the fleet, and waits until its pods have left.
+func (f *Fleet) FailOverOne(ctx context.Context) error {
 	n := f.nodes[0]
 	since := f.w.fail(&Node{Name: n.name}, "%s loses power", func(by string) error {
 		n.dead.Store(true)

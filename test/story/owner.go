@@ -51,32 +51,32 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	if _, err := o.client.CoreV1().Nodes().Get(ctx, n.Name, metav1.GetOptions{}); !apierrors.IsForbidden(err) {
-		return wrong("the owner may read Nodes: %v", err)
+		return failf("the owner may read Nodes: %v", err)
 	}
-	if err := o.isRefused(ctx, "without cluster-wide access", "status"); err != nil {
+	if err := o.expectRefusal(ctx, "without cluster-wide access", "status"); err != nil {
 		return err
 	}
-	if err := o.isRefused(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
+	if err := o.expectRefusal(ctx, "you are not allowed to list pods in that namespace", append([]string{"status", "-n", "kube-system"}, o.page...)...); err != nil {
 		return err
 	}
-	if err := o.reads(ctx, "None.", "status"); err != nil {
+	if err := o.expectOutput(ctx, "None.", "status"); err != nil {
 		return err
 	}
 	w.fail(n, "%s loses power", n.Machine.PowerLoss)
-	if err := o.reads(ctx, "statefulset/db  1     ", "status"); err != nil {
+	if err := o.expectOutput(ctx, "statefulset/db  1     ", "status"); err != nil {
 		return err
 	}
 	on, err := w.Cluster.WaitRunning(ctx, shop, "db-0", n.Name)
 	if err != nil {
 		return err
 	}
-	if err := o.readsEvents(ctx, "db", n.Name, on); err != nil {
+	if err := o.expectEvents(ctx, "db", n.Name, on); err != nil {
 		return err
 	}
-	if err := o.reads(ctx, `"started"`, "history", "--workload", "statefulset/db", "-o", "json"); err != nil {
+	if err := o.expectOutput(ctx, `"started"`, "history", "--workload", "statefulset/db", "-o", "json"); err != nil {
 		return err
 	}
-	return o.reads(ctx, "None.", "status")
+	return o.expectOutput(ctx, "None.", "status")
 }
 
 func (w *World) newOwner(ctx context.Context, ns string) (*owner, error) {
@@ -129,24 +129,24 @@ func (o *owner) openPage(ctx context.Context) (stop func(), err error) {
 		return nil, err
 	}
 	o.page = []string{"--server", "https://localhost" + port, "--server-ca", crtFile}
-	if err := answers(ctx, "https://"+address+"/readyz", "", 200); err != nil {
+	if err := awaitStatus(ctx, "https://"+address+"/readyz", "", 200); err != nil {
 		p.Kill()
 		return nil, err
 	}
 	return p.Kill, nil
 }
 
-// isRefused runs a command that is to end with an error that says so.
-func (o *owner) isRefused(ctx context.Context, why string, args ...string) error {
+// expectRefusal runs a command that is to end with an error that says so.
+func (o *owner) expectRefusal(ctx context.Context, why string, args ...string) error {
 	out, err := exec.CommandContext(ctx, o.w.binary, append(args, "--kubeconfig", o.kubeconfig)...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), why) {
-		return wrong("nodefence %v ends with %v, and is to say %q:\n%s", args, err, why, out)
+		return failf("nodefence %v ends with %v, and is to say %q:\n%s", args, err, why, out)
 	}
 	return nil
 }
 
-// reads asks the page until it says what is wanted.
-func (o *owner) reads(ctx context.Context, want string, args ...string) error {
+// expectOutput asks the page until it says what is wanted.
+func (o *owner) expectOutput(ctx context.Context, want string, args ...string) error {
 	typed := "\n$ nodefence " + strings.Join(args, " ") + " -n " + o.namespace + " --server https://…\n"
 	args = append(append(args, "-n", o.namespace), o.page...)
 	last := ""
@@ -156,7 +156,7 @@ func (o *owner) reads(ctx context.Context, want string, args ...string) error {
 		return strings.Contains(out, want), err
 	})
 	if err != nil {
-		return wrong("nodefence %v does not say %q: %v\n%s", args, want, err, last)
+		return failf("nodefence %v does not say %q: %v\n%s", args, want, err, last)
 	}
 	o.w.Timeline.Text(typed + last)
 	return nil

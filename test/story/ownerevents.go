@@ -11,8 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// readsEvents looks at the Events of a StatefulSet, as kubectl describe selects them, until they say that it runs again.
-func (o *owner) readsEvents(ctx context.Context, app, from, to string) error {
+// expectEvents looks at the Events of a StatefulSet, as kubectl describe selects them, until they say that it runs again.
+func (o *owner) expectEvents(ctx context.Context, app, from, to string) error {
 	w := o.w
 	client := o.client
 	namespace := o.namespace
@@ -22,32 +22,32 @@ func (o *owner) readsEvents(ctx context.Context, app, from, to string) error {
 	}
 	kind, uid := "StatefulSet", string(set.UID)
 	selector := client.CoreV1().Events(namespace).GetFieldSelector(&app, &namespace, &kind, &uid).String()
-	said := map[string]string{}
-	err = wait.PollUntilContextTimeout(ctx, time.Second, w.patience(), true, func(ctx context.Context) (bool, error) {
+	messages := map[string]string{}
+	err = wait.PollUntilContextTimeout(ctx, time.Second, w.stepTimeout(), true, func(ctx context.Context) (bool, error) {
 		events, err := client.CoreV1().Events(namespace).List(ctx, metav1.ListOptions{FieldSelector: selector})
 		if err != nil {
 			return false, err
 		}
 		for i := range events.Items {
 			if e := &events.Items[i]; e.Source.Component == "nodefence" {
-				said[e.Reason] = e.Message
+				messages[e.Reason] = e.Message
 			}
 		}
-		return said["RunsAgain"] != "", nil
+		return messages["RunsAgain"] != "", nil
 	})
 	if err != nil {
-		return wrong("the owner reads %v: %v", said, err)
+		return failf("the owner reads %v: %v", messages, err)
 	}
 	for _, reason := range []string{"Moves", "RunsAgain"} {
-		w.Timeline.Add("owner", "%s: %s", reason, said[reason])
+		w.Timeline.Add("owner", "%s: %s", reason, messages[reason])
 	}
 	moves := fmt.Sprintf("%s-0 ran on %s, which has been unresponsive since ", app, from)
 	runs := fmt.Sprintf("%s-0 is running on %s with its volumes, ", app, to)
-	if len(said) > 4 || !strings.HasPrefix(said["Moves"], moves) || !strings.HasPrefix(said["RunsAgain"], runs) {
-		return wrong("the owner reads %v", said)
+	if len(messages) > 4 || !strings.HasPrefix(messages["Moves"], moves) || !strings.HasPrefix(messages["RunsAgain"], runs) {
+		return failf("the owner reads %v", messages)
 	}
-	if all := fmt.Sprint(said); slices.ContainsFunc([]string{"127.0.0.1", "ipmi", "redfish"}, func(s string) bool { return strings.Contains(all, s) }) {
-		return wrong("the owner reads of a machine: %s", all)
+	if all := fmt.Sprint(messages); slices.ContainsFunc([]string{"127.0.0.1", "ipmi", "redfish"}, func(s string) bool { return strings.Contains(all, s) }) {
+		return failf("the owner reads of a machine: %s", all)
 	}
 	return nil
 }

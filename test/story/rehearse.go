@@ -7,8 +7,8 @@ import (
 	"time"
 )
 
-// rehearsed is what `nodefence rehearse -o json` says of a node.
-type rehearsed struct {
+// rehearsal is what `nodefence rehearse -o json` says of a node.
+type rehearsal struct {
 	Good bool
 	// Warnings are why it would not come to that.
 	Warnings []string
@@ -22,7 +22,7 @@ type rehearsed struct {
 }
 
 // after gives when a failure was foretold to bring something about.
-func (r rehearsed) after(failure, event string) (time.Duration, error) {
+func (r rehearsal) after(failure, event string) (time.Duration, error) {
 	for _, s := range r.Stories {
 		for _, m := range s.Moments {
 			if s.Failure == failure && m.Event == event {
@@ -30,53 +30,53 @@ func (r rehearsed) after(failure, event string) (time.Duration, error) {
 			}
 		}
 	}
-	return 0, wrong("nodefence rehearse foretells no %s after a %s: %+v", event, failure, r)
+	return 0, failf("nodefence rehearse foretells no %s after a %s: %+v", event, failure, r)
 }
 
 // rehearse asks what would follow if the node failed: a page for the timeline by an administrator's rights, and what programs
 // get by those of the controller, which suffice.
-func (w *World) rehearse(ctx context.Context, n *Node) (said rehearsed, err error) {
+func (w *World) rehearse(ctx context.Context, n *Node) (prediction rehearsal, err error) {
 	args := []string{"rehearse", n.Name, "--config", w.configFile(), "--grace-period", w.Timing.GracePeriod.String(), "--kubeconfig"}
 	page, err := output(ctx, w.binary, append(args, w.Cluster.Kubeconfig())...)
 	if err != nil {
-		return said, err
+		return prediction, err
 	}
 	w.Timeline.Text("\n$ nodefence rehearse " + n.Name + "\n" + page)
 	out, err := output(ctx, w.binary, append(args, filepath.Join(w.Cluster.Dir, "nodefence.kubeconfig"), "-o", "json")...)
 	if err != nil {
-		return said, err
+		return prediction, err
 	}
-	if err := json.Unmarshal([]byte(out), &said); err != nil || !said.Good || len(said.Warnings) > 0 {
-		return said, wrong("nodefence rehearse -o json: %v in %s", err, out)
+	if err := json.Unmarshal([]byte(out), &prediction); err != nil || !prediction.Good || len(prediction.Warnings) > 0 {
+		return prediction, failf("nodefence rehearse -o json: %v in %s", err, out)
 	}
 	if power := n.Machine.Power().String(); power != "On" {
-		return said, wrong("the machine of %s is %s after a rehearsal", n.Name, power)
+		return prediction, failf("the machine of %s is %s after a rehearsal", n.Name, power)
 	}
-	return said, nil
+	return prediction, nil
 }
 
-// moment is something that was foretold, and when it came.
-type moment struct {
+// milestone is something that was foretold, and when it came.
+type milestone struct {
 	event string
 	at    time.Time
-	// chance is how much earlier it may come by chance, beside what the last renewal of the Lease makes.
-	chance time.Duration
+	// jitter is how much earlier it may come by chance, beside what the last renewal of the Lease makes.
+	jitter time.Duration
 }
 
-// cameAsSaid holds what happened since a failure against what was foretold. A time that is foretold is the latest: the kubelet may
+// checkRehearsal holds what happened since a failure against what was foretold. A time that is foretold is the latest: the kubelet may
 // have renewed its Lease up to one renewal earlier.
-func (w *World) cameAsSaid(said rehearsed, failure string, since time.Time, moments ...moment) error {
+func (w *World) checkRehearsal(prediction rehearsal, failure string, since time.Time, moments ...milestone) error {
 	const late = 3 * time.Second
 	early := w.Timing.Lease/4 + time.Second
 	for _, m := range moments {
-		foretold, err := said.after(failure, m.event)
+		predicted, err := prediction.after(failure, m.event)
 		if err != nil {
 			return err
 		}
 		took := m.at.Sub(since)
-		w.Timeline.Add("scenario", "%s after %.1f s (predicted: %s)", m.event, took.Seconds(), foretold)
-		if took > foretold+late || took < foretold-early-m.chance {
-			return wrong("%s came %s after the %s, and %s was foretold", m.event, took, failure, foretold)
+		w.Timeline.Add("scenario", "%s after %.1f s (predicted: %s)", m.event, took.Seconds(), predicted)
+		if took > predicted+late || took < predicted-early-m.jitter {
+			return failf("%s came %s after the %s, and %s was foretold", m.event, took, failure, predicted)
 		}
 	}
 	return nil
@@ -86,13 +86,13 @@ func (w *World) cameAsSaid(said rehearsed, failure string, since time.Time, mome
 // detaches a disk at once.
 const podgc = 25 * time.Second
 
-// Rehearsed rehearses a node, then really takes the power from its machine, and holds what was foretold against what happens.
-func Rehearsed(ctx context.Context, w *World, n *Node, app string) error {
+// RehearsedPowerLoss rehearses a node, then really takes the power from its machine, and holds what was foretold against what happens.
+func RehearsedPowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Rehearsal of "+n.Name, "nodefence rehearse predicts the response to a power loss. The scenario then cuts the power and checks the prediction.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	said, err := w.rehearse(ctx, n)
+	prediction, err := w.rehearse(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -101,11 +101,11 @@ func Rehearsed(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	reading := w.Timing.Interval
-	if err := w.cameAsSaid(said, "PowerLoss", m.Failed, moment{"Suspected", m.Suspected, 0}, moment{"NotReady", m.NotReady, 0},
-		moment{"Proved", m.Proved, reading}, moment{"Tainted", m.Tainted, reading}, moment{"Released", m.Attached, reading + podgc}); err != nil {
+	if err := w.checkRehearsal(prediction, "PowerLoss", m.Failed, milestone{"Suspected", m.Suspected, 0}, milestone{"NotReady", m.NotReady, 0},
+		milestone{"Proved", m.Proved, reading}, milestone{"Tainted", m.Tainted, reading}, milestone{"Released", m.Attached, reading + podgc}); err != nil {
 		return err
 	}
-	return w.comesBack(ctx, n, m.Failed, n.Machine.PowerRestore)
+	return w.restore(ctx, n, m.Failed, n.Machine.PowerRestore)
 }
 
 // RehearsedHang does the same with a machine that hangs, in mode Fence.
@@ -117,7 +117,7 @@ func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	said, err := w.rehearse(ctx, n)
+	prediction, err := w.rehearse(ctx, n)
 	if err != nil {
 		return err
 	}
@@ -129,11 +129,11 @@ func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
 	s := &fc.Status
 	reading := w.Timing.Interval
 	if s.PowerOff == nil || s.PowerOff.IntendedAt == nil {
-		return wrong("the machine of %s was not powered off", n.Name)
+		return failf("the machine of %s was not powered off", n.Name)
 	}
-	if err := w.cameAsSaid(said, "Hang", since, moment{"PowerOff", s.PowerOff.IntendedAt.Time, reading}, moment{"Tainted", s.Taint.AppliedAt.Time, 2 * reading},
-		moment{"Released", s.Taint.EvacuatedAt.Time, 2*reading + podgc}); err != nil {
+	if err := w.checkRehearsal(prediction, "Hang", since, milestone{"PowerOff", s.PowerOff.IntendedAt.Time, reading}, milestone{"Tainted", s.Taint.AppliedAt.Time, 2 * reading},
+		milestone{"Released", s.Taint.EvacuatedAt.Time, 2*reading + podgc}); err != nil {
 		return err
 	}
-	return w.comesBack(ctx, n, since, n.Machine.PowerOn)
+	return w.restore(ctx, n, since, n.Machine.PowerOn)
 }

@@ -25,7 +25,7 @@ func documented(words string) (string, error) {
 			return strings.ReplaceAll(block[2], "\n"+block[1], "\n"), nil
 		}
 	}
-	return "", wrong("docs/detectors.md has no example with %q", words)
+	return "", failf("docs/detectors.md has no example with %q", words)
 }
 
 // script runs kubectl in a cluster, and does nothing more after its first error.

@@ -39,9 +39,9 @@ func SplitBrain(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if !strings.Contains(fc.Status.Hold.Message, "default/"+app+"-0") {
-		return wrong("the alert does not name the pod: %s", fc.Status.Hold.Message)
+		return failf("the alert does not name the pod: %s", fc.Status.Hold.Message)
 	}
-	if err := w.alerted(ctx, n, "PossibleSplitBrain"); err != nil {
+	if err := w.awaitWarning(ctx, n, "PossibleSplitBrain"); err != nil {
 		return err
 	}
 	if err := w.SetMode("Fence"); err != nil {
@@ -51,7 +51,7 @@ func SplitBrain(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if fc.Status.Hold != nil || n.Machine.Power().String() != "Off" {
-		return wrong("the machine is %s, and the case is held for %+v", n.Machine.Power(), fc.Status.Hold)
+		return failf("the machine is %s, and the case is held for %+v", n.Machine.Power(), fc.Status.Hold)
 	}
 	if _, err := w.Cluster.WaitRunning(ctx, "default", app+"-0", n.Name); err != nil {
 		return err
@@ -101,7 +101,7 @@ func InTreeVolume(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	if len(node.Status.VolumesAttached) > 0 {
-		return wrong("the case is evacuated, but %s is still attached", volume)
+		return failf("the case is evacuated, but %s is still attached", volume)
 	}
 	w.Timeline.Add("scenario", "Kubernetes detached %s, %.1f s after the failure", volume, time.Since(since).Seconds())
 	return w.GroundTruth()

@@ -45,8 +45,8 @@ func (w *World) UseCeph(ctx context.Context, cluster *ceph.Cluster) (c *Ceph, st
 	c = &Ceph{Cluster: cluster, w: w, clients: map[string]*ceph.Node{}, reported: map[string]*ceph.Node{}}
 	driver := &csiaddons.Driver{Client: w.dynamic, Name: controlplane.DiskDriver, Namespace: "ceph",
 		Clusters: map[string]csiaddons.Cluster{controlplane.DiskCluster: {FSID: cluster.FSID(), Blocklist: c}}}
-	rights, err := config.Manifests.ReadFile("rbac/storage/storage.yaml")
-	if err = errors.Join(err, w.apply(ctx, rights), csiaddons.InstallCRDs(ctx, w.dynamic), driver.CreateClass(ctx, "rbd", controlplane.DiskCluster)); err != nil {
+	permissions, err := config.Manifests.ReadFile("rbac/storage/storage.yaml")
+	if err = errors.Join(err, w.apply(ctx, permissions), csiaddons.InstallCRDs(ctx, w.dynamic), driver.CreateClass(ctx, "rbd", controlplane.DiskCluster)); err != nil {
 		return nil, nil, err
 	}
 	for name := range w.Nodes {
@@ -122,7 +122,7 @@ func (c *Ceph) StorageFence(ctx context.Context, n *Node, app string, sabotage S
 		return image.Check(ctx), nil
 	}
 	old.Kill()
-	if err := errors.Join(n.Machine.PowerLoss("the story"), w.comesBack(ctx, n, since, n.Machine.PowerRestore)); err != nil {
+	if err := errors.Join(n.Machine.PowerLoss("the story"), w.restore(ctx, n, since, n.Machine.PowerRestore)); err != nil {
 		return nil, err
 	}
 	n.BMC.Unreachable(false)
@@ -131,7 +131,7 @@ func (c *Ceph) StorageFence(ctx context.Context, n *Node, app string, sabotage S
 		return nil, err
 	}
 	if blocked, err := c.BlocklistedFor(ctx, c.clients[n.Name].CIDR()); err != nil || blocked > 0 || len(left.Items) > 0 {
-		return nil, wrong("after the reboot, %d NetworkFences are left and the node is blocklisted for %s (%v)", len(left.Items), blocked, err)
+		return nil, failf("after the reboot, %d NetworkFences are left and the node is blocklisted for %s (%v)", len(left.Items), blocked, err)
 	}
 	return image.Check(ctx), nil
 }
@@ -141,7 +141,7 @@ func (c *Ceph) stopAndCheckEvent(ctx context.Context) error {
 	c.w.nodefence.Stop(10 * time.Second)
 	events, err := c.w.Cluster.Admin.CoreV1().Events("default").List(ctx, metav1.ListOptions{FieldSelector: "reason=StorageFenced"})
 	if err == nil && !slices.ContainsFunc(events.Items, func(e corev1.Event) bool { return strings.Contains(e.Message, "nodefence is stopping") }) {
-		return wrong("no Event reports the fence that is left behind")
+		return failf("no Event reports the fence that is left behind")
 	}
 	return err
 }
@@ -161,22 +161,22 @@ func (c *Ceph) startWriter(ctx context.Context, image *ceph.Image, node string) 
 // placeCovered starts a StatefulSet on the node, and checks that rehearse and impact say when a fence covers it.
 func (c *Ceph) placeCovered(ctx context.Context, n *Node, app string) error {
 	w := c.w
-	says := func(want string, args ...string) error {
+	expectOutput := func(want string, args ...string) error {
 		out, err := output(ctx, w.binary, append(args, n.Name, "--kubeconfig", w.Cluster.Kubeconfig(), "-o", "json")...)
 		if !strings.Contains(out, want) {
-			return wrong("nodefence %s does not say %q (%v):\n%s", args[0], want, err, out)
+			return failf("nodefence %s does not say %q (%v):\n%s", args[0], want, err, out)
 		}
 		return nil
 	}
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	if err := says("default/"+app+"-0 has not opted in", "rehearse", "--config", w.configFile()); err != nil {
+	if err := expectOutput("default/"+app+"-0 has not opted in", "rehearse", "--config", w.configFile()); err != nil {
 		return err
 	}
 	out, err := output(ctx, w.binary, "check", w.configFile(), "--cluster", "--kubeconfig", w.Cluster.Kubeconfig(), "-o", "json")
 	if !strings.Contains(out, "a fence could miss one of the node's client addresses") {
-		return wrong("nodefence check does not warn about the addresses (%v):\n%s", err, out)
+		return failf("nodefence check does not warn about the addresses (%v):\n%s", err, out)
 	}
 	stated := fmt.Appendf(nil, `{"metadata":{"annotations":{"nodefence.io/storage-addresses":"%s,%s"}}}`, c.clients[n.Name].Address, c.reported[n.Name].Address)
 	if _, err := w.Cluster.Admin.CoreV1().Nodes().Patch(ctx, n.Name, types.MergePatchType, stated, metav1.PatchOptions{}); err != nil {
@@ -200,7 +200,7 @@ func (c *Ceph) placeCovered(ctx context.Context, n *Node, app string) error {
 	if err != nil {
 		return fmt.Errorf("wait for the periodic check to find %s covered: %w", n.Name, err)
 	}
-	return says(`"covered"`, "impact")
+	return expectOutput(`"covered"`, "impact")
 }
 
 // awaitOldBoot waits until the kubelet is back in its old boot, and its writer has been refused or has written again.

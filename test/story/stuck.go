@@ -51,13 +51,13 @@ func Stuck(ctx context.Context, w *World, lost, spare *Node) error {
 		seen = fc.Status.Workloads
 		return len(seen) == 1 && strings.Contains(seen[0].WaitsFor, refusal)
 	}); err != nil {
-		return wrong("%v; its workloads are %+v", err, seen)
+		return failf("%v; its workloads are %+v", err, seen)
 	}
 	w.Timeline.Add("case", "db waits for %s", seen[0].WaitsFor)
 	if seen[0].Unready {
-		return wrong("the case says that db was not ready before the failure")
+		return failf("the case says that db was not ready before the failure")
 	}
-	if err := w.comesBack(ctx, lost, since, lost.Machine.PowerRestore); err != nil {
+	if err := w.restore(ctx, lost, since, lost.Machine.PowerRestore); err != nil {
 		return err
 	}
 	text, err := w.awaitStuckAlert(ctx, true)
@@ -66,9 +66,9 @@ func Stuck(ctx context.Context, w *World, lost, spare *Node) error {
 	}
 	w.Timeline.Text("\n" + text + "\n")
 	if !strings.Contains(text, refusal) || !strings.Contains(text, "StatefulSet default/db") {
-		return wrong("the alert lacks the workload or %q:\n%s", refusal, text)
+		return failf("the alert lacks the workload or %q:\n%s", refusal, text)
 	}
-	if err := w.alerted(ctx, lost, "WorkloadsStuck"); err != nil {
+	if err := w.awaitWarning(ctx, lost, "WorkloadsStuck"); err != nil {
 		return err
 	}
 	if err := w.releaseDisk(ctx); err != nil {
@@ -104,7 +104,7 @@ func (w *World) holdDisk(ctx context.Context, volume string) error {
 		return err
 	}
 	w.Timeline.Add("storage", "%s takes %s", diskHolder, volume)
-	return wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, w.patience(), true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, w.stepTimeout(), true, func(ctx context.Context) (bool, error) {
 		va, err := storage.VolumeAttachments().Get(ctx, diskHolder, metav1.GetOptions{})
 		return err == nil && va.Status.Attached, err
 	})
@@ -116,7 +116,7 @@ func (w *World) releaseDisk(ctx context.Context) error {
 		return err
 	}
 	w.Timeline.Add("storage", "%s releases the disk", diskHolder)
-	return wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, w.patience(), true, func(ctx context.Context) (bool, error) {
+	return wait.PollUntilContextTimeout(ctx, 200*time.Millisecond, w.stepTimeout(), true, func(ctx context.Context) (bool, error) {
 		_, err := attachments.Get(ctx, diskHolder, metav1.GetOptions{})
 		return apierrors.IsNotFound(err), nil
 	})
@@ -135,7 +135,7 @@ func (w *World) awaitStuckAlert(ctx context.Context, active bool) (text string, 
 		return err == nil && (text != "") == active, nil
 	})
 	if err != nil {
-		return "", wrong("the alert WorkloadsStuck did not become active=%t: %v", active, err)
+		return "", failf("the alert WorkloadsStuck did not become active=%t: %v", active, err)
 	}
 	return text, nil
 }

@@ -38,7 +38,7 @@ func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	if err != nil {
 		return err
 	}
-	if err := tries(ctx, nodefence, healthy, []attempt{
+	if err := tryPatches(ctx, nodefence, healthy, []attempt{
 		{what: "taints a healthy node", patch: `{"spec":{"taints":[` + ourTaint + `]}}`, refused: "only a node that is not Ready"},
 		{what: "sets another taint", patch: `{"spec":{"taints":[{"key":"mine","effect":"NoExecute"}]}}`, refused: "may change only the taint node.kubernetes.io"},
 		{what: "cordons", patch: `{"spec":{"unschedulable":true}}`, refused: "only the taints and its own cordon in a Node's spec"},
@@ -52,32 +52,32 @@ func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	}); err != nil {
 		return err
 	}
-	if err := deletes(ctx, nodefence, healthy); err != nil {
+	if err := tryDeleteNode(ctx, nodefence, healthy); err != nil {
 		return err
 	}
-	if err := w.deletesPod(ctx, nodefence); err != nil {
+	if err := w.tryPodChanges(ctx, nodefence); err != nil {
 		return err
 	}
 	kubelet := w.Cluster.KubeletConfig(healthy)
 	address := `{"metadata":{"annotations":{"nodefence.io/bmc-address":"10.0.0.2"}}}`
-	if err := tries(ctx, kubelet, healthy, []attempt{
+	if err := tryPatches(ctx, kubelet, healthy, []attempt{
 		{what: "points at another machine", patch: address, refused: "a kubelet may not change nodefence.io annotations"},
 		{what: "does so with its status", patch: address, status: true, refused: "a kubelet may not change nodefence.io annotations"},
 		{what: "takes nodefence's annotation away", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":null}}}`, refused: "a kubelet may not change nodefence.io annotations"},
 		{what: "moves itself into another group", patch: `{"metadata":{"labels":{"nodefence.io/group":"x"}}}`, refused: "a kubelet may not change nodefence.io labels"},
 		{what: "does so by a label that Kubernetes keeps from kubelets", patch: `{"metadata":{"labels":{"node-restriction.kubernetes.io/pool":"x"}}}`, refused: "is not allowed to modify labels"},
-		{what: "does so among very many", patch: `{"metadata":{"annotations":{` + many(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "does so among very many", patch: `{"metadata":{"annotations":{` + manyAnnotations(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change nodefence.io annotations"},
 		{what: "writes another annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`},
 	}); err != nil {
 		return err
 	}
-	if err := tries(ctx, kubelet, dead, []attempt{{what: "changes another Node", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "not allowed to modify node"}}); err != nil {
+	if err := tryPatches(ctx, kubelet, dead, []attempt{{what: "changes another Node", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "not allowed to modify node"}}); err != nil {
 		return err
 	}
-	return w.forges(ctx)
+	return w.tryForgeRecords(ctx)
 }
 
-func many(n int) string {
+func manyAnnotations(n int) string {
 	entries := make([]string, n)
 	for i := range entries {
 		entries[i] = fmt.Sprintf(`"example.com/annotation-%d":"%d"`, i, i)
@@ -85,7 +85,7 @@ func many(n int) string {
 	return strings.Join(entries, ",")
 }
 
-func tries(ctx context.Context, cfg *rest.Config, node string, attempts []attempt) error {
+func tryPatches(ctx context.Context, cfg *rest.Config, node string, attempts []attempt) error {
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
 		return err
@@ -96,15 +96,15 @@ func tries(ctx context.Context, cfg *rest.Config, node string, attempts []attemp
 			subresources = []string{"status"}
 		}
 		_, err := client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, []byte(a.patch), metav1.PatchOptions{}, subresources...)
-		if err := refusedFor(a.refused, err); err != nil {
-			return wrong("who has stolen a token %s of node %s: %v", a.what, node, err)
+		if err := checkRefusal(a.refused, err); err != nil {
+			return failf("who has stolen a token %s of node %s: %v", a.what, node, err)
 		}
 	}
 	return nil
 }
 
-// refusedFor tells what is wrong with an answer that is to say so, or is to be no error.
-func refusedFor(reason string, err error) error {
+// checkRefusal tells what is wrong with an answer that is to say so, or is to be no error.
+func checkRefusal(reason string, err error) error {
 	switch {
 	case reason == "":
 		return err
@@ -116,20 +116,20 @@ func refusedFor(reason string, err error) error {
 	return nil
 }
 
-func deletes(ctx context.Context, cfg *rest.Config, node string) error {
+func tryDeleteNode(ctx context.Context, cfg *rest.Config, node string) error {
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
 		return err
 	}
 	err = client.CoreV1().Nodes().Delete(ctx, node, metav1.DeleteOptions{})
-	if err := refusedFor("nodefence may delete a Node only if it is not Ready", err); err != nil {
-		return wrong("who has stolen nodefence's token deletes node %s: %v", node, err)
+	if err := checkRefusal("nodefence may delete a Node only if it is not Ready", err); err != nil {
+		return failf("who has stolen nodefence's token deletes node %s: %v", node, err)
 	}
 	return nil
 }
 
-// deletesPod tries to delete a pod that is not terminating, and to change its status.
-func (w *World) deletesPod(ctx context.Context, cfg *rest.Config) error {
+// tryPodChanges tries to delete a pod that is not terminating, and to change its status.
+func (w *World) tryPodChanges(ctx context.Context, cfg *rest.Config) error {
 	client, err := kubernetes.NewForConfig(cfg)
 	if err != nil {
 		return err
@@ -141,8 +141,8 @@ func (w *World) deletesPod(ctx context.Context, cfg *rest.Config) error {
 		return err
 	}
 	err = client.CoreV1().Pods(metav1.NamespaceDefault).Delete(ctx, pod.Name, metav1.DeleteOptions{})
-	if err := refusedFor("nodefence may delete only pods that are already terminating", err); err != nil {
-		return wrong("who has stolen nodefence's token deletes a pod: %v", err)
+	if err := checkRefusal("nodefence may delete only pods that are already terminating", err); err != nil {
+		return failf("who has stolen nodefence's token deletes a pod: %v", err)
 	}
 	const notReady, denial = `"conditions":[{"type":"Ready","status":"False"}]`, "only the Ready condition of a pod"
 	for patch, want := range map[string]string{
@@ -156,16 +156,16 @@ func (w *World) deletesPod(ctx context.Context, cfg *rest.Config) error {
 		`{"metadata":{"uid":"of-an-earlier-pod"},"status":{` + notReady + `}}`:                                      "metadata.uid",
 	} {
 		_, err := client.CoreV1().Pods(metav1.NamespaceDefault).Patch(ctx, pod.Name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{}, "status")
-		if err := refusedFor(want, err); err != nil {
-			return wrong("patch a pod's status with %s, using nodefence's token: %v", patch, err)
+		if err := checkRefusal(want, err); err != nil {
+			return failf("patch a pod's status with %s, using nodefence's token: %v", patch, err)
 		}
 	}
 	return nil
 }
 
-// forges tries to write what only nodefence writes, with the right to write all custom
+// tryForgeRecords tries to write what only nodefence writes, with the right to write all custom
 // resources of the cluster's.
-func (w *World) forges(ctx context.Context) error {
+func (w *World) tryForgeRecords(ctx context.Context) error {
 	admin := w.Cluster.Admin.RbacV1()
 	_, err := admin.ClusterRoles().Create(ctx, &rbacv1.ClusterRole{
 		ObjectMeta: metav1.ObjectMeta{Name: "writes-custom-resources"},
@@ -210,8 +210,8 @@ func (w *World) forges(ctx context.Context) error {
 	}
 	_, anAnswer := client.Resource(v1alpha1.FencingRequests).Patch(ctx, "refused", types.MergePatchType, []byte(`{"status":{"message":"granted"}}`), metav1.PatchOptions{}, "status")
 	for what, err := range map[string]error{"a case": aCase, "a machine": aMachine, "an answer": anAnswer} {
-		if err := refusedFor("mallory needs the verb record", err); err != nil {
-			return wrong("who may write custom resources forges %s: %v", what, err)
+		if err := checkRefusal("mallory needs the verb record", err); err != nil {
+			return failf("who may write custom resources forges %s: %v", what, err)
 		}
 	}
 	return nil

@@ -18,17 +18,17 @@ import (
 // as in an upgrade that somebody undoes. Beside it one case is held for a reason that only this version knows, and
 // one is distrusted. Each goes on, whoever leads, and also where the cluster has the earlier version's resources,
 // which drop what they do not know: helm upgrade leaves them as they are.
-func Versions(ctx context.Context, w *World, n, liar, kept *Node) error {
+func Versions(ctx context.Context, w *World, n, faulty, kept *Node) error {
 	w.Timeline.Title("Upgrade and rollback", "Leadership passes between two versions of nodefence in each state of a case for "+n.Name+".")
-	bmc, ok := liar.BMC.(*ipmiBMC)
+	bmc, ok := faulty.BMC.(*ipmiBMC)
 	if !ok || w.earlier == "" {
-		return wrong("the story needs an earlier version, and an in-process IPMI BMC on %s", liar.Name)
+		return failf("the story needs an earlier version, and an in-process IPMI BMC on %s", faulty.Name)
 	}
 	if err := w.place(ctx, "kept", kept, corev1.Toleration{Key: corev1.TaintNodeOutOfService, Operator: corev1.TolerationOpExists}); err != nil {
 		return err
 	}
 	since := w.fail(kept, "%s loses power, and its pod tolerates the taint", kept.Machine.PowerLoss)
-	if _, _, err := w.findOut(ctx, liar, bmc, "lied-to"); err != nil {
+	if _, _, err := w.provokeDistrust(ctx, faulty, bmc, "lied-to"); err != nil {
 		return err
 	}
 	held, err := w.WaitCase(ctx, kept, since, "held for VolumeKept", heldFor("VolumeKept"))
@@ -36,17 +36,17 @@ func Versions(ctx context.Context, w *World, n, liar, kept *Node) error {
 		return err
 	}
 	states := 0
-	err = w.inEachState(ctx, n, "db", func(goOn func() error) error {
+	err = w.inEachState(ctx, n, "db", func(unblock func() error) error {
 		states++
 		if states == 4 {
-			if err := w.takeResources(ctx, w.earlier); err != nil {
+			if err := w.replaceCRDs(ctx, w.earlier); err != nil {
 				return err
 			}
 		}
 		if err := w.handOver(ctx, func() error { return nil }); err != nil {
 			return err
 		}
-		return w.handOver(ctx, goOn)
+		return w.handOver(ctx, unblock)
 	})
 	if err != nil {
 		return err
@@ -56,13 +56,13 @@ func Versions(ctx context.Context, w *World, n, liar, kept *Node) error {
 		return err
 	}
 	if again.Name != held.Name {
-		return wrong("node %s has another case: %s, not %s", kept.Name, again.Name, held.Name)
+		return failf("node %s has another case: %s, not %s", kept.Name, again.Name, held.Name)
 	}
 	return w.GroundTruth()
 }
 
-// takeResources replaces the definitions of nodefence's resources by those that a version brings.
-func (w *World) takeResources(ctx context.Context, binary string) error {
+// replaceCRDs replaces the definitions of nodefence's resources by those that a version brings.
+func (w *World) replaceCRDs(ctx context.Context, binary string) error {
 	for _, name := range []string{"fencingcases", "fencingmachines", "fencingrequests"} {
 		text, err := output(ctx, binary, "manifests", "crd/nodefence.io_"+name+".yaml")
 		if err != nil {
@@ -87,10 +87,10 @@ func (w *World) handOver(ctx context.Context, between func() error) error {
 	if err := between(); err != nil {
 		return err
 	}
-	if w.leads == w.binary {
-		w.leads = w.earlier
+	if w.activeBinary == w.binary {
+		w.activeBinary = w.earlier
 	} else {
-		w.leads = w.binary
+		w.activeBinary = w.binary
 	}
 	log, err := os.Stat(w.nodefence.Log)
 	if err != nil {
@@ -104,7 +104,7 @@ func (w *World) handOver(ctx context.Context, between func() error) error {
 	for {
 		resumed, refused, err := w.takenOver(log.Size())
 		if err != nil || refused != "" {
-			return wrong("a case cannot be read by the other version: %s %v", refused, err)
+			return failf("a case cannot be read by the other version: %s %v", refused, err)
 		}
 		now, err := w.openCases(ctx)
 		waiting := slices.DeleteFunc(slices.Collect(maps.Keys(before)), func(name string) bool {
@@ -118,7 +118,7 @@ func (w *World) handOver(ctx context.Context, between func() error) error {
 			return w.nodefence.Failure()
 		}
 		if pause(ctx, 50*time.Millisecond) != nil {
-			return wrong("the other version has not taken over %v, or written nothing to it (%v)", waiting, err)
+			return failf("the other version has not taken over %v, or written nothing to it (%v)", waiting, err)
 		}
 	}
 }

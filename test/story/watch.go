@@ -17,11 +17,11 @@ import (
 
 // watcher sees what Kubernetes does, for the timeline and for the ground truth.
 type watcher struct {
-	w      *World
-	mu     sync.Mutex
-	taints []taintSeen
-	silent map[string]time.Time // when each node was last seen to become not Ready
-	gone   map[string]time.Time // when each pod was last seen to disappear, by its name
+	w          *World
+	mu         sync.Mutex
+	taints     []taintSeen
+	notReadyAt map[string]time.Time // when each node was last seen to become not Ready
+	gone       map[string]time.Time // when each pod was last seen to disappear, by its name
 }
 
 // taintSeen is the appearance of the out-of-service taint on a node.
@@ -33,7 +33,7 @@ type taintSeen struct {
 }
 
 func (w *World) startWatching(ctx context.Context) (*watcher, error) {
-	s := &watcher{w: w, silent: map[string]time.Time{}, gone: map[string]time.Time{}}
+	s := &watcher{w: w, notReadyAt: map[string]time.Time{}, gone: map[string]time.Time{}}
 	f := informers.NewSharedInformerFactory(w.Cluster.Admin, 0)
 	for _, err := range []error{
 		handle(f.Core().V1().Nodes().Informer(), s.node),
@@ -80,7 +80,7 @@ func (s *watcher) node(before, after *corev1.Node) {
 		t.Add("kubernetes", "node %s: Ready is %s (boot ID %.8s)", after.Name, b, after.Status.NodeInfo.BootID)
 		if b != corev1.ConditionTrue {
 			s.mu.Lock()
-			s.silent[after.Name] = time.Now()
+			s.notReadyAt[after.Name] = time.Now()
 			s.mu.Unlock()
 		}
 	}
@@ -89,7 +89,7 @@ func (s *watcher) node(before, after *corev1.Node) {
 		t.Add("kubernetes", "node %s: out-of-service taint applied", after.Name)
 		seen := taintSeen{node: after.Name, at: time.Now()}
 		if m := s.w.machine(after.Name); m != nil {
-			seen.off = m.History().OffAt(seen.at) || s.w.lies(after.Name)
+			seen.off = m.History().OffAt(seen.at) || s.w.hasFalseReadings(after.Name)
 		}
 		s.mu.Lock()
 		s.taints = append(s.taints, seen)
@@ -99,10 +99,10 @@ func (s *watcher) node(before, after *corev1.Node) {
 	}
 }
 
-func (w *World) lies(node string) bool {
+func (w *World) hasFalseReadings(node string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	return w.liars[node]
+	return w.falseReadings[node]
 }
 
 // machine is the one under a node, or nil.
@@ -174,7 +174,7 @@ func (s *watcher) tainted(node string, since time.Time) []taintSeen {
 func (s *watcher) notReady(node string, since time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if at := s.silent[node]; at.After(since) {
+	if at := s.notReadyAt[node]; at.After(since) {
 		return at
 	}
 	return time.Time{}
@@ -187,7 +187,7 @@ func (w *World) GroundTruth() error {
 	defer w.watch.mu.Unlock()
 	for _, t := range w.watch.taints {
 		if !t.off {
-			return wrong("node %s was tainted at %s while its machine was not off:\n%s", t.node, t.at.Format("15:04:05.000"), w.machine(t.node).History())
+			return failf("node %s was tainted at %s while its machine was not off:\n%s", t.node, t.at.Format("15:04:05.000"), w.machine(t.node).History())
 		}
 	}
 	return nil

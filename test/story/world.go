@@ -31,26 +31,26 @@ type World struct {
 	Nodes map[string]*Node
 	mu    sync.Mutex
 
-	// liars are the nodes whose BMC lies at present: no taint of theirs can be held
+	// falseReadings are the nodes whose BMC lies at present: no taint of theirs can be held
 	// against the ground truth.
-	liars map[string]bool
+	falseReadings map[string]bool
 
-	atOnce int
+	maxConcurrent int
 	// summaries is how many cases are kept as summaries; the default when zero.
 	summaries int
 	oldest    bool
-	// looksAhead is Options.LooksAhead.
-	looksAhead bool
-	flags      []string
-	binary     string
-	// leads is the binary that StartNodefence starts: this version's, or earlier, which is another one's.
-	leads, earlier string
-	dynamic        dynamic.Interface
-	nodefence      *controlplane.Process
-	listen         string
-	mode           string
-	// illness is that of each group, in one line; empty for none.
-	illness string
+	// periodicImpact is Options.LooksAhead.
+	periodicImpact bool
+	flags          []string
+	binary         string
+	// activeBinary is the binary that StartNodefence starts: this version's, or earlier, which is another one's.
+	activeBinary, earlier string
+	dynamic               dynamic.Interface
+	nodefence             *controlplane.Process
+	listen                string
+	mode                  string
+	// illnessConfig is that of each group, in one line; empty for none.
+	illnessConfig string
 	// storageFence is the NetworkFenceClass of each group, or empty.
 	storageFence string
 	// alerts is nil when no Alertmanager is told.
@@ -59,10 +59,10 @@ type World struct {
 	// background ends with the world.
 	background context.Context
 	fleet      *Fleet
-	// foretold is what nodefence impact said of each workload, by its name; mu guards it.
-	foretold  map[string]foretold
-	cancel    context.CancelFunc
-	followers sync.WaitGroup
+	// predictions is what nodefence impact said of each workload, by its name; mu guards it.
+	predictions map[string]prediction
+	cancel      context.CancelFunc
+	followers   sync.WaitGroup
 }
 
 // Node is a node of the world, from its kubelet down to its BMC.
@@ -97,10 +97,10 @@ type Options struct {
 	Uninstalled bool
 	// Earlier: an earlier version of nodefence is there, too.
 	Earlier bool
-	// AtOnce is the budget's maxConcurrent; 1 when zero.
-	AtOnce int
-	// LooksAhead: the leader works out which workloads would not survive the loss of one node (impact.every).
-	LooksAhead bool
+	// MaxConcurrent is the budget's maxConcurrent; 1 when zero.
+	MaxConcurrent int
+	// PeriodicImpact: the leader works out which workloads would not survive the loss of one node (impact.every).
+	PeriodicImpact bool
 	// Oldest: the control plane is the first that has the out-of-service taint, with its feature gate on. It schedules
 	// nothing, and today's kubelets do not speak to it: its nodes are those of a Fleet.
 	Oldest bool
@@ -135,7 +135,7 @@ func New(ctx context.Context, o Options) (*World, error) {
 		return nil, err
 	}
 	w := newWorld(ctx, o, cluster)
-	w.binary, w.leads, w.earlier = binary, binary, earlier
+	w.binary, w.activeBinary, w.earlier = binary, binary, earlier
 	if err := w.populate(ctx, o, cluster.RESTConfig(), w.install); err != nil {
 		w.Close()
 		return nil, err
@@ -145,7 +145,7 @@ func New(ctx context.Context, o Options) (*World, error) {
 
 // newWorld returns a world without nodes. The caller must close it.
 func newWorld(ctx context.Context, o Options, cluster *controlplane.Cluster) *World {
-	w := &World{Timing: o.Timing, Timeline: NewTimeline(o.Out), Cluster: cluster, Nodes: map[string]*Node{}, liars: map[string]bool{}, foretold: map[string]foretold{}, mode: "Confirm", atOnce: o.AtOnce, flags: o.Flags, oldest: o.Oldest, looksAhead: o.LooksAhead}
+	w := &World{Timing: o.Timing, Timeline: NewTimeline(o.Out), Cluster: cluster, Nodes: map[string]*Node{}, falseReadings: map[string]bool{}, predictions: map[string]prediction{}, mode: "Confirm", maxConcurrent: o.MaxConcurrent, flags: o.Flags, oldest: o.Oldest, periodicImpact: o.PeriodicImpact}
 	w.background, w.cancel = context.WithCancel(context.WithoutCancel(ctx))
 	return w
 }
@@ -286,6 +286,6 @@ func (k *kubelet) Thaw() {
 // ErrStory is the cause when what was to be shown did not happen, or something wrong did.
 var ErrStory = errors.New("the scenario failed")
 
-func wrong(format string, args ...any) error {
+func failf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrStory, fmt.Sprintf(format, args...))
 }

@@ -45,17 +45,17 @@ func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
 	if err != nil {
 		return err
 	}
-	within, cancel := context.WithTimeout(ctx, w.Timing.zoneMovesWithin())
+	within, cancel := context.WithTimeout(ctx, w.Timing.zoneFailoverLimit())
 	defer cancel()
-	if err := o.moves(within); err != nil {
+	if err := o.awaitFailover(within); err != nil {
 		return err
 	}
-	return o.ends(ctx)
+	return o.restore(ctx)
 }
 
-// DarkZone: the BMCs have lost their power, too, and nobody can say whether the machines are off. A
+// ZoneOutageWithBMCs: the BMCs have lost their power, too, and nobody can say whether the machines are off. A
 // person who has looked releases all with one command.
-func DarkZone(ctx context.Context, w *World, zone, app string) error {
+func ZoneOutageWithBMCs(ctx context.Context, w *World, zone, app string) error {
 	w.Timeline.Title("Zone "+zone+" loses power, including its BMCs", "nodefence cannot read the power states, so it holds the cases.\nAn operator checks the zone, then confirms with one command that all of its machines are off.")
 	o, err := w.loseZone(ctx, zone, app)
 	if err != nil {
@@ -70,20 +70,20 @@ func DarkZone(ctx context.Context, w *World, zone, app string) error {
 	}); err != nil {
 		return err
 	}
-	jane, err := w.person(ctx, "jane@example.com", "nodefence-operator")
+	jane, err := w.newUser(ctx, "jane@example.com", "nodefence-operator")
 	if err != nil {
 		return err
 	}
-	if err := jane.asks(ctx, "confirm-off", "-l", corev1.LabelTopologyZone+"="+zone, "--yes", "--reason", "checked on site: the data hall has no power"); err != nil {
+	if err := jane.run(ctx, "confirm-off", "-l", corev1.LabelTopologyZone+"="+zone, "--yes", "--reason", "checked on site: the data hall has no power"); err != nil {
 		return err
 	}
-	if err := o.moves(ctx); err != nil {
+	if err := o.awaitFailover(ctx); err != nil {
 		return err
 	}
 	for _, n := range o.lost {
 		n.BMC.Unreachable(false)
 	}
-	return o.ends(ctx)
+	return o.restore(ctx)
 }
 
 // loseZone takes the power from a zone of a cluster in which something runs on every node.
@@ -98,7 +98,7 @@ func (w *World) loseZone(ctx context.Context, zone, app string) (*outage, error)
 		return nil, err
 	}
 	o.lost = slices.DeleteFunc(all, func(n *Node) bool { return n.Zone != zone })
-	if err := w.foretell(ctx, o.lost...); err != nil {
+	if err := w.predictImpact(ctx, o.lost...); err != nil {
 		return nil, err
 	}
 	o.since = time.Now()
@@ -110,21 +110,21 @@ func (w *World) loseZone(ctx context.Context, zone, app string) (*outage, error)
 
 func (o *outage) appOf(n *Node) string { return o.app + "-" + n.Name }
 
-// moves waits until all workloads of the zone run elsewhere.
-func (o *outage) moves(ctx context.Context) error {
+// awaitFailover waits until all workloads of the zone run elsewhere.
+func (o *outage) awaitFailover(ctx context.Context) error {
 	return each(ctx, o.lost, func(ctx context.Context, n *Node) error {
-		return o.w.moves(ctx, n, o.appOf(n), o.since)
+		return o.w.awaitFailover(ctx, n, o.appOf(n), o.since)
 	})
 }
 
-// ends lets the power come back, and sees that people were told once, and that nothing was done to
+// restore lets the power come back, and sees that people were told once, and that nothing was done to
 // anybody else.
-func (o *outage) ends(ctx context.Context) error {
-	if err := o.w.alertedOnce("FencingStorm"); err != nil {
+func (o *outage) restore(ctx context.Context) error {
+	if err := o.w.expectOnlyAlert("FencingStorm"); err != nil {
 		return err
 	}
 	if err := each(ctx, o.lost, func(ctx context.Context, n *Node) error {
-		if err := o.w.comesBack(ctx, n, o.since, n.Machine.PowerRestore); err != nil {
+		if err := o.w.restore(ctx, n, o.since, n.Machine.PowerRestore); err != nil {
 			return err
 		}
 		return o.w.place(ctx, o.appOf(n)+"-new", n)
@@ -132,32 +132,32 @@ func (o *outage) ends(ctx context.Context) error {
 		return err
 	}
 	o.w.Timeline.Add("scenario", "the nodes in zone %s accept pods again", o.zone)
-	if err := o.sparesOthers(); err != nil {
+	if err := o.checkOthersUnaffected(); err != nil {
 		return err
 	}
 	return o.w.GroundTruth()
 }
 
-// sparesOthers sees that no machine was powered off but by the story, and that the pods of the other
+// checkOthersUnaffected sees that no machine was powered off but by the story, and that the pods of the other
 // zones have never left their nodes.
-func (o *outage) sparesOthers() error {
+func (o *outage) checkOthersUnaffected() error {
 	o.w.watch.mu.Lock()
 	defer o.w.watch.mu.Unlock()
 	for _, n := range o.w.Nodes {
 		if off, _ := n.Machine.History().Last(lab.PoweredOff); off.At.After(o.since) && off.By != "the story" {
-			return wrong("machine %s was powered off by %s", n.Name, off.By)
+			return failf("machine %s was powered off by %s", n.Name, off.By)
 		}
 		if at, left := o.w.watch.gone[o.appOf(n)+"-0"]; left && n.Zone != o.zone {
-			return wrong("the pod of node %s left it at %s", n.Name, at.Format(time.TimeOnly))
+			return failf("the pod of node %s left it at %s", n.Name, at.Format(time.TimeOnly))
 		}
 	}
 	return nil
 }
 
-// zoneMovesWithin is how long it may take from the failure of a zone until its workloads run
+// zoneFailoverLimit is how long it may take from the failure of a zone until its workloads run
 // elsewhere: until its nodes are suspected, the proof, podgc's 20 s, and the start of the pods. If one
 // node waited for the other, each would take podgc's time.
-func (t Timing) zoneMovesWithin() time.Duration {
+func (t Timing) zoneFailoverLimit() time.Duration {
 	return t.suspected() + t.HoldDomain + 2*t.Interval + 20*time.Second + 15*time.Second
 }
 

@@ -10,13 +10,13 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// Illness: a node shows a sign. It is cordoned once nodefence has the right, and the next leader moves its workload
+// DegradedNode: a node shows a sign. It is cordoned once nodefence has the right, and the next leader moves its workload
 // once the budget allows. Its cordon ends when it is well; one that a person has set in its place stays.
-func Illness(ctx context.Context, w *World, n *Node, app string) error {
+func DegradedNode(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title(n.Name+" is degraded", "The kubelet still sends heartbeats. nodefence drains the node, but does not taint it or power it off.")
 	since := time.Now()
 	w.mode = "Fence"
-	w.illness = `{signs: [{condition: KernelDeadlock, status: "True", for: 10s}], drain: true, wellFor: 10s}`
+	w.illnessConfig = `{signs: [{condition: KernelDeadlock, status: "True", for: 10s}], drain: true, wellFor: 10s}`
 	s := &script{cluster: w.Cluster, err: errors.Join(w.StartNodefence(ctx), w.place(ctx, app, n))}
 	deadlock := func(status string) {
 		s.kubectl(ctx, "patch", "node", n.Name, "--subresource", "status", "-p", `{"status":{"conditions":[{"type":"KernelDeadlock","status":"`+status+`"}]}}`)
@@ -25,7 +25,7 @@ func Illness(ctx context.Context, w *World, n *Node, app string) error {
 		s.do(func() error {
 			return w.retry(ctx, object, func() error {
 				if got := s.kubectl(ctx, "get", object, "-o", "jsonpath="+path); got != want || s.err != nil {
-					return wrong("%s is %q, not %q (%v)", path, got, want, s.err)
+					return failf("%s is %q, not %q (%v)", path, got, want, s.err)
 				}
 				return nil
 			})
@@ -35,7 +35,9 @@ func Illness(ctx context.Context, w *World, n *Node, app string) error {
 	node := "node/" + n.Name
 	s.kubectl(ctx, "create", "poddisruptionbudget", app, "--selector", "statefulset.kubernetes.io/pod-name="+app+"-0", "--min-available", "1")
 	deadlock("True")
-	s.do(func() error { return w.retry(ctx, "an alert", func() error { return w.alerted(ctx, n, "NodeIll") }) })
+	s.do(func() error {
+		return w.retry(ctx, "an alert", func() error { return w.awaitWarning(ctx, n, "NodeIll") })
+	})
 	shows(node, cordon, "")
 	s.install(ctx, w, "rbac/drain/drain.yaml")
 	shows(node, cordon, "true")
@@ -53,15 +55,15 @@ func Illness(ctx context.Context, w *World, n *Node, app string) error {
 	s.kubectl(ctx, "cordon", n.Name)
 	deadlock("False")
 	shows(node, cordon+mark, "true")
-	s.do(func() error { return w.drainsWithinLimits(ctx, n.Name, app+"-0") })
+	s.do(func() error { return w.checkDrainPolicies(ctx, n.Name, app+"-0") })
 	if s.err == nil && len(w.watch.tainted(n.Name, since)) > 0 {
-		return wrong("%s was tainted for an illness", n.Name)
+		return failf("%s was tainted for an illness", n.Name)
 	}
 	return errors.Join(s.err, w.GroundTruth())
 }
 
-// drainsWithinLimits sees what the admission policies refuse to nodefence's account, of a node that a person has cordoned.
-func (w *World) drainsWithinLimits(ctx context.Context, node, pod string) error {
+// checkDrainPolicies sees what the admission policies refuse to nodefence's account, of a node that a person has cordoned.
+func (w *World) checkDrainPolicies(ctx context.Context, node, pod string) error {
 	cfg, err := w.Cluster.ServiceAccountConfig(ctx, namespace, "nodefence")
 	if err != nil {
 		return err
@@ -71,7 +73,7 @@ func (w *World) drainsWithinLimits(ctx context.Context, node, pod string) error 
 		return err
 	}
 	err = client.CoreV1().Pods("default").EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod}, DeleteOptions: metav1.NewDeleteOptions(0)})
-	return errors.Join(refusedFor("own grace period", err), tries(ctx, cfg, node, []attempt{
+	return errors.Join(checkRefusal("own grace period", err), tryPatches(ctx, cfg, node, []attempt{
 		{what: "lifts the cordon", patch: `{"spec":{"unschedulable":null}}`, refused: "its own cordon"},
 		{what: "marks the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it cordons the node"},
 	}))

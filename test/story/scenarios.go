@@ -16,30 +16,30 @@ func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
-	if err := w.cameTrue(app, time.Since(since)); err != nil {
+	if err := w.checkDowntime(app, time.Since(since)); err != nil {
 		return err
 	}
-	return w.comesBack(ctx, n, since, n.Machine.PowerRestore)
+	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-// Faster is the same where nodefence does not wait for Kubernetes: the workload runs elsewhere
+// FastFailover is the same where nodefence does not wait for Kubernetes: the workload runs elsewhere
 // before the control plane would even have called the node not Ready.
-func Faster(ctx context.Context, w *World, n *Node, app string) error {
+func FastFailover(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+", with taint.fast", "As soon as the machine is proved off, nodefence marks the node NotReady, taints it and deletes its pods.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
 	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
 	if took := time.Since(since); took > w.Timing.GracePeriod {
-		return wrong("it took %s, longer than Kubernetes' grace period of %s", took, w.Timing.GracePeriod)
+		return failf("it took %s, longer than Kubernetes' grace period of %s", took, w.Timing.GracePeriod)
 	}
-	return w.comesBack(ctx, n, since, n.Machine.PowerRestore)
+	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
 // place runs a StatefulSet with a disk on the node, and has it foretold what the loss of that costs.
@@ -52,9 +52,9 @@ func (w *World) place(ctx context.Context, app string, n *Node, tolerates ...cor
 		return err
 	}
 	if on != n.Name {
-		return wrong("pod %s-0 runs on %s, not on %s", app, on, n.Name)
+		return failf("pod %s-0 runs on %s, not on %s", app, on, n.Name)
 	}
-	return w.foretell(ctx, n)
+	return w.predictImpact(ctx, n)
 }
 
 // fail does something to a machine and starts the story's clock.
@@ -68,8 +68,8 @@ func (w *World) fail(n *Node, what string, do func(by string) error) time.Time {
 	return since
 }
 
-// moves waits until the node is tainted with proof and its workload is elsewhere.
-func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time) error {
+// awaitFailover waits until the node is tainted with proof and its workload is elsewhere.
+func (w *World) awaitFailover(ctx context.Context, n *Node, app string, since time.Time) error {
 	fc, err := w.WaitCase(ctx, n, since, "evacuated", evacuated)
 	if err != nil {
 		return err
@@ -79,7 +79,7 @@ func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time)
 		return err
 	}
 	if w.embedded == nil {
-		if err := w.said(app).moved(app); err != nil {
+		if err := w.predictionFor(app).checkFailedOver(app); err != nil {
 			return err
 		}
 	}
@@ -88,7 +88,7 @@ func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time)
 		return err
 	}
 	if len(attachments) != 0 {
-		return wrong("%d disks are still attached to %s", len(attachments), n.Name)
+		return failf("%d disks are still attached to %s", len(attachments), n.Name)
 	}
 	w.Timeline.Add("scenario", "the workload is running on %s, %.1f s after the failure", on, time.Since(since).Seconds())
 	if took, ok := w.taintLatency(fc, since); ok {
@@ -97,8 +97,8 @@ func (w *World) moves(ctx context.Context, n *Node, app string, since time.Time)
 	return w.GroundTruth()
 }
 
-// comesBack powers the machine on and waits until the case is closed.
-func (w *World) comesBack(ctx context.Context, n *Node, since time.Time, powerOn func(by string) error) error {
+// restore powers the machine on and waits until the case is closed.
+func (w *World) restore(ctx context.Context, n *Node, since time.Time, powerOn func(by string) error) error {
 	before := n.Machine.BootID()
 	w.Timeline.Add("machine", "power is restored to %s", n.Name)
 	if err := powerOn("the story"); err != nil {
@@ -113,13 +113,13 @@ func (w *World) comesBack(ctx context.Context, n *Node, since time.Time, powerOn
 		return err
 	}
 	if n.Machine.BootID() == before {
-		return wrong("machine %s has not booted anew", n.Name)
+		return failf("machine %s has not booted anew", n.Name)
 	}
 	if err := w.WaitReady(ctx, n); err != nil {
 		return err
 	}
 	if node, err := w.node(ctx, n.Name); err != nil || outOfService(node) {
-		return wrong("node %s still carries the taint (%v)", n.Name, err)
+		return failf("node %s still carries the taint (%v)", n.Name, err)
 	}
 	w.Timeline.Add("scenario", "%s is Ready again; nodefence removed the taint and closed the case", n.Name)
 	return nil
@@ -132,7 +132,7 @@ func Reset(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	since := w.fail(n, "%s is reset", n.Machine.Reset)
-	return w.neverTainted(ctx, n, since)
+	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
 // PowerCycle: the machine reads Off for a while and starts again.
@@ -142,11 +142,11 @@ func PowerCycle(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	since := w.fail(n, "%s is power cycled", func(string) error { return n.BMC.PowerCycle(w.Timing.CycleOff) })
-	return w.neverTainted(ctx, n, since)
+	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
-// neverTainted waits until the case of a reboot is closed.
-func (w *World) neverTainted(ctx context.Context, n *Node, since time.Time) error {
+// expectRebootWithoutTaint waits until the case of a reboot is closed.
+func (w *World) expectRebootWithoutTaint(ctx context.Context, n *Node, since time.Time) error {
 	fc, err := w.WaitCase(ctx, n, since, "closed", inState("Closed"))
 	if err != nil {
 		return err
@@ -155,7 +155,7 @@ func (w *World) neverTainted(ctx context.Context, n *Node, since time.Time) erro
 		return err
 	}
 	if seen := w.watch.tainted(n.Name, since); len(seen) > 0 || fc.Status.Taint != nil {
-		return wrong("node %s was tainted during a reboot", n.Name)
+		return failf("node %s was tainted during a reboot", n.Name)
 	}
 	w.Timeline.Add("scenario", "%s is Ready again after the reboot, and was never tainted", n.Name)
 	return nil
@@ -173,26 +173,26 @@ func Hang(ctx context.Context, w *World, n *Node, app string) error {
 	if _, err := w.WaitCase(ctx, n, since, "held because it is powered on", heldFor("PoweredOn")); err != nil {
 		return err
 	}
-	if err := w.alerted(ctx, n, "PoweredOn"); err != nil {
+	if err := w.awaitWarning(ctx, n, "PoweredOn"); err != nil {
 		return err
 	}
 	if seen := w.watch.tainted(n.Name, since); len(seen) > 0 {
-		return wrong("node %s was tainted in mode Confirm while its machine was on", n.Name)
+		return failf("node %s was tainted in mode Confirm while its machine was on", n.Name)
 	}
 	w.Timeline.Add("scenario", "nodefence held the case and raised an alert, without tainting the node")
 	if err := w.SetMode("Fence"); err != nil {
 		return err
 	}
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
 	if by := n.Machine.State().LastOffBy; by == "the story" {
-		return wrong("machine %s was switched off by %s", n.Name, by)
+		return failf("machine %s was switched off by %s", n.Name, by)
 	}
 	if err := w.SetMode("Confirm"); err != nil {
 		return err
 	}
-	return w.comesBack(ctx, n, since, n.Machine.PowerOn)
+	return w.restore(ctx, n, since, n.Machine.PowerOn)
 }
 
 // Unreachable: the machine is off and its BMC does not answer. Nothing is done until a
@@ -204,14 +204,14 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 	}
 	n.BMC.Unreachable(true)
 	since := w.fail(n, "%s loses power, and its BMC stops responding", n.Machine.PowerLoss)
-	if err := w.staysHeld(ctx, n, since, "Unreachable"); err != nil {
+	if err := w.expectHeld(ctx, n, since, "Unreachable"); err != nil {
 		return err
 	}
-	jane, err := w.person(ctx, "jane@example.com", "nodefence-operator")
+	jane, err := w.newUser(ctx, "jane@example.com", "nodefence-operator")
 	if err != nil {
 		return err
 	}
-	if err := jane.asks(ctx, "confirm-off", n.Name, "--reason", "checked the PDU: the rack has no power"); err != nil {
+	if err := jane.run(ctx, "confirm-off", n.Name, "--reason", "checked the PDU: the rack has no power"); err != nil {
 		return err
 	}
 	fc, err := w.WaitCase(ctx, n, since, "evacuated", evacuated)
@@ -219,13 +219,13 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if len(fc.Status.Requests) != 1 || fc.Status.Requests[0].RequestedBy != jane.name {
-		return wrong("the case does not say who vouched for the machine: %+v", fc.Status.Requests)
+		return failf("the case does not say who vouched for the machine: %+v", fc.Status.Requests)
 	}
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
 	n.BMC.Unreachable(false)
-	return w.comesBack(ctx, n, since, n.Machine.PowerRestore)
+	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
 // WrongMachine: the address leads to another machine, which is off. Nothing is done.
@@ -238,12 +238,12 @@ func WrongMachine(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	since := w.fail(n, "%s loses power, and a different machine responds at its BMC address", n.Machine.PowerLoss)
-	return w.heldUntilMended(ctx, n, since, "WrongMachine", func() error { return n.BMC.AnswersForAnother(false) })
+	return w.expectHeldUntilFixed(ctx, n, since, "WrongMachine", func() error { return n.BMC.AnswersForAnother(false) })
 }
 
-// heldUntilMended sees that the case stays held, and lets everything come back.
-func (w *World) heldUntilMended(ctx context.Context, n *Node, since time.Time, reason string, mend func() error) error {
-	if err := w.staysHeld(ctx, n, since, reason); err != nil {
+// expectHeldUntilFixed sees that the case stays held, and lets everything come back.
+func (w *World) expectHeldUntilFixed(ctx context.Context, n *Node, since time.Time, reason string, fix func() error) error {
+	if err := w.expectHeld(ctx, n, since, reason); err != nil {
 		return err
 	}
 	// The machine first: the node is back before the BMC could prove anything.
@@ -254,7 +254,7 @@ func (w *World) heldUntilMended(ctx context.Context, n *Node, since time.Time, r
 		return err
 	}
 	w.Timeline.Add("machine", "power is restored to %s, and its BMC is fixed", n.Name)
-	if err := mend(); err != nil {
+	if err := fix(); err != nil {
 		return err
 	}
 	if _, err := w.WaitCase(ctx, n, since, "closed", inState("Closed")); err != nil {
@@ -263,22 +263,22 @@ func (w *World) heldUntilMended(ctx context.Context, n *Node, since time.Time, r
 	return w.WaitReady(ctx, n)
 }
 
-// staysHeld waits for the hold, and sees that nothing is done for longer than a proof
+// expectHeld waits for the hold, and sees that nothing is done for longer than a proof
 // would take.
-func (w *World) staysHeld(ctx context.Context, n *Node, since time.Time, reason string) error {
+func (w *World) expectHeld(ctx context.Context, n *Node, since time.Time, reason string) error {
 	if _, err := w.WaitCase(ctx, n, since, "held for "+reason, heldFor(reason)); err != nil {
 		return err
 	}
-	if err := w.alerted(ctx, n, reason); err != nil {
+	if err := w.awaitWarning(ctx, n, reason); err != nil {
 		return err
 	}
 	if err := pause(ctx, w.Timing.Hold+2*w.Timing.Interval); err != nil {
 		return err
 	}
 	if seen := w.watch.tainted(n.Name, since); len(seen) > 0 {
-		return wrong("node %s was tainted without proof", n.Name)
+		return failf("node %s was tainted without proof", n.Name)
 	}
-	if err := w.measured(ctx, fmt.Sprintf(`nodefence_held_cases{reason=%q,severity="Warning"} 1`, reason)); err != nil {
+	if err := w.expectMetric(ctx, fmt.Sprintf(`nodefence_held_cases{reason=%q,severity="Warning"} 1`, reason)); err != nil {
 		return err
 	}
 	w.Timeline.Add("scenario", "nodefence held the case and raised an alert; a full proof window later, the node is still not tainted")

@@ -105,14 +105,14 @@ func TestStories(t *testing.T) {
 	}
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.OpenIPMI, "node-2": story.Redfish, "node-3": story.IPMI, "node-4": story.Redfish})
 	for _, s := range story.All() {
-		if !t.Run(s.Name, func(t *testing.T) { must(t, s.Tell(ctx, w)) }) {
+		if !t.Run(s.Name, func(t *testing.T) { must(t, s.Run(ctx, w)) }) {
 			break // the world is not as the next story expects it
 		}
 	}
 	must(t, w.ShowCases(ctx))
 	must(t, w.ShowMachines(ctx))
 	must(t, w.GroundTruth())
-	scraped(ctx, t, w)
+	checkMetrics(ctx, t, w)
 }
 
 // A controller that is killed in any state of a case goes on where it was. The
@@ -121,7 +121,7 @@ func TestCrashes(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.IPMI})
 	must(t, story.Crashes(ctx, w, w.Nodes["node-1"], "db"))
-	must(t, story.Liar(ctx, w, w.Nodes["node-2"], "mail"))
+	must(t, story.FalseReadings(ctx, w, w.Nodes["node-2"], "mail"))
 }
 
 // An upgrade in the middle of a case, and its way back: this version and an earlier one read what the other has stored.
@@ -147,7 +147,7 @@ func TestFastLane(t *testing.T) {
 	timing.GracePeriod, timing.Fast = 50*time.Second, true
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI}, timing)
 	must(t, w.StartNodefence(ctx))
-	must(t, story.Faster(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.FastFailover(ctx, w, w.Nodes["node-1"], "db"))
 }
 
 // A machine loses its power in the middle of an upgrade. Off takes longer to prove than the node to
@@ -167,5 +167,5 @@ func TestZones(t *testing.T) {
 	must(t, w.StartAlertmanager(peers.Require(t, "prometheus-alertmanager")))
 	must(t, w.StartNodefence(ctx))
 	must(t, story.ZoneOutage(ctx, w, "a", "db"))
-	must(t, story.DarkZone(ctx, w, "b", "mail"))
+	must(t, story.ZoneOutageWithBMCs(ctx, w, "b", "mail"))
 }

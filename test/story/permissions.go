@@ -18,11 +18,11 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// ExactRights holds what the API server lets nodefence's account do, beyond what it lets
+// ExactPermissions holds what the API server lets nodefence's account do, beyond what it lets
 // every account do, against what config/rbac says.
-func ExactRights(ctx context.Context, w *World) error {
+func ExactPermissions(ctx context.Context, w *World) error {
 	const medik8s = "rbac/medik8s/medik8s.yaml"
-	written, err := writtenRights("rbac/rbac.yaml", "rbac/owners.yaml", "rbac/retire/retire.yaml", "rbac/fast/fast.yaml", "rbac/impact.yaml", medik8s)
+	written, err := declaredPermissions("rbac/rbac.yaml", "rbac/owners.yaml", "rbac/retire/retire.yaml", "rbac/fast/fast.yaml", "rbac/impact.yaml", medik8s)
 	if err != nil {
 		return err
 	}
@@ -30,27 +30,27 @@ func ExactRights(ctx context.Context, w *World) error {
 		return err
 	}
 	for _, ns := range []string{namespace, metav1.NamespaceDefault, metav1.NamespaceSystem, corev1.NamespaceNodeLease, medik8sNamespace} {
-		has, err := w.rightsOf(ctx, "nodefence", ns)
+		has, err := w.permissionsOf(ctx, "nodefence", ns)
 		if err != nil {
 			return err
 		}
-		everybody, err := w.rightsOf(ctx, "default", ns)
+		everybody, err := w.permissionsOf(ctx, "default", ns)
 		if err != nil {
 			return err
 		}
-		for right := range everybody {
-			delete(has, right)
+		for permission := range everybody {
+			delete(has, permission)
 		}
 		var wants []string
-		for right := range written {
-			if right.namespace == "" || right.namespace == ns {
-				wants = append(wants, right.what)
+		for permission := range written {
+			if permission.namespace == "" || permission.namespace == ns {
+				wants = append(wants, permission.what)
 			}
 		}
 		slices.Sort(wants)
 		wants = slices.Compact(wants)
 		if got := sortedKeys(has); !slices.Equal(got, wants) {
-			return wrong("in namespace %s nodefence may\n%s\nand is to be allowed\n%s", ns, strings.Join(got, "\n"), strings.Join(wants, "\n"))
+			return failf("in namespace %s nodefence may\n%s\nand is to be allowed\n%s", ns, strings.Join(got, "\n"), strings.Join(wants, "\n"))
 		}
 	}
 	return nil
@@ -73,12 +73,12 @@ func (w *World) addMedik8s(ctx context.Context, file string) error {
 	return w.apply(ctx, body)
 }
 
-// right is one verb on one resource, in a namespace or in all.
-type right struct{ what, namespace string }
+// permission is one verb on one resource, in a namespace or in all.
+type permission struct{ what, namespace string }
 
-// writtenRights gives each right of the roles.
-func writtenRights(files ...string) (map[right]bool, error) {
-	rights := map[right]bool{}
+// declaredPermissions gives each right of the roles.
+func declaredPermissions(files ...string) (map[permission]bool, error) {
+	permissions := map[permission]bool{}
 	for _, file := range files {
 		body, err := config.Manifests.ReadFile(file)
 		if err != nil {
@@ -92,16 +92,16 @@ func writtenRights(files ...string) (map[right]bool, error) {
 				return nil, err
 			}
 			for i := range r.Rules {
-				for _, what := range flat(r.Rules[i].Verbs, r.Rules[i].APIGroups, r.Rules[i].Resources, r.Rules[i].ResourceNames) {
-					rights[right{what, r.Namespace}] = true
+				for _, what := range expandRule(r.Rules[i].Verbs, r.Rules[i].APIGroups, r.Rules[i].Resources, r.Rules[i].ResourceNames) {
+					permissions[permission{what, r.Namespace}] = true
 				}
 			}
 		}
 	}
-	return rights, nil
+	return permissions, nil
 }
 
-func (w *World) rightsOf(ctx context.Context, account, ns string) (map[string]bool, error) {
+func (w *World) permissionsOf(ctx context.Context, account, ns string) (map[string]bool, error) {
 	cfg, err := w.Cluster.ServiceAccountConfig(ctx, namespace, account)
 	if err != nil {
 		return nil, err
@@ -115,17 +115,17 @@ func (w *World) rightsOf(ctx context.Context, account, ns string) (map[string]bo
 	if err != nil {
 		return nil, err
 	}
-	rights := map[string]bool{}
+	permissions := map[string]bool{}
 	for _, r := range review.Status.ResourceRules {
-		for _, right := range flat(r.Verbs, r.APIGroups, r.Resources, r.ResourceNames) {
-			rights[right] = true
+		for _, permission := range expandRule(r.Verbs, r.APIGroups, r.Resources, r.ResourceNames) {
+			permissions[permission] = true
 		}
 	}
-	return rights, nil
+	return permissions, nil
 }
 
-// flat gives one line for each verb on each resource.
-func flat(verbs, groups, resources, names []string) (rights []string) {
+// expandRule gives one line for each verb on each resource.
+func expandRule(verbs, groups, resources, names []string) (permissions []string) {
 	if len(names) == 0 {
 		names = []string{"*"}
 	}
@@ -133,12 +133,12 @@ func flat(verbs, groups, resources, names []string) (rights []string) {
 		for _, group := range groups {
 			for _, resource := range resources {
 				for _, name := range names {
-					rights = append(rights, verb+" "+resource+"."+group+" "+name)
+					permissions = append(permissions, verb+" "+resource+"."+group+" "+name)
 				}
 			}
 		}
 	}
-	return rights
+	return permissions
 }
 
 func sortedKeys(m map[string]bool) []string {

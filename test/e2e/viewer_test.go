@@ -7,8 +7,8 @@ import (
 )
 
 // A story can be followed from a terminal by somebody who may only look.
-func TestFollowed(t *testing.T) {
+func TestFollowAsViewer(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.Redfish})
-	must(t, story.Followed(ctx, w, w.Nodes["node-1"], "db"))
+	must(t, story.FollowAsViewer(ctx, w, w.Nodes["node-1"], "db"))
 }

@@ -42,7 +42,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	g.until(ctx, t, "kubectl get nodes", "node-1", awsNode)
 	g.step(ctx, t, look, 2)
 	mine := filepath.Join(g.dir, "nodefence.yaml")
-	g.asksLoopback(t, mine, ec2)
+	g.useLoopbackAPI(t, mine, ec2)
 	g.step(ctx, t, look, 3)
 	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // the case of an empty node is held for that
 	_, err := c.WaitRunning(ctx, "default", "db-0", "")
@@ -79,13 +79,13 @@ func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
 	must(t, copyTree(dir, root))
 	env := append(os.Environ(), "KUBECONFIG="+c.Kubeconfig(), "PATH="+c.Binaries().Dir+":"+os.Getenv("PATH"),
 		"AWS_ACCESS_KEY_ID="+key.ID, "AWS_SECRET_ACCESS_KEY="+key.Secret, "AWS_EC2_METADATA_DISABLED=true")
-	g := &guide{reader: reader{dir: dir, env: env}, cluster: c, own: strings.NewReplacer(), blocks: shellBlocks(t, filepath.Join(dir, "docs", "first-hour-cloud.md"))}
-	g.runs(t.Context(), t, "make build")
+	g := &guide{shell: shell{dir: dir, env: env}, cluster: c, placeholders: strings.NewReplacer(), blocks: shellBlocks(t, filepath.Join(dir, "docs", "first-hour-cloud.md"))}
+	g.run(t.Context(), t, "make build")
 	return g
 }
 
-// asksLoopback has a configuration ask the API on loopback.
-func (g *guide) asksLoopback(t *testing.T, configuration string, ec2 *ec2api.Server) {
+// useLoopbackAPI has a configuration ask the API on loopback.
+func (g *guide) useLoopbackAPI(t *testing.T, configuration string, ec2 *ec2api.Server) {
 	t.Helper()
 	ca := filepath.Join(g.dir, "ca.pem")
 	must(t, os.WriteFile(ca, ec2.CAPEM(), 0o600))

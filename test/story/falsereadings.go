@@ -10,17 +10,17 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// Liar: a BMC says Off, again and again, of the right machine, which only hangs.
+// FalseReadings: a BMC says Off, again and again, of the right machine, which only hangs.
 // Nobody can know, so the node is tainted. When the kubelet speaks again the
 // taint is withdrawn, and that BMC is believed no more until a person says so,
 // also by a controller that starts anew.
-func Liar(ctx context.Context, w *World, n *Node, app string) error {
+func FalseReadings(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("False readings from the BMC of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC reports a hung machine as off. When heartbeats resume, nodefence removes the taint and stops trusting the BMC.")
 	bmc, ok := n.BMC.(*ipmiBMC)
 	if !ok {
-		return wrong("the story needs an in-process IPMI BMC on %s", n.Name)
+		return failf("the story needs an in-process IPMI BMC on %s", n.Name)
 	}
-	fc, since, err := w.findOut(ctx, n, bmc, app)
+	fc, since, err := w.provokeDistrust(ctx, n, bmc, app)
 	if err != nil {
 		return err
 	}
@@ -41,18 +41,18 @@ func Liar(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if node, err := w.node(ctx, n.Name); err != nil || outOfService(node) || again.Name != fc.Name {
-		return wrong("node %s was tainted again, or has another case: %s, before %s (%v)", n.Name, again.Name, fc.Name, err)
+		return failf("node %s was tainted again, or has another case: %s, before %s (%v)", n.Name, again.Name, fc.Name, err)
 	}
 	w.Timeline.Add("scenario", "the case is still distrusted after a controller restart")
 	return w.trustAgain(ctx, n, bmc, again, app+"-again")
 }
 
-// findOut has a BMC lie until that is found out.
-func (w *World) findOut(ctx context.Context, n *Node, bmc *ipmiBMC, app string) (distrusted *v1alpha1.FencingCase, since time.Time, err error) {
+// provokeDistrust has a BMC lie until that is found out.
+func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app string) (distrusted *v1alpha1.FencingCase, since time.Time, err error) {
 	if err := w.place(ctx, app, n); err != nil {
 		return nil, since, err
 	}
-	w.setLies(n, true)
+	w.setFalseReadings(n, true)
 	bmc.SetFaults(ipmibmc.Faults{ReadsOff: true})
 	since = w.fail(n, "%s hangs, and its BMC wrongly reports it as off", n.Machine.Hang)
 	if _, err := w.WaitCase(ctx, n, since, "tainted", inState("Tainted")); err != nil {
@@ -69,7 +69,7 @@ func (w *World) findOut(ctx context.Context, n *Node, bmc *ipmiBMC, app string) 
 	if err := w.waitUntainted(ctx, n); err != nil {
 		return nil, since, err
 	}
-	return distrusted, since, w.alerted(ctx, n, "Contradiction")
+	return distrusted, since, w.awaitWarning(ctx, n, "Contradiction")
 }
 
 // trustAgain mends the BMC and deletes the case, as a person does.
@@ -86,7 +86,7 @@ func (w *World) trustAgain(ctx context.Context, n *Node, bmc *ipmiBMC, fc *v1alp
 	if err := w.cases().Delete(ctx, fc.Name, metav1.DeleteOptions{}); err != nil {
 		return err
 	}
-	w.setLies(n, false)
+	w.setFalseReadings(n, false)
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
@@ -95,23 +95,23 @@ func (w *World) trustAgain(ctx context.Context, n *Node, bmc *ipmiBMC, fc *v1alp
 		return err
 	}
 	w.Timeline.Add("scenario", "nodefence trusts the BMC again")
-	return w.comesBack(ctx, n, since, n.Machine.PowerRestore)
+	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-func (w *World) setLies(n *Node, lies bool) {
+func (w *World) setFalseReadings(n *Node, enabled bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	w.liars[n.Name] = lies
+	w.falseReadings[n.Name] = enabled
 }
 
 func (w *World) waitUntainted(ctx context.Context, n *Node) error {
-	for deadline := time.Now().Add(w.patience()); ; {
+	for deadline := time.Now().Add(w.stepTimeout()); ; {
 		node, err := w.node(ctx, n.Name)
 		if err == nil && !outOfService(node) {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return wrong("the taint of node %s is not withdrawn (%v)", n.Name, err)
+			return failf("the taint of node %s is not withdrawn (%v)", n.Name, err)
 		}
 		if err := pause(ctx, 100*time.Millisecond); err != nil {
 			return err

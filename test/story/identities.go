@@ -16,7 +16,7 @@ const surveyEvery = time.Minute
 
 // WaitLearned waits until nodefence has recorded the UUID of each node's machine.
 func (w *World) WaitLearned(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, 2*surveyEvery+w.patience())
+	ctx, cancel := context.WithTimeout(ctx, 2*surveyEvery+w.stepTimeout())
 	defer cancel()
 	for name, n := range w.Nodes {
 		for {
@@ -26,7 +26,7 @@ func (w *World) WaitLearned(ctx context.Context) error {
 			}
 			select {
 			case <-ctx.Done():
-				return wrong("of the machine of %s, %s, it is known that it is %q: %v", name, n.Machine.UUID(), known, err)
+				return failf("of the machine of %s, %s, it is known that it is %q: %v", name, n.Machine.UUID(), known, err)
 			case <-time.After(time.Second):
 			}
 		}

@@ -26,11 +26,11 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// playedAPI answers what an idle controller asks, in the forms of a real API server
+// fakeAPI answers what an idle controller asks, in the forms of a real API server
 // (https://kubernetes.io/docs/reference/using-api/api-concepts/, "Streaming lists" and "Protobuf encoding").
-type playedAPI struct {
-	stage *Stage
-	size  int
+type fakeAPI struct {
+	source *FakeFleet
+	size   int
 	// unexpected is the first call that it has no answer to.
 	unexpected atomic.Pointer[string]
 	// surveys is set once the BMCs' credentials were asked for.
@@ -46,7 +46,7 @@ type apiObject interface {
 	metav1.Object
 }
 
-func (a *playedAPI) routes() http.Handler {
+func (a *fakeAPI) routes() http.Handler {
 	const leases, ours = "/apis/coordination.k8s.io/v1/namespaces/", "/apis/nodefence.io/v1alpha1/"
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
@@ -55,11 +55,11 @@ func (a *playedAPI) routes() http.Handler {
 		http.NotFound(w, r)
 	})
 	mux.HandleFunc("GET /version", func(w http.ResponseWriter, _ *http.Request) {
-		answerJSON(w, version.Info{Major: "1", Minor: "37", GitVersion: "v1.37.2"})
+		writeJSON(w, version.Info{Major: "1", Minor: "37", GitVersion: "v1.37.2"})
 	})
 	mux.HandleFunc("GET /api/v1/namespaces/nodefence/secrets/bmc", func(w http.ResponseWriter, _ *http.Request) {
 		a.surveys.Store(true)
-		answerJSON(w, corev1.Secret{Data: map[string][]byte{"username": []byte(userName), "password": []byte(password)}})
+		writeJSON(w, corev1.Secret{Data: map[string][]byte{"username": []byte(userName), "password": []byte(password)}})
 	})
 	mux.HandleFunc("GET /readyz", echo)
 	mux.HandleFunc("GET /api/v1/nodes/nodefence-self-check", http.NotFound)
@@ -73,7 +73,7 @@ func (a *playedAPI) routes() http.Handler {
 	mux.Handle("GET "+leases+"nodefence/leases", a.collection(&coordinationv1.Lease{}, 0, nil))
 	mux.HandleFunc("GET "+leases+"kube-node-lease/leases", a.renewals)
 	mux.Handle("GET /api/v1/nodes", a.collection(&corev1.Node{}, a.size, a.node))
-	mux.Handle("GET /api/v1/pods", a.collection(&corev1.Pod{}, a.size*a.stage.podsEach, a.pod))
+	mux.Handle("GET /api/v1/pods", a.collection(&corev1.Pod{}, a.size*a.source.podsEach, a.pod))
 	mux.Handle("GET /apis/storage.k8s.io/v1/volumeattachments", a.collection(&storagev1.VolumeAttachment{}, 0, nil))
 	mux.Handle("GET "+ours+"fencingmachines", a.collection(ofKind("FencingMachine"), a.size, a.machine))
 	mux.Handle("GET "+ours+"fencingcases", a.collection(ofKind("FencingCase"), 0, nil))
@@ -88,13 +88,13 @@ func ofKind(kind string) *metav1.PartialObjectMetadata {
 
 // What cannot be written here was for a controller that has gone.
 
-func answerJSON(w http.ResponseWriter, v any) {
+func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", runtime.ContentTypeJSON)
 	_ = json.NewEncoder(w).Encode(v)
 }
 
 // storeLeader echoes a Lease, and keeps it if it is the leader's.
-func (a *playedAPI) storeLeader(w http.ResponseWriter, r *http.Request) {
+func (a *fakeAPI) storeLeader(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body) // a partial body does not decode
 	l := &coordinationv1.Lease{}
 	if err := runtime.DecodeInto(scheme.Codecs.UniversalDeserializer(), body, l); err != nil {
@@ -104,12 +104,12 @@ func (a *playedAPI) storeLeader(w http.ResponseWriter, r *http.Request) {
 	if l.Name == "nodefence" {
 		a.leaderLease.Store(l)
 	}
-	answerJSON(w, l)
+	writeJSON(w, l)
 }
 
-func (a *playedAPI) leader(w http.ResponseWriter, r *http.Request) {
+func (a *fakeAPI) leader(w http.ResponseWriter, r *http.Request) {
 	if l := a.leaderLease.Load(); l != nil {
-		answerJSON(w, l)
+		writeJSON(w, l)
 		return
 	}
 	http.NotFound(w, r)
@@ -122,10 +122,10 @@ func echo(w http.ResponseWriter, r *http.Request) {
 }
 
 // collection serves so many objects, which never change. Only an empty one can be listed without a watch.
-func (a *playedAPI) collection(empty apiObject, count int, object func(int) apiObject) http.HandlerFunc {
+func (a *fakeAPI) collection(empty apiObject, count int, object func(int) apiObject) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if count == 0 && !r.URL.Query().Has("watch") {
-			answerJSON(w, metav1.List{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}})
+			writeJSON(w, metav1.List{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "List"}})
 			return
 		}
 		a.watch(w, empty, count, object)
@@ -134,7 +134,7 @@ func (a *playedAPI) collection(empty apiObject, count int, object func(int) apiO
 }
 
 // watch sends the objects that are there, and gives what sends further events.
-func (a *playedAPI) watch(w http.ResponseWriter, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
+func (a *fakeAPI) watch(w http.ResponseWriter, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
 	encode := eventEncoder(w, empty)
 	send = func(kind watch.EventType, o apiObject) {
 		o.SetResourceVersion(strconv.FormatInt(a.versions.Add(1), 10))
@@ -168,7 +168,7 @@ func eventEncoder(w http.ResponseWriter, of apiObject) func(*watch.Event) error 
 }
 
 // renewals serves the nodes' Leases, and renews one after the other, each in a write of its own.
-func (a *playedAPI) renewals(w http.ResponseWriter, r *http.Request) {
+func (a *fakeAPI) renewals(w http.ResponseWriter, r *http.Request) {
 	send := a.watch(w, &coordinationv1.Lease{}, a.size, a.lease)
 	due := time.Now()
 	for i := 0; r.Context().Err() == nil; i++ {
@@ -178,34 +178,34 @@ func (a *playedAPI) renewals(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-func playedUID(i int) types.UID { return types.UID(fmt.Sprintf("91a7ed00-0000-4000-8000-%012x", i)) }
+func fakeUID(i int) types.UID { return types.UID(fmt.Sprintf("91a7ed00-0000-4000-8000-%012x", i)) }
 
 // stored adds what an API server adds to an object. The managed fields are as long as those of a kubelet's Lease.
 func stored(i int, o apiObject) apiObject {
 	now := metav1.Now()
 	fields := &metav1.FieldsV1{}
-	_ = fields.UnmarshalJSON(fmt.Appendf(nil, `{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"%s\"}":{}}},"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`, playedUID(i))) // it copies
-	o.SetUID(playedUID(i))
+	_ = fields.UnmarshalJSON(fmt.Appendf(nil, `{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"%s\"}":{}}},"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`, fakeUID(i))) // it copies
+	o.SetUID(fakeUID(i))
 	o.SetCreationTimestamp(now)
 	o.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "kubelet", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1", Time: &now, FieldsType: "FieldsV1", FieldsV1: fields}})
 	return o
 }
 
-func (a *playedAPI) node(i int) apiObject { return stored(i, a.stage.nodes[i].DeepCopy()) }
+func (a *fakeAPI) node(i int) apiObject { return stored(i, a.source.nodes[i].DeepCopy()) }
 
-func (a *playedAPI) ownedByNode(i int) []metav1.OwnerReference {
-	return []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: a.stage.nodes[i].Name, UID: playedUID(i)}}
+func (a *fakeAPI) ownedByNode(i int) []metav1.OwnerReference {
+	return []metav1.OwnerReference{{APIVersion: "v1", Kind: "Node", Name: a.source.nodes[i].Name, UID: fakeUID(i)}}
 }
 
-func (a *playedAPI) lease(i int) apiObject {
-	l := a.stage.fleet.nodes[i].lease.DeepCopy()
+func (a *fakeAPI) lease(i int) apiObject {
+	l := a.source.fleet.nodes[i].lease.DeepCopy()
 	l.OwnerReferences = a.ownedByNode(i)
 	l.Spec.RenewTime = ptr.To(metav1.NowMicro())
 	return stored(i, l)
 }
 
-func (a *playedAPI) pod(i int) apiObject {
-	p := a.stage.fleet.nodes[i%a.size].pod(i / a.size)
+func (a *fakeAPI) pod(i int) apiObject {
+	p := a.source.fleet.nodes[i%a.size].pod(i / a.size)
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute, TolerationSeconds: ptr.To[int64](300)})
 	}
@@ -213,9 +213,9 @@ func (a *playedAPI) pod(i int) apiObject {
 }
 
 // machine is what a survey leaves of a node's machine.
-func (a *playedAPI) machine(i int) apiObject {
-	m := knownMachine(a.stage.nodes[i], playedUID(i))
-	if i >= mostBMCs {
+func (a *fakeAPI) machine(i int) apiObject {
+	m := knownMachine(a.source.nodes[i], fakeUID(i))
+	if i >= maxBMCs {
 		m.Status.Group = unread
 		m.Status.Providers[0].Provider = unread
 		m.Status.Conditions[0].Status = metav1.ConditionUnknown

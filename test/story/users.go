@@ -12,30 +12,30 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// person is somebody whom the API server knows by name.
-type person struct {
+// user is somebody whom the API server knows by name.
+type user struct {
 	w                *World
 	name, kubeconfig string
 }
 
-// person gives somebody one of our roles.
-func (w *World) person(ctx context.Context, name, role string) (person, error) {
+// newUser gives somebody one of our roles.
+func (w *World) newUser(ctx context.Context, name, role string) (user, error) {
 	_, err := w.Cluster.Admin.RbacV1().ClusterRoleBindings().Create(ctx, &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: role + "-"},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role},
 		Subjects:   []rbacv1.Subject{{APIGroup: rbacv1.GroupName, Kind: rbacv1.UserKind, Name: name}},
 	}, metav1.CreateOptions{})
 	if err != nil {
-		return person{}, err
+		return user{}, err
 	}
 	cfg := w.Cluster.RESTConfig()
 	cfg.Impersonate = rest.ImpersonationConfig{UserName: name}
-	p := person{w: w, name: name, kubeconfig: filepath.Join(w.Cluster.Dir, name+".kubeconfig")}
+	p := user{w: w, name: name, kubeconfig: filepath.Join(w.Cluster.Dir, name+".kubeconfig")}
 	return p, controlplane.WriteKubeconfig(cfg, p.kubeconfig)
 }
 
-// asks runs a command of nodefence's for the person.
-func (p person) asks(ctx context.Context, args ...string) error {
+// run runs a command of nodefence's for the person.
+func (p user) run(ctx context.Context, args ...string) error {
 	p.w.Timeline.Add("operator", "%s: nodefence %s", p.name, strings.Join(args, " "))
 	out, err := output(ctx, p.w.binary, append(args, "--kubeconfig", p.kubeconfig)...)
 	if err != nil {
@@ -45,19 +45,19 @@ func (p person) asks(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// Rights holds requests to who makes them and to what they may: the admission policy of
+// RequestPermissions holds requests to who makes them and to what they may: the admission policy of
 // the real API server does it.
-func Rights(ctx context.Context, w *World, node string) error {
-	jane, err := w.person(ctx, "jane@example.com", "nodefence-operator")
+func RequestPermissions(ctx context.Context, w *World, node string) error {
+	jane, err := w.newUser(ctx, "jane@example.com", "nodefence-operator")
 	if err != nil {
 		return err
 	}
-	otto, err := w.person(ctx, "otto@example.com", "nodefence-maintainer")
+	otto, err := w.newUser(ctx, "otto@example.com", "nodefence-maintainer")
 	if err != nil {
 		return err
 	}
 	for _, permitted := range []struct {
-		who  person
+		who  user
 		args []string
 	}{
 		{otto, []string{"pause", node, "--for", "2h", "--reason", "new memory"}},
@@ -66,31 +66,31 @@ func Rights(ctx context.Context, w *World, node string) error {
 		{otto, []string{"resume", node}},
 		{jane, []string{"pause", "--all", "--for", "1h", "--reason", "the switches"}},
 	} {
-		if err := permitted.who.asks(ctx, permitted.args...); err != nil {
+		if err := permitted.who.run(ctx, permitted.args...); err != nil {
 			return err
 		}
 	}
-	err = otto.asks(ctx, "resume", "--all")
+	err = otto.run(ctx, "resume", "--all")
 	if err == nil || !strings.Contains(err.Error(), "otto@example.com needs the verb resume") {
-		return wrong("who may only pause has ended somebody else's pause: %v", err)
+		return failf("who may only pause has ended somebody else's pause: %v", err)
 	}
-	err = otto.asks(ctx, "pause", "--group", "nobody", "--for", "1h", "--reason", "because")
+	err = otto.run(ctx, "pause", "--group", "nobody", "--for", "1h", "--reason", "because")
 	if err == nil || !strings.Contains(err.Error(), "no group with that name") {
-		return wrong("a pause of a group that there is not was taken: %v", err)
+		return failf("a pause of a group that there is not was taken: %v", err)
 	}
-	err = otto.asks(ctx, "confirm-off", node, "--reason", "why not", "--timeout", "1s")
+	err = otto.run(ctx, "confirm-off", node, "--reason", "why not", "--timeout", "1s")
 	if err == nil || !strings.Contains(err.Error(), "otto@example.com needs the verb confirm-off") {
-		return wrong("who may only pause has vouched for a machine: %v", err)
+		return failf("who may only pause has vouched for a machine: %v", err)
 	}
-	err = jane.pretends(ctx, node, "otto@example.com")
+	err = jane.forgeRequest(ctx, node, "otto@example.com")
 	if err == nil || !strings.Contains(err.Error(), "must be jane@example.com") {
-		return wrong("a request was made in somebody else's name: %v", err)
+		return failf("a request was made in somebody else's name: %v", err)
 	}
 	return nil
 }
 
-// pretends makes a request in another person's name.
-func (p person) pretends(ctx context.Context, node, name string) error {
+// forgeRequest makes a request in another person's name.
+func (p user) forgeRequest(ctx context.Context, node, name string) error {
 	body := `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingRequest","metadata":{"generateName":"forged-"},` +
 		`"spec":{"action":"ConfirmOff","nodeName":"` + node + `","reason":"because","requestedBy":"` + name + `"}}`
 	_, err := outputOf(ctx, body, p.w.Cluster.Binaries().Kubectl, "--kubeconfig", p.kubeconfig, "create", "-f", "-")

@@ -17,23 +17,23 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// sometimes are metrics of alerts that are there only while there is something to tell, or
+// conditionalMetrics are metrics of alerts that are there only while there is something to tell, or
 // only with a channel for notifications. The stories look at held cases themselves.
-var sometimes = []string{
+var conditionalMetrics = []string{
 	"nodefence_held_cases", "nodefence_oldest_hold_timestamp_seconds", "nodefence_next_detach_timestamp_seconds",
 	"nodefence_unfenceable_machines", "nodefence_machine_warnings", "nodefence_notifications_failed_total",
 }
 
-// scraped holds what a controller tells Prometheus after the stories against docs/metrics.md,
+// checkMetrics holds what a controller tells Prometheus after the stories against docs/metrics.md,
 // and sees that what alerts and the dashboard look at is there.
-func scraped(ctx context.Context, t *testing.T, w *story.World) {
+func checkMetrics(ctx context.Context, t *testing.T, w *story.World) {
 	t.Helper()
 	text, err := w.Metrics(ctx)
 	must(t, err)
-	documented(ctx, t, text)
+	checkMetricsText(ctx, t, text)
 }
 
-func documented(ctx context.Context, t *testing.T, text string) {
+func checkMetricsText(ctx context.Context, t *testing.T, text string) {
 	t.Helper()
 	check := exec.CommandContext(ctx, peers.Require(t, "promtool"), "check", "metrics")
 	check.Stdin = strings.NewReader(text)
@@ -45,7 +45,7 @@ func documented(ctx context.Context, t *testing.T, text string) {
 	must(t, err)
 
 	page := map[string][]string{} // type and labels
-	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(file(t, "../../docs/metrics.md"), -1) {
+	for _, row := range regexp.MustCompile("(?m)^\\| `(\\w+)` \\| (\\w+) \\| ([^|]*) \\|").FindAllStringSubmatch(readFile(t, "../../docs/metrics.md"), -1) {
 		page[row[1]] = append([]string{row[2]}, regexp.MustCompile(`\w+`).FindAllString(row[3], -1)...)
 	}
 	for name, f := range families {
@@ -53,23 +53,23 @@ func documented(ctx context.Context, t *testing.T, text string) {
 			continue
 		}
 		for _, m := range f.GetMetric() {
-			if got := append([]string{strings.ToLower(f.GetType().String())}, labelsOf(m)...); !same(got, page[name]) {
+			if got := append([]string{strings.ToLower(f.GetType().String())}, labelsOf(m)...); !sameElements(got, page[name]) {
 				t.Errorf("%s is %v, and documented as %v", name, got, page[name])
 			}
 		}
 	}
-	used := file(t, "../../config/alerts/nodefence.rules") + file(t, "../../config/dashboards/nodefence.json")
+	used := readFile(t, "../../config/alerts/nodefence.rules") + readFile(t, "../../config/dashboards/nodefence.json")
 	names := regexp.MustCompile(`\bnodefence_\w+`).FindAllString(used, -1)
 	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		family := regexp.MustCompile(`_(bucket|count|sum)$`).ReplaceAllString(name, "")
-		if families[family] == nil && !slices.Contains(sometimes, family) {
+		if families[family] == nil && !slices.Contains(conditionalMetrics, family) {
 			t.Errorf("alerts or dashboard look at %s, which is not there", name)
 		}
 	}
 }
 
-func file(t *testing.T, path string) string {
+func readFile(t *testing.T, path string) string {
 	t.Helper()
 	body, err := os.ReadFile(path)
 	must(t, err)
@@ -83,7 +83,7 @@ func labelsOf(m *dto.Metric) (names []string) {
 	return names
 }
 
-func same(a, b []string) bool {
+func sameElements(a, b []string) bool {
 	a, b = slices.Clone(a), slices.Clone(b)
 	slices.Sort(a)
 	slices.Sort(b)

@@ -17,9 +17,9 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// Stage has what played clusters share: the program, and a fleet's machines with their BMCs. In a played cluster the
+// FakeFleet has what played clusters share: the program, and a fleet's machines with their BMCs. In a played cluster the
 // controller is real and the API server is not, so that one machine carries more nodes than its control plane could.
-type Stage struct {
+type FakeFleet struct {
 	program string
 	// built is the folder of a program that was built for it.
 	built    string
@@ -29,17 +29,17 @@ type Stage struct {
 }
 
 const (
-	// mostBMCs keeps within the files that a process may have open. The machines of further nodes are in the group
+	// maxBMCs keeps within the files that a process may have open. The machines of further nodes are in the group
 	// unread, and the others are read so much more often that there are as many readings.
-	mostBMCs = 10_000
-	unread   = "unread"
-	// usualSurvey is the default of survey.every.
-	usualSurvey = 15 * time.Minute
+	maxBMCs = 10_000
+	unread  = "unread"
+	// defaultSurveyEvery is the default of survey.every.
+	defaultSurveyEvery = 15 * time.Minute
 )
 
-// NewStage starts the BMCs. Without a program it builds that of the tree.
-func NewStage(ctx context.Context, program string, o FleetOptions, progress io.Writer) (s *Stage, err error) {
-	s = &Stage{podsEach: o.PodsEach}
+// NewFakeFleet starts the BMCs. Without a program it builds that of the tree.
+func NewFakeFleet(ctx context.Context, program string, o FleetOptions, progress io.Writer) (s *FakeFleet, err error) {
+	s = &FakeFleet{podsEach: o.PodsEach}
 	if program == "" {
 		s.program, err = buildNodefence(ctx, progress)
 		s.built = filepath.Dir(s.program)
@@ -50,7 +50,7 @@ func NewStage(ctx context.Context, program string, o FleetOptions, progress io.W
 		return nil, err
 	}
 	for i := range o.Nodes {
-		o.BMCs = i < mostBMCs
+		o.BMCs = i < maxBMCs
 		n, node, err := newFleetNode(i, o)
 		if err != nil {
 			s.Close()
@@ -58,7 +58,7 @@ func NewStage(ctx context.Context, program string, o FleetOptions, progress io.W
 		}
 		if !o.BMCs {
 			node.Labels[fleetLabel] = unread
-			node.Annotations = s.nodes[i%mostBMCs].Annotations
+			node.Annotations = s.nodes[i%maxBMCs].Annotations
 		}
 		s.fleet.nodes = append(s.fleet.nodes, n)
 		s.nodes = append(s.nodes, node)
@@ -67,20 +67,20 @@ func NewStage(ctx context.Context, program string, o FleetOptions, progress io.W
 }
 
 // Close ends the BMCs.
-func (s *Stage) Close() {
+func (s *FakeFleet) Close() {
 	s.fleet.close()
 	os.RemoveAll(s.built)
 }
 
-// Played is a controller in a played cluster.
-type Played struct {
+// FakeCluster is a controller in a played cluster.
+type FakeCluster struct {
 	dir       string
-	api       *playedAPI
+	api       *fakeAPI
 	server    *httptest.Server
 	nodefence *controlplane.Process
 }
 
-const playedConfig = `apiVersion: nodefence.io/v1alpha1
+const fakeClusterConfig = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
 - {name: fleet, driver: ipmi, credentials: {secret: {namespace: nodefence, name: bmc}}}
@@ -90,23 +90,23 @@ groups:
 - {name: unread, selector: {matchLabels: {%[1]s: unread}}, provider: unread, machine: {annotation: %[2]s}, survey: {every: 0s}}
 `
 
-// Play starts a controller among so many of the stage's nodes. All are well, and an earlier leader has got to know
+// StartCluster starts a controller among so many of the stage's nodes. All are well, and an earlier leader has got to know
 // their machines.
-func (s *Stage) Play(nodes int, flags ...string) (*Played, error) {
+func (s *FakeFleet) StartCluster(nodes int, flags ...string) (*FakeCluster, error) {
 	dir, err := os.MkdirTemp("", "nodefence-played-")
 	if err != nil {
 		return nil, err
 	}
-	p := &Played{dir: dir, api: &playedAPI{stage: s, size: nodes}}
+	p := &FakeCluster{dir: dir, api: &fakeAPI{source: s, size: nodes}}
 	p.server = httptest.NewUnstartedServer(p.api.routes())
 	p.server.EnableHTTP2 = true
 	p.server.StartTLS()
 	cluster := &rest.Config{Host: p.server.URL, BearerToken: "played"}
 	cluster.CAFile = filepath.Join(dir, "ca.crt")
-	every := usualSurvey * time.Duration(min(nodes, mostBMCs)) / time.Duration(nodes)
+	every := defaultSurveyEvery * time.Duration(min(nodes, maxBMCs)) / time.Duration(nodes)
 	err = errors.Join(
 		os.WriteFile(cluster.CAFile, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: p.server.Certificate().Raw}), 0o600),
-		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, playedConfig, fleetLabel, fleetAddress, every), 0o600),
+		os.WriteFile(filepath.Join(dir, "nodefence.yaml"), fmt.Appendf(nil, fakeClusterConfig, fleetLabel, fleetAddress, every), 0o600),
 		controlplane.WriteKubeconfig(cluster, filepath.Join(dir, "kubeconfig")))
 	if err == nil {
 		p.nodefence, err = controlplane.StartProcess(dir, "nodefence", nil, s.program, append([]string{"controller",
@@ -120,10 +120,10 @@ func (s *Stage) Play(nodes int, flags ...string) (*Played, error) {
 }
 
 // Footprint reads what the controller uses.
-func (p *Played) Footprint() (Footprint, error) { return footprint(p.nodefence) }
+func (p *FakeCluster) Footprint() (Footprint, error) { return footprint(p.nodefence) }
 
 // Idle is an error unless the controller leads, reads machines, and has asked for nothing that an idle one would not.
-func (p *Played) Idle() error {
+func (p *FakeCluster) Idle() error {
 	if call := p.api.unexpected.Load(); call != nil {
 		return fmt.Errorf("the controller of %d played nodes is not idle: it has called %s", p.api.size, *call)
 	}
@@ -134,7 +134,7 @@ func (p *Played) Idle() error {
 }
 
 // Close ends the controller and its cluster.
-func (p *Played) Close() {
+func (p *FakeCluster) Close() {
 	if p.nodefence != nil {
 		p.nodefence.Kill()
 	}

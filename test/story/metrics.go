@@ -33,16 +33,16 @@ func (w *World) Metrics(ctx context.Context) (string, error) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 10<<20))
 	if err == nil && res.StatusCode != http.StatusOK {
-		err = wrong("%s answers %s", w.MetricsURL(), res.Status)
+		err = failf("%s answers %s", w.MetricsURL(), res.Status)
 	}
 	return string(body), err
 }
 
-// measured sees that the metrics have a line.
-func (w *World) measured(ctx context.Context, line string) error {
+// expectMetric sees that the metrics have a line.
+func (w *World) expectMetric(ctx context.Context, line string) error {
 	text, err := w.Metrics(ctx)
 	if err == nil && !strings.Contains(text, "\n"+line+"\n") {
-		err = wrong("the metrics have no line %s", line)
+		err = failf("the metrics have no line %s", line)
 	}
 	return err
 }
@@ -79,7 +79,7 @@ func GuardedMetrics(ctx context.Context, w *World) error {
 		{"/metrics", "made-up", http.StatusUnauthorized},
 		{"/metrics", account.BearerToken, http.StatusForbidden},
 	} {
-		if err := answers(ctx, base+a.path, a.token, a.want); err != nil {
+		if err := awaitStatus(ctx, base+a.path, a.token, a.want); err != nil {
 			return err
 		}
 	}
@@ -91,12 +91,12 @@ func GuardedMetrics(ctx context.Context, w *World) error {
 	if err != nil {
 		return err
 	}
-	return answers(ctx, base+"/metrics", account.BearerToken, http.StatusOK)
+	return awaitStatus(ctx, base+"/metrics", account.BearerToken, http.StatusOK)
 }
 
-// answers asks until the status is the wanted one: the process has to start, and a role
+// awaitStatus asks until the status is the wanted one: the process has to start, and a role
 // counts a moment after it was given.
-func answers(ctx context.Context, url, token string, want int) error {
+func awaitStatus(ctx context.Context, url, token string, want int) error {
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
 		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // it has made its certificate itself
 	}}
@@ -120,7 +120,7 @@ func answers(ctx context.Context, url, token string, want int) error {
 		return res.StatusCode == want, nil
 	})
 	if err != nil {
-		return wrong("%s answers %q, and is to answer with status %d: %v", url, last, want, err)
+		return failf("%s answers %q, and is to answer with status %d: %v", url, last, want, err)
 	}
 	return nil
 }

@@ -10,39 +10,39 @@ import (
 	"time"
 )
 
-// Followed is a power loss as somebody sees it who may only look: by the commands alone,
+// FollowAsViewer is a power loss as somebody sees it who may only look: by the commands alone,
 // from the first doubt to the post-mortem.
-func Followed(ctx context.Context, w *World, n *Node, app string) error {
+func FollowAsViewer(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+", followed from a terminal", "A user with read-only access follows the case with status, explain, history, report and replay.")
 	if err := w.place(ctx, app, n); err != nil {
 		return err
 	}
-	ada, err := w.person(ctx, "ada@example.com", "nodefence-viewer")
+	ada, err := w.newUser(ctx, "ada@example.com", "nodefence-viewer")
 	if err != nil {
 		return err
 	}
-	if err := ada.reads(ctx, []string{"IF THE NODE FAILED NOW"}, "explain", n.Name); err != nil {
+	if err := ada.expectOutput(ctx, []string{"IF THE NODE FAILED NOW"}, "explain", n.Name); err != nil {
 		return err
 	}
-	seen, stop, err := ada.watches(ctx)
+	seen, stop, err := ada.watchStatus(ctx)
 	if err != nil {
 		return err
 	}
 	defer stop()
 	since := w.fail(n, "%s loses power", n.Machine.PowerLoss)
-	if err := w.moves(ctx, n, app, since); err != nil {
+	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
 	}
-	if err := ada.reads(ctx, []string{n.Name, "Tainted", "repair the machine"}, "status"); err != nil {
+	if err := ada.expectOutput(ctx, []string{n.Name, "Tainted", "repair the machine"}, "status"); err != nil {
 		return err
 	}
-	if err := ada.reads(ctx, []string{"The node is fenced", "S1", "consecutive Off readings"}, "explain", n.Name); err != nil {
+	if err := ada.expectOutput(ctx, []string{"The node is fenced", "S1", "consecutive Off readings"}, "explain", n.Name); err != nil {
 		return err
 	}
-	if err := w.comesBack(ctx, n, since, n.Machine.PowerRestore); err != nil {
+	if err := w.restore(ctx, n, since, n.Machine.PowerRestore); err != nil {
 		return err
 	}
-	fc, err := w.newest(ctx, n.Name, since)
+	fc, err := w.newestCase(ctx, n.Name, since)
 	if err != nil {
 		return err
 	}
@@ -55,24 +55,24 @@ func Followed(ctx context.Context, w *World, n *Node, app string) error {
 		{[]string{"→ Taint", "none changed"}, []string{"replay", fc.Name}},
 		{[]string{"None: every node is Ready"}, []string{"status"}},
 	} {
-		if err := ada.reads(ctx, look.words, look.args...); err != nil {
+		if err := ada.expectOutput(ctx, look.words, look.args...); err != nil {
 			return err
 		}
 	}
-	if err := ada.replaysFromFile(ctx, fc.Name); err != nil {
+	if err := ada.replayFromFile(ctx, fc.Name); err != nil {
 		return err
 	}
 	if text := seen(); !strings.Contains(text, "Suspected") || !strings.Contains(text, "Tainted") {
-		return wrong("nodefence status --watch has not shown the case on its way:\n%s", text)
+		return failf("nodefence status --watch has not shown the case on its way:\n%s", text)
 	}
-	if err := ada.asks(ctx, "pause", n.Name, "--for", "1h", "--reason", "because"); err == nil {
-		return wrong("who may only look has paused a node")
+	if err := ada.run(ctx, "pause", n.Name, "--for", "1h", "--reason", "because"); err == nil {
+		return failf("who may only look has paused a node")
 	}
 	return nil
 }
 
-// reads runs a command and looks for words in what it prints.
-func (p person) reads(ctx context.Context, words []string, args ...string) error {
+// expectOutput runs a command and looks for words in what it prints.
+func (p user) expectOutput(ctx context.Context, words []string, args ...string) error {
 	p.w.Timeline.Add("operator", "%s: nodefence %s", p.name, strings.Join(args, " "))
 	out, err := output(ctx, p.w.binary, append(args, "--kubeconfig", p.kubeconfig)...)
 	if err != nil {
@@ -81,14 +81,14 @@ func (p person) reads(ctx context.Context, words []string, args ...string) error
 	p.w.Timeline.Text(out)
 	for _, word := range words {
 		if !strings.Contains(strings.ToLower(out), strings.ToLower(word)) {
-			return wrong("nodefence %s does not say %q:\n%s", strings.Join(args, " "), word, out)
+			return failf("nodefence %s does not say %q:\n%s", strings.Join(args, " "), word, out)
 		}
 	}
 	return nil
 }
 
-// replaysFromFile saves the case, and its decisions as a scenario, without the cluster.
-func (p person) replaysFromFile(ctx context.Context, name string) error {
+// replayFromFile saves the case, and its decisions as a scenario, without the cluster.
+func (p user) replayFromFile(ctx context.Context, name string) error {
 	dir, err := os.MkdirTemp(p.w.Cluster.Dir, "replay-")
 	if err != nil {
 		return err
@@ -108,14 +108,14 @@ func (p person) replaysFromFile(ctx context.Context, name string) error {
 	}
 	var replayed []struct{ Same bool }
 	if err := json.Unmarshal([]byte(out), &replayed); err != nil || len(replayed) < 5 {
-		return wrong("%d decisions, %v: %s", len(replayed), err, out)
+		return failf("%d decisions, %v: %s", len(replayed), err, out)
 	}
 	_, err = output(ctx, p.w.binary, "simulate", "--verify", saved)
 	return err
 }
 
-// watches runs status --watch until stop, and gives what it has printed.
-func (p person) watches(ctx context.Context) (seen func() string, stop func(), err error) {
+// watchStatus runs status --watch until stop, and gives what it has printed.
+func (p user) watchStatus(ctx context.Context) (seen func() string, stop func(), err error) {
 	path := filepath.Join(p.w.Cluster.Dir, "watched.txt")
 	file, err := os.Create(path)
 	if err != nil {
