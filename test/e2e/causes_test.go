@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// What else can happen to a node: the rows of docs/causes.md that no other story plays.
+// TestCauses covers the rows of docs/causes.md that no other scenario covers.
 func TestCauses(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -33,22 +33,22 @@ func TestCauses(t *testing.T) {
 		name string
 		run  func() error
 	}{
-		{"an orderly shutdown", func() error { return story.ShutDown(ctx, w, n["node-1"], "shut") }},
+		{"a graceful shutdown", func() error { return story.ShutDown(ctx, w, n["node-1"], "shut") }},
 		{"a deleted instance", func() error { return story.DeletedInstance(ctx, w, n["cloud-1"], "cloud") }},
 		{"a node without network", func() error { return story.Unplugged(ctx, w, n["node-2"], "cut") }},
-		{"a loss that was foreseen", func() error { return story.AwaitFragileWorkload(ctx, w) }},
+		{"a fragile workload", func() error { return story.AwaitFragileWorkload(ctx, w) }},
 		{"a node without memory", func() error { return story.OutOfMemory(ctx, w, n["node-3"]) }},
 		{"a crashed kernel", func() error { return story.KernelPanic(ctx, w, n["node-4"], "dump", dumps, sender) }},
-		{"a switch", func() error { return story.SwitchFailure(ctx, w, n["node-1"], n["node-2"], n["node-3"]) }},
+		{"a failed switch", func() error { return story.SwitchFailure(ctx, w, n["node-1"], n["node-2"], n["node-3"]) }},
 	} {
 		if !t.Run(s.name, func(t *testing.T) { must(t, s.run()) }) {
-			break // the world is not as the next story expects it
+			break // Later scenarios depend on this one.
 		}
 	}
 	must(t, w.GroundTruth())
 }
 
-// The host of a virtual machine fails, and nobody can say what its machines do.
+// TestFailedHost checks that a virtual machine needs a manual confirmation when its host has failed.
 func TestFailedHost(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"vm-1": story.VSphere, "node-2": story.Redfish})

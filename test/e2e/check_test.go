@@ -20,8 +20,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// checkedConfig uses every piece that is optional, and a Secret outside nodefence's own
-// namespace.
+// checkedConfig uses optional components, and a Secret outside nodefence's namespace.
 const checkedConfig = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
@@ -35,7 +34,7 @@ groups:
   taint: {fast: true}
 `
 
-// thirdPartyObjects are what Medik8s and the Prometheus Operator bring, as far as manifests need it.
+// thirdPartyObjects are the parts of Medik8s and the Prometheus Operator that nodefence's manifests need.
 const thirdPartyObjects = `apiVersion: v1
 kind: Namespace
 metadata: {name: medik8s-leases}
@@ -59,7 +58,7 @@ spec:
   versions: [{name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}]
 `
 
-// expectedFindings are findings of each kind, which all have to be told as long as nothing is there.
+// expectedFindings has a finding of each kind. All must be reported in an empty cluster.
 var expectedFindings = []string{
 	"CustomResourceDefinition fencingcases.nodefence.io", "ValidatingAdmissionPolicy nodefence-nodes", "permission for nodes",
 	"permission for leases.coordination.k8s.io", "permission for secrets bmc-account in hardware",
@@ -69,10 +68,9 @@ var expectedFindings = []string{
 
 type finding struct{ Status, What, Message, Remedy string }
 
-// TestRemedies: in a cluster that has nothing of nodefence, each finding of `nodefence
-// check --cluster` has a command, and when all of them were typed, all is well. It does not
-// run beside others: its controller listens on the default address, as that of
-// TestFirstHourInTheCloud does.
+// TestRemedies checks that each finding of `nodefence check --cluster` in an empty cluster has a command, and that
+// these commands fix all findings. It is not parallel, because its controller listens on the default address, like the
+// one in TestFirstHourInTheCloud.
 func TestRemedies(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
@@ -82,7 +80,7 @@ func TestRemedies(t *testing.T) {
 	dir := t.TempDir()
 	_, err = controlplane.BuildNodefence(t.Context(), dir, writer{t})
 	must(t, err)
-	// What is built takes as long as it takes.
+	// The time limit excludes the builds.
 	ctx, cancel := context.WithTimeout(t.Context(), 3*time.Minute)
 	defer cancel()
 	cluster, err := controlplane.Start(ctx, controlplane.Options{Binaries: binaries})
@@ -100,11 +98,11 @@ func TestRemedies(t *testing.T) {
 
 	findings, status := r.check(ctx, t)
 	if status != 2 {
-		t.Errorf("without anything: status %d", status)
+		t.Errorf("in an empty cluster: got exit status %d, want 2", status)
 	}
 	for _, piece := range expectedFindings {
 		if !slices.ContainsFunc(findings, func(f finding) bool { return f.What == piece && f.Status != "ok" }) {
-			t.Errorf("nothing is said of %s, which is not there", piece)
+			t.Errorf("no finding reports that %s is missing", piece)
 		}
 	}
 	typed := map[string]bool{}
@@ -126,13 +124,13 @@ func TestRemedies(t *testing.T) {
 			continue
 		}
 		if out, err := r.command(ctx, f.Remedy).CombinedOutput(); err != nil {
-			t.Errorf("%v\n%s", err, out)
+			t.Errorf("%s: %v\n%s", f.Remedy, err, out)
 		}
 	}
 	if len(typed) < 5 {
-		t.Errorf("only %d remedies", len(typed))
+		t.Errorf("got %d remedies, want at least 5", len(typed))
 	}
-	// The controller has yet to take the lead.
+	// Wait for the controller to become the leader.
 	for deadline := time.Now().Add(20 * time.Second); ; time.Sleep(200 * time.Millisecond) {
 		bad := 0
 		findings, status = r.check(ctx, t)
@@ -145,12 +143,12 @@ func TestRemedies(t *testing.T) {
 			return
 		}
 		if time.Now().After(deadline) {
-			t.Fatalf("with every remedy: status %d: %+v", status, findings)
+			t.Fatalf("after all remedies: got exit status %d and findings %+v, want 0 and all ok", status, findings)
 		}
 	}
 }
 
-// apply brings resources, and waits until the API server knows them.
+// apply applies manifests, and waits until all CRDs are established.
 func (r shell) apply(ctx context.Context, t *testing.T, manifests string) {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "manifests.yaml")
@@ -158,7 +156,7 @@ func (r shell) apply(ctx context.Context, t *testing.T, manifests string) {
 	r.run(ctx, t, "kubectl apply -f "+file+" && kubectl wait --for=condition=Established crd --all")
 }
 
-// check runs the command as somebody types it.
+// check runs `nodefence check --cluster`, and returns its findings and exit status.
 func (r shell) check(ctx context.Context, t *testing.T) (findings []finding, status int) {
 	t.Helper()
 	var out, errs bytes.Buffer
@@ -170,7 +168,7 @@ func (r shell) check(ctx context.Context, t *testing.T) (findings []finding, sta
 		status = exit.ExitCode()
 	}
 	if err := json.Unmarshal(out.Bytes(), &findings); err != nil || len(findings) == 0 {
-		t.Fatalf("%v\n%s%s", err, &out, &errs)
+		t.Fatalf("nodefence check printed no valid findings (error: %v):\n%s%s", err, &out, &errs)
 	}
 	return findings, status
 }

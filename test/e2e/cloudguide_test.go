@@ -15,12 +15,11 @@ import (
 
 const (
 	awsZone = "eu-west-1a"
-	awsNode = "node-2" // is stopped
+	awsNode = "node-2" // the node whose instance the test stops
 )
 
-// TestFirstHourInTheCloud types what docs/first-hour-cloud.md prints, on a real control plane
-// whose nodes are instances of an EC2 API on loopback. Left out is what needs AWS itself (the
-// aws command), a registry, or pods that run.
+// TestFirstHourInTheCloud runs the commands in docs/first-hour-cloud.md on a real control plane, with a mock EC2 API on
+// loopback. It omits those that need AWS itself (the aws command), a registry or running pods.
 func TestFirstHourInTheCloud(t *testing.T) {
 	t.Parallel()
 	ctx, c := bareCluster(t, 10*time.Minute, controlplane.Options{NodeMonitorGracePeriod: 20 * time.Second, NodeMonitorPeriod: time.Second})
@@ -44,7 +43,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	mine := filepath.Join(g.dir, "nodefence.yaml")
 	g.useLoopbackAPI(t, mine, ec2)
 	g.step(ctx, t, look, 3)
-	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // the case of an empty node is held for that
+	must(t, c.CreateStatefulSet(ctx, "default", "db", awsNode)) // The case of an empty node would be held for another reason.
 	_, err := c.WaitRunning(ctx, "default", "db-0", "")
 	must(t, err)
 	g.step(ctx, t, watch, 0)
@@ -58,7 +57,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 	policy, err := os.ReadFile(filepath.Join(g.dir, "policy.json"))
 	must(t, err)
 	if !json.Valid(policy) {
-		t.Errorf("the policy is no JSON: %s", policy)
+		t.Errorf("the policy is not valid JSON: %s", policy)
 	}
 	observe, err := os.ReadFile(mine)
 	must(t, err)
@@ -70,7 +69,7 @@ func TestFirstHourInTheCloud(t *testing.T) {
 
 func instanceOf(i int) string { return fmt.Sprintf("i-%017x", i+1) }
 
-// cloudGuide is the page in a tree of its own.
+// cloudGuide returns a guide for the page, in a copy of the source tree.
 func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
 	t.Helper()
 	root, err := controlplane.Root()
@@ -84,7 +83,7 @@ func cloudGuide(t *testing.T, c *controlplane.Cluster, key ec2api.Key) *guide {
 	return g
 }
 
-// useLoopbackAPI has a configuration ask the API on loopback.
+// useLoopbackAPI points a configuration file to the mock EC2 API.
 func (g *guide) useLoopbackAPI(t *testing.T, configuration string, ec2 *ec2api.Server) {
 	t.Helper()
 	ca := filepath.Join(g.dir, "ca.pem")

@@ -20,8 +20,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// TestColumns: lists that are made of the API server's columns say what the whole cases say, however those ended, and
-// whichever version's definition is installed.
+// TestColumns checks that lists built from the API server's table columns agree with the full cases, for each outcome
+// and with both the current and the first CRD.
 func TestColumns(t *testing.T) {
 	t.Parallel()
 	ctx, w := quietWorld(t, nil, story.Shortened())
@@ -54,7 +54,7 @@ func TestColumns(t *testing.T) {
 		rows, err := caseReader.Rows(ctx)
 		must(t, err)
 		if diff := cmp.Diff(history(whole), history(outlines)); diff != "" || len(whole) != stored || calls.Load() != wantFullLists {
-			t.Errorf("%s: %d cases, %d calls for more than columns (-whole +outlines):\n%s", when, len(whole), calls.Load(), diff)
+			t.Errorf("%s: got %d cases and %d full lists, want %d and %d; history (-whole +outlines):\n%s", when, len(whole), calls.Load(), stored, wantFullLists, diff)
 		}
 		status, _, err := w.RunCLI(ctx, "status", "-o", "json")
 		must(t, err)
@@ -65,7 +65,7 @@ func TestColumns(t *testing.T) {
 				t.Errorf("%s: %s is not among %v", when, fc.Name, rows)
 			}
 			if strings.Contains(status, fc.Name) == (fc.Status.State == "Closed") {
-				t.Errorf("%s: %s is %s, and the status:\n%s", when, fc.Name, fc.Status.State, status)
+				t.Errorf("%s: %s is %s, and status must list exactly the open cases; got:\n%s", when, fc.Name, fc.Status.State, status)
 			}
 		}
 	}
@@ -78,20 +78,20 @@ func TestColumns(t *testing.T) {
 	noTimeline := closedCase("")
 	noTimeline.Timeline = nil
 	store(closedCase(""), closedCase(string(fencing.ReasonEnded)), poweredOff, noTimeline)
-	same("today", 0)
+	same("with the current CRD", 0)
 
 	store(closedCase("OfALaterVersion"))
-	same("with a reason that has no words", 1)
+	same("with an unknown reason", 1)
 
 	out, _, err := w.Kubectl(ctx, "replace", "-f", "../promises/testdata/crd/fencingcases.yaml")
 	for ; err == nil && (!strings.Contains(out, "NAME") || strings.Contains(out, "VERSION")); time.Sleep(100 * time.Millisecond) {
 		out, _, err = w.Kubectl(ctx, "get", "fencingcases", "-o", "wide")
 	}
 	must(t, err)
-	same("with the first definition", 2)
+	same("with the first CRD", 2)
 }
 
-// closedCase gives a closed case without a taint.
+// closedCase returns a closed case without a taint.
 func closedCase(exactReason string) v1alpha1.FencingCaseStatus {
 	opened := metav1.NewMicroTime(time.Now().Add(-time.Hour))
 	closed := metav1.NowMicro()
@@ -101,7 +101,7 @@ func closedCase(exactReason string) v1alpha1.FencingCaseStatus {
 	}}
 }
 
-// fullListCounter counts the lists that bring more than columns.
+// fullListCounter counts the list requests that return more than table columns.
 type fullListCounter struct {
 	atomic.Int32
 	next http.RoundTripper

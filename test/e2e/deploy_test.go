@@ -110,7 +110,7 @@ func TestInstallFiveThousandNodes(t *testing.T) {
 	for nodes, want := range map[int]string{14_000: "a ConfigMap holds at most", 16_000: "more than 4194304 bytes"} {
 		d.configure(t, file, "Observe", nodes)
 		if out, err := d.command(ctx, install).CombinedOutput(); err == nil || !strings.Contains(string(out), want) {
-			t.Errorf("%d nodes: %v\n%s", nodes, err, out)
+			t.Errorf("%d nodes: got error %v, want a failure with %q:\n%s", nodes, err, want, out)
 		}
 	}
 	if out := d.run(ctx, t, "kubectl get namespaces,crds,clusterroles,validatingadmissionpolicies -o name"); strings.Contains(out, "nodefence") {
@@ -177,7 +177,7 @@ func TestCascadingDeletion(t *testing.T) {
 	for _, kind := range []string{"fencingcase", "fencingmachine", "fencingrequest"} {
 		for _, patch := range []string{`{"metadata":{"finalizers":["example.com/keep"]}}`, `{"metadata":{"labels":{"a":"b"}}}`} {
 			waitFor(t, time.Minute, "the policy to reject "+patch, func() bool {
-				out, _ := d.command(ctx, forge+kind+" orphan -p '"+patch+"'").CombinedOutput() // The message tells why it failed.
+				out, _ := d.command(ctx, forge+kind+" orphan -p '"+patch+"'").CombinedOutput() // Only the message matters.
 				return strings.Contains(string(out), "needs the verb record")
 			})
 		}

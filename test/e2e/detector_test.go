@@ -8,11 +8,12 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// What Medik8s leaves behind claims nothing, and its NodeHealthCheck can ask nodefence.
+// TestDetectors checks that an expired Medik8s Lease is not a claim, that a remediator's taint is, and that
+// NodeHealthCheck can request fencing.
 func TestDetectors(t *testing.T) {
 	t.Parallel()
 	timing := story.Shortened()
-	timing.PowerOffAfter = 10 * time.Minute // a machine that hangs is left to the detector
+	timing.PowerOffAfter = 10 * time.Minute // Leave hung machines to the detector.
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.IPMI}, timing)
 	must(t, w.StartNodefence(ctx))
 	must(t, story.LeftByMedik8s(ctx, w, w.Nodes["node-2"], "mail"))
@@ -21,8 +22,8 @@ func TestDetectors(t *testing.T) {
 	must(t, story.MarkedByMedik8s(ctx, w, w.Nodes["node-3"], "queue"))
 }
 
-// Cluster API's own MachineHealthCheck controller drives nodefence, from the same cluster and from another. Without that
-// other one nodefence starts, and releases a machine that loses its power.
+// TestClusterAPI checks that the real MachineHealthCheck controller can request fencing from the same cluster or from a
+// management cluster. nodefence must also start and fence while the management cluster is down.
 func TestClusterAPI(t *testing.T) {
 	t.Parallel()
 	if testing.Short() {
@@ -47,7 +48,7 @@ func TestClusterAPI(t *testing.T) {
 			err = story.MachineHealthCheck(ctx, w, management, w.Nodes["node-1"], "db")
 			check.Kill()
 			if err != nil {
-				t.Fatalf("%v\n%v", err, check.Failure())
+				t.Fatalf("%v\nMachineHealthCheck controller: %v", err, check.Failure())
 			}
 			if clusters == "two" {
 				management.StopAPIServer()
@@ -59,7 +60,8 @@ func TestClusterAPI(t *testing.T) {
 	}
 }
 
-// An ill node is drained within the admission policies and its pods' budgets, by two leaders.
+// TestIllness checks that a degraded node is drained within the admission policies and PodDisruptionBudgets, across a
+// leader change.
 func TestIllness(t *testing.T) {
 	t.Parallel()
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.IPMI, "node-3": story.IPMI}, story.Shortened())

@@ -1,3 +1,3 @@
-// Package e2e holds nodefence against reality: the stories of package story on
-// the real control plane, and what else only shows there.
+// Package e2e tests nodefence on a real control plane. It runs the scenarios of package story, the installation
+// methods, and the commands in the documentation.
 package e2e

@@ -15,27 +15,27 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// guide is a page whose commands somebody types as they are printed.
+// guide runs the commands of a documentation page as they are printed.
 type guide struct {
 	shell
 	cluster *controlplane.Cluster
 	// namespace is where nodefence is installed, if not in "nodefence".
 	namespace string
-	// blocks are the page's, by the heading above them.
+	// blocks holds the page's shell blocks, by heading.
 	blocks map[string][]string
-	// placeholders replaces what the page says is the reader's own.
+	// placeholders replaces the values that a user must supply.
 	placeholders *strings.Replacer
-	// typed is what the reader types when a command asks.
+	// typed is the standard input for commands that prompt.
 	typed string
-	// used are the blocks that the reader has come to.
+	// used lists the blocks that the test has used.
 	used []string
 }
 
-// block gives a block of a step, as the reader types it.
+// block returns the i-th block of a step, with its placeholders replaced.
 func (g *guide) block(t *testing.T, step string, i int) string {
 	t.Helper()
 	if i >= len(g.blocks[step]) {
-		t.Fatalf("step %q has %d blocks", step, len(g.blocks[step]))
+		t.Fatalf("step %q has %d blocks, want at least %d", step, len(g.blocks[step]), i+1)
 	}
 	g.used = append(g.used, g.blocks[step][i])
 	return g.placeholders.Replace(g.blocks[step][i])
@@ -57,7 +57,7 @@ func (g *guide) step(ctx context.Context, t *testing.T, step string, blocks ...i
 	}
 }
 
-// until repeats a command until it says all of what is wanted.
+// until repeats a command until its output contains all the wanted strings.
 func (g *guide) until(ctx context.Context, t *testing.T, command string, wanted ...string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
@@ -76,13 +76,13 @@ func (g *guide) until(ctx context.Context, t *testing.T, command string, wanted 
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s does not say %q (%v):\n%s", command, wanted, err, out)
+			t.Fatalf("%s did not print %q (%v):\n%s", command, wanted, err, out)
 		case <-time.After(time.Second):
 		}
 	}
 }
 
-// mount does what kubelets do with the installed configuration.
+// mount writes the installed ConfigMap to a file, as a kubelet would, and returns its path.
 func (g *guide) mount(ctx context.Context, t *testing.T) string {
 	t.Helper()
 	installed, err := g.cluster.Admin.CoreV1().ConfigMaps(cmp.Or(g.namespace, "nodefence")).Get(ctx, "nodefence", metav1.GetOptions{})
@@ -93,8 +93,7 @@ func (g *guide) mount(ctx context.Context, t *testing.T) string {
 	return path
 }
 
-// controller runs what the installed pods would run, with the installed configuration and
-// permissions, and gives what ends it.
+// controller runs the controller with the installed configuration and permissions, until stop is called.
 func (g *guide) controller(ctx context.Context, t *testing.T) (stop func()) {
 	t.Helper()
 	return g.pod().background(ctx, t, "bin/nodefence controller --listen="+g.podFlags(ctx, t))
@@ -114,7 +113,7 @@ func (g *guide) podFlags(ctx context.Context, t *testing.T) string {
 	return " --config " + g.mount(ctx, t) + " --kubeconfig " + kubeconfig + " --namespace " + namespace
 }
 
-// background starts a command, and gives what ends it.
+// background runs a command until stop is called.
 func (g *guide) background(ctx context.Context, t *testing.T, line string) (stop func()) {
 	t.Helper()
 	free := lockDefaultPort(line)
@@ -122,14 +121,14 @@ func (g *guide) background(ctx context.Context, t *testing.T, line string) (stop
 	cmd.Stdout, cmd.Stderr = out, out
 	must(t, cmd.Start())
 	return func() {
-		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // it may have ended
+		_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGTERM) // It may have exited already.
 		_ = cmd.Wait()
 		free()
 		t.Logf("$ %s\n%s", line, out)
 	}
 }
 
-// shellBlocks gives the blocks of a page that are marked as sh, by the heading above them.
+// shellBlocks returns a page's sh code blocks, by heading.
 func shellBlocks(t *testing.T, page string) map[string][]string {
 	t.Helper()
 	body, err := os.ReadFile(page)

@@ -49,7 +49,7 @@ func TestHelmTakeover(t *testing.T) {
 			d.wantInstalled(ctx, t, "nodefence.yaml", "")
 			const template = `'{.metadata.labels.app\.kubernetes\.io/managed-by} {..image}'`
 			if got := d.run(ctx, t, "kubectl -n nodefence get deployment nodefence -o jsonpath="+template); got != "Helm registry.example.com/nodefence:mine" {
-				t.Errorf("after %s, the Deployment has %q", install, got)
+				t.Errorf("after %s: got manager and image %q, want Helm and the documented image", install, got)
 			}
 		}
 		d.configure(t, "nodefence.yaml", "Confirm", 5000)

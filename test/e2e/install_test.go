@@ -14,9 +14,9 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// TestInstall: an empty cluster takes everything in config/deploy, also where pods are held
-// to the strictest standard, and two pods of nodefence are placed apart. (They do not run:
-// there are no containers on these nodes.) Then everything goes again, as docs/install.md says.
+// TestInstall checks that an empty cluster accepts config/deploy under the restricted Pod Security Standard, and
+// schedules the two replicas on different nodes. The simulated nodes run no containers. The test then uninstalls as
+// docs/install.md describes.
 func TestInstall(t *testing.T) {
 	t.Parallel()
 	ctx, c := bareCluster(t, 3*time.Minute, controlplane.Options{})
@@ -28,7 +28,7 @@ func TestInstall(t *testing.T) {
 		want = c.Binaries().Version
 	}
 	if v, err := c.Admin.Discovery().ServerVersion(); err != nil || v.GitVersion != want {
-		t.Fatalf("this is Kubernetes %v (%v), and was to be %s", v, err, want)
+		t.Fatalf("got Kubernetes %v (error: %v), want %s", v, err, want)
 	}
 	for _, name := range []string{"node-1", "node-2"} {
 		_, err := c.StartNode(ctx, controlplane.NodeOptions{Name: name, BootID: "boot-of-" + name})
@@ -42,31 +42,31 @@ func TestInstall(t *testing.T) {
 	operator.run(ctx, t, "kubectl label namespace nodefence pod-security.kubernetes.io/enforce=restricted pod-security.kubernetes.io/warn=restricted")
 	out := operator.run(ctx, t, "kubectl apply --validate=strict -k config/deploy")
 	if strings.Contains(out, "Warning") || !strings.Contains(out, "deployment.apps/nodefence created") {
-		t.Errorf("the API server is not content")
+		t.Errorf("kubectl apply printed a warning or did not create the Deployment")
 	}
 	if out := operator.run(ctx, t, "kubectl apply -k config/deploy"); !strings.Contains(out, "deployment.apps/nodefence unchanged") {
-		t.Errorf("applied once more, the same restarts the pods")
+		t.Errorf("a second kubectl apply changed the Deployment, want it unchanged")
 	}
 	operator.apply(ctx, t, thirdPartyObjects)
 	operator.run(ctx, t, "kubectl apply --validate=strict --dry-run=server -k test/deploy/testdata/everything")
 	expectReplicasApart(ctx, t, c)
 
-	// What is printed for an uninstallation, with a taint of ours on a node.
+	// Run the documented uninstall commands while a node has nodefence's taint annotation.
 	operator.run(ctx, t, "kubectl annotate node node-2 nodefence.io/out-of-service-case=node-2-1")
 	tainted := shellBlocks(t, filepath.Join(root, "docs", "manual", "6-upgrade.md"))["Uninstall"]
 	commands := documentedCommands(t, filepath.Join(root, "docs", "install.md"), "## Upgrade and uninstall")
 	if len(tainted) == 0 || len(commands) != 2 {
-		t.Fatalf("commands %q and %q", tainted, commands)
+		t.Fatalf("got listing commands %q and uninstall commands %q from the docs, want at least 1 and exactly 2", tainted, commands)
 	}
 	if out := operator.run(ctx, t, tainted[0]); out != "node-2\n" {
-		t.Errorf("tainted is node-2, and listed %q", out)
+		t.Errorf("got tainted nodes %q, want node-2", out)
 	}
 	for _, command := range commands {
 		operator.run(ctx, t, command)
 	}
 }
 
-// run types a command, which has to work, and gives what it says.
+// run runs a command that must succeed, and returns its output.
 func (r shell) run(ctx context.Context, t *testing.T, line string) string {
 	t.Helper()
 	out, err := r.command(ctx, line).CombinedOutput()
@@ -77,7 +77,7 @@ func (r shell) run(ctx context.Context, t *testing.T, line string) string {
 	return string(out)
 }
 
-// expectReplicasApart waits until both replicas have a node, each its own.
+// expectReplicasApart waits until both replicas are scheduled, and checks their nodes and priority.
 func expectReplicasApart(ctx context.Context, t *testing.T, c *controlplane.Cluster) {
 	t.Helper()
 	var pods *corev1.PodList
@@ -91,6 +91,6 @@ func expectReplicasApart(ctx context.Context, t *testing.T, c *controlplane.Clus
 		t.Errorf("both replicas are on %s", pods.Items[0].Spec.NodeName)
 	}
 	if p := pods.Items[0].Spec.Priority; p == nil || *p < 2_000_000_000 {
-		t.Errorf("the pods have no priority over others: %v", p)
+		t.Errorf("got pod priority %v, want at least 2000000000", p)
 	}
 }

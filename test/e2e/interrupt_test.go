@@ -15,8 +15,8 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// TestInterrupted: whenever a command of the README is interrupted, no process and
-// no file is left; when it is killed, no process.
+// TestInterrupted checks that the README's commands leave no processes or files when interrupted, and no processes when
+// killed.
 func TestInterrupted(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
@@ -33,9 +33,9 @@ func TestInterrupted(t *testing.T) {
 	}{
 		{"demo while it builds", "demo", realDemo, "Building nodefence", syscall.SIGINT},
 		{"demo while it starts", "demo", realDemo, "Starting etcd", syscall.SIGINT},
-		{"demo within a story", "demo", realDemo, "node-1 loses power", syscall.SIGTERM},
-		{"demo killed within a story", "demo", realDemo, "node-1 loses power", syscall.SIGKILL},
-		{"embedded demo within a story", "demo", nil, "node-1 loses power", syscall.SIGINT},
+		{"demo during a scenario", "demo", realDemo, "node-1 loses power", syscall.SIGTERM},
+		{"demo killed during a scenario", "demo", realDemo, "node-1 loses power", syscall.SIGKILL},
+		{"embedded demo during a scenario", "demo", nil, "node-1 loses power", syscall.SIGINT},
 		{"tests", "runtests", []string{"./test/controlplane"}, "Compiling the tests", syscall.SIGINT},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -44,14 +44,14 @@ func TestInterrupted(t *testing.T) {
 	}
 }
 
-// interrupt runs a command until its output says when, and signals it.
+// interrupt runs a command until its output contains when, and then signals it.
 func interrupt(t *testing.T, command string, args []string, when string, signal syscall.Signal) {
 	t.Helper()
 	root, err := controlplane.Root()
 	if err != nil {
 		t.Fatal(err)
 	}
-	// Short, because unix sockets lie below it.
+	// The path must be short, because the directory contains Unix sockets.
 	dir, err := os.MkdirTemp("/tmp", "nfi-")
 	if err != nil {
 		t.Fatal(err)
@@ -63,12 +63,12 @@ func interrupt(t *testing.T, command string, args []string, when string, signal 
 	}
 	binary := filepath.Join(dir, command)
 	if out, err := exec.CommandContext(t.Context(), "go", "build", "-o", binary, filepath.Join(root, "test", command)).CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("go build: %v\n%s", err, out)
 	}
 	elsewhere := outsideTMPDIR(t)
 	cmd := exec.CommandContext(t.Context(), binary, args...)
 	cmd.Dir = root
-	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, controlplane.Built+"=") // it is to build for itself
+	cmd.Env = append(os.Environ(), "TMPDIR="+tmp, controlplane.Built+"=") // Make the command build its own binary.
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
 	out := &sharedBuffer{}
 	cmd.Stdout, cmd.Stderr = out, out
@@ -78,10 +78,10 @@ func interrupt(t *testing.T, command string, args []string, when string, signal 
 	}
 	ended := make(chan error, 1)
 	go func() { ended <- cmd.Wait() }()
-	waitFor(t, 3*time.Minute, "the output to say "+when, func() bool { return strings.Contains(out.String(), when) || len(ended) > 0 })
-	time.Sleep(2 * time.Second) // into the midst of what it says
+	waitFor(t, 3*time.Minute, "the output to contain "+when, func() bool { return strings.Contains(out.String(), when) || len(ended) > 0 })
+	time.Sleep(2 * time.Second) // Let the announced step get under way.
 	if signal != syscall.SIGKILL {
-		// As a terminal does: to the whole group.
+		// Signal the whole process group, as a terminal does.
 		if err := syscall.Kill(-cmd.Process.Pid, signal); err != nil {
 			t.Fatal(err)
 		}
@@ -92,14 +92,14 @@ func interrupt(t *testing.T, command string, args []string, when string, signal 
 	case err := <-ended:
 		var exit *exec.ExitError
 		if !errors.As(err, &exit) {
-			t.Errorf("it ended with %v, not as interrupted:\n%s", err, out)
+			t.Errorf("got error %v, want a non-zero exit:\n%s", err, out)
 		}
 	case <-time.After(time.Minute):
 		_ = cmd.Process.Kill()
-		t.Fatalf("it goes on:\n%s", out)
+		t.Fatalf("the command is still running 1 minute after the signal:\n%s", out)
 	}
 	waitFor(t, 5*time.Second, "its processes to end", func() bool { return len(processes(t, tmp)) == 0 })
-	waitFor(t, 2*time.Second, "files outside TMPDIR to go", func() bool { return len(outsideTMPDIR(t)) <= len(elsewhere) })
+	waitFor(t, 2*time.Second, "files outside TMPDIR to be removed", func() bool { return len(outsideTMPDIR(t)) <= len(elsewhere) })
 	if signal == syscall.SIGKILL {
 		return
 	}
@@ -115,7 +115,7 @@ func interrupt(t *testing.T, command string, args []string, when string, signal 
 	}
 }
 
-// outsideTMPDIR lists what kubelets put into /tmp, whatever TMPDIR says.
+// outsideTMPDIR lists the files that kubelets create in /tmp regardless of TMPDIR.
 func outsideTMPDIR(t *testing.T) []string {
 	t.Helper()
 	found, err := filepath.Glob("/tmp/hollow-kubelet.*")
@@ -134,7 +134,7 @@ func waitFor(t *testing.T, timeout time.Duration, what string, ok func() bool) {
 	}
 }
 
-// processes lists those whose environment or command line names dir.
+// processes lists the processes whose environment or command line contains dir.
 func processes(t *testing.T, dir string) []string {
 	t.Helper()
 	pids, err := filepath.Glob("/proc/[0-9]*")
@@ -143,7 +143,7 @@ func processes(t *testing.T, dir string) []string {
 	}
 	var found []string
 	for _, p := range pids {
-		environ, _ := os.ReadFile(p + "/environ") // it may have ended meanwhile
+		environ, _ := os.ReadFile(p + "/environ") // The process may have exited.
 		cmdline, _ := os.ReadFile(p + "/cmdline")
 		if bytes.Contains(environ, []byte("="+dir)) || bytes.Contains(cmdline, []byte(dir)) {
 			found = append(found, string(bytes.ReplaceAll(cmdline, []byte{0}, []byte{' '})))
@@ -152,7 +152,7 @@ func processes(t *testing.T, dir string) []string {
 	return found
 }
 
-// sharedBuffer is written by a process and read meanwhile.
+// sharedBuffer is a buffer that is safe for concurrent use.
 type sharedBuffer struct {
 	mu sync.Mutex
 	b  bytes.Buffer

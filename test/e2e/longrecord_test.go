@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// TestLongRecord: with 5,000 stored cases nobody waits for an answer much longer than for kubectl's list of them, and the
-// status does not wait for them at all.
+// TestLongRecord checks that, with 5,000 stored cases, no command or page is much slower than kubectl's list of them,
+// and that status is much faster.
 func TestLongRecord(t *testing.T) {
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Redfish}, story.Shortened())
 	must(t, story.LongRecord(ctx, w, story.RecordCases, story.RecordWhole))
@@ -23,7 +23,7 @@ func TestLongRecord(t *testing.T) {
 			bound = list / 2
 		}
 		if l.Took[0] > bound {
-			t.Errorf("%s takes %s, and kubectl's list %s", l.What, l.Took[0], list)
+			t.Errorf("%s took %s, want at most %s (kubectl's list took %s)", l.What, l.Took[0], bound, list)
 		}
 	}
 }

@@ -48,7 +48,7 @@ func TestManual(t *testing.T) {
 			// The binary is already built, and there is neither a container engine nor a registry.
 			outside := strings.Contains(block, "make build") || strings.Contains(block, "docker push")
 			if !outside && !slices.Contains(n.used, block) {
-				t.Errorf("%s: nobody has tried\n%s", step, block)
+				t.Errorf("%s: the test did not run this block:\n%s", step, block)
 			}
 		}
 	}
@@ -57,7 +57,7 @@ func TestManual(t *testing.T) {
 // newcomer follows the manual.
 type newcomer struct {
 	guide
-	// node is the one that the manual has fail.
+	// node is the node that fails in the manual's exercises.
 	node *story.Node
 	chat *sharedBuffer
 }
@@ -75,7 +75,7 @@ const (
 	changing  = "Change the configuration"
 )
 
-// newNewcomer has built nodefence, and has a list of the world's machines.
+// newNewcomer returns a user who has the nodefence binary and an inventory of the world's machines.
 func newNewcomer(ctx context.Context, t *testing.T, w *story.World) *newcomer {
 	t.Helper()
 	root, err := controlplane.Root()
@@ -187,12 +187,12 @@ func (n *newcomer) reconfigure(ctx context.Context, t *testing.T) {
 	before := n.run(ctx, t, pods)
 	n.step(ctx, t, changing, 0)
 	if n.run(ctx, t, pods) != before {
-		t.Error("a change of the configuration has the pods replaced")
+		t.Error("a configuration change altered the pod template, which would replace the pods")
 	}
 	n.mount(ctx, t)
 }
 
-// tryFailures takes a machine's power, in mode Observe and then in mode Confirm.
+// tryFailures cuts a machine's power in Observe mode, and again in Confirm mode.
 func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.step(ctx, t, preparing, 0)
@@ -210,14 +210,14 @@ func (n *newcomer) tryFailures(ctx context.Context, t *testing.T) {
 	n.step(ctx, t, "Clean up", 0)
 }
 
-// resolveHeldCase has a machine die with its BMC.
+// resolveHeldCase fails a machine together with its BMC, and confirms manually that it is off.
 func (n *newcomer) resolveHeldCase(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.until(ctx, t, canary, "not found")
 	n.step(ctx, t, preparing, 0)
 	n.node.BMC.Unreachable(true)
 	n.cutPower(ctx, t)
-	waitFor(t, 3*time.Minute, "the chat to say what to do", func() bool { return strings.Contains(n.chat.String(), "confirm-off node-3") })
+	waitFor(t, 3*time.Minute, "a chat message with the confirm-off command", func() bool { return strings.Contains(n.chat.String(), "confirm-off node-3") })
 	n.until(ctx, t, n.block(t, resolving, 0), "Suspected", "Unverifiable", "Unreachable")
 	n.until(ctx, t, n.block(t, resolving, 1), "The node is not fenced", "Unreachable", "nodefence confirm-off node-3")
 	n.until(ctx, t, canary, "node-3")
@@ -225,7 +225,7 @@ func (n *newcomer) resolveHeldCase(ctx context.Context, t *testing.T) {
 	n.until(ctx, t, elsewhere, "Running")
 }
 
-// upgrade finds the case that was answered open, and sees it end.
+// upgrade upgrades nodefence while the confirmed case is open, and checks that the case then closes.
 func (n *newcomer) upgrade(ctx context.Context, t *testing.T) {
 	t.Helper()
 	n.until(ctx, t, "kubectl -n fencing get lease nodefence -o go-template='{{if .spec.holderIdentity}}led{{end}}'", "led")
@@ -241,7 +241,7 @@ func (n *newcomer) cutPower(ctx context.Context, t *testing.T) {
 	must(t, n.node.Machine.PowerLoss("the reader"))
 }
 
-// restorePower waits until the case is closed, and the taint gone.
+// restorePower powers the machine on, and waits until the case is closed and the taint is removed.
 func (n *newcomer) restorePower(ctx context.Context, t *testing.T) {
 	t.Helper()
 	must(t, n.node.Machine.PowerRestore("the reader"))

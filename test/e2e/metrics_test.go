@@ -17,15 +17,15 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// conditionalMetrics are metrics of alerts that are there only while there is something to tell, or
-// only with a channel for notifications. The stories look at held cases themselves.
+// conditionalMetrics are used by alerts, but exist only while there is a problem or a notification channel. The
+// scenarios check the metric for held cases themselves.
 var conditionalMetrics = []string{
 	"nodefence_held_cases", "nodefence_oldest_hold_timestamp_seconds", "nodefence_next_detach_timestamp_seconds",
 	"nodefence_unfenceable_machines", "nodefence_machine_warnings", "nodefence_notifications_failed_total",
 }
 
-// checkMetrics holds what a controller tells Prometheus after the stories against docs/metrics.md,
-// and sees that what alerts and the dashboard look at is there.
+// checkMetrics compares the controller's metrics with docs/metrics.md, and checks that those that the alerts and the
+// dashboard use exist.
 func checkMetrics(ctx context.Context, t *testing.T, w *story.World) {
 	t.Helper()
 	text, err := w.Metrics(ctx)
@@ -54,7 +54,7 @@ func checkMetricsText(ctx context.Context, t *testing.T, text string) {
 		}
 		for _, m := range f.GetMetric() {
 			if got := append([]string{strings.ToLower(f.GetType().String())}, labelsOf(m)...); !sameElements(got, page[name]) {
-				t.Errorf("%s is %v, and documented as %v", name, got, page[name])
+				t.Errorf("%s: got type and labels %v, want %v as documented", name, got, page[name])
 			}
 		}
 	}
@@ -64,7 +64,7 @@ func checkMetricsText(ctx context.Context, t *testing.T, text string) {
 	for _, name := range slices.Compact(names) {
 		family := regexp.MustCompile(`_(bucket|count|sum)$`).ReplaceAllString(name, "")
 		if families[family] == nil && !slices.Contains(conditionalMetrics, family) {
-			t.Errorf("alerts or dashboard look at %s, which is not there", name)
+			t.Errorf("an alert or the dashboard uses %s, which the controller does not export", name)
 		}
 	}
 }

@@ -6,7 +6,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// Somebody whose rights end at one namespace learns what happened to their workload.
+// TestOwner checks that a user with access to one namespace can follow the failover of their workload.
 func TestOwner(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.Redfish})

@@ -50,7 +50,7 @@ func TestReadme(t *testing.T) {
 	g.until(ctx, t, machineReasons, "node-1=Ready node-2=Ready node-3=Ready")
 }
 
-// shell is somebody who types what the README prints.
+// shell runs command lines in a user's directory and environment.
 type shell struct {
 	dir string
 	env []string
@@ -69,11 +69,10 @@ func (r shell) command(ctx context.Context, line string) *exec.Cmd {
 	return cmd
 }
 
-// defaultPort is for one controller at a time that listens where all do unless told otherwise.
+// defaultPort serializes the controllers that listen on the default port.
 var defaultPort sync.Mutex
 
-// lockDefaultPort waits until the command may have the default port, if it wants it, and gives what
-// gives the port back.
+// lockDefaultPort acquires defaultPort if the command needs it, and returns a function that unlocks it.
 func lockDefaultPort(line string) (free func()) {
 	if !strings.Contains(line, "nodefence controller") || strings.Contains(line, "--listen") {
 		return func() {}
@@ -82,8 +81,7 @@ func lockDefaultPort(line string) (free func()) {
 	return defaultPort.Unlock
 }
 
-// documentedCommands gives the commands of a section: its indented lines that begin with a
-// command, without their comments.
+// documentedCommands returns the indented command lines in a section of a page, without their comments.
 func documentedCommands(t *testing.T, page, heading string) []string {
 	t.Helper()
 	body, err := os.ReadFile(page)
@@ -108,7 +106,7 @@ func documentedCommands(t *testing.T, page, heading string) []string {
 	return commands
 }
 
-// copyTree copies the files of the tree, without what git and make put there.
+// copyTree copies the source tree, except for .git and bin.
 func copyTree(to, from string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {

@@ -6,7 +6,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// What a rehearsal foretells comes true: of a loss of power, and of a machine that hangs.
+// TestRehearsalPredictions checks a rehearsal's predictions against an actual power loss and hang.
 func TestRehearsalPredictions(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI})

@@ -6,14 +6,14 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// The API server holds what persons ask to their name and to their rights.
+// TestRights checks that the API server enforces the identity and permissions of a request's author.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.IPMI})
 	must(t, story.RequestPermissions(ctx, w, "node-1"))
 }
 
-// A stolen token is worth little: the API server refuses what its owner never does.
+// TestStolenTokens checks that a stolen token allows only what its owner needs to do.
 func TestStolenTokens(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.Redfish})

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// world brings a world up in which nodefence runs.
+// world starts a world with nodefence running.
 func world(t testing.TB, nodes map[string]story.Kind) (context.Context, *story.World) {
 	t.Helper()
 	ctx, w := quietWorld(t, nodes, story.Shortened())
@@ -23,25 +23,25 @@ func world(t testing.TB, nodes map[string]story.Kind) (context.Context, *story.W
 	return ctx, w
 }
 
-// quietWorld brings a world up without nodefence.
+// quietWorld starts a world, but does not start nodefence.
 func quietWorld(t testing.TB, nodes map[string]story.Kind, timing story.Timing) (context.Context, *story.World) {
 	t.Helper()
 	return worldOf(t, story.Options{Timing: timing, Nodes: nodes})
 }
 
-// worldOf is the same for whatever options.
+// worldOf is like quietWorld, with arbitrary options.
 func worldOf(t testing.TB, o story.Options) (context.Context, *story.World) {
 	t.Helper()
 	return worldFor(t, 10*time.Minute, o)
 }
 
-// worldFor brings up a world that lasts so long at most.
+// worldFor is like worldOf, with the given time limit.
 func worldFor(t testing.TB, limit time.Duration, o story.Options) (context.Context, *story.World) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
 	}
-	// What is built for the first time takes as long as it takes.
+	// The time limit excludes the first build of the control plane.
 	o.Out, o.Progress = outputs(t)
 	if _, err := controlplane.EnsureBinaries(t.Context(), o.Progress); err != nil {
 		t.Fatal(err)
@@ -73,8 +73,8 @@ func bareCluster(t *testing.T, limit time.Duration, o controlplane.Options) (con
 	return ctx, c
 }
 
-// outputs gives where a timeline and the progress go: into a test's own record,
-// and with a benchmark, whose record is its figures, only the progress to people.
+// outputs returns the writers for the timeline and for progress messages. A test logs both. A benchmark prints only the
+// progress, on standard error, to keep its results readable.
 func outputs(t testing.TB) (timeline, progress io.Writer) {
 	if _, ok := t.(*testing.B); ok {
 		return io.Discard, os.Stderr
@@ -96,8 +96,7 @@ func must(t testing.TB, err error) {
 	}
 }
 
-// The stories of the demonstration, in a world of their own, one after the other.
-// The BMC of the power loss is one that we did not write.
+// TestStories runs the demo's scenarios in order. The power loss uses a third-party BMC simulator.
 func TestStories(t *testing.T) {
 	t.Parallel()
 	if !testing.Short() {
@@ -106,7 +105,7 @@ func TestStories(t *testing.T) {
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.OpenIPMI, "node-2": story.Redfish, "node-3": story.IPMI, "node-4": story.Redfish})
 	for _, s := range story.All() {
 		if !t.Run(s.Name, func(t *testing.T) { must(t, s.Run(ctx, w)) }) {
-			break // the world is not as the next story expects it
+			break // Later scenarios depend on this one.
 		}
 	}
 	must(t, w.ShowCases(ctx))
@@ -115,8 +114,8 @@ func TestStories(t *testing.T) {
 	checkMetrics(ctx, t, w)
 }
 
-// A controller that is killed in any state of a case goes on where it was. The
-// state Distrusted is the story of a BMC that lies.
+// TestCrashes checks that a controller that is killed in any state resumes the case. FalseReadings covers the
+// Distrusted state.
 func TestCrashes(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.IPMI})
@@ -124,7 +123,7 @@ func TestCrashes(t *testing.T) {
 	must(t, story.FalseReadings(ctx, w, w.Nodes["node-2"], "mail"))
 }
 
-// An upgrade in the middle of a case, and its way back: this version and an earlier one read what the other has stored.
+// TestVersions checks that this version and an earlier one can resume each other's cases.
 func TestVersions(t *testing.T) {
 	t.Parallel()
 	if !story.HasEarlier(t.Context()) {
@@ -139,8 +138,8 @@ func TestVersions(t *testing.T) {
 	must(t, story.Versions(ctx, w, w.Nodes["node-1"], w.Nodes["node-2"], w.Nodes["node-3"]))
 }
 
-// Where the control plane takes 50 s to call a silent node not Ready, and podgc up to 20 s to
-// remove its pods, the fast lane waits for neither.
+// TestFastLane checks that taint.fast waits neither for the 50 s node grace period nor for the pod garbage collector,
+// which takes up to 20 s.
 func TestFastLane(t *testing.T) {
 	t.Parallel()
 	timing := story.Shortened()
@@ -150,8 +149,8 @@ func TestFastLane(t *testing.T) {
 	must(t, story.FastFailover(ctx, w, w.Nodes["node-1"], "db"))
 }
 
-// A machine loses its power in the middle of an upgrade. Off takes longer to prove than the node to
-// be called not Ready, so that the drain of another one has to wait.
+// TestDrains cuts a machine's power during an upgrade. The proof window exceeds the node grace period, so that another
+// node's drain has to wait.
 func TestDrains(t *testing.T) {
 	t.Parallel()
 	timing := story.Shortened()
@@ -161,7 +160,7 @@ func TestDrains(t *testing.T) {
 	must(t, story.Drains(ctx, w, w.Nodes["node-1"], w.Nodes["node-2"], w.Nodes["node-3"]))
 }
 
-// Whole zones lose their power. Not beside other tests: nine kubelets need the processors.
+// TestZones cuts the power of whole zones. It is not parallel, because its nine kubelets need the CPUs.
 func TestZones(t *testing.T) {
 	ctx, w := worldOf(t, story.InThreeZones(story.Options{Timing: story.Shortened()}))
 	must(t, w.StartAlertmanager(peers.Require(t, "prometheus-alertmanager")))

@@ -33,7 +33,7 @@ func TestStorageFence(t *testing.T) {
 			checked, err := storage.StorageFence(ctx, w.Nodes["node-1"], "db", sabotage)
 			must(t, err)
 			if sabotage == story.NoSabotage && checked != nil || sabotage != story.NoSabotage && !errors.Is(checked, ceph.ErrOverlap) {
-				t.Errorf("the checker returned %v", checked)
+				t.Errorf("the checker returned %v, want ErrOverlap with sabotage and nil without", checked)
 			}
 		})
 	}

@@ -20,8 +20,8 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// The first Kubernetes that has the taint moves pods off a silent node only with its feature gate. It is
-// refused, unless the configuration says that the gate is on.
+// TestTaintGate checks that the first Kubernetes version with the taint removes pods from an unresponsive node only if
+// its feature gate is on. nodefence must reject that version unless the configuration states that the gate is on.
 func TestTaintGate(t *testing.T) {
 	if os.Getenv("NODEFENCE_TEST_OLDEST") == "" {
 		t.Skip("builds another Kubernetes version; run make oldest")
@@ -39,18 +39,18 @@ func TestTaintGate(t *testing.T) {
 			server, err := c.Admin.Discovery().ServerVersion()
 			must(t, err)
 			if kube.ServerSuffices(server, fencing.Confirm, false) == nil || kube.ServerSuffices(server, fencing.Confirm, true) != nil {
-				t.Errorf("Kubernetes %s suffices without the gate, or does not with it", server.GitVersion)
+				t.Errorf("Kubernetes %s was accepted without the feature gate, or rejected with it", server.GitVersion)
 			}
 			must(t, createTaintedNode(ctx, c.Admin))
 			if gone := podIsRemoved(ctx, t, c.Admin); gone != on {
-				t.Errorf("the pod has left: %t", gone)
+				t.Errorf("pod removed: got %t, want %t", gone, on)
 			}
 			must(t, c.Check())
 		})
 	}
 }
 
-// TestOnOldest: nodefence moves what runs on a dead machine on the first Kubernetes that has the taint.
+// TestOnOldest checks a failover on the first Kubernetes version that has the taint.
 func TestOnOldest(t *testing.T) {
 	if os.Getenv("NODEFENCE_TEST_OLDEST") == "" {
 		t.Skip("builds another Kubernetes version; run make oldest")
@@ -62,7 +62,7 @@ func TestOnOldest(t *testing.T) {
 	must(t, fleet.FailOverOne(ctx))
 }
 
-// createTaintedNode makes a node that no kubelet speaks for, with a pod and the taint.
+// createTaintedNode creates a Node that has a pod and the taint, but no kubelet.
 func createTaintedNode(ctx context.Context, admin kubernetes.Interface) error {
 	_, err := admin.CoreV1().Nodes().Create(ctx, &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}, metav1.CreateOptions{})
 	if err != nil {
@@ -80,7 +80,7 @@ func createTaintedNode(ctx context.Context, admin kubernetes.Interface) error {
 	return err
 }
 
-// podIsRemoved tells whether the pod is removed within a minute, by the pod garbage collector, which looks every 20 s.
+// podIsRemoved reports whether the pod garbage collector, which runs every 20 s, removes the pod within 1 minute.
 func podIsRemoved(ctx context.Context, t *testing.T, admin kubernetes.Interface) bool {
 	deleted := false
 	err := wait.PollUntilContextTimeout(ctx, time.Second, time.Minute, true, func(ctx context.Context) (bool, error) {
@@ -89,7 +89,7 @@ func podIsRemoved(ctx context.Context, t *testing.T, admin kubernetes.Interface)
 		return apierrors.IsNotFound(err), nil
 	})
 	if !deleted {
-		t.Error("the taint has not even had the pod deleted")
+		t.Error("the pod never got a deletion timestamp, want the taint to evict it")
 	}
 	return err == nil
 }

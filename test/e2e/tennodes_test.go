@@ -22,10 +22,10 @@ var threeKinds = map[string]story.Kind{
 	"node-8": story.VSphere, "node-9": story.VSphere, "node-10": story.VSphere,
 }
 
-// labAccount is a file with the account that all of the lab's machines know.
+// labAccount is the account file for all simulated machines.
 const labAccount = "username: admin\npassword: adminpass\n"
 
-// writeSpreadsheet saves what somebody keeps of the world's machines, as Excel does.
+// writeSpreadsheet writes an inventory of the world's machines as an Excel workbook.
 func writeSpreadsheet(t *testing.T, w *story.World, path string) {
 	t.Helper()
 	rows := [][]string{{"Servers of the shop"}, {}, {"Hostname", "Rack", "BMC address", "Protocol", "Serial number"}}
@@ -40,8 +40,8 @@ func writeSpreadsheet(t *testing.T, w *story.World, path string) {
 	must(t, os.WriteFile(path, body, 0o600))
 }
 
-// TestTenNodes: with a spreadsheet as the only list, init, a look and one more command lead to a controller that watches
-// ten nodes behind three kinds of machines.
+// TestTenNodes checks that a spreadsheet, init, check and one install command are enough to make ten nodes on three
+// kinds of machines fenceable.
 func TestTenNodes(t *testing.T) {
 	ctx, w := quietWorld(t, threeKinds, story.Shortened())
 	dir := t.TempDir()
@@ -52,16 +52,16 @@ func TestTenNodes(t *testing.T) {
 	g := guide{cluster: w.Cluster, shell: shell{dir: dir, env: append(os.Environ(),
 		"KUBECONFIG="+w.Cluster.Kubeconfig(), "PATH="+filepath.Join(dir, "bin")+":"+w.Cluster.Binaries().Dir+":"+os.Getenv("PATH"))}}
 
-	// The account is nowhere but in the file, as for somebody who has just begun.
+	// As for a new user, the account exists only in the file.
 	must(t, w.Cluster.Admin.CoreV1().Secrets("nodefence").Delete(ctx, "bmc", metav1.DeleteOptions{}))
 	out := g.runInTerminal(ctx, t, "nodefence init --inventory racks.xlsx --account bmc=bmc.yaml --out nodefence.yaml", "yes\n")
 	g.run(ctx, t, "cat nodefence.yaml")
 	if out := g.run(ctx, t, "nodefence check --config nodefence.yaml --account bmc=bmc.yaml"); strings.Count(out, "Proved") != len(threeKinds) {
-		t.Error("check does not prove each machine")
+		t.Error("nodefence check did not report every machine's identity as Proved")
 	}
 	install := regexp.MustCompile(`(?s)nodefence manifests .*?kubectl apply .*?-f -`).FindString(strings.ReplaceAll(out, "\r\n", "\n"))
 	if install == "" {
-		t.Fatalf("init does not say how to go on:\n%s", out)
+		t.Fatalf("nodefence init did not print the install command:\n%s", out)
 	}
 	g.run(ctx, t, strings.Replace(install, "IMAGE", "registry.example.com/nodefence:mine", 1))
 	defer g.controller(ctx, t)()

@@ -10,8 +10,7 @@ import (
 	"unsafe"
 )
 
-// openTerminal gives both ends of a terminal: what a person types goes into the first, and a program reads the second.
-// Some commands ask only where there is one.
+// openTerminal returns both ends of a pseudo-terminal. Some commands prompt only on a terminal.
 func openTerminal() (user, program *os.File, err error) {
 	user, err = os.OpenFile("/dev/ptmx", os.O_RDWR|syscall.O_NOCTTY, 0)
 	if err != nil {
@@ -30,7 +29,7 @@ func openTerminal() (user, program *os.File, err error) {
 	return user, program, nil
 }
 
-// runInTerminal runs a command at a terminal, answers its question, and gives all that it says.
+// runInTerminal runs a command on a terminal, answers its prompt, and returns its output.
 func (r shell) runInTerminal(ctx context.Context, t *testing.T, line, answer string) string {
 	t.Helper()
 	user, program, err := openTerminal()

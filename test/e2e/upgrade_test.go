@@ -19,8 +19,8 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// TestUpgrade: where an earlier version is installed, and has written its records, the manifests of this one are applied as
-// that one's were; and that one's again, by who goes back. No record is lost or changed by it.
+// TestUpgrade applies this version's manifests over an earlier installation, then rolls back. Neither step may lose or
+// change a stored record.
 func TestUpgrade(t *testing.T) {
 	t.Parallel()
 	ctx, c := bareCluster(t, 3*time.Minute, controlplane.Options{})
@@ -37,21 +37,21 @@ func TestUpgrade(t *testing.T) {
 	for _, kind := range []schema.GroupVersionResource{v1alpha1.FencingCases, v1alpha1.FencingMachines} {
 		written[kind] = store(ctx, t, client, kind, filepath.Join(root, "test", "promises", "testdata", "stored", kind.Resource+".json"))
 	}
-	// Who could look before sees whether the notifications arrive, and no Lease but that one.
+	// An existing viewer must be able to read the Lease with the notification status, but no other Lease.
 	const after = "kubectl apply --validate=strict -k config/deploy && kubectl get leases -A --as ada --field-selector metadata.name=nodefence-storm && ! kubectl get leases -A --as ada"
 	for _, line := range []string{after, before} {
 		if out := operator.run(ctx, t, line); strings.Contains(out, "Warning") || !strings.Contains(out, "customresourcedefinition.apiextensions.k8s.io/fencingcases.nodefence.io configured") {
-			t.Errorf("%s: the API server is not content, or nothing has changed", line)
+			t.Errorf("%s printed a warning or did not update the FencingCase CRD", line)
 		}
 		for kind, want := range written {
 			if got := records(ctx, t, client, kind); !reflect.DeepEqual(got, want) {
-				t.Errorf("after %s the %s differ: %v, and were %v", line, kind.Resource, got, want)
+				t.Errorf("after %s, the %s changed: got %v, want %v", line, kind.Resource, got, want)
 			}
 		}
 	}
 }
 
-// store writes objects as the earlier version has, and gives them as they are stored.
+// store creates the earlier version's objects from a file, and returns them as stored.
 func store(ctx context.Context, t *testing.T, client dynamic.Interface, kind schema.GroupVersionResource, file string) map[string]any {
 	t.Helper()
 	text, err := os.ReadFile(file)
@@ -79,12 +79,12 @@ func store(ctx context.Context, t *testing.T, client dynamic.Interface, kind sch
 	}
 	all := records(ctx, t, client, kind)
 	if len(all) == 0 || len(all) != len(objects) {
-		t.Fatalf("%d %s are stored, of %d", len(all), kind.Resource, len(objects))
+		t.Fatalf("got %d stored %s, want %d and at least 1", len(all), kind.Resource, len(objects))
 	}
 	return all
 }
 
-// records gives the spec and the status of each object.
+// records returns the spec and the status of each object.
 func records(ctx context.Context, t *testing.T, client dynamic.Interface, kind schema.GroupVersionResource) map[string]any {
 	t.Helper()
 	list, err := client.Resource(kind).List(ctx, metav1.ListOptions{})

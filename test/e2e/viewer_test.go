@@ -6,7 +6,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// A story can be followed from a terminal by somebody who may only look.
+// TestFollowAsViewer checks that a read-only user can follow a failover with the CLI.
 func TestFollowAsViewer(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.IPMI, "node-2": story.Redfish})

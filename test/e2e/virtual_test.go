@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-// Nodes that are virtual machines: what vCenter says of a machine moves its workload.
+// TestVirtualMachines checks the failover of vSphere machines after a power loss and a hang.
 func TestVirtualMachines(t *testing.T) {
 	t.Parallel()
 	ctx, w := world(t, map[string]story.Kind{"node-1": story.VSphere, "node-2": story.VSphere, "node-3": story.Redfish})
@@ -17,7 +17,7 @@ func TestVirtualMachines(t *testing.T) {
 	must(t, w.GroundTruth())
 }
 
-// A node in a QEMU machine: what libvirt says of it moves its workload, and libvirt powers it off.
+// TestHypervisor checks that nodefence can query and power off a QEMU machine through libvirt.
 func TestHypervisor(t *testing.T) {
 	t.Parallel()
 	if !testing.Short() {
@@ -26,7 +26,7 @@ func TestHypervisor(t *testing.T) {
 		}
 	}
 	timing := story.Shortened()
-	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // each question is an SSH log-in
+	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // Each query needs an SSH login.
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.Libvirt, "node-2": story.Redfish}, timing)
 	must(t, w.StartNodefence(ctx))
 	must(t, story.PowerLoss(ctx, w, w.Nodes["node-1"], "db"))
@@ -34,7 +34,7 @@ func TestHypervisor(t *testing.T) {
 	must(t, w.GroundTruth())
 }
 
-// A machine that nodefence knows only through one of ClusterLabs' fence agents.
+// TestFenceAgent checks a failover through a ClusterLabs fence agent.
 func TestFenceAgent(t *testing.T) {
 	t.Parallel()
 	if !testing.Short() {
@@ -43,7 +43,7 @@ func TestFenceAgent(t *testing.T) {
 		}
 	}
 	timing := story.Shortened()
-	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // each question starts two programs
+	timing.ReadTimeout, timing.Freshness = 8*time.Second, 12*time.Second // Each query starts two programs.
 	ctx, w := quietWorld(t, map[string]story.Kind{"node-1": story.FenceAgent, "node-2": story.Redfish}, timing)
 	must(t, w.StartNodefence(ctx))
 	must(t, story.PowerLoss(ctx, w, w.Nodes["node-1"], "db"))

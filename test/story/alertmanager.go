@@ -13,15 +13,14 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// alerts is an Alertmanager that nodefence tells, and what it has had.
+// alerts tracks the Alertmanager that nodefence notifies.
 type alerts struct {
 	url string
-	// seen are all alerts so far, by their fingerprints.
+	// seen holds every alert so far, by fingerprint.
 	seen map[string]alert
 }
 
-// findAlertmanager gives Alertmanager's program, by Debian's name or its own; empty when there
-// is none.
+// findAlertmanager returns the path of the binary under its Debian or upstream name, or "" if it is not installed.
 func findAlertmanager() string {
 	for _, name := range []string{"prometheus-alertmanager", "alertmanager"} {
 		if path, err := exec.LookPath(name); err == nil {
@@ -31,7 +30,8 @@ func findAlertmanager() string {
 	return ""
 }
 
-// StartAlertmanager starts it for the life of the world; StartNodefence then has it told.
+// StartAlertmanager runs Alertmanager until the world closes. Call it before StartNodefence, which configures the
+// channel.
 func (w *World) StartAlertmanager(program string) error {
 	address, err := w.reserveAddress()
 	if err != nil {
@@ -54,11 +54,11 @@ func (w *World) StartAlertmanager(program string) error {
 	return nil
 }
 
-// followAlerts turns the alerts that begin and end into lines of the timeline.
+// followAlerts adds a timeline line whenever an alert fires or resolves.
 func (w *World) followAlerts(ctx context.Context) {
 	active := map[string]string{}
 	for {
-		if now, err := w.alerts.active(ctx); err == nil { // it starts, or ends with the world
+		if now, err := w.alerts.active(ctx); err == nil { // Requests fail while Alertmanager is starting or stopping.
 			for id, a := range now {
 				if active[id] == "" {
 					active[id] = a.Labels["alertname"] + " for " + a.Labels["node"]
@@ -88,7 +88,7 @@ type alert struct {
 	Labels, Annotations map[string]string
 }
 
-// active gives the alerts that people see now, by their fingerprints.
+// active returns the firing alerts, by fingerprint.
 func (a *alerts) active(ctx context.Context) (map[string]alert, error) {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()
@@ -102,7 +102,7 @@ func (a *alerts) active(ctx context.Context) (map[string]alert, error) {
 	}
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusOK {
-		return nil, failf("Alertmanager answers %s", res.Status)
+		return nil, failf("list alerts: got status %s, want 200", res.Status)
 	}
 	var all []alert
 	if err := json.NewDecoder(res.Body).Decode(&all); err != nil {
@@ -115,27 +115,27 @@ func (a *alerts) active(ctx context.Context) (map[string]alert, error) {
 	return by, nil
 }
 
-// expectAlerts sees that Alertmanager was told of what the stories are about.
+// expectAlerts checks that each named alert has fired. It passes if the world has no Alertmanager.
 func (w *World) expectAlerts(names ...string) error {
 	seen := w.alertNames(func(alert) bool { return true })
 	for _, name := range names {
 		if w.alerts != nil && !slices.Contains(seen, name) {
-			return failf("Alertmanager has had no alert %s", name)
+			return failf("got alerts %v, want %s among them", seen, name)
 		}
 	}
 	return nil
 }
 
-// expectOnlyAlert sees that one alert has asked people to look at something, whatever else they may read of.
+// expectOnlyAlert checks that the named alert fired once, and that all other alerts were informational.
 func (w *World) expectOnlyAlert(name string) error {
 	seen := w.alertNames(func(a alert) bool { return a.Labels["severity"] != "info" })
 	if w.alerts != nil && !slices.Equal(seen, []string{name}) {
-		return failf("people were alerted by %v, and not once by %s", seen, name)
+		return failf("got alerts %v, want only one %s", seen, name)
 	}
 	return nil
 }
 
-// alertNames gives the names of the alerts so far that are of a kind.
+// alertNames returns the names of the alerts so far that match kind.
 func (w *World) alertNames(kind func(alert) bool) (names []string) {
 	if w.alerts == nil {
 		return nil

@@ -16,13 +16,12 @@ import (
 
 func (w *World) cases() dynamic.ResourceInterface { return w.dynamic.Resource(v1alpha1.FencingCases) }
 
-// allCases gives those that are stored.
 func (w *World) allCases(ctx context.Context) ([]*v1alpha1.FencingCase, error) {
 	all, _, err := w.listCases(ctx)
 	return all, err
 }
 
-// listCases gives the list's resource version, too.
+// listCases returns all cases and the resource version of the list.
 func (w *World) listCases(ctx context.Context) (all []*v1alpha1.FencingCase, version string, err error) {
 	list, err := w.cases().List(ctx, metav1.ListOptions{})
 	if err != nil {
@@ -38,8 +37,8 @@ func (w *World) listCases(ctx context.Context) (all []*v1alpha1.FencingCase, ver
 	return all, list.GetResourceVersion(), nil
 }
 
-// awaitChange returns once a case has changed since that version of their list, after 50 ms at the soonest and a second at
-// the latest. A list is dear: it has every case with its journal.
+// awaitChange waits for a case to change after the given list version, for between 50 ms and 1 second. It avoids
+// frequent lists, which are expensive because they include every journal.
 func (w *World) awaitChange(ctx context.Context, version string) {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
@@ -48,13 +47,13 @@ func (w *World) awaitChange(ctx context.Context, version string) {
 	}
 	changes, err := w.cases().Watch(ctx, metav1.ListOptions{ResourceVersion: version})
 	if err != nil {
-		return // the next list says what is wrong
+		return // The next list reports the error.
 	}
 	defer changes.Stop()
 	<-changes.ResultChan() // closed when ctx ends
 }
 
-// newestCase gives the node's newest case that was opened after since, or nil.
+// newestCase returns the node's newest case that was opened after since, or nil.
 func (w *World) newestCase(ctx context.Context, node string, since time.Time) (*v1alpha1.FencingCase, error) {
 	all, err := w.allCases(ctx)
 	return newestOf(all, node, since), err
@@ -74,17 +73,18 @@ func newestOf(all []*v1alpha1.FencingCase, node string, since time.Time) *v1alph
 	return of[len(of)-1]
 }
 
-// WaitCase waits until the node's case of this story is as it should be.
+// WaitCase waits until the node's newest case that was opened after since satisfies ok. what describes the condition in
+// errors.
 func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what string, ok func(*v1alpha1.FencingCase) bool) (*v1alpha1.FencingCase, error) {
 	ctx, cancel := context.WithTimeout(ctx, w.stepTimeout())
 	defer cancel()
-	last := "it has none"
+	last := "the node has no case"
 	for {
 		all, version, err := w.listCases(ctx)
 		fc := newestOf(all, n.Name, since)
 		switch {
 		case err != nil && ctx.Err() == nil:
-			last = err.Error() // an API server that is away comes back
+			last = err.Error() // The API server may be temporarily unavailable.
 		case fc != nil && ok(fc):
 			return fc, nil
 		case fc != nil:
@@ -100,7 +100,7 @@ func (w *World) WaitCase(ctx context.Context, n *Node, since time.Time, what str
 	}
 }
 
-// stepTimeout is how long any step of a story may take.
+// stepTimeout returns the time limit for one step of a scenario.
 func (w *World) stepTimeout() time.Duration {
 	t := w.Timing
 	return 30*time.Second + 3*(t.GracePeriod+t.Boot+t.Hold+t.PowerOffAfter+t.StableFor)
@@ -118,8 +118,7 @@ func describe(fc *v1alpha1.FencingCase) string {
 	return out
 }
 
-// heldFor tells whether the case is held for one of the reasons and people were
-// told.
+// heldFor matches a case that is held for one of the reasons and has raised its alert.
 func heldFor(reasons ...string) func(*v1alpha1.FencingCase) bool {
 	return func(fc *v1alpha1.FencingCase) bool {
 		if fc.Status.Hold == nil || fc.Status.Hold.AlertedAt == nil {
@@ -142,7 +141,7 @@ func evacuated(fc *v1alpha1.FencingCase) bool {
 	return fc.Status.Taint != nil && fc.Status.Taint.EvacuatedAt != nil
 }
 
-// awaitWarning tells whether an Event on the Node tells people of the reason.
+// awaitWarning waits for a Warning Event with the given reason on the Node.
 func (w *World) awaitWarning(ctx context.Context, n *Node, reason string) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()

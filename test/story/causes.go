@@ -14,10 +14,10 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// The stories of this file are what can happen to a node that no other story plays (docs/causes.md).
+// This file covers the failure causes in docs/causes.md that no other scenario covers.
 
-// ShutDown: somebody shuts a machine down, and its kubelet notices. It ends its pods, says so, and the machine goes off.
-// What the kubelet has left behind moves, too.
+// ShutDown shuts a machine down gracefully. The kubelet terminates its pods and reports the shutdown before the power
+// goes off. The workload must fail over, including anything that the kubelet left behind.
 func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Graceful shutdown of "+n.Name, "The kubelet reports the shutdown. The workload moves to another node, and no alert fires.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -25,7 +25,7 @@ func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 	}
 	agent := n.os.current()
 	since := w.fail(n, "%s begins a graceful shutdown", func(string) error { return agent.ShutDown() })
-	if err := w.Cluster.WaitNode(ctx, n.Name, "said to shut down", func(node *corev1.Node) bool { return controlplane.Ready(node) == corev1.ConditionFalse }); err != nil {
+	if err := w.Cluster.WaitNode(ctx, n.Name, "NotReady because of the shutdown", func(node *corev1.Node) bool { return controlplane.Ready(node) == corev1.ConditionFalse }); err != nil {
 		return err
 	}
 	if err := until(ctx, "the shutdown of "+n.Name, agent.Exited); err != nil {
@@ -48,13 +48,13 @@ func ShutDown(ctx context.Context, w *World, n *Node, app string) error {
 	return w.untainted(ctx, n)
 }
 
-// DeletedInstance: a cloud instance is deleted by mistake. It is off for good, and its workload moves. Then the cloud's own
-// controller deletes the Node, and the case ends.
+// DeletedInstance deletes a cloud instance, and checks that its workload fails over. The case must close when the cloud
+// controller manager deletes the Node.
 func DeletedInstance(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("The instance of "+n.Name+" is deleted", "EC2 reports the instance as terminated, which counts as off.")
 	i, ok := n.BMC.(interface{ Delete(by string) error })
 	if !ok {
-		return failf("%s is no cloud instance", n.Name)
+		return failf("%s is not a cloud instance", n.Name)
 	}
 	if err := w.place(ctx, app, n); err != nil {
 		return err
@@ -71,8 +71,8 @@ func DeletedInstance(ctx context.Context, w *World, n *Node, app string) error {
 	return err
 }
 
-// Unplugged: a node loses its network, and its machine runs on. Nothing is done to it in mode Confirm, and once the
-// network is back it goes on where it was.
+// Unplugged disconnects a running machine from the network. In Confirm mode, nodefence must leave it alone, so that it
+// continues when the network returns.
 func Unplugged(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title(n.Name+" loses its network connection", "The machine keeps running with its volume attached, so nodefence holds the case and alerts you.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -85,7 +85,7 @@ func Unplugged(ctx context.Context, w *World, n *Node, app string) error {
 	return w.reconnect(ctx, since, n)
 }
 
-// SwitchFailure: a switch fails, and hides several nodes whose machines run on. Not even mode Fence powers one off.
+// SwitchFailure disconnects several running machines, and checks that not even Fence mode powers one off.
 func SwitchFailure(ctx context.Context, w *World, hidden ...*Node) error {
 	w.Timeline.Title("A switch fails", fmt.Sprintf("%d nodes become unreachable, but their machines keep running. nodefence does not power them off, even in Fence mode.", len(hidden)))
 	if err := w.SetMode("Fence"); err != nil {
@@ -104,8 +104,8 @@ func SwitchFailure(ctx context.Context, w *World, hidden ...*Node) error {
 	return w.reconnect(ctx, since, hidden...)
 }
 
-// KernelPanic: a kernel crashes and writes its memory to disk, which a power-off would destroy. kdump says so, and mode Fence
-// waits until the machine restarts by itself. w.Flags has nodefence listen at address, and sender is ClusterLabs'.
+// KernelPanic checks that Fence mode waits while kdump reports a crash dump, which a power-off would destroy.
+// Options.Flags must make nodefence listen on address. sender is the path of ClusterLabs' fence_kdump_send.
 func KernelPanic(ctx context.Context, w *World, n *Node, app, address, sender string) error {
 	w.Timeline.Title("The kernel of "+n.Name+" crashes", "kdump reports that it is writing a crash dump, so nodefence does not power the machine off.")
 	if err := w.SetMode("Fence"); err != nil {
@@ -115,7 +115,7 @@ func KernelPanic(ctx context.Context, w *World, n *Node, app, address, sender st
 		return err
 	}
 	since := w.fail(n, "the kernel of %s crashes", n.Machine.Hang)
-	// kdump speaks from the node's own address, which is loopback here.
+	// kdump sends from the node's own address, which is loopback here.
 	patch := []byte(`{"status":{"addresses":[{"type":"InternalIP","address":"127.0.0.1"}]}}`)
 	if _, err := w.Cluster.Admin.CoreV1().Nodes().Patch(ctx, n.Name, types.StrategicMergePatchType, patch, metav1.PatchOptions{}, "status"); err != nil {
 		return err
@@ -139,8 +139,8 @@ func KernelPanic(ctx context.Context, w *World, n *Node, app, address, sender st
 	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
-// OutOfMemory: a node without memory cannot start containers. Its kubelet goes on to speak, and says so: that is no matter
-// of power, and nodefence leaves it to Kubernetes in mode Fence, too.
+// OutOfMemory breaks a node's container runtime. The kubelet reports NotReady but still sends heartbeats, so nodefence
+// must leave the node to Kubernetes, even in Fence mode.
 func OutOfMemory(ctx context.Context, w *World, n *Node) error {
 	w.Timeline.Title(n.Name+" runs out of memory", "The kubelet reports NotReady but still sends heartbeats, so nodefence takes no action.")
 	if err := w.SetMode("Fence"); err != nil {
@@ -159,7 +159,7 @@ func OutOfMemory(ctx context.Context, w *World, n *Node) error {
 	return w.reconnect(ctx, since, n)
 }
 
-// pinned runs on one node, or nowhere.
+// pinned is a Deployment that can run on only one node.
 const pinned = `apiVersion: apps/v1
 kind: Deployment
 metadata: {name: pinned, namespace: default}
@@ -173,23 +173,23 @@ spec:
       containers: [{name: app, image: lab/app}]
 `
 
-// Pin makes a workload that would not survive the loss of the node. It has to run before nodefence begins to look ahead.
+// Pin creates a workload that would not survive the loss of the node. Call it before nodefence's first impact analysis.
 func Pin(ctx context.Context, w *World, n *Node) error {
 	if err := w.apply(ctx, fmt.Appendf(nil, pinned, n.Name)); err != nil {
 		return err
 	}
-	return until(ctx, "the pod of pinned", func() bool {
+	return until(ctx, "the pinned Deployment to become available", func() bool {
 		d, err := w.Cluster.Admin.AppsV1().Deployments("default").Get(ctx, "pinned", metav1.GetOptions{})
 		return err == nil && d.Status.AvailableReplicas == 1
 	})
 }
 
-// AwaitFragileWorkload sees that nodefence has found that workload, and no other one.
+// AwaitFragileWorkload waits until nodefence counts exactly one fragile workload, the one that Pin created.
 func AwaitFragileWorkload(ctx context.Context, w *World) error {
-	return until(ctx, "what would not survive", func() bool { return w.expectMetric(ctx, "nodefence_fragile_workloads 1") == nil })
+	return until(ctx, "the metrics to show 1 fragile workload", func() bool { return w.expectMetric(ctx, "nodefence_fragile_workloads 1") == nil })
 }
 
-// poweredOffWithin is after how long a silence mode Fence would have powered a machine off that hangs.
+// poweredOffWithin returns the time after the last heartbeat by which Fence mode would have powered off a hung machine.
 func (t Timing) poweredOffWithin() time.Duration {
 	return t.suspected() + t.StartWithin + t.PowerOffAfter + 2*t.Interval + t.PowerOffTimeout
 }
@@ -197,7 +197,7 @@ func (t Timing) poweredOffWithin() time.Duration {
 // unplug cuts the node's network.
 func (n *Node) unplug(string) error { n.os.network.Cut(true); return nil }
 
-// reconnect mends the network, and sees that the nodes are well again without having been touched.
+// reconnect restores the network, and checks that the nodes recover without having been powered off or tainted.
 func (w *World) reconnect(ctx context.Context, since time.Time, nodes ...*Node) error {
 	for _, n := range nodes {
 		w.Timeline.Add("machine", "%s is healthy again", n.Name)
@@ -208,10 +208,10 @@ func (w *World) reconnect(ctx context.Context, since time.Time, nodes ...*Node) 
 			return err
 		}
 		if s := n.Machine.State(); s.OnFor < time.Since(since) {
-			return failf("machine %s was switched off by %q", n.Name, s.LastOffBy)
+			return failf("machine %s was powered off by %q, want it left running", n.Name, s.LastOffBy)
 		}
 		if seen := w.watch.tainted(n.Name, since); len(seen) > 0 {
-			return failf("node %s was tainted, and its machine ran", n.Name)
+			return failf("node %s was tainted while its machine was running", n.Name)
 		}
 		return until(ctx, "the end of the case of "+n.Name, func() bool {
 			fc, err := w.newestCase(ctx, n.Name, since)
@@ -220,18 +220,18 @@ func (w *World) reconnect(ctx context.Context, since time.Time, nodes ...*Node) 
 	})
 }
 
-// untainted waits until a node carries no taint of nodefence.
+// untainted waits until the node has no out-of-service taint.
 func (w *World) untainted(ctx context.Context, n *Node) error {
 	return w.Cluster.WaitNode(ctx, n.Name, "without the taint", func(node *corev1.Node) bool { return !outOfService(node) })
 }
 
-// until waits for what must come true.
+// until polls done for up to 2 minutes.
 func until(ctx context.Context, what string, done func() bool) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for !done() {
 		if err := pause(ctx, 100*time.Millisecond); err != nil {
-			return failf("waited in vain for %s: %v", what, err)
+			return failf("timed out waiting for %s: %v", what, err)
 		}
 	}
 	return nil

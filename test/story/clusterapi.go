@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// What Cluster API's other controllers and an infrastructure provider would have made.
+// These objects stand in for the work of Cluster API's other controllers and an infrastructure provider.
 const (
 	clusterObject = `{apiVersion: cluster.x-k8s.io/v1beta2, kind: Cluster, metadata: {name: shop}, spec: {paused: false}}`
 	clusterStatus = `status: {initialization: {infrastructureProvisioned: true, controlPlaneInitialized: true}, conditions: [
@@ -26,8 +26,9 @@ spec:
   infrastructureRef: {apiGroup: infrastructure.example.com, kind: LabMachine, name: %[1]s}`
 )
 
-// StartClusterAPI has Cluster API's MachineHealthCheck watch the world from a management cluster, which may be the world's own,
-// with its published definitions and roles; and starts nodefence as docs/detectors.md says. The caller ends the process.
+// StartClusterAPI runs the MachineHealthCheck controller with its published CRDs and roles in a management cluster,
+// which may be the world's own. It also starts nodefence as docs/detectors.md describes. The caller must stop the
+// returned process.
 func StartClusterAPI(ctx context.Context, w *World, management *controlplane.Cluster, capi controlplane.ClusterAPI) (*controlplane.Process, error) {
 	example, err := documented("kind: MachineHealthCheck")
 	s := &script{cluster: management, err: err}
@@ -61,9 +62,8 @@ func StartClusterAPI(ctx context.Context, w *World, management *controlplane.Clu
 	return controlplane.StartProcess(management.Dir, "machinehealthcheck", []string{"KUBECONFIG=" + kubeconfig}, capi.HealthCheck)
 }
 
-// MachineHealthCheck: a machine hangs. Cluster API asks for a Machine that only has a node of the same name, and is
-// refused; then for the right one, which is powered off, proved off and released. It deletes its resource when the node
-// is well.
+// MachineHealthCheck hangs a machine. nodefence must refuse to remediate a Machine that only has a node of the same
+// name, and must fence the node for the right Machine. Cluster API deletes the remediation when the node is healthy.
 func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.Cluster, n *Node, app string) error {
 	w.Timeline.Title("Cluster API requests remediation of "+n.Name, "The machine hangs. A MachineHealthCheck requests remediation, and nodefence fences the node.")
 	here := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
@@ -93,7 +93,7 @@ func MachineHealthCheck(ctx context.Context, w *World, management *controlplane.
 		return err
 	}
 	if fc, err := w.newestCase(ctx, n.Name, since); err != nil || fc == nil || fc.Status.State != "Suspected" {
-		return failf("the case of %s has gone on for another node's Machine (%v)", n.Name, err)
+		return failf("the case of %s is not Suspected after a remediation request for another node's Machine (error: %v)", n.Name, err)
 	}
 	s.kubectl(ctx, "delete", "machine", n.Name)
 	addMachine("workers-x7k2p", "lab://ours")

@@ -9,8 +9,7 @@ import (
 	"strings"
 )
 
-// Check runs `nodefence check` as a person would before anything fails: every
-// machine can be reached, is the right one, and is on.
+// Check runs `nodefence check` on the healthy cluster. Every machine must be reachable, identified and on.
 func Check(ctx context.Context, w *World) error {
 	w.Timeline.Title("nodefence check", "Before any failure, verify that each node's machine is reachable, has the expected identity and is powered on.")
 	table, err := w.check(ctx, "table")
@@ -34,7 +33,7 @@ func Check(ctx context.Context, w *World) error {
 	}
 	for _, r := range rows {
 		if w.Nodes[r.Node] == nil || r.Identity != "Proved" || r.Power != "On" || !r.Fenceable {
-			return failf("nodefence check says %+v", r)
+			return failf("nodefence check: got %+v, want a known node that is Proved, On and fenceable", r)
 		}
 	}
 	return nil
@@ -64,12 +63,12 @@ func (w *World) showHistory(ctx context.Context) error {
 	return nil
 }
 
-// output runs a command to its end and gives what it prints.
+// output runs a command and returns its standard output.
 func output(ctx context.Context, path string, args ...string) (string, error) {
 	return outputOf(ctx, "", path, args...)
 }
 
-// outputOf is the same for a command that reads something.
+// outputOf is like output, and passes input on standard input.
 func outputOf(ctx context.Context, input, path string, args ...string) (string, error) {
 	var out, errs bytes.Buffer
 	cmd := exec.CommandContext(ctx, path, args...)

@@ -12,8 +12,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
-// Crashes: the controller is killed in every state of one case and started again
-// each time; the case goes on where it was.
+// Crashes kills and restarts the controller in each state of a case, and checks that it resumes the case.
 func Crashes(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Controller crash in every case state", "nodefence is killed in each state of a case for "+n.Name+", and resumes the case after each restart.")
 	if err := w.inEachState(ctx, n, app, func(unblock func() error) error {
@@ -28,14 +27,13 @@ func Crashes(ctx context.Context, w *World, n *Node, app string) error {
 	return w.GroundTruth()
 }
 
-// inEachState takes one case through every state, and calls interrupt in each, which starts
-// nodefence anew; the case has to go on where it was. States that pass in a moment are held
-// open by what holds them open in the field: a BMC that ignores the command, a
-// permission that is missing. goOn ends that; it is to be called while nodefence does not run.
+// inEachState takes one case through every state, and checks that it survives a call to interrupt in each. Realistic
+// faults prolong the short-lived states: a BMC that ignores commands, and a missing permission. interrupt must stop
+// nodefence, call unblock to clear the fault, and start nodefence again.
 func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt func(unblock func() error) error) error {
 	bmc, ok := n.BMC.(*redfishBMC)
 	if !ok {
-		return failf("the story needs a Redfish BMC on %s", n.Name)
+		return failf("the scenario needs a Redfish BMC on %s", n.Name)
 	}
 	if err := w.place(ctx, app, n); err != nil {
 		return err
@@ -45,7 +43,7 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 	steps := []struct {
 		state  string
 		before func() error // lets the case reach the state
-		after  func() error // lets it go on from there
+		after  func() error // lets the case leave the state
 	}{
 		{state: "Suspected", after: func() error { return w.SetMode("Fence") }},
 		{state: "PoweringOff", after: func() error { bmc.Clear(); return w.allowNodePatches(ctx, false) }},
@@ -74,12 +72,12 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 		if err := interrupt(s.after); err != nil {
 			return err
 		}
-		again, err := w.WaitCase(ctx, n, since, "known still", func(*v1alpha1.FencingCase) bool { return true })
+		again, err := w.WaitCase(ctx, n, since, "present after the restart", func(*v1alpha1.FencingCase) bool { return true })
 		if err != nil {
 			return err
 		}
 		if again.Name != fc.Name {
-			return failf("after state %s there is another case: %s, not %s", s.state, again.Name, fc.Name)
+			return failf("after a restart in state %s: got case %s, want %s", s.state, again.Name, fc.Name)
 		}
 	}
 	closed, err := w.WaitCase(ctx, n, since, "closed", inState("Closed"))
@@ -95,7 +93,7 @@ func (w *World) inEachState(ctx context.Context, n *Node, app string, interrupt 
 	return w.WaitReady(ctx, n)
 }
 
-// expectOnce holds the timeline against what must have happened exactly once.
+// expectOnce checks that each reason appears exactly once in the case's timeline.
 func (w *World) expectOnce(fc *v1alpha1.FencingCase, reasons ...string) error {
 	for _, r := range reasons {
 		count := 0
@@ -105,13 +103,13 @@ func (w *World) expectOnce(fc *v1alpha1.FencingCase, reasons ...string) error {
 			}
 		}
 		if count != 1 {
-			return failf("%s is %d times in the timeline of %s", r, count, fc.Name)
+			return failf("%s appears %d times in the timeline of %s, want once", r, count, fc.Name)
 		}
 	}
 	return nil
 }
 
-// allowNodePatches gives nodefence the permission to patch nodes, or takes it away.
+// allowNodePatches grants or revokes nodefence's permission to patch nodes.
 func (w *World) allowNodePatches(ctx context.Context, may bool) error {
 	roles := w.Cluster.Admin.RbacV1().ClusterRoles()
 	role, err := roles.Get(ctx, namespace, metav1.GetOptions{})
@@ -131,7 +129,7 @@ func (w *World) allowNodePatches(ctx context.Context, may bool) error {
 		return fmt.Errorf("permission to patch nodes: %w", err)
 	}
 	w.Timeline.Add("operator", "permission to patch nodes: %t", may)
-	// The authorizer's own watch has to see it.
+	// Wait until the authorizer's cache has the change.
 	return w.retry(ctx, "the changed permission", func() error {
 		review, err := w.Cluster.Admin.AuthorizationV1().SubjectAccessReviews().Create(ctx, &authorizationv1.SubjectAccessReview{
 			Spec: authorizationv1.SubjectAccessReviewSpec{

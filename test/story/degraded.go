@@ -10,8 +10,9 @@ import (
 	"k8s.io/client-go/kubernetes"
 )
 
-// DegradedNode: a node shows a sign. It is cordoned once nodefence has the right, and the next leader moves its workload
-// once the budget allows. Its cordon ends when it is well; one that a person has set in its place stays.
+// DegradedNode makes a node report a problem. nodefence must cordon it once it has the permission, and the next leader
+// must evict its workload once the PodDisruptionBudget allows. When the node recovers, nodefence must remove its own
+// cordon, but not one that an operator has set in its place.
 func DegradedNode(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title(n.Name+" is degraded", "The kubelet still sends heartbeats. nodefence drains the node, but does not taint it or power it off.")
 	since := time.Now()
@@ -25,7 +26,7 @@ func DegradedNode(ctx context.Context, w *World, n *Node, app string) error {
 		s.do(func() error {
 			return w.retry(ctx, object, func() error {
 				if got := s.kubectl(ctx, "get", object, "-o", "jsonpath="+path); got != want || s.err != nil {
-					return failf("%s is %q, not %q (%v)", path, got, want, s.err)
+					return failf("%s: got %q, want %q (error: %v)", path, got, want, s.err)
 				}
 				return nil
 			})
@@ -57,12 +58,13 @@ func DegradedNode(ctx context.Context, w *World, n *Node, app string) error {
 	shows(node, cordon+mark, "true")
 	s.do(func() error { return w.checkDrainPolicies(ctx, n.Name, app+"-0") })
 	if s.err == nil && len(w.watch.tainted(n.Name, since)) > 0 {
-		return failf("%s was tainted for an illness", n.Name)
+		return failf("%s was tainted although it was only degraded", n.Name)
 	}
 	return errors.Join(s.err, w.GroundTruth())
 }
 
-// checkDrainPolicies sees what the admission policies refuse to nodefence's account, of a node that a person has cordoned.
+// checkDrainPolicies checks that the admission policies stop nodefence from shortening a pod's grace period, and from
+// removing or claiming an operator's cordon.
 func (w *World) checkDrainPolicies(ctx context.Context, node, pod string) error {
 	cfg, err := w.Cluster.ServiceAccountConfig(ctx, namespace, "nodefence")
 	if err != nil {
@@ -74,7 +76,7 @@ func (w *World) checkDrainPolicies(ctx context.Context, node, pod string) error 
 	}
 	err = client.CoreV1().Pods("default").EvictV1(ctx, &policyv1.Eviction{ObjectMeta: metav1.ObjectMeta{Name: pod}, DeleteOptions: metav1.NewDeleteOptions(0)})
 	return errors.Join(checkRefusal("own grace period", err), tryPatches(ctx, cfg, node, []attempt{
-		{what: "lifts the cordon", patch: `{"spec":{"unschedulable":null}}`, refused: "its own cordon"},
-		{what: "marks the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it cordons the node"},
+		{what: "remove the cordon", patch: `{"spec":{"unschedulable":null}}`, refused: "its own cordon"},
+		{what: "claim the cordon", patch: `{"metadata":{"annotations":{"nodefence.io/cordoned":"2026-01-01T00:00:00Z"}}}`, refused: "only when it cordons the node"},
 	}))
 }

@@ -6,14 +6,14 @@ import (
 	"path/filepath"
 )
 
-// Scenario is a story with its parts given.
+// Scenario is a named scenario that is bound to its node and workload.
 type Scenario struct {
 	Name string
 	Run  func(context.Context, *World) error
 }
 
-// All are the stories of the demonstration, in the order that they are told in:
-// each leaves the world as the next one needs it.
+// All returns the demo's scenarios. They must run in order, because each relies on the state that the previous one
+// leaves.
 func All() []Scenario {
 	on := func(node string, run func(context.Context, *World, *Node) error) func(context.Context, *World) error {
 		return func(ctx context.Context, w *World) error { return run(ctx, w, w.Nodes[node]) }
@@ -32,7 +32,7 @@ func All() []Scenario {
 	}
 }
 
-// Demo plays all stories in one world.
+// Demo runs all scenarios in one world.
 func Demo(ctx context.Context, o Options) error {
 	o.Nodes = map[string]Kind{"node-1": IPMI, "node-2": Redfish, "node-3": IPMI, "node-4": Redfish}
 	return demonstrate(ctx, o, func(w *World) error {
@@ -54,7 +54,7 @@ func Demo(ctx context.Context, o Options) error {
 	})
 }
 
-// DemoOfZones plays outages of whole zones, in a larger world of their own.
+// DemoOfZones runs the zone outage scenarios in a world of nine nodes.
 func DemoOfZones(ctx context.Context, o Options) error {
 	return demonstrate(ctx, InThreeZones(o), func(w *World) error {
 		if err := ZoneOutage(ctx, w, "a", "db"); err != nil {
@@ -67,7 +67,7 @@ func DemoOfZones(ctx context.Context, o Options) error {
 	})
 }
 
-// demonstrate tells something in a world that people can look around in.
+// demonstrate calls run in a new world, and prints how to inspect that world.
 func demonstrate(ctx context.Context, o Options, run func(*World) error) error {
 	w, err := New(ctx, o)
 	if err != nil {
@@ -96,7 +96,7 @@ func demonstrate(ctx context.Context, o Options, run func(*World) error) error {
 	return nil
 }
 
-// howToFollow says how people see the stories in the tools that they would use at night.
+// howToFollow returns instructions for following the scenarios with an operator's usual tools.
 func (w *World) howToFollow() string {
 	alertmanager := "not installed (optional). To see alerts, install it and rerun the demo. On Debian: apt install prometheus-alertmanager"
 	if w.alerts != nil {

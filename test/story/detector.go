@@ -20,8 +20,8 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// healthCheckObjects are what an installation of Medik8s' NodeHealthCheck brings, as far as it matters here: of its
-// own definition the fields that are used, written for this story, and the role that takes up the rules of remediators.
+// healthCheckObjects is a minimal installation of Medik8s' NodeHealthCheck: a CRD written for this scenario with only
+// the fields that it uses, and the role that aggregates the remediators' rules.
 //
 //	https://github.com/medik8s/node-healthcheck-operator (Apache License 2.0)
 const healthCheckObjects = `apiVersion: apiextensions.k8s.io/v1
@@ -42,7 +42,7 @@ spec:
         properties:
           spec:
             type: object
-            x-kubernetes-validations: # its webhook does that, since v0.10.0
+            x-kubernetes-validations: # its webhook enforces this since v0.10.0
             - rule: has(self.minHealthy) != has(self.maxUnhealthy)
             properties:
               minHealthy: {x-kubernetes-int-or-string: true}
@@ -80,8 +80,8 @@ type healthCheck struct {
 	owner  *unstructured.Unstructured
 }
 
-// LeftByMedik8s: the namespace of Medik8s' Leases is there, and one that ran out long ago. A machine that loses its
-// power is fenced all the same, with the rights of an ordinary installation.
+// LeftByMedik8s checks that an expired Lease in Medik8s' namespace does not prevent fencing, with the permissions of a
+// default installation.
 func LeftByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 	if err := w.apply(ctx, []byte(healthCheckObjects)); err != nil {
 		return err
@@ -92,8 +92,8 @@ func LeftByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 	return PowerLoss(ctx, w, n, app)
 }
 
-// MarkedByMedik8s: a machine without power is left to each of Medik8s' remediators while its taint is on the Node, and
-// released after that.
+// MarkedByMedik8s checks that nodefence holds the case while the taint of either Medik8s remediator is on the Node, and
+// fences the node once both are removed.
 func MarkedByMedik8s(ctx context.Context, w *World, n *Node, app string) error {
 	const far, snr = "remediation.medik8s.io/fence-agents-remediation", "remediation.medik8s.io/self-node-remediation"
 	s := &script{cluster: w.Cluster, err: w.place(ctx, app, n)}
@@ -123,8 +123,8 @@ func (w *World) takeLease(ctx context.Context, node, holder string, at time.Time
 	return err
 }
 
-// Detector: a machine hangs, and its group leaves it to a detector to say when that has lasted long enough. It asks, the
-// machine is powered off and proved off, the workload moves; and the resource ends as the detector expects it.
+// Detector hangs a machine whose group relies on a detector to request fencing. After the request, nodefence must power
+// the machine off, fail its workload over, and complete the remediation as the detector expects.
 func Detector(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("A detector requests remediation of "+n.Name, "The machine hangs. NodeHealthCheck requests remediation, and nodefence fences the node.\nThe remediation resource is removed once the node is healthy and untainted.")
 	h, err := w.startHealthCheck(ctx, n)
@@ -160,8 +160,8 @@ func Detector(ctx context.Context, w *World, n *Node, app string) error {
 	return err
 }
 
-// startHealthCheck installs the component and what a user writes for it, and waits until the account of NodeHealthCheck
-// has taken up its rights.
+// startHealthCheck installs the detectors component and the documented NodeHealthCheck, and waits until the detector's
+// service account has its aggregated permissions.
 func (w *World) startHealthCheck(ctx context.Context, n *Node) (*healthCheck, error) {
 	component, err := config.Manifests.ReadFile("rbac/detectors/detectors.yaml")
 	if err != nil {
@@ -179,7 +179,7 @@ func (w *World) startHealthCheck(ctx context.Context, n *Node) (*healthCheck, er
 	if err := w.retry(ctx, "the resources to be served", func() error { return w.apply(ctx, []byte(example)) }); err != nil {
 		return nil, err
 	}
-	// Or it would find the component within five minutes.
+	// Without a restart, nodefence would take up to 5 minutes to discover the component.
 	w.KillNodefence()
 	if err := w.StartNodefence(ctx); err != nil {
 		return nil, err
@@ -203,7 +203,7 @@ func (w *World) startHealthCheck(ctx context.Context, n *Node) (*healthCheck, er
 	})
 }
 
-// retry tries something until it works.
+// retry calls try until it succeeds, for up to 1 minute.
 func (w *World) retry(ctx context.Context, what string, try func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
@@ -224,7 +224,8 @@ func (h *healthCheck) remediations() dynamic.ResourceInterface {
 	return h.client.Resource(v1alpha1.FencingRemediations).Namespace(namespace)
 }
 
-// requestRemediation takes the node's Lease and makes the resource from the template, with what NodeHealthCheck puts into it.
+// requestRemediation acquires the node's Lease and creates a FencingRemediation from the template, as NodeHealthCheck
+// does.
 func (h *healthCheck) requestRemediation(ctx context.Context) error {
 	template, err := h.client.Resource(v1alpha1.GroupVersion.WithResource("fencingremediationtemplates")).Namespace(namespace).Get(ctx, "nodefence", metav1.GetOptions{})
 	if err != nil {
@@ -251,7 +252,7 @@ func (h *healthCheck) requestRemediation(ctx context.Context) error {
 	return nil
 }
 
-// await waits for a condition.
+// await waits until the remediation's condition has the given status.
 func (h *healthCheck) await(ctx context.Context, kind, status string) error {
 	ctx, cancel := context.WithTimeout(ctx, 3*time.Minute)
 	defer cancel()
@@ -281,17 +282,18 @@ func (h *healthCheck) await(ctx context.Context, kind, status string) error {
 	}
 }
 
-// end deletes the resource of a node that is well, and gives the Lease back when it is gone. The taint is off then.
+// end deletes the remediation of a healthy node. Once it is gone, end checks that the taint is gone too, and deletes
+// the Lease.
 func (h *healthCheck) end(ctx context.Context) error {
 	if err := h.remediations().Delete(ctx, h.node, metav1.DeleteOptions{}); err != nil {
 		return err
 	}
-	if err := h.w.retry(ctx, "the resource to go", func() error {
+	if err := h.w.retry(ctx, "the remediation to be deleted", func() error {
 		_, err := h.remediations().Get(ctx, h.node, metav1.GetOptions{})
 		if apierrors.IsNotFound(err) {
 			return nil
 		}
-		return failf("it is there still (%v)", err)
+		return failf("got error %v, want NotFound", err)
 	}); err != nil {
 		return err
 	}

@@ -14,11 +14,10 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// appNamespace is the namespace of those of an upgrade. Its owner has no other rights.
+// appNamespace contains the applications of the Drains scenario. Its owner has no access outside it.
 const appNamespace = "shop"
 
-// budgetedDeployment are the applications of the story of an upgrade: the budget of one lets it lose
-// one replica, the other has none. Both spread over the nodes.
+// budgetedDeployment is a deployment with a PodDisruptionBudget that allows the loss of one of three replicas.
 const budgetedDeployment = `apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata: {name: shop, namespace: shop}
@@ -28,7 +27,7 @@ spec:
 ---
 ` + deployment
 
-// deployment takes a name and a number of replicas.
+// deployment is the format of a Deployment that spreads over the nodes. It takes a name and a replica count.
 const deployment = `apiVersion: apps/v1
 kind: Deployment
 metadata: {name: %[1]s, namespace: shop}
@@ -45,9 +44,8 @@ spec:
       - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: %[1]s}}}
 `
 
-// Drains: an upgrade empties one node after the other. In the middle of the second drain a third
-// machine loses its power. Its dead pods use up the budget, and the drain waits until nodefence has
-// moved them. Takes three nodes.
+// Drains drains one node after another, as an upgrade does. During the second drain, a third machine loses power. Its
+// pods use up the PodDisruptionBudget, so the drain must wait until nodefence has failed them over.
 func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	w.Timeline.Title("Power loss during an upgrade", "The failed node's pods use up a PodDisruptionBudget, which blocks the drain of another node until they fail over.")
 	if err := w.SetMode("Fence"); err != nil {
@@ -85,7 +83,7 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 		return err
 	}
 	if f := w.predictionFor("shop"); f.Kind != "Deployment" || f.Stuck != 0 {
-		return failf("all replicas of shop run again, and nodefence impact had said %+v", f)
+		return failf("nodefence impact predicted %+v for shop, want a Deployment with no stuck pods", f)
 	}
 	if err := w.kubectl(ctx, "uncordon", second.Name); err != nil {
 		return err
@@ -100,13 +98,13 @@ func Drains(ctx context.Context, w *World, first, second, third *Node) error {
 	}
 	for _, n := range []*Node{first, second, third} {
 		if s := n.Machine.State(); n != third && s.Boots != 1 || s.LastOffBy != "" && s.LastOffBy != "the story" {
-			return failf("machine %s was switched off by %q, and has booted %d times", n.Name, s.LastOffBy, s.Boots)
+			return failf("machine %s was last powered off by %q and booted %d times, want no power-off or reboot but the scenario's", n.Name, s.LastOffBy, s.Boots)
 		}
 	}
 	return w.GroundTruth()
 }
 
-// drainDuringPowerLoss drains a node while the machine of another one loses its power, and gives when that was.
+// drainDuringPowerLoss drains one node while another loses power, and returns the time of the power loss.
 func (w *World) drainDuringPowerLoss(ctx context.Context, o *owner, drained, lost *Node) (time.Time, error) {
 	if err := w.drain(ctx, drained, "--pod-selector", "app=blog"); err != nil {
 		return time.Time{}, err
@@ -121,7 +119,7 @@ func (w *World) drainDuringPowerLoss(ctx context.Context, o *owner, drained, los
 	done := make(chan error, 1)
 	go func() { done <- w.drain(ctx, drained) }()
 	waits := func(d v1alpha1.WaitingDrain) bool { return d.Node == drained.Name && d.Budget == "shop/shop" }
-	_, err := w.WaitCase(ctx, lost, since, "said to hold up the drain", func(fc *v1alpha1.FencingCase) bool {
+	_, err := w.WaitCase(ctx, lost, since, "reported as blocking the drain", func(fc *v1alpha1.FencingCase) bool {
 		d := fc.Status.Disruption
 		reported := slices.ContainsFunc(fc.Status.Timeline, func(e v1alpha1.TimelineEntry) bool { return e.Why() == "DrainWaits" })
 		return reported && d != nil && slices.ContainsFunc(d.Drains, waits)
@@ -144,7 +142,7 @@ func (w *World) drainDuringPowerLoss(ctx context.Context, o *owner, drained, los
 	return since, <-done
 }
 
-// drain empties a node as people do. The command waits for as long as a budget refuses.
+// drain runs kubectl drain, which blocks while a PodDisruptionBudget refuses an eviction.
 func (w *World) drain(ctx context.Context, n *Node, more ...string) error {
 	return w.kubectl(ctx, append([]string{"drain", n.Name, "--ignore-daemonsets", "--timeout", w.stepTimeout().String()}, more...)...)
 }

@@ -12,16 +12,16 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// earlierCommit is the version that each later one can take the lead from, and give it back to.
+// earlierCommit is the version with which every later version must be able to exchange leadership.
 const earlierCommit = "55991fe82d2c22f286c1ee5d1312e8a0677abb53"
 
-// HasEarlier tells whether the repository's history has that commit: a shallow clone has not.
+// HasEarlier reports whether the Git history contains earlierCommit. A shallow clone does not.
 func HasEarlier(ctx context.Context) bool {
 	root, err := controlplane.Root()
 	return err == nil && exec.CommandContext(ctx, "git", "-C", root, "cat-file", "-e", earlierCommit+"^{commit}").Run() == nil
 }
 
-// buildEarlier builds the nodefence of that commit, from the repository's own history, and keeps it in the cache.
+// buildEarlier builds nodefence at earlierCommit, and caches the binary.
 func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 	root, err := controlplane.Root()
 	if err != nil {
@@ -55,11 +55,11 @@ func buildEarlier(ctx context.Context, progress io.Writer) (string, error) {
 			return "", fmt.Errorf("build nodefence at commit %s (if this is a shallow clone, run git fetch --unshallow first): %w", earlierCommit, err)
 		}
 	}
-	// Whole or not at all, whoever else builds it.
+	// The rename is atomic, so concurrent builds never see a partial binary.
 	return binary, os.Rename(filepath.Join(work, "nodefence"), binary)
 }
 
-// build runs a step of a build, which leaves nothing outside work and no child behind when it is interrupted.
+// build runs one build step. If interrupted, it leaves no child process, and no files outside work.
 func build(ctx context.Context, work string, args ...string) error {
 	cmd := exec.CommandContext(ctx, args[0], args[1:]...)
 	cmd.Env = append(os.Environ(), "GOTMPDIR="+work)

@@ -26,14 +26,14 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// fakeAPI answers what an idle controller asks, in the forms of a real API server
+// fakeAPI serves the requests of an idle controller, in the formats of a real API server
 // (https://kubernetes.io/docs/reference/using-api/api-concepts/, "Streaming lists" and "Protobuf encoding").
 type fakeAPI struct {
 	source *FakeFleet
 	size   int
-	// unexpected is the first call that it has no answer to.
+	// unexpected is the first request that matched no route.
 	unexpected atomic.Pointer[string]
-	// surveys is set once the BMCs' credentials were asked for.
+	// surveys is set once the controller has read the BMC credentials.
 	surveys  atomic.Bool
 	versions atomic.Int64
 	// leaderLease is the leader's Lease as last written. The controller reads it back before its writes.
@@ -50,7 +50,7 @@ func (a *fakeAPI) routes() http.Handler {
 	const leases, ours = "/apis/coordination.k8s.io/v1/namespaces/", "/apis/nodefence.io/v1alpha1/"
 	mux := http.NewServeMux()
 	mux.HandleFunc("/", func(w http.ResponseWriter, r *http.Request) {
-		body, _ := io.ReadAll(io.LimitReader(r.Body, 2000)) // as much as there is
+		body, _ := io.ReadAll(io.LimitReader(r.Body, 2000)) // A partial body is enough for the message.
 		a.unexpected.CompareAndSwap(nil, ptr.To(fmt.Sprintf("%s %s %#q", r.Method, r.URL.Path, body)))
 		http.NotFound(w, r)
 	})
@@ -86,7 +86,7 @@ func ofKind(kind string) *metav1.PartialObjectMetadata {
 	return &metav1.PartialObjectMetadata{TypeMeta: metav1.TypeMeta{APIVersion: v1alpha1.GroupVersion.String(), Kind: kind}}
 }
 
-// What cannot be written here was for a controller that has gone.
+// The handlers ignore write errors, which mean that the controller has disconnected.
 
 func writeJSON(w http.ResponseWriter, v any) {
 	w.Header().Set("Content-Type", runtime.ContentTypeJSON)
@@ -121,7 +121,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(body)
 }
 
-// collection serves so many objects, which never change. Only an empty one can be listed without a watch.
+// collection serves count objects, which never change. Only an empty one can be listed without a watch.
 func (a *fakeAPI) collection(empty apiObject, count int, object func(int) apiObject) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if count == 0 && !r.URL.Query().Has("watch") {
@@ -133,7 +133,7 @@ func (a *fakeAPI) collection(empty apiObject, count int, object func(int) apiObj
 	}
 }
 
-// watch sends the objects that are there, and gives what sends further events.
+// watch sends the initial objects, and returns a function that sends further events.
 func (a *fakeAPI) watch(w http.ResponseWriter, empty apiObject, count int, object func(int) apiObject) (send func(watch.EventType, apiObject)) {
 	encode := eventEncoder(w, empty)
 	send = func(kind watch.EventType, o apiObject) {
@@ -184,7 +184,7 @@ func fakeUID(i int) types.UID { return types.UID(fmt.Sprintf("91a7ed00-0000-4000
 func stored(i int, o apiObject) apiObject {
 	now := metav1.Now()
 	fields := &metav1.FieldsV1{}
-	_ = fields.UnmarshalJSON(fmt.Appendf(nil, `{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"%s\"}":{}}},"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`, fakeUID(i))) // it copies
+	_ = fields.UnmarshalJSON(fmt.Appendf(nil, `{"f:metadata":{"f:ownerReferences":{".":{},"k:{\"uid\":\"%s\"}":{}}},"f:spec":{"f:holderIdentity":{},"f:leaseDurationSeconds":{},"f:renewTime":{}}}`, fakeUID(i))) // It only copies the bytes, so it cannot fail.
 	o.SetUID(fakeUID(i))
 	o.SetCreationTimestamp(now)
 	o.SetManagedFields([]metav1.ManagedFieldsEntry{{Manager: "kubelet", Operation: metav1.ManagedFieldsOperationUpdate, APIVersion: "v1", Time: &now, FieldsType: "FieldsV1", FieldsV1: fields}})
@@ -212,7 +212,7 @@ func (a *fakeAPI) pod(i int) apiObject {
 	return stored(i, p)
 }
 
-// machine is what a survey leaves of a node's machine.
+// machine returns the i-th node's FencingMachine, as the periodic check would record it.
 func (a *fakeAPI) machine(i int) apiObject {
 	m := knownMachine(a.source.nodes[i], fakeUID(i))
 	if i >= maxBMCs {

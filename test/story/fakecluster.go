@@ -17,11 +17,10 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// FakeFleet has what played clusters share: the program, and a fleet's machines with their BMCs. In a played cluster the
-// controller is real and the API server is not, so that one machine carries more nodes than its control plane could.
+// FakeFleet holds what FakeClusters share: the nodefence binary, and the machines with their BMCs.
 type FakeFleet struct {
 	program string
-	// built is the folder of a program that was built for it.
+	// built is the binary's temporary directory, if NewFakeFleet built it.
 	built    string
 	fleet    Fleet
 	nodes    []*corev1.Node
@@ -29,15 +28,15 @@ type FakeFleet struct {
 }
 
 const (
-	// maxBMCs keeps within the files that a process may have open. The machines of further nodes are in the group
-	// unread, and the others are read so much more often that there are as many readings.
+	// maxBMCs keeps the process within its limit of open files. Further nodes are in the group "unread", and the others
+	// are queried more often to keep the same total rate of readings.
 	maxBMCs = 10_000
 	unread  = "unread"
 	// defaultSurveyEvery is the default of survey.every.
 	defaultSurveyEvery = 15 * time.Minute
 )
 
-// NewFakeFleet starts the BMCs. Without a program it builds that of the tree.
+// NewFakeFleet starts the BMCs. If program is empty, it builds nodefence from the working tree.
 func NewFakeFleet(ctx context.Context, program string, o FleetOptions, progress io.Writer) (s *FakeFleet, err error) {
 	s = &FakeFleet{podsEach: o.PodsEach}
 	if program == "" {
@@ -66,13 +65,14 @@ func NewFakeFleet(ctx context.Context, program string, o FleetOptions, progress 
 	return s, nil
 }
 
-// Close ends the BMCs.
+// Close stops the BMCs.
 func (s *FakeFleet) Close() {
 	s.fleet.close()
 	os.RemoveAll(s.built)
 }
 
-// FakeCluster is a controller in a played cluster.
+// FakeCluster is a real controller with a fake API server. It lets one host simulate more nodes than a real control
+// plane could serve there.
 type FakeCluster struct {
 	dir       string
 	api       *fakeAPI
@@ -90,8 +90,7 @@ groups:
 - {name: unread, selector: {matchLabels: {%[1]s: unread}}, provider: unread, machine: {annotation: %[2]s}, survey: {every: 0s}}
 `
 
-// StartCluster starts a controller among so many of the stage's nodes. All are well, and an earlier leader has got to know
-// their machines.
+// StartCluster starts a controller for the given number of nodes. All are healthy and already have a FencingMachine.
 func (s *FakeFleet) StartCluster(nodes int, flags ...string) (*FakeCluster, error) {
 	dir, err := os.MkdirTemp("", "nodefence-played-")
 	if err != nil {
@@ -119,21 +118,22 @@ func (s *FakeFleet) StartCluster(nodes int, flags ...string) (*FakeCluster, erro
 	return p, nil
 }
 
-// Footprint reads what the controller uses.
+// Footprint returns the controller's resource usage.
 func (p *FakeCluster) Footprint() (Footprint, error) { return footprint(p.nodefence) }
 
-// Idle is an error unless the controller leads, reads machines, and has asked for nothing that an idle one would not.
+// Idle checks that the controller is the leader, queries machines, and has made only the requests of an idle
+// controller.
 func (p *FakeCluster) Idle() error {
 	if call := p.api.unexpected.Load(); call != nil {
-		return fmt.Errorf("the controller of %d played nodes is not idle: it has called %s", p.api.size, *call)
+		return fmt.Errorf("the controller for %d simulated nodes is not idle: it requested %s", p.api.size, *call)
 	}
 	if !p.api.surveys.Load() {
-		return fmt.Errorf("the controller of %d played nodes has read no machine", p.api.size)
+		return fmt.Errorf("the controller for %d simulated nodes has not queried any machine", p.api.size)
 	}
 	return nil
 }
 
-// Close ends the controller and its cluster.
+// Close stops the controller and its cluster.
 func (p *FakeCluster) Close() {
 	if p.nodefence != nil {
 		p.nodefence.Kill()

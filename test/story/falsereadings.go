@@ -10,15 +10,14 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// FalseReadings: a BMC says Off, again and again, of the right machine, which only hangs.
-// Nobody can know, so the node is tainted. When the kubelet speaks again the
-// taint is withdrawn, and that BMC is believed no more until a person says so,
-// also by a controller that starts anew.
+// FalseReadings makes a BMC consistently report its hung machine as off. nodefence cannot detect this, so it taints the
+// node. When heartbeats resume, it must remove the taint and distrust the BMC until an operator intervenes, even across
+// a controller restart.
 func FalseReadings(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("False readings from the BMC of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC reports a hung machine as off. When heartbeats resume, nodefence removes the taint and stops trusting the BMC.")
 	bmc, ok := n.BMC.(*ipmiBMC)
 	if !ok {
-		return failf("the story needs an in-process IPMI BMC on %s", n.Name)
+		return failf("the scenario needs an in-process IPMI BMC on %s", n.Name)
 	}
 	fc, since, err := w.provokeDistrust(ctx, n, bmc, app)
 	if err != nil {
@@ -32,22 +31,23 @@ func FalseReadings(ctx context.Context, w *World, n *Node, app string) error {
 	if err := n.Machine.Hang("the story"); err != nil {
 		return err
 	}
-	// Longer than it took to believe the BMC the first time.
+	// Wait longer than the first taint took.
 	if err := pause(ctx, w.Timing.GracePeriod+w.Timing.Hold+2*w.Timing.Interval); err != nil {
 		return err
 	}
-	again, err := w.WaitCase(ctx, n, since, "distrusted still", inState("Distrusted"))
+	again, err := w.WaitCase(ctx, n, since, "still distrusted", inState("Distrusted"))
 	if err != nil {
 		return err
 	}
 	if node, err := w.node(ctx, n.Name); err != nil || outOfService(node) || again.Name != fc.Name {
-		return failf("node %s was tainted again, or has another case: %s, before %s (%v)", n.Name, again.Name, fc.Name, err)
+		return failf("node %s was tainted again or has a new case: got case %s, want %s (error: %v)", n.Name, again.Name, fc.Name, err)
 	}
 	w.Timeline.Add("scenario", "the case is still distrusted after a controller restart")
 	return w.trustAgain(ctx, n, bmc, again, app+"-again")
 }
 
-// provokeDistrust has a BMC lie until that is found out.
+// provokeDistrust makes a BMC report a hung machine as off, then resumes the machine so that the case becomes
+// Distrusted.
 func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app string) (distrusted *v1alpha1.FencingCase, since time.Time, err error) {
 	if err := w.place(ctx, app, n); err != nil {
 		return nil, since, err
@@ -72,7 +72,7 @@ func (w *World) provokeDistrust(ctx context.Context, n *Node, bmc *ipmiBMC, app 
 	return distrusted, since, w.awaitWarning(ctx, n, "Contradiction")
 }
 
-// trustAgain mends the BMC and deletes the case, as a person does.
+// trustAgain fixes the BMC and deletes the case, as an operator would, then checks that fencing works again.
 func (w *World) trustAgain(ctx context.Context, n *Node, bmc *ipmiBMC, fc *v1alpha1.FencingCase, app string) error {
 	bmc.SetFaults(ipmibmc.Faults{})
 	if err := n.Machine.Unhang("the story"); err != nil {
@@ -111,7 +111,7 @@ func (w *World) waitUntainted(ctx context.Context, n *Node) error {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return failf("the taint of node %s is not withdrawn (%v)", n.Name, err)
+			return failf("the taint of node %s was not removed (error: %v)", n.Name, err)
 		}
 		if err := pause(ctx, 100*time.Millisecond); err != nil {
 			return err
@@ -119,7 +119,7 @@ func (w *World) waitUntainted(ctx context.Context, n *Node) error {
 	}
 }
 
-// pause waits, unless the context ends.
+// pause sleeps for d, or until ctx ends.
 func pause(ctx context.Context, d time.Duration) error {
 	select {
 	case <-ctx.Done():

@@ -11,9 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 )
 
-// Flap lets the last nodes of the fleet come and go, one after the other, until ctx ends: each
-// kubelet is silent for a time and then heard of again, while its machine runs. In the end all
-// are heard of.
+// Flap makes the fleet's last count nodes alternately stop and resume their heartbeats, at staggered times, until ctx
+// ends. Their machines keep running, and all nodes are Ready when Flap returns.
 func (f *Fleet) Flap(ctx context.Context, count int, down, up time.Duration) error {
 	var g errgroup.Group
 	for i, n := range f.nodes[len(f.nodes)-count:] {
@@ -21,7 +20,7 @@ func (f *Fleet) Flap(ctx context.Context, count int, down, up time.Duration) err
 			wait := (down + up) * time.Duration(i) / time.Duration(count)
 			for pause(ctx, wait) == nil {
 				n.dead.Store(true)
-				_ = pause(ctx, down) // it comes back, whatever ends the pause
+				_ = pause(ctx, down) // The node recovers even if ctx has ended.
 				if err := f.reportReady(n); err != nil {
 					return err
 				}
@@ -34,14 +33,14 @@ func (f *Fleet) Flap(ctx context.Context, count int, down, up time.Duration) err
 	return g.Wait()
 }
 
-// reportReady says what a kubelet says that is heard of again.
+// reportReady sets the node's Ready condition, as a kubelet does when it reconnects.
 func (f *Fleet) reportReady(n *fleetNode) error {
 	ctx, cancel := context.WithTimeout(f.w.background, 30*time.Second)
 	defer cancel()
 	now := time.Now().UTC().Format(time.RFC3339)
 	patch := fmt.Sprintf(`{"status":{"conditions":[{"type":%q,"status":"True","reason":"KubeletReady","lastHeartbeatTime":%q,"lastTransitionTime":%q}]}}`, corev1.NodeReady, now, now)
 	if _, err := f.client.CoreV1().Nodes().Patch(ctx, n.name, types.StrategicMergePatchType, []byte(patch), metav1.PatchOptions{}, "status"); err != nil {
-		return fmt.Errorf("node %s comes back: %w", n.name, err)
+		return fmt.Errorf("mark node %s Ready: %w", n.name, err)
 	}
 	return nil
 }

@@ -21,18 +21,17 @@ import (
 )
 
 const (
-	// fleetLabel marks the nodes of a fleet: nodes that exist on paper, whose Leases
-	// are renewed like those of kubelets.
+	// fleetLabel marks the nodes of a Fleet.
 	fleetLabel = "lab.nodefence.io/fleet"
-	// fleetAddress is the annotation with the address of such a node's BMC.
+	// fleetAddress is the annotation with the address of a fleet node's BMC.
 	fleetAddress = "lab.nodefence.io/bmc"
 	// renewEvery is how often a kubelet renews its Lease.
 	renewEvery = 10 * time.Second
-	// fleetConcurrency is how many of a fleet's nodes are made at once.
+	// fleetConcurrency is the number of objects that are created concurrently.
 	fleetConcurrency = 32
 )
 
-// FleetOptions say how a fleet is to be.
+// FleetOptions configure a Fleet.
 type FleetOptions struct {
 	Nodes, PodsEach int
 	// Empty is how many of the last nodes have no pods.
@@ -41,11 +40,11 @@ type FleetOptions struct {
 	Recorded bool
 	// Domains is how many failure domains the nodes are spread over; 0 for none.
 	Domains int
-	// BMCs gives each machine an IPMI BMC of its own. Without, none can be reached.
+	// BMCs starts an IPMI BMC for each machine. Otherwise the machines are unreachable.
 	BMCs bool
 }
 
-// Fleet are healthy nodes without kubelets.
+// Fleet is a set of healthy nodes without kubelets. It renews their Leases itself.
 type Fleet struct {
 	w      *World
 	client kubernetes.Interface
@@ -56,7 +55,7 @@ type Fleet struct {
 
 type fleetNode struct {
 	name    string
-	lease   *coordinationv1.Lease // of the goroutine that renews it
+	lease   *coordinationv1.Lease // owned by the goroutine that renews it
 	machine *lab.Machine
 	bmc     *ipmibmc.BMC
 	dead    atomic.Bool
@@ -90,7 +89,7 @@ func (w *World) AddFleet(ctx context.Context, o FleetOptions) (*Fleet, error) {
 	return f, f.RecordMachines(ctx)
 }
 
-// newFleetNode makes the node of that number, and starts its BMC.
+// newFleetNode returns the i-th node, and starts its BMC if o.BMCs is set.
 func newFleetNode(i int, o FleetOptions) (*fleetNode, *corev1.Node, error) {
 	n := &fleetNode{name: fmt.Sprintf("fleet-%04d", i)}
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: n.name, Labels: map[string]string{fleetLabel: "true", corev1.LabelHostname: n.name}}}
@@ -118,7 +117,7 @@ func newFleetNode(i int, o FleetOptions) (*fleetNode, *corev1.Node, error) {
 	return n, node, nil
 }
 
-// pod gives one of the node's pods.
+// pod returns one of the node's pods.
 func (n *fleetNode) pod(number int) *corev1.Pod {
 	return &corev1.Pod{
 		ObjectMeta: metav1.ObjectMeta{Name: n.name + "-" + strconv.Itoa(number), Namespace: metav1.NamespaceDefault},
@@ -182,7 +181,7 @@ func (f *Fleet) renew(ctx context.Context) {
 	}
 }
 
-// renewOne renews a Lease. A renewal that is lost is followed by the next one, as a kubelet's.
+// renewOne renews a Lease. After a failure, it re-reads the Lease for the next renewal.
 func (f *Fleet) renewOne(ctx context.Context, n *fleetNode) {
 	ctx, cancel := context.WithTimeout(ctx, renewEvery)
 	defer cancel()
@@ -197,13 +196,13 @@ func (f *Fleet) renewOne(ctx context.Context, n *fleetNode) {
 	}
 }
 
-// machines is how the configuration finds them; empty without a fleet.
+// machines returns the machine setting of the fleet's group, or "" if there is no fleet.
 func (f *Fleet) machines() string {
 	switch {
 	case f == nil:
 		return ""
 	case f.nodes[0].bmc == nil:
-		// Nobody is there; a name would be looked up outside this machine.
+		// Nothing listens on this port. A host name would cause an external DNS lookup.
 		return `{template: "127.0.0.1:9{{ trimPrefix .Name .Name }}"}`
 	}
 	return "{annotation: " + fleetAddress + "}"

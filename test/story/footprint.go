@@ -9,16 +9,16 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// Footprint is what the controller uses.
+// Footprint is the controller's memory and CPU usage.
 type Footprint struct {
 	// Resident and Peak are in bytes. Anonymous is the part of Resident that is
 	// not the program file, which is shared and can be dropped at any time.
 	Resident, Anonymous, Peak int64
-	// CPU is the processor time used so far.
+	// CPU is the CPU time used so far.
 	CPU time.Duration
 }
 
-// Footprint reads what the running controller uses (proc(5)).
+// Footprint returns the running controller's resource usage (proc(5)).
 func (w *World) Footprint() (Footprint, error) { return footprint(w.nodefence) }
 
 func footprint(p *controlplane.Process) (Footprint, error) {
@@ -40,7 +40,7 @@ func footprint(p *controlplane.Process) (Footprint, error) {
 	f.Anonymous <<= 10
 	f.Peak <<= 10
 	if f.Resident == 0 {
-		return f, fmt.Errorf("%sstatus names no memory", dir)
+		return f, fmt.Errorf("%sstatus has no VmRSS", dir)
 	}
 	f.CPU, err = p.ProcessorTime()
 	return f, err

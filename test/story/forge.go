@@ -13,11 +13,10 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// ForgedPowerOff is somebody who has stolen nodefence's token and writes into the case of a
-// machine that hangs that jane has it powered off. The API server lets them: nodefence itself
-// writes there. But it finds no request of jane's, and powers nothing off.
+// ForgedPowerOff uses nodefence's token to write a power-off request from jane into the case of a hung machine. The API
+// server allows the write, but nodefence must find no matching FencingRequest and leave the machine on.
 func ForgedPowerOff(ctx context.Context, w *World, n *Node) error {
-	if err := w.place(ctx, "db", n); err != nil { // or nothing would be gained by a power-off
+	if err := w.place(ctx, "db", n); err != nil { // An empty node would not be powered off anyway.
 		return err
 	}
 	since := w.fail(n, "%s hangs: the machine is still on, but its kubelet stops sending heartbeats", n.Machine.Hang)
@@ -37,7 +36,7 @@ func ForgedPowerOff(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	w.Timeline.Add("attacker", "forges a power-off request from jane in the case for %s", n.Name)
-	_, err = w.WaitCase(ctx, n, since, "without an order that counts", func(fc *v1alpha1.FencingCase) bool {
+	_, err = w.WaitCase(ctx, n, since, "left with only a void request", func(fc *v1alpha1.FencingCase) bool {
 		return len(fc.Status.Requests) == 1 && fc.Status.Requests[0].Void
 	})
 	if err != nil {
@@ -47,12 +46,12 @@ func ForgedPowerOff(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	if by := n.Machine.State().LastOffBy; by != "" {
-		return failf("machine %s was switched off by %s, on an order that nobody has given", n.Name, by)
+		return failf("machine %s was powered off by %s on a forged request", n.Name, by)
 	}
 	return w.tryEndPause(ctx, attacker)
 }
 
-// forgePowerOff adds the order to the case.
+// forgePowerOff adds the forged request to the case's status.
 func (w *World) forgePowerOff(ctx context.Context, attacker dynamic.Interface, fc *v1alpha1.FencingCase) error {
 	cases := attacker.Resource(v1alpha1.FencingCases)
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
@@ -73,7 +72,7 @@ func (w *World) forgePowerOff(ctx context.Context, attacker dynamic.Interface, f
 	})
 }
 
-// tryEndPause tries to end with nodefence's token what keeps it from a node.
+// tryEndPause checks that nodefence's token cannot delete a pause.
 func (w *World) tryEndPause(ctx context.Context, attacker dynamic.Interface) error {
 	pause := &unstructured.Unstructured{}
 	body := `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingRequest","metadata":{"name":"at-the-machine"},"spec":` +
@@ -86,13 +85,12 @@ func (w *World) tryEndPause(ctx context.Context, attacker dynamic.Interface) err
 	}
 	err := attacker.Resource(v1alpha1.FencingRequests).Delete(ctx, "at-the-machine", metav1.DeleteOptions{})
 	if err := checkRefusal("needs the verb resume", err); err != nil {
-		return failf("who has stolen nodefence's token ends a pause: %v", err)
+		return failf("delete a pause with nodefence's token: %v", err)
 	}
 	return w.checkPauseSelector(ctx)
 }
 
-// checkPauseSelector holds the API server to what a last look relies on: it selects requests by what
-// they ask.
+// checkPauseSelector checks that the API server can select requests by action. The final safety check relies on this.
 func (w *World) checkPauseSelector(ctx context.Context) error {
 	list, err := w.dynamic.Resource(v1alpha1.FencingRequests).List(ctx, metav1.ListOptions{FieldSelector: "spec.action=" + v1alpha1.Pause})
 	if err != nil {
@@ -103,7 +101,7 @@ func (w *World) checkPauseSelector(ctx context.Context) error {
 		names = append(names, list.Items[i].GetName())
 	}
 	if got := strings.Join(names, " "); got != "at-the-machine" {
-		return failf("the pauses are %q", got)
+		return failf("got pauses %q, want at-the-machine", got)
 	}
 	return nil
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// surveyEvery is how often the machines of healthy nodes are read here: as often as a
-// configuration may have it.
+// surveyEvery is the interval of the periodic check, set to the minimum that a configuration allows.
 const surveyEvery = time.Minute
 
 // WaitLearned waits until nodefence has recorded the UUID of each node's machine.
@@ -26,7 +25,7 @@ func (w *World) WaitLearned(ctx context.Context) error {
 			}
 			select {
 			case <-ctx.Done():
-				return failf("of the machine of %s, %s, it is known that it is %q: %v", name, n.Machine.UUID(), known, err)
+				return failf("recorded UUID of %s: got %q, want %s (error: %v)", name, known, n.Machine.UUID(), err)
 			case <-time.After(time.Second):
 			}
 		}
@@ -47,7 +46,7 @@ func (w *World) ShowMachines(ctx context.Context) error {
 	return nil
 }
 
-// learned gives the UUID that was learned of a node's machine.
+// learned returns the UUID that nodefence has recorded for a node's machine.
 func (w *World) learned(ctx context.Context, node string) (string, error) {
 	u, err := w.dynamic.Resource(v1alpha1.FencingMachines).Get(ctx, node, metav1.GetOptions{})
 	if err != nil {

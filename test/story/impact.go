@@ -6,14 +6,14 @@ import (
 	"time"
 )
 
-// prediction is what `nodefence impact` says of a workload before its node is lost.
+// prediction is the output of `nodefence impact` for one workload.
 type prediction struct {
 	Kind, Name, Outcome string
 	Stuck               int
 	Down                struct{ Seconds int }
 }
 
-// predictImpact asks what the loss of these nodes costs, all at once. Whatever then moves is held against it.
+// predictImpact records the predicted impact of losing all the nodes together, for comparison with the actual failover.
 func (w *World) predictImpact(ctx context.Context, nodes ...*Node) error {
 	if w.embedded != nil {
 		return nil // The command needs the nodefence binary.
@@ -38,23 +38,23 @@ func (w *World) predictImpact(ctx context.Context, nodes ...*Node) error {
 	return nil
 }
 
-// predictionFor is what was foretold of a workload.
 func (w *World) predictionFor(app string) prediction {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.predictions[app]
 }
 
-// checkFailedOver holds what was foretold of a StatefulSet of one pod against that it ran elsewhere.
+// checkFailedOver checks that the prediction matches the successful failover of a single-pod StatefulSet.
 func (f prediction) checkFailedOver(app string) error {
 	if f.Name != app || f.Kind != "StatefulSet" || f.Outcome != "Interrupted" || f.Stuck != 0 {
-		return failf("the workload %s ran elsewhere, and nodefence impact had said %+v", app, f)
+		return failf("%s failed over, but nodefence impact predicted %+v, want an Interrupted StatefulSet with no stuck pods", app, f)
 	}
 	return nil
 }
 
-// checkDowntime looks at how long it took. What is foretold is a median, and podgc's 20 s are chance. Of a machine that nodefence
-// has not surveyed yet it promises nothing.
+// checkDowntime compares the actual downtime with the prediction. The tolerance is wide because the prediction is a
+// median, and the pod garbage collector adds up to 20 s. There is no prediction before a machine's first periodic
+// check.
 func (w *World) checkDowntime(app string, took time.Duration) error {
 	f := w.predictionFor(app)
 	predicted := time.Duration(f.Down.Seconds) * time.Second
@@ -62,7 +62,7 @@ func (w *World) checkDowntime(app string, took time.Duration) error {
 		return nil
 	}
 	if took > 2*predicted+20*time.Second {
-		return failf("the workload %s was down for %s, and nodefence impact had said %s", app, took, predicted)
+		return failf("the workload %s was down for %s, but nodefence impact predicted %s", app, took, predicted)
 	}
 	w.Timeline.Add("scenario", "nodefence impact predicted about %d s of downtime", f.Down.Seconds)
 	return nil

@@ -6,9 +6,8 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// taintLatency is the time from "proof complete and node not Ready" to the taint,
-// as a watcher of the API server sees it: what nodefence itself takes. The proof
-// is complete with the answer of the newest reading before the taint was decided.
+// taintLatency returns nodefence's own delay, as seen by a watch: the time from "proof complete and node NotReady" to
+// the taint. The proof is complete at the response to the last reading before the decision to taint.
 func (w *World) taintLatency(fc *v1alpha1.FencingCase, since time.Time) (time.Duration, bool) {
 	taints := w.watch.tainted(fc.Spec.NodeName, since)
 	notReadyAt := w.watch.notReady(fc.Spec.NodeName, since)

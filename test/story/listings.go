@@ -10,21 +10,22 @@ import (
 	"time"
 )
 
-// The record that Listings expects: its cases, and how many of them are kept whole by default.
+// RecordCases is the number of stored cases that Listings expects, and RecordWhole the number that are kept in full by
+// default.
 const (
 	RecordCases = 5000
 	RecordWhole = 500
 )
 
-// Listing is a way to look at a long record.
+// Listing holds the timings of one command or page.
 type Listing struct {
 	What string
-	// Took is how long each try took, the quickest first.
+	// Took holds the duration of each attempt, in ascending order.
 	Took []time.Duration
 }
 
-// Listings times kubectl's list of a LongRecord, and then nodefence's commands and pages, once the controller answers.
-// An answer that lacks what it should say is an error.
+// Listings waits for the controller, then times kubectl's list of a LongRecord, followed by nodefence's commands and
+// pages. It returns an error if an output lacks the expected text.
 func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 	for _, err := w.Metrics(ctx); err != nil; _, err = w.Metrics(ctx) {
 		if ctx.Err() != nil {
@@ -53,7 +54,7 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 				return nil, fmt.Errorf("%s: %w", query.what, err)
 			}
 			if !strings.Contains(out, query.want) {
-				return nil, fmt.Errorf("%s does not say %q:\n%.2000s", query.what, query.want, out)
+				return nil, fmt.Errorf("the output of %s does not contain %q:\n%.2000s", query.what, query.want, out)
 			}
 			l.Took = append(l.Took, took)
 		}
@@ -63,7 +64,7 @@ func Listings(ctx context.Context, w *World, tries int) ([]Listing, error) {
 	return all, nil
 }
 
-// timePage reads a page when what the last visitor saw is not shown any more.
+// timePage waits for the page cache to expire, then times a request for the page.
 func (w *World) timePage(ctx context.Context, path ...string) (out string, took time.Duration, err error) {
 	time.Sleep(3 * time.Second)
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://"+w.listen+path[0], nil)

@@ -19,14 +19,14 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// LongRecord stores closed cases as years leave them: the newest whole, the others cut to summaries. Each hit two
-// workloads, in one of many namespaces.
+// LongRecord stores the closed cases of several years. It keeps the newest in full, and the rest as summaries. Each
+// case affects two workloads in one of many namespaces.
 func LongRecord(ctx context.Context, w *World, stored, whole int) error {
 	w.summaries = stored
 	return w.StoreAll(ctx, v1alpha1.FencingCases, stored, func(i int) metav1.Object { return pastCase(i, i < whole) })
 }
 
-// RecordMachines stores the fleet's machines as a survey leaves them, which would take a quarter of an hour.
+// RecordMachines creates the fleet's FencingMachines, which the periodic check would take 15 minutes to do.
 func (f *Fleet) RecordMachines(ctx context.Context) error {
 	nodes, err := f.client.CoreV1().Nodes().List(ctx, metav1.ListOptions{LabelSelector: fleetLabel})
 	if err != nil {
@@ -48,7 +48,7 @@ func knownMachine(n *corev1.Node, uid types.UID) *v1alpha1.FencingMachine {
 	}
 }
 
-// StoreAll creates so many objects, each with its status.
+// StoreAll creates count objects, each with its status.
 func (w *World) StoreAll(ctx context.Context, of schema.GroupVersionResource, count int, numbered func(int) metav1.Object) error {
 	cfg := w.Cluster.RESTConfig()
 	cfg.QPS = -1
@@ -78,7 +78,7 @@ func (w *World) StoreAll(ctx context.Context, of schema.GroupVersionResource, co
 	return g.Wait()
 }
 
-// pastCase is one of them. A whole one is as large as those that the stories leave, about 13 kB.
+// pastCase returns the i-th closed case. A full one has about 13 kB, like those that the scenarios produce.
 func pastCase(i int, whole bool) *v1alpha1.FencingCase {
 	at := func(after time.Duration) *metav1.MicroTime {
 		t := metav1.NewMicroTime(time.Now().Add(-time.Duration(i+1) * time.Hour).Add(after).Truncate(time.Microsecond))
@@ -118,14 +118,14 @@ func pastCase(i int, whole bool) *v1alpha1.FencingCase {
 	}
 }
 
-// RunCLI gives how long nodefence's command takes that a person types.
+// RunCLI runs a nodefence command as the administrator, and returns its output and duration.
 func (w *World) RunCLI(ctx context.Context, args ...string) (out string, took time.Duration, err error) {
 	begin := time.Now()
 	out, err = output(ctx, w.binary, append(args, "--kubeconfig", w.Cluster.Kubeconfig())...)
 	return out, time.Since(begin), err
 }
 
-// Kubectl gives the same of kubectl's.
+// Kubectl is like RunCLI, for kubectl.
 func (w *World) Kubectl(ctx context.Context, args ...string) (out string, took time.Duration, err error) {
 	begin := time.Now()
 	out, err = output(ctx, w.Cluster.Binaries().Kubectl, append(args, "--kubeconfig", w.Cluster.Kubeconfig())...)

@@ -14,47 +14,45 @@ import (
 // Kind is a kind of BMC.
 type Kind string
 
-// The kinds.
+// The kinds of BMC.
 const (
 	IPMI    Kind = "ipmi"
 	Redfish Kind = "redfish"
-	// OpenIPMI is an IPMI BMC that neither nodefence nor its library's author
-	// wrote: OpenIPMI's ipmi_sim, which has to be installed.
+	// OpenIPMI is OpenIPMI's ipmi_sim, which must be installed. It is independent of nodefence and of its IPMI library.
 	OpenIPMI Kind = "openipmi"
-	// FenceAgent is the same BMC, spoken to by ClusterLabs' fence_ipmilan.
+	// FenceAgent is ipmi_sim, queried through ClusterLabs' fence_ipmilan.
 	FenceAgent Kind = "fenceagent"
-	// VSphere: the machine is a virtual one, with a vCenter in the place of its BMC.
+	// VSphere is a virtual machine that a vCenter manages.
 	VSphere Kind = "vsphere"
-	// Libvirt: it is a QEMU machine, and the daemon of its hypervisor host answers for it. Both
-	// have to be installed, and a world has one such machine.
+	// Libvirt is a QEMU machine that libvirtd manages. Both must be installed. A world can have only one.
 	Libvirt Kind = "libvirt"
-	// EC2: it is a cloud instance, of which a world has one.
+	// EC2 is a cloud instance. A world can have only one.
 	EC2 Kind = "ec2"
 )
 
-// BMC is what the stories do with a machine's BMC.
+// BMC is the interface through which scenarios control a machine's BMC.
 type BMC interface {
 	Kind() Kind
-	// Address is what the configuration names it by.
+	// Address returns the BMC's address for the configuration.
 	Address() string
-	// Unreachable takes it off the network, or brings it back.
+	// Unreachable disconnects or reconnects the BMC.
 	Unreachable(bool)
-	// Driver is the provider that speaks to it.
+	// Driver returns the name of the driver for this BMC.
 	Driver() string
-	// AnswersForAnother makes it answer for another machine, or for its own again.
+	// AnswersForAnother sets whether the BMC responds with another machine's identity.
 	AnswersForAnother(bool) error
-	// PowerCycle is a power cycle as a person or a tool orders it at the BMC.
+	// PowerCycle simulates an operator's power cycle through the BMC.
 	PowerCycle(off time.Duration) error
 	Close() error
 }
 
-// The account of the lab's BMCs, which hold nothing worth stealing.
+// The account of the simulated BMCs. It is not a secret.
 const (
 	userName = "admin"
 	password = "adminpass"
 )
 
-// instanceID is that of the one cloud instance that a world has.
+// instanceID identifies the world's only cloud instance.
 const instanceID = "i-0123456789abcdef0"
 
 // MachineSpec describes a machine that a platform is to start.
@@ -191,10 +189,10 @@ func (b *openIPMI) Unreachable(on bool) {
 	if on {
 		signal = b.Stop
 	}
-	_ = signal() // it fails when the simulator has ended, which is unreachable, too
+	_ = signal() // This fails only if the simulator has exited, which also makes it unreachable.
 }
 func (b *openIPMI) AnswersForAnother(bool) error {
-	return failf("ipmi_sim takes its GUID at its start and cannot answer for another machine")
+	return failf("ipmi_sim reads its GUID at startup and cannot respond as another machine")
 }
 func (b *openIPMI) PowerCycle(off time.Duration) error {
 	return b.machine.PowerCycle("an operator", off)

@@ -106,13 +106,13 @@ func (w *World) MeasureWith(ctx context.Context, n *Node, app string, leader *co
 	}
 	taints := w.watch.tainted(n.Name, m.Failed)
 	if len(taints) == 0 {
-		return m, failf("pod %s-0 runs elsewhere, and node %s was never tainted", app, n.Name)
+		return m, failf("pod %s-0 failed over, but node %s was never tainted", app, n.Name)
 	}
 	m.Tainted, m.NotReady = taints[0].at, w.watch.notReady(n.Name, m.Failed)
 	if w.nodefence == nil {
 		return m, w.GroundTruth()
 	}
-	// The controller's clock goes on evenly, and the time of day may be set right meanwhile.
+	// Allow for adjustments of the wall clock, which the controller's monotonic clock does not follow.
 	fc, err := w.newestCase(ctx, n.Name, m.Failed.Add(-time.Second))
 	if err != nil {
 		return m, err
@@ -133,7 +133,7 @@ func (w *World) MeasureWith(ctx context.Context, n *Node, app string, leader *co
 	return m, w.GroundTruth()
 }
 
-// provedAt is when the timeline first says that the machine is proved off.
+// provedAt returns the time of the first Off verdict in the case's timeline.
 func provedAt(fc *v1alpha1.FencingCase) time.Time {
 	for _, e := range fc.Status.Timeline {
 		if e.Reason == "Verdict" && strings.HasPrefix(e.Message, "Off ") {

@@ -18,7 +18,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// Metrics gives what the controller tells Prometheus now.
+// Metrics scrapes the controller's metrics.
 func (w *World) Metrics(ctx context.Context) (string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -33,12 +33,12 @@ func (w *World) Metrics(ctx context.Context) (string, error) {
 	defer res.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(res.Body, 10<<20))
 	if err == nil && res.StatusCode != http.StatusOK {
-		err = failf("%s answers %s", w.MetricsURL(), res.Status)
+		err = failf("GET %s: got status %s, want 200", w.MetricsURL(), res.Status)
 	}
 	return string(body), err
 }
 
-// expectMetric sees that the metrics have a line.
+// expectMetric checks that the metrics contain the line.
 func (w *World) expectMetric(ctx context.Context, line string) error {
 	text, err := w.Metrics(ctx)
 	if err == nil && !strings.Contains(text, "\n"+line+"\n") {
@@ -47,8 +47,8 @@ func (w *World) expectMetric(ctx context.Context, line string) error {
 	return err
 }
 
-// GuardedMetrics starts a second controller that listens on every address, as in a pod, and
-// scrapes it: only who may get /metrics by the API server's word is told anything.
+// GuardedMetrics starts a second controller that listens on all addresses, as in a pod. It checks that only clients
+// that the API server authorizes for /metrics can scrape it.
 func GuardedMetrics(ctx context.Context, w *World) error {
 	address, err := w.reserveAddress()
 	if err != nil {
@@ -94,11 +94,11 @@ func GuardedMetrics(ctx context.Context, w *World) error {
 	return awaitStatus(ctx, base+"/metrics", account.BearerToken, http.StatusOK)
 }
 
-// awaitStatus asks until the status is the wanted one: the process has to start, and a role
-// counts a moment after it was given.
+// awaitStatus polls a URL until it returns the wanted status. The process needs time to start, and a new role binding
+// to take effect.
 func awaitStatus(ctx context.Context, url, token string, want int) error {
 	client := &http.Client{Timeout: 5 * time.Second, Transport: &http.Transport{
-		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // it has made its certificate itself
+		DisableKeepAlives: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, //nolint:gosec // The certificate is self-signed.
 	}}
 	var last string
 	err := wait.PollUntilContextTimeout(ctx, 100*time.Millisecond, 30*time.Second, true, func(ctx context.Context) (bool, error) {
@@ -120,7 +120,7 @@ func awaitStatus(ctx context.Context, url, token string, want int) error {
 		return res.StatusCode == want, nil
 	})
 	if err != nil {
-		return failf("%s answers %q, and is to answer with status %d: %v", url, last, want, err)
+		return failf("GET %s: got %q, want status %d: %v", url, last, want, err)
 	}
 	return nil
 }

@@ -30,7 +30,7 @@ import (
 
 const namespace = "nodefence"
 
-// buildNodefence builds the binary that the stories run, from the tree.
+// buildNodefence builds the binary under test from the working tree.
 func buildNodefence(ctx context.Context, progress io.Writer) (string, error) {
 	dir, err := os.MkdirTemp("", "nodefence-bin-")
 	if err != nil {
@@ -44,11 +44,10 @@ func buildNodefence(ctx context.Context, progress io.Writer) (string, error) {
 	return binary, err
 }
 
-// Binary is the program that the stories run.
+// Binary returns the path of the binary under test.
 func (w *World) Binary() string { return w.binary }
 
-// install applies what an operator applies, file by file, and the Secret with
-// the BMCs' credentials.
+// install applies nodefence's manifests, and creates the Secret with the BMC credentials.
 func (w *World) install(ctx context.Context) error {
 	files, err := fs.Glob(config.Manifests, "crd/*.yaml")
 	if err != nil {
@@ -111,7 +110,7 @@ func (w *World) apply(ctx context.Context, body []byte) error {
 		gvk := u.GroupVersionKind()
 		mapping, err := mapper.RESTMapping(schema.GroupKind{Group: gvk.Group, Kind: gvk.Kind}, gvk.Version)
 		if w.oldest && meta.IsNoMatchError(err) {
-			continue // docs/install.md says what is not there yet
+			continue // docs/install.md lists the kinds that old versions lack.
 		}
 		if err != nil {
 			return err
@@ -191,8 +190,7 @@ notifications:
 {{- end }}
 `))
 
-// writeConfig writes the configuration as an editor does: a new file, moved into
-// place.
+// writeConfig replaces the configuration file atomically.
 func (w *World) writeConfig() error {
 	type node struct{ Name, Address, Fingerprint string }
 	drivers := map[string][]node{}
@@ -227,7 +225,7 @@ func (w *World) writeConfig() error {
 
 func (w *World) configFile() string { return filepath.Join(w.Cluster.Dir, "nodefence.yaml") }
 
-// WriteConfig writes the configuration with a mode, and gives its path.
+// WriteConfig writes the configuration with a mode, and returns its path.
 func (w *World) WriteConfig(mode string) (string, error) {
 	w.mode = mode
 	return w.configFile(), w.writeConfig()
@@ -240,7 +238,7 @@ func (w *World) SetMode(mode string) error {
 	return w.writeConfig()
 }
 
-// StartNodefence starts the controller as a pod of its service account would be.
+// StartNodefence starts the controller with the permissions of its service account.
 func (w *World) StartNodefence(ctx context.Context) error {
 	if err := w.writeConfig(); err != nil {
 		return err
@@ -278,16 +276,16 @@ func (w *World) reserveAddress() (string, error) {
 	return port.Address(), nil
 }
 
-// KillNodefence ends the controller without warning.
+// KillNodefence sends SIGKILL to the controller.
 func (w *World) KillNodefence() {
 	w.Timeline.Add("operator", "kills nodefence (SIGKILL)")
 	w.nodefence.Kill()
 }
 
-// MetricsURL is where the controller serves its metrics.
+// MetricsURL returns the URL of the controller's metrics.
 func (w *World) MetricsURL() string { return "http://" + w.listen + "/metrics" }
 
-// PageURL is where the controller serves its pages for people.
+// PageURL returns the URL of the controller's overview page.
 func (w *World) PageURL() string { return "http://" + w.listen + "/fleet" }
 
 // LogFile returns the path of the controller's JSON log, which the timeline follows.
@@ -321,7 +319,7 @@ func (w *World) readLog(path string, offset int64) int64 {
 	for {
 		line, err := r.ReadBytes('\n')
 		if err != nil {
-			return offset // half a line is read again
+			return offset // The next call rereads a partial line.
 		}
 		offset += int64(len(line))
 		var l struct {

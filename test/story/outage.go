@@ -12,30 +12,30 @@ import (
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
 )
 
-// packetsEach is how many packets of its own a BMC sends in one reading.
+// packetsEach is the number of packets that a BMC sends for one reading.
 const packetsEach = 6
 
-// Loss is what became of one machine of a fleet that lost its power.
+// Loss is the outcome of one fleet machine's power loss.
 type Loss struct {
 	Node string
 	// ResponseTime is how long its BMC takes for a whole reading.
 	ResponseTime time.Duration
-	// Failed is when it lost its power, and Proved when nodefence was first certain of that; Tainted
-	// is zero when the node was not tainted.
+	// Failed is when the machine lost power, and Proved when it was first proved off. Tainted is zero if the node was
+	// not tainted.
 	Failed, Proved, NotReady, Tainted time.Time
-	// Stored is when its case was, in whole seconds; zero while it has none.
+	// Stored is the creation time of the case, in whole seconds, or zero if there is no case.
 	Stored time.Time
 	// Latency is from "proof complete and node not Ready" to the taint.
 	Latency time.Duration
-	// Held is why the case does not go on, if it does not.
+	// Held is the reason why the case is blocked, if it is.
 	Held string
 }
 
-// Outage takes the power from the first nodes of the fleet, evenly over a time. Their BMCs take
-// between fastest and slowest for a reading; as many take 0.1 s to 1 s as take 1 s to 10 s.
+// Outage cuts the power of the fleet's first count nodes, evenly spread over within. The response times of their BMCs
+// are log-uniform between fastest and slowest.
 func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest time.Duration) ([]Loss, error) {
 	losses := make([]Loss, count)
-	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // the same answers in each run
+	random := rand.New(rand.NewPCG(1, 2)) //nolint:gosec // A fixed seed makes runs comparable.
 	for i := range losses {
 		n := f.nodes[i]
 		delay := between(fastest, slowest, random.Float64())
@@ -52,7 +52,7 @@ func (f *Fleet) Outage(ctx context.Context, count int, within, fastest, slowest 
 	return losses, nil
 }
 
-// FailOverOne takes the power from one node of the fleet, and waits until its pods have left.
+// FailOverOne cuts the power of one fleet node, and waits until its pods are gone.
 func (f *Fleet) FailOverOne(ctx context.Context) error {
 	n := f.nodes[0]
 	since := f.w.fail(&Node{Name: n.name}, "%s loses power", func(by string) error {
@@ -68,7 +68,7 @@ func (f *Fleet) FailOverOne(ctx context.Context) error {
 // Tainted reports whether the node has been tainted since the loss. It makes no request.
 func (f *Fleet) Tainted(l Loss) bool { return len(f.w.watch.tainted(l.Node, l.Failed)) > 0 }
 
-// Outcome completes losses by what is known of them now.
+// Outcome updates losses from the current cases and taints.
 func (f *Fleet) Outcome(ctx context.Context, losses []Loss) error {
 	all, err := f.w.allCases(ctx)
 	if err != nil {
@@ -101,12 +101,12 @@ func (f *Fleet) Outcome(ctx context.Context, losses []Loss) error {
 	return f.w.GroundTruth()
 }
 
-// between gives a time between two, evenly by its logarithm.
+// between interpolates logarithmically between two durations.
 func between(least, most time.Duration, part float64) time.Duration {
 	return time.Duration(float64(least) * math.Pow(float64(most)/float64(least), part))
 }
 
-// machine is the one under a node of the fleet, or nil.
+// machine returns the machine of a fleet node, or nil.
 func (f *Fleet) machine(node string) *lab.Machine {
 	if f == nil {
 		return nil

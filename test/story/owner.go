@@ -20,18 +20,18 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// owner is somebody whose rights end at one namespace.
+// owner is a user with access to only one namespace.
 type owner struct {
 	w          *World
 	client     kubernetes.Interface
 	kubeconfig string
 	namespace  string
-	// page are the flags by which the commands find nodefence's page.
+	// page holds the flags that point the commands to nodefence's web server.
 	page []string
 }
 
-// Owner has a StatefulSet in a namespace where they have the role edit, and no other right. Its node is lost. By kubectl
-// and nodefence alone they learn that it is down, what it waits for, and when it was over and where the time went.
+// Owner fails over the StatefulSet of a user who has only the edit role in its namespace. With kubectl and nodefence,
+// that user must be able to see that the workload is down, when it recovered, and how long each step took.
 func Owner(ctx context.Context, w *World, n *Node) error {
 	w.Timeline.Title("A workload owner follows a failover", "The owner has access to only one namespace, so the commands query nodefence instead of the API server.")
 	const shop = "shop"
@@ -51,7 +51,7 @@ func Owner(ctx context.Context, w *World, n *Node) error {
 		return err
 	}
 	if _, err := o.client.CoreV1().Nodes().Get(ctx, n.Name, metav1.GetOptions{}); !apierrors.IsForbidden(err) {
-		return failf("the owner may read Nodes: %v", err)
+		return failf("get a Node as the owner: got error %v, want Forbidden", err)
 	}
 	if err := o.expectRefusal(ctx, "without cluster-wide access", "status"); err != nil {
 		return err
@@ -136,16 +136,16 @@ func (o *owner) openPage(ctx context.Context) (stop func(), err error) {
 	return p.Kill, nil
 }
 
-// expectRefusal runs a command that is to end with an error that says so.
+// expectRefusal checks that a nodefence command fails with output that contains why.
 func (o *owner) expectRefusal(ctx context.Context, why string, args ...string) error {
 	out, err := exec.CommandContext(ctx, o.w.binary, append(args, "--kubeconfig", o.kubeconfig)...).CombinedOutput()
 	if err == nil || !strings.Contains(string(out), why) {
-		return failf("nodefence %v ends with %v, and is to say %q:\n%s", args, err, why, out)
+		return failf("nodefence %v: got error %v, want a failure with %q:\n%s", args, err, why, out)
 	}
 	return nil
 }
 
-// expectOutput asks the page until it says what is wanted.
+// expectOutput repeats a nodefence command against the web server until its output contains want.
 func (o *owner) expectOutput(ctx context.Context, want string, args ...string) error {
 	typed := "\n$ nodefence " + strings.Join(args, " ") + " -n " + o.namespace + " --server https://…\n"
 	args = append(append(args, "-n", o.namespace), o.page...)
@@ -156,7 +156,7 @@ func (o *owner) expectOutput(ctx context.Context, want string, args ...string) e
 		return strings.Contains(out, want), err
 	})
 	if err != nil {
-		return failf("nodefence %v does not say %q: %v\n%s", args, want, err, last)
+		return failf("nodefence %v did not print %q: %v\n%s", args, want, err, last)
 	}
 	o.w.Timeline.Text(typed + last)
 	return nil

@@ -11,7 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 )
 
-// expectEvents looks at the Events of a StatefulSet, as kubectl describe selects them, until they say that it runs again.
+// expectEvents waits for a StatefulSet's RunsAgain Event, selecting Events as kubectl describe does. It checks that
+// they describe the failover and reveal nothing about the BMCs.
 func (o *owner) expectEvents(ctx context.Context, app, from, to string) error {
 	w := o.w
 	client := o.client
@@ -36,7 +37,7 @@ func (o *owner) expectEvents(ctx context.Context, app, from, to string) error {
 		return messages["RunsAgain"] != "", nil
 	})
 	if err != nil {
-		return failf("the owner reads %v: %v", messages, err)
+		return failf("got Events %v, want RunsAgain among them: %v", messages, err)
 	}
 	for _, reason := range []string{"Moves", "RunsAgain"} {
 		w.Timeline.Add("owner", "%s: %s", reason, messages[reason])
@@ -44,10 +45,10 @@ func (o *owner) expectEvents(ctx context.Context, app, from, to string) error {
 	moves := fmt.Sprintf("%s-0 ran on %s, which has been unresponsive since ", app, from)
 	runs := fmt.Sprintf("%s-0 is running on %s with its volumes, ", app, to)
 	if len(messages) > 4 || !strings.HasPrefix(messages["Moves"], moves) || !strings.HasPrefix(messages["RunsAgain"], runs) {
-		return failf("the owner reads %v", messages)
+		return failf("got Events %v, want at most 4, with Moves starting with %q and RunsAgain with %q", messages, moves, runs)
 	}
 	if all := fmt.Sprint(messages); slices.ContainsFunc([]string{"127.0.0.1", "ipmi", "redfish"}, func(s string) bool { return strings.Contains(all, s) }) {
-		return failf("the owner reads of a machine: %s", all)
+		return failf("the owner's Events reveal a BMC's address or driver: %s", all)
 	}
 	return nil
 }

@@ -18,8 +18,8 @@ import (
 	"github.com/nodefence/nodefence/config"
 )
 
-// ExactPermissions holds what the API server lets nodefence's account do, beyond what it lets
-// every account do, against what config/rbac says.
+// ExactPermissions checks that nodefence's service account has exactly the permissions in config/rbac, apart from those
+// that every account has.
 func ExactPermissions(ctx context.Context, w *World) error {
 	const medik8s = "rbac/medik8s/medik8s.yaml"
 	written, err := declaredPermissions("rbac/rbac.yaml", "rbac/owners.yaml", "rbac/retire/retire.yaml", "rbac/fast/fast.yaml", "rbac/impact.yaml", medik8s)
@@ -50,7 +50,7 @@ func ExactPermissions(ctx context.Context, w *World) error {
 		slices.Sort(wants)
 		wants = slices.Compact(wants)
 		if got := sortedKeys(has); !slices.Equal(got, wants) {
-			return failf("in namespace %s nodefence may\n%s\nand is to be allowed\n%s", ns, strings.Join(got, "\n"), strings.Join(wants, "\n"))
+			return failf("permissions in namespace %s: got\n%s\nwant\n%s", ns, strings.Join(got, "\n"), strings.Join(wants, "\n"))
 		}
 	}
 	return nil
@@ -59,8 +59,7 @@ func ExactPermissions(ctx context.Context, w *World) error {
 // medik8sNamespace is where Medik8s keeps its Leases.
 const medik8sNamespace = "medik8s-leases"
 
-// addMedik8s is the installation of Medik8s, as far as nodefence sees it, and what an operator
-// applies then.
+// addMedik8s creates Medik8s' namespace, and applies nodefence's manifest for it.
 func (w *World) addMedik8s(ctx context.Context, file string) error {
 	ns := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: medik8sNamespace}}
 	if _, err := w.Cluster.Admin.CoreV1().Namespaces().Create(ctx, ns, metav1.CreateOptions{}); err != nil {
@@ -76,7 +75,7 @@ func (w *World) addMedik8s(ctx context.Context, file string) error {
 // permission is one verb on one resource, in a namespace or in all.
 type permission struct{ what, namespace string }
 
-// declaredPermissions gives each right of the roles.
+// declaredPermissions returns the permissions of the roles in the files.
 func declaredPermissions(files ...string) (map[permission]bool, error) {
 	permissions := map[permission]bool{}
 	for _, file := range files {
@@ -124,7 +123,7 @@ func (w *World) permissionsOf(ctx context.Context, account, ns string) (map[stri
 	return permissions, nil
 }
 
-// expandRule gives one line for each verb on each resource.
+// expandRule returns one line for each verb on each resource.
 func expandRule(verbs, groups, resources, names []string) (permissions []string) {
 	if len(names) == 0 {
 		names = []string{"*"}

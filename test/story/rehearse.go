@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// rehearsal is what `nodefence rehearse -o json` says of a node.
+// rehearsal is the output of `nodefence rehearse -o json`.
 type rehearsal struct {
 	Good bool
-	// Warnings are why it would not come to that.
+	// Warnings are the reasons why the prediction may not apply.
 	Warnings []string
 	Stories  []struct {
 		Failure string
@@ -21,7 +21,7 @@ type rehearsal struct {
 	}
 }
 
-// after gives when a failure was foretold to bring something about.
+// after returns the predicted time from a failure to an event.
 func (r rehearsal) after(failure, event string) (time.Duration, error) {
 	for _, s := range r.Stories {
 		for _, m := range s.Moments {
@@ -30,11 +30,11 @@ func (r rehearsal) after(failure, event string) (time.Duration, error) {
 			}
 		}
 	}
-	return 0, failf("nodefence rehearse foretells no %s after a %s: %+v", event, failure, r)
+	return 0, failf("nodefence rehearse predicts no %s after a %s: %+v", event, failure, r)
 }
 
-// rehearse asks what would follow if the node failed: a page for the timeline by an administrator's rights, and what programs
-// get by those of the controller, which suffice.
+// rehearse runs `nodefence rehearse` twice: as the administrator for the timeline, and with the controller's
+// permissions, which must suffice, for the JSON result.
 func (w *World) rehearse(ctx context.Context, n *Node) (prediction rehearsal, err error) {
 	args := []string{"rehearse", n.Name, "--config", w.configFile(), "--grace-period", w.Timing.GracePeriod.String(), "--kubeconfig"}
 	page, err := output(ctx, w.binary, append(args, w.Cluster.Kubeconfig())...)
@@ -47,24 +47,24 @@ func (w *World) rehearse(ctx context.Context, n *Node) (prediction rehearsal, er
 		return prediction, err
 	}
 	if err := json.Unmarshal([]byte(out), &prediction); err != nil || !prediction.Good || len(prediction.Warnings) > 0 {
-		return prediction, failf("nodefence rehearse -o json: %v in %s", err, out)
+		return prediction, failf("nodefence rehearse -o json: got error %v and output %s, want a good result without warnings", err, out)
 	}
 	if power := n.Machine.Power().String(); power != "On" {
-		return prediction, failf("the machine of %s is %s after a rehearsal", n.Name, power)
+		return prediction, failf("the machine of %s is %s after a rehearsal, want On", n.Name, power)
 	}
 	return prediction, nil
 }
 
-// milestone is something that was foretold, and when it came.
+// milestone is a predicted event and its actual time.
 type milestone struct {
 	event string
 	at    time.Time
-	// jitter is how much earlier it may come by chance, beside what the last renewal of the Lease makes.
+	// jitter is how much earlier the event may occur, in addition to the variation from the last Lease renewal.
 	jitter time.Duration
 }
 
-// checkRehearsal holds what happened since a failure against what was foretold. A time that is foretold is the latest: the kubelet may
-// have renewed its Lease up to one renewal earlier.
+// checkRehearsal compares the actual times with the predictions. A prediction is an upper bound, because the last
+// heartbeat may precede the failure by up to one renewal interval.
 func (w *World) checkRehearsal(prediction rehearsal, failure string, since time.Time, moments ...milestone) error {
 	const late = 3 * time.Second
 	early := w.Timing.Lease/4 + time.Second
@@ -76,17 +76,17 @@ func (w *World) checkRehearsal(prediction rehearsal, failure string, since time.
 		took := m.at.Sub(since)
 		w.Timeline.Add("scenario", "%s after %.1f s (predicted: %s)", m.event, took.Seconds(), predicted)
 		if took > predicted+late || took < predicted-early-m.jitter {
-			return failf("%s came %s after the %s, and %s was foretold", m.event, took, failure, predicted)
+			return failf("%s occurred %s after the %s, want about %s as predicted", m.event, took, failure, predicted)
 		}
 	}
 	return nil
 }
 
-// podgc is how much earlier than foretold the workloads may have left: Kubernetes looks for their pods every 20 s, and
-// detaches a disk at once.
+// podgc is how much earlier than predicted the workloads may leave. The pod garbage collector runs every 20 s, and
+// Kubernetes then detaches a disk immediately.
 const podgc = 25 * time.Second
 
-// RehearsedPowerLoss rehearses a node, then really takes the power from its machine, and holds what was foretold against what happens.
+// RehearsedPowerLoss rehearses a node's failure, then cuts its power and checks the predictions.
 func RehearsedPowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Rehearsal of "+n.Name, "nodefence rehearse predicts the response to a power loss. The scenario then cuts the power and checks the prediction.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -108,7 +108,7 @@ func RehearsedPowerLoss(ctx context.Context, w *World, n *Node, app string) erro
 	return w.restore(ctx, n, m.Failed, n.Machine.PowerRestore)
 }
 
-// RehearsedHang does the same with a machine that hangs, in mode Fence.
+// RehearsedHang is like RehearsedPowerLoss, for a hung machine in Fence mode.
 func RehearsedHang(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Rehearsal of "+n.Name+" in Fence mode", "nodefence rehearse predicts the response to a hang. The scenario then hangs the machine and checks the prediction.")
 	if err := w.SetMode("Fence"); err != nil {

@@ -8,8 +8,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// PowerLoss: a machine with a stateful workload loses power. It is proved off,
-// tainted, its pod and its disk move; it comes back and the taint goes.
+// PowerLoss cuts the power of a machine with a stateful workload. nodefence must taint the node so that the pod and its
+// disk fail over, and remove the taint when the node recovers.
 func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+" ("+string(n.BMC.Kind())+")", "nodefence proves that the machine is off and taints the node, so the pod and its volume fail over.\nWhen the node is healthy again, nodefence removes the taint.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -25,8 +25,8 @@ func PowerLoss(ctx context.Context, w *World, n *Node, app string) error {
 	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-// FastFailover is the same where nodefence does not wait for Kubernetes: the workload runs elsewhere
-// before the control plane would even have called the node not Ready.
+// FastFailover is like PowerLoss with taint.fast. The workload must run elsewhere before Kubernetes would have marked
+// the node NotReady.
 func FastFailover(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+", with taint.fast", "As soon as the machine is proved off, nodefence marks the node NotReady, taints it and deletes its pods.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -37,12 +37,12 @@ func FastFailover(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if took := time.Since(since); took > w.Timing.GracePeriod {
-		return failf("it took %s, longer than Kubernetes' grace period of %s", took, w.Timing.GracePeriod)
+		return failf("the failover took %s, want at most Kubernetes' grace period of %s", took, w.Timing.GracePeriod)
 	}
 	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-// place runs a StatefulSet with a disk on the node, and has it foretold what the loss of that costs.
+// place runs a StatefulSet with a disk on the node, and records the predicted impact of losing the node.
 func (w *World) place(ctx context.Context, app string, n *Node, tolerates ...corev1.Toleration) error {
 	if err := w.Cluster.CreateStatefulSet(ctx, "default", app, n.Name, tolerates...); err != nil {
 		return err
@@ -52,12 +52,12 @@ func (w *World) place(ctx context.Context, app string, n *Node, tolerates ...cor
 		return err
 	}
 	if on != n.Name {
-		return failf("pod %s-0 runs on %s, not on %s", app, on, n.Name)
+		return failf("pod %s-0 runs on %s, want %s", app, on, n.Name)
 	}
 	return w.predictImpact(ctx, n)
 }
 
-// fail does something to a machine and starts the story's clock.
+// fail injects a fault, restarts the timeline's clock, and returns the time of the fault.
 func (w *World) fail(n *Node, what string, do func(by string) error) time.Time {
 	w.Timeline.Zero()
 	since := time.Now()
@@ -68,7 +68,8 @@ func (w *World) fail(n *Node, what string, do func(by string) error) time.Time {
 	return since
 }
 
-// awaitFailover waits until the node is tainted with proof and its workload is elsewhere.
+// awaitFailover waits until the workload runs on another node, and checks the prediction, the attachments and the
+// ground truth.
 func (w *World) awaitFailover(ctx context.Context, n *Node, app string, since time.Time) error {
 	fc, err := w.WaitCase(ctx, n, since, "evacuated", evacuated)
 	if err != nil {
@@ -113,7 +114,7 @@ func (w *World) restore(ctx context.Context, n *Node, since time.Time, powerOn f
 		return err
 	}
 	if n.Machine.BootID() == before {
-		return failf("machine %s has not booted anew", n.Name)
+		return failf("machine %s has not rebooted", n.Name)
 	}
 	if err := w.WaitReady(ctx, n); err != nil {
 		return err
@@ -125,7 +126,7 @@ func (w *World) restore(ctx context.Context, n *Node, since time.Time, powerOn f
 	return nil
 }
 
-// Reset: a warm reset. The power never goes; the node is silent while it boots.
+// Reset checks that a warm reset causes no taint. The node is unresponsive while it boots, but the power stays on.
 func Reset(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Reset of "+n.Name+" ("+string(n.BMC.Kind())+")", "The node is unresponsive while its machine reboots. The machine stays on, so nodefence does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -135,7 +136,7 @@ func Reset(ctx context.Context, w *World, n *Node, app string) error {
 	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
-// PowerCycle: the machine reads Off for a while and starts again.
+// PowerCycle checks that a machine that is off for less than the proof window causes no taint.
 func PowerCycle(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power cycle of "+n.Name+" ("+string(n.BMC.Kind())+")", "The machine reads Off for "+w.Timing.CycleOff.String()+" and then boots. That is shorter than the proof window, so nodefence does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -145,7 +146,7 @@ func PowerCycle(ctx context.Context, w *World, n *Node, app string) error {
 	return w.expectRebootWithoutTaint(ctx, n, since)
 }
 
-// expectRebootWithoutTaint waits until the case of a reboot is closed.
+// expectRebootWithoutTaint waits until the case is closed, and checks that the node was never tainted.
 func (w *World) expectRebootWithoutTaint(ctx context.Context, n *Node, since time.Time) error {
 	fc, err := w.WaitCase(ctx, n, since, "closed", inState("Closed"))
 	if err != nil {
@@ -161,9 +162,8 @@ func (w *World) expectRebootWithoutTaint(ctx context.Context, n *Node, since tim
 	return nil
 }
 
-// Hang: the kubelet is silent and the power is on. In mode Confirm the case is
-// held and announced; in mode Fence the machine is powered off, and then all goes
-// as after a power loss.
+// Hang stops the heartbeats of a running machine. In Confirm mode, nodefence must hold the case and alert. In Fence
+// mode, it must power the machine off and fail the workload over.
 func Hang(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Hung machine on "+n.Name+" ("+string(n.BMC.Kind())+")", "Confirm mode never powers a machine off, so nodefence holds (blocks) the case and alerts you.\nIn Fence mode, nodefence powers the machine off, proves that it is off and taints the node.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -187,7 +187,7 @@ func Hang(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if by := n.Machine.State().LastOffBy; by == "the story" {
-		return failf("machine %s was switched off by %s", n.Name, by)
+		return failf("machine %s was last powered off by %s, want nodefence", n.Name, by)
 	}
 	if err := w.SetMode("Confirm"); err != nil {
 		return err
@@ -195,8 +195,7 @@ func Hang(ctx context.Context, w *World, n *Node, app string) error {
 	return w.restore(ctx, n, since, n.Machine.PowerOn)
 }
 
-// Unreachable: the machine is off and its BMC does not answer. Nothing is done until a
-// person vouches for it.
+// Unreachable cuts the power of a machine whose BMC does not respond. nodefence must wait for a manual confirmation.
 func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Unreachable BMC on "+n.Name+" ("+string(n.BMC.Kind())+")", "nodefence cannot read the power state, so it holds the case and alerts you.\nIt taints the node only after an operator has checked the machine and confirmed that it is off.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -219,7 +218,7 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if len(fc.Status.Requests) != 1 || fc.Status.Requests[0].RequestedBy != jane.name {
-		return failf("the case does not say who vouched for the machine: %+v", fc.Status.Requests)
+		return failf("got requests %+v in the case, want only jane's manual confirmation", fc.Status.Requests)
 	}
 	if err := w.awaitFailover(ctx, n, app, since); err != nil {
 		return err
@@ -228,7 +227,7 @@ func Unreachable(ctx context.Context, w *World, n *Node, app string) error {
 	return w.restore(ctx, n, since, n.Machine.PowerRestore)
 }
 
-// WrongMachine: the address leads to another machine, which is off. Nothing is done.
+// WrongMachine checks that nodefence does not act on Off readings that have another machine's identity.
 func WrongMachine(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Wrong machine at the BMC address of "+n.Name+" ("+string(n.BMC.Kind())+")", "The BMC that responds belongs to a different machine, which is off.\nnodefence detects the identity mismatch, holds the case and alerts you. It does not taint the node.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -241,12 +240,12 @@ func WrongMachine(ctx context.Context, w *World, n *Node, app string) error {
 	return w.expectHeldUntilFixed(ctx, n, since, "WrongMachine", func() error { return n.BMC.AnswersForAnother(false) })
 }
 
-// expectHeldUntilFixed sees that the case stays held, and lets everything come back.
+// expectHeldUntilFixed checks that the case stays held, then restores the machine and calls fix.
 func (w *World) expectHeldUntilFixed(ctx context.Context, n *Node, since time.Time, reason string, fix func() error) error {
 	if err := w.expectHeld(ctx, n, since, reason); err != nil {
 		return err
 	}
-	// The machine first: the node is back before the BMC could prove anything.
+	// Power the machine on first, so that the fixed BMC cannot prove it off.
 	if err := n.Machine.PowerRestore("the story"); err != nil {
 		return err
 	}
@@ -263,8 +262,8 @@ func (w *World) expectHeldUntilFixed(ctx context.Context, n *Node, since time.Ti
 	return w.WaitReady(ctx, n)
 }
 
-// expectHeld waits for the hold, and sees that nothing is done for longer than a proof
-// would take.
+// expectHeld waits for the hold and its alert, and checks that the node stays untainted for longer than a proof would
+// take.
 func (w *World) expectHeld(ctx context.Context, n *Node, since time.Time, reason string) error {
 	if _, err := w.WaitCase(ctx, n, since, "held for "+reason, heldFor(reason)); err != nil {
 		return err

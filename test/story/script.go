@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// documented gives the example of docs/detectors.md that has these words.
+// documented returns the YAML example in docs/detectors.md that contains words.
 func documented(words string) (string, error) {
 	root, err := controlplane.Root()
 	if err != nil {
@@ -60,7 +60,7 @@ func (s *script) install(ctx context.Context, w *World, files ...string) {
 	s.apply(ctx, objects)
 }
 
-// account makes one, and gives the path of its kubeconfig.
+// account creates a service account, and returns the path of its kubeconfig.
 func (s *script) account(ctx context.Context, name string) string {
 	file := filepath.Join(s.cluster.Dir, s.namespace+"-"+name+".kubeconfig")
 	s.kubectl(ctx, "create", "serviceaccount", name)
@@ -75,7 +75,7 @@ func (s *script) account(ctx context.Context, name string) string {
 	return file
 }
 
-// do takes a step of another kind.
+// do runs step, unless an earlier step has failed.
 func (s *script) do(step func() error) {
 	if s.err == nil {
 		s.err = step()

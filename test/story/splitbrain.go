@@ -51,7 +51,7 @@ func SplitBrain(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if fc.Status.Hold != nil || n.Machine.Power().String() != "Off" {
-		return failf("the machine is %s, and the case is held for %+v", n.Machine.Power(), fc.Status.Hold)
+		return failf("got power %s and hold %+v, want Off and no hold", n.Machine.Power(), fc.Status.Hold)
 	}
 	if _, err := w.Cluster.WaitRunning(ctx, "default", app+"-0", n.Name); err != nil {
 		return err

@@ -40,7 +40,7 @@ func (c *Ceph) AddToBlocklist(ctx context.Context, cidr string, d time.Duration)
 	return c.Cluster.AddToBlocklist(ctx, cidr, d)
 }
 
-// UseCeph gives each node two client addresses, and starts nodefence with storage fencing. stop ends csi-addons.
+// UseCeph assigns each node two client addresses, and starts nodefence with storage fencing. stop ends csi-addons.
 func (w *World) UseCeph(ctx context.Context, cluster *ceph.Cluster) (c *Ceph, stop func(), err error) {
 	c = &Ceph{Cluster: cluster, w: w, clients: map[string]*ceph.Node{}, reported: map[string]*ceph.Node{}}
 	driver := &csiaddons.Driver{Client: w.dynamic, Name: controlplane.DiskDriver, Namespace: "ceph",
@@ -136,7 +136,7 @@ func (c *Ceph) StorageFence(ctx context.Context, n *Node, app string, sabotage S
 	return image.Check(ctx), nil
 }
 
-// stopAndCheckEvent stops nodefence while a fence stands, as an uninstall would, and checks that an Event says so.
+// stopAndCheckEvent stops nodefence while a fence exists, as an uninstall would, and checks that an Event reports it.
 func (c *Ceph) stopAndCheckEvent(ctx context.Context) error {
 	c.w.nodefence.Stop(10 * time.Second)
 	events, err := c.w.Cluster.Admin.CoreV1().Events("default").List(ctx, metav1.ListOptions{FieldSelector: "reason=StorageFenced"})
@@ -164,7 +164,7 @@ func (c *Ceph) placeCovered(ctx context.Context, n *Node, app string) error {
 	expectOutput := func(want string, args ...string) error {
 		out, err := output(ctx, w.binary, append(args, n.Name, "--kubeconfig", w.Cluster.Kubeconfig(), "-o", "json")...)
 		if !strings.Contains(out, want) {
-			return failf("nodefence %s does not say %q (%v):\n%s", args[0], want, err, out)
+			return failf("nodefence %s did not print %q (%v):\n%s", args[0], want, err, out)
 		}
 		return nil
 	}
@@ -186,7 +186,7 @@ func (c *Ceph) placeCovered(ctx context.Context, n *Node, app string) error {
 	if _, err := w.Cluster.Admin.CoreV1().Pods("default").Patch(ctx, app+"-0", types.MergePatchType, optIn, metav1.PatchOptions{}); err != nil {
 		return err
 	}
-	// Deleting the FencingMachine makes nodefence check the node at once.
+	// Deleting the FencingMachine makes nodefence check the node immediately.
 	_ = w.dynamic.Resource(v1alpha1.FencingMachines).Delete(ctx, n.Name, metav1.DeleteOptions{}) // It may not exist yet.
 	err = wait.PollUntilContextTimeout(ctx, 250*time.Millisecond, 3*surveyEvery, true, func(ctx context.Context) (bool, error) {
 		fm, err := w.dynamic.Resource(v1alpha1.FencingMachines).Get(ctx, n.Name, metav1.GetOptions{})

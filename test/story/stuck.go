@@ -74,7 +74,7 @@ func Stuck(ctx context.Context, w *World, lost, spare *Node) error {
 	if err := w.releaseDisk(ctx); err != nil {
 		return err
 	}
-	// A new pod spares the story the back-off of the attacher and the kubelet.
+	// A new pod avoids the back-off of the attacher and the kubelet.
 	if err := w.Cluster.Admin.CoreV1().Pods(ns).Delete(ctx, "db-0", metav1.DeleteOptions{}); err != nil {
 		return err
 	}

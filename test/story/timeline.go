@@ -9,22 +9,21 @@ import (
 	"time"
 )
 
-// Line is one thing that happened.
+// Line is one entry of a Timeline.
 type Line struct {
 	At   time.Time
 	Who  string
 	What string
-	// title begins a story, text is printed as it is, and zero is the moment that
-	// a story's seconds are counted from; none is a thing that happened.
+	// These mark entries that are not events: title begins a scenario, text is printed verbatim, and zero restarts the
+	// clock.
 	title, text, zero bool
 }
 
-// settle is how long a line waits for earlier ones: a watch tells of a change
-// before the log that says why has been read.
+// settle is how long a line is buffered for sorting. A watch can report a change before the log line with its cause is
+// read.
 const settle = 300 * time.Millisecond
 
-// Timeline collects what happens and prints it in the order of time, with the
-// seconds since the failure that the story is about.
+// Timeline prints events in chronological order, with the seconds since the scenario's fault.
 type Timeline struct {
 	out     io.Writer
 	mu      sync.Mutex
@@ -34,7 +33,7 @@ type Timeline struct {
 	done    sync.WaitGroup
 }
 
-// NewTimeline prints to out until it is closed.
+// NewTimeline returns a Timeline that prints to out until it is closed.
 func NewTimeline(out io.Writer) *Timeline {
 	t := &Timeline{out: out, zero: time.Now(), stop: make(chan struct{})}
 	t.done.Go(t.run)
@@ -55,7 +54,7 @@ func (t *Timeline) run() {
 	}
 }
 
-// Close prints what is left.
+// Close prints the pending lines and stops the timeline.
 func (t *Timeline) Close() {
 	close(t.stop)
 	t.done.Wait()
@@ -64,12 +63,12 @@ func (t *Timeline) Close() {
 // Flush prints all pending lines without waiting for earlier ones.
 func (t *Timeline) Flush() { t.flush(time.Now().Add(settle)) }
 
-// Title begins a story.
+// Title begins a scenario.
 func (t *Timeline) Title(title, about string) {
 	t.add(Line{At: time.Now(), Who: title, What: about, title: true, zero: true})
 }
 
-// Text adds what a command has printed.
+// Text adds verbatim text, such as a command's output.
 func (t *Timeline) Text(s string) { t.add(Line{At: time.Now(), What: s, text: true}) }
 
 // Zero sets the moment that seconds are counted from.
@@ -91,7 +90,7 @@ func (t *Timeline) add(l Line) {
 	t.pending = append(t.pending, l)
 }
 
-// flush prints what happened until then.
+// flush prints the pending lines up to the given time.
 func (t *Timeline) flush(until time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -5,18 +5,18 @@ import (
 	"time"
 )
 
-// Timing is how fast a world runs.
+// Timing holds the timers of Kubernetes, nodefence and the simulated machines.
 type Timing struct {
-	// GracePeriod is the node-monitor-grace-period, and MonitorPeriod how often that is looked
-	// at; Lease the kubelets' lease duration, of which they renew every quarter.
+	// GracePeriod is node-monitor-grace-period, and MonitorPeriod is node-monitor-period. Lease is the duration of the
+	// node Leases, which kubelets renew after a quarter of it.
 	GracePeriod   time.Duration
 	MonitorPeriod time.Duration
 	Lease         time.Duration
-	// StatusEvery is how often the kubelets look at their nodes' state; zero for their default.
+	// StatusEvery is the kubelets' node status update interval, or zero for the default.
 	StatusEvery time.Duration
-	// ShutdownGrace is the kubelets' shutdownGracePeriod; zero where they notice no orderly shutdown.
+	// ShutdownGrace is the kubelets' shutdownGracePeriod. Zero disables graceful node shutdown.
 	ShutdownGrace time.Duration
-	// CycleOff is how long a power cycle reads Off. Less than Hold.
+	// CycleOff is how long a power cycle reads Off. It must be less than Hold.
 	CycleOff time.Duration
 	// Boot is how long a machine boots: longer than GracePeriod, so that a reboot
 	// makes its node NotReady.
@@ -25,10 +25,10 @@ type Timing struct {
 	SuspectAfter, Hold, HoldAfterPowerOff, HoldDomain, Freshness, Interval, ReadTimeout time.Duration
 
 	HoldAfter, PowerOffAfter, PowerOffTimeout, PowerOffRetry time.Duration
-	// StartWithin is longer than Boot: no machine is powered off that only starts.
+	// StartWithin must exceed Boot, so that a booting machine is not powered off.
 	StartWithin        time.Duration
 	StableFor, MaxWait time.Duration
-	// Fast: nodefence does not wait for Kubernetes.
+	// Fast enables taint.fast.
 	Fast bool
 	// Watch is how often the machines of healthy nodes are read; zero for never.
 	Watch time.Duration
@@ -36,8 +36,8 @@ type Timing struct {
 	LeaderLease, LeaderRenew, LeaderRetry time.Duration
 }
 
-// Shortened is for watching and for tests: everything in the right order, about
-// four times as fast.
+// Shortened returns timers for demos and tests. They are about four times as fast as the defaults, and preserve the
+// order of events.
 func Shortened() Timing {
 	return Timing{
 		GracePeriod: 10 * time.Second, MonitorPeriod: time.Second, Lease: 12 * time.Second, CycleOff: 5 * time.Second, Boot: 14 * time.Second,
@@ -50,7 +50,7 @@ func Shortened() Timing {
 	}
 }
 
-// Defaults are Kubernetes' and nodefence's own defaults.
+// Defaults returns Kubernetes' and nodefence's own defaults.
 func Defaults() Timing {
 	return Timing{
 		GracePeriod: 50 * time.Second, MonitorPeriod: 5 * time.Second, Lease: 40 * time.Second, CycleOff: 15 * time.Second, Boot: 75 * time.Second,
@@ -63,11 +63,11 @@ func Defaults() Timing {
 	}
 }
 
-// suspected is after how long a silence the machine is read: kubelets renew their Lease every
-// quarter of its duration.
+// suspected returns the time from the last heartbeat until nodefence queries the machine. Kubelets renew their Lease
+// after a quarter of its duration.
 func (t Timing) suspected() time.Duration { return max(t.SuspectAfter, t.Lease*3/8) }
 
-// String says the figures that matter to a reader of the timeline.
+// String describes the timers that a reader of the timeline needs to know.
 func (t Timing) String() string {
 	return fmt.Sprintf(`  Kubernetes marks a node NotReady after %s without a heartbeat.
   nodefence starts polling the node's machine after %s without a heartbeat.

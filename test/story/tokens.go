@@ -19,36 +19,36 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// attempt is a change of a Node that a thief tries.
+// attempt is a patch that an attacker tries to apply to a Node.
 type attempt struct {
 	what  string
 	patch string
-	// status: of the subresource, where a kubelet writes.
+	// status selects the status subresource, which kubelets write.
 	status bool
-	// refused is what the API server says against it; empty where it may be done.
+	// refused is part of the expected error, or empty if the patch must succeed.
 	refused string
 }
 
 const ourTaint = `{"key":"node.kubernetes.io/out-of-service","value":"nodeshutdown","effect":"NoExecute"}`
 
-// StolenTokens tries what somebody could do who has stolen a token: nodefence's own, a
-// kubelet's, or that of an account that may write custom resources.
+// StolenTokens checks the limits on three stolen tokens: nodefence's, a kubelet's, and that of an account that may
+// write custom resources.
 func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	nodefence, err := w.Cluster.ServiceAccountConfig(ctx, namespace, "nodefence")
 	if err != nil {
 		return err
 	}
 	if err := tryPatches(ctx, nodefence, healthy, []attempt{
-		{what: "taints a healthy node", patch: `{"spec":{"taints":[` + ourTaint + `]}}`, refused: "only a node that is not Ready"},
-		{what: "sets another taint", patch: `{"spec":{"taints":[{"key":"mine","effect":"NoExecute"}]}}`, refused: "may change only the taint node.kubernetes.io"},
-		{what: "cordons", patch: `{"spec":{"unschedulable":true}}`, refused: "only the taints and its own cordon in a Node's spec"},
-		{what: "changes a label", patch: `{"metadata":{"labels":{"pool":"mine"}}}`, refused: "may not change the labels"},
-		{what: "sets a finalizer", patch: `{"metadata":{"finalizers":["example.com/mine"]}}`, refused: "may not change the labels, finalizers"},
-		{what: "changes somebody's annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "may change only the annotations"},
-		{what: "changes the status", patch: `{"status":{"nodeInfo":{"systemUUID":"x"}}}`, status: true, refused: "only the Ready condition in a Node's status"},
-		{what: "sends nodefence to another BMC", patch: `{"metadata":{"annotations":{"nodefence.io/bmc-address":"192.0.2.1"}}}`, refused: "may change only the annotations"},
-		{what: "marks a taint as its own", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-case":"x"}}}`, refused: "only when it applies the taint"},
-		{what: "writes another mark", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":"y"}}}`},
+		{what: "taint a healthy node", patch: `{"spec":{"taints":[` + ourTaint + `]}}`, refused: "only a node that is not Ready"},
+		{what: "set another taint", patch: `{"spec":{"taints":[{"key":"mine","effect":"NoExecute"}]}}`, refused: "may change only the taint node.kubernetes.io"},
+		{what: "cordon", patch: `{"spec":{"unschedulable":true}}`, refused: "only the taints and its own cordon in a Node's spec"},
+		{what: "change a label", patch: `{"metadata":{"labels":{"pool":"mine"}}}`, refused: "may not change the labels"},
+		{what: "set a finalizer", patch: `{"metadata":{"finalizers":["example.com/mine"]}}`, refused: "may not change the labels, finalizers"},
+		{what: "change a third party's annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "may change only the annotations"},
+		{what: "change the status", patch: `{"status":{"nodeInfo":{"systemUUID":"x"}}}`, status: true, refused: "only the Ready condition in a Node's status"},
+		{what: "redirect nodefence to another BMC", patch: `{"metadata":{"annotations":{"nodefence.io/bmc-address":"192.0.2.1"}}}`, refused: "may change only the annotations"},
+		{what: "claim a taint", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-case":"x"}}}`, refused: "only when it applies the taint"},
+		{what: "write an allowed annotation", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":"y"}}}`},
 	}); err != nil {
 		return err
 	}
@@ -61,17 +61,17 @@ func StolenTokens(ctx context.Context, w *World, healthy, dead string) error {
 	kubelet := w.Cluster.KubeletConfig(healthy)
 	address := `{"metadata":{"annotations":{"nodefence.io/bmc-address":"10.0.0.2"}}}`
 	if err := tryPatches(ctx, kubelet, healthy, []attempt{
-		{what: "points at another machine", patch: address, refused: "a kubelet may not change nodefence.io annotations"},
-		{what: "does so with its status", patch: address, status: true, refused: "a kubelet may not change nodefence.io annotations"},
-		{what: "takes nodefence's annotation away", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":null}}}`, refused: "a kubelet may not change nodefence.io annotations"},
-		{what: "moves itself into another group", patch: `{"metadata":{"labels":{"nodefence.io/group":"x"}}}`, refused: "a kubelet may not change nodefence.io labels"},
-		{what: "does so by a label that Kubernetes keeps from kubelets", patch: `{"metadata":{"labels":{"node-restriction.kubernetes.io/pool":"x"}}}`, refused: "is not allowed to modify labels"},
-		{what: "does so among very many", patch: `{"metadata":{"annotations":{` + manyAnnotations(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change nodefence.io annotations"},
-		{what: "writes another annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`},
+		{what: "change the BMC address", patch: address, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "change the BMC address through the status", patch: address, status: true, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "remove nodefence's annotation", patch: `{"metadata":{"annotations":{"nodefence.io/out-of-service-since":null}}}`, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "change the group label", patch: `{"metadata":{"labels":{"nodefence.io/group":"x"}}}`, refused: "a kubelet may not change nodefence.io labels"},
+		{what: "change a restricted label", patch: `{"metadata":{"labels":{"node-restriction.kubernetes.io/pool":"x"}}}`, refused: "is not allowed to modify labels"},
+		{what: "change the BMC address among 4,000 annotations", patch: `{"metadata":{"annotations":{` + manyAnnotations(4000) + `,"nodefence.io/bmc-address":"10.0.0.2"}}}`, refused: "a kubelet may not change nodefence.io annotations"},
+		{what: "write another annotation", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`},
 	}); err != nil {
 		return err
 	}
-	if err := tryPatches(ctx, kubelet, dead, []attempt{{what: "changes another Node", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "not allowed to modify node"}}); err != nil {
+	if err := tryPatches(ctx, kubelet, dead, []attempt{{what: "change another Node", patch: `{"metadata":{"annotations":{"example.com/a":"b"}}}`, refused: "not allowed to modify node"}}); err != nil {
 		return err
 	}
 	return w.tryForgeRecords(ctx)
@@ -97,21 +97,21 @@ func tryPatches(ctx context.Context, cfg *rest.Config, node string, attempts []a
 		}
 		_, err := client.CoreV1().Nodes().Patch(ctx, node, types.MergePatchType, []byte(a.patch), metav1.PatchOptions{}, subresources...)
 		if err := checkRefusal(a.refused, err); err != nil {
-			return failf("who has stolen a token %s of node %s: %v", a.what, node, err)
+			return failf("%s (node %s, stolen token): %v", a.what, node, err)
 		}
 	}
 	return nil
 }
 
-// checkRefusal tells what is wrong with an answer that is to say so, or is to be no error.
+// checkRefusal checks that err contains reason, or that err is nil if reason is empty.
 func checkRefusal(reason string, err error) error {
 	switch {
 	case reason == "":
 		return err
 	case err == nil:
-		return fmt.Errorf("it is done, and not refused with %q", reason)
+		return fmt.Errorf("got no error, want a refusal with %q", reason)
 	case !strings.Contains(err.Error(), reason):
-		return fmt.Errorf("it is not refused with %q but with: %w", reason, err)
+		return fmt.Errorf("want a refusal with %q, got: %w", reason, err)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func tryDeleteNode(ctx context.Context, cfg *rest.Config, node string) error {
 	}
 	err = client.CoreV1().Nodes().Delete(ctx, node, metav1.DeleteOptions{})
 	if err := checkRefusal("nodefence may delete a Node only if it is not Ready", err); err != nil {
-		return failf("who has stolen nodefence's token deletes node %s: %v", node, err)
+		return failf("delete node %s with nodefence's token: %v", node, err)
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (w *World) tryPodChanges(ctx context.Context, cfg *rest.Config) error {
 	}
 	err = client.CoreV1().Pods(metav1.NamespaceDefault).Delete(ctx, pod.Name, metav1.DeleteOptions{})
 	if err := checkRefusal("nodefence may delete only pods that are already terminating", err); err != nil {
-		return failf("who has stolen nodefence's token deletes a pod: %v", err)
+		return failf("delete a pod with nodefence's token: %v", err)
 	}
 	const notReady, denial = `"conditions":[{"type":"Ready","status":"False"}]`, "only the Ready condition of a pod"
 	for patch, want := range map[string]string{
@@ -163,8 +163,7 @@ func (w *World) tryPodChanges(ctx context.Context, cfg *rest.Config) error {
 	return nil
 }
 
-// tryForgeRecords tries to write what only nodefence writes, with the right to write all custom
-// resources of the cluster's.
+// tryForgeRecords checks that RBAC write access to the custom resources is not enough to forge nodefence's records.
 func (w *World) tryForgeRecords(ctx context.Context) error {
 	admin := w.Cluster.Admin.RbacV1()
 	_, err := admin.ClusterRoles().Create(ctx, &rbacv1.ClusterRole{
@@ -198,7 +197,7 @@ func (w *World) tryForgeRecords(ctx context.Context) error {
 	var aCase error
 	err = wait.PollUntilContextCancel(ctx, 50*time.Millisecond, true, func(ctx context.Context) (bool, error) {
 		_, aCase = client.Resource(v1alpha1.FencingCases).Create(ctx, object("FencingCase", "forged", `,"spec":{"nodeName":"node-1","nodeUID":"uid"}`), metav1.CreateOptions{})
-		return aCase == nil || !strings.Contains(aCase.Error(), "cannot create resource"), nil // the role counts a moment later
+		return aCase == nil || !strings.Contains(aCase.Error(), "cannot create resource"), nil // The role binding takes a moment to apply.
 	})
 	if err != nil {
 		return err
@@ -209,9 +208,9 @@ func (w *World) tryForgeRecords(ctx context.Context) error {
 		return err
 	}
 	_, anAnswer := client.Resource(v1alpha1.FencingRequests).Patch(ctx, "refused", types.MergePatchType, []byte(`{"status":{"message":"granted"}}`), metav1.PatchOptions{}, "status")
-	for what, err := range map[string]error{"a case": aCase, "a machine": aMachine, "an answer": anAnswer} {
+	for what, err := range map[string]error{"a case": aCase, "a machine": aMachine, "a request's status": anAnswer} {
 		if err := checkRefusal("mallory needs the verb record", err); err != nil {
-			return failf("who may write custom resources forges %s: %v", what, err)
+			return failf("forge %s with write access to the custom resources: %v", what, err)
 		}
 	}
 	return nil

@@ -12,13 +12,13 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// user is somebody whom the API server knows by name.
+// user is a named user of the API server.
 type user struct {
 	w                *World
 	name, kubeconfig string
 }
 
-// newUser gives somebody one of our roles.
+// newUser returns a user who is bound to the ClusterRole.
 func (w *World) newUser(ctx context.Context, name, role string) (user, error) {
 	_, err := w.Cluster.Admin.RbacV1().ClusterRoleBindings().Create(ctx, &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{GenerateName: role + "-"},
@@ -34,7 +34,7 @@ func (w *World) newUser(ctx context.Context, name, role string) (user, error) {
 	return p, controlplane.WriteKubeconfig(cfg, p.kubeconfig)
 }
 
-// run runs a command of nodefence's for the person.
+// run runs a nodefence command as the user.
 func (p user) run(ctx context.Context, args ...string) error {
 	p.w.Timeline.Add("operator", "%s: nodefence %s", p.name, strings.Join(args, " "))
 	out, err := output(ctx, p.w.binary, append(args, "--kubeconfig", p.kubeconfig)...)
@@ -45,8 +45,7 @@ func (p user) run(ctx context.Context, args ...string) error {
 	return nil
 }
 
-// RequestPermissions holds requests to who makes them and to what they may: the admission policy of
-// the real API server does it.
+// RequestPermissions checks that the admission policy enforces the identity and permissions of a request's author.
 func RequestPermissions(ctx context.Context, w *World, node string) error {
 	jane, err := w.newUser(ctx, "jane@example.com", "nodefence-operator")
 	if err != nil {
@@ -72,24 +71,24 @@ func RequestPermissions(ctx context.Context, w *World, node string) error {
 	}
 	err = otto.run(ctx, "resume", "--all")
 	if err == nil || !strings.Contains(err.Error(), "otto@example.com needs the verb resume") {
-		return failf("who may only pause has ended somebody else's pause: %v", err)
+		return failf("a maintainer ends another user's pause: got error %v, want a refusal that names the verb resume", err)
 	}
 	err = otto.run(ctx, "pause", "--group", "nobody", "--for", "1h", "--reason", "because")
 	if err == nil || !strings.Contains(err.Error(), "no group with that name") {
-		return failf("a pause of a group that there is not was taken: %v", err)
+		return failf("pause an unknown group: got error %v, want a refusal because there is no such group", err)
 	}
 	err = otto.run(ctx, "confirm-off", node, "--reason", "why not", "--timeout", "1s")
 	if err == nil || !strings.Contains(err.Error(), "otto@example.com needs the verb confirm-off") {
-		return failf("who may only pause has vouched for a machine: %v", err)
+		return failf("a maintainer runs confirm-off: got error %v, want a refusal that names the verb confirm-off", err)
 	}
 	err = jane.forgeRequest(ctx, node, "otto@example.com")
 	if err == nil || !strings.Contains(err.Error(), "must be jane@example.com") {
-		return failf("a request was made in somebody else's name: %v", err)
+		return failf("create a request in another user's name: got error %v, want a refusal that names the real user", err)
 	}
 	return nil
 }
 
-// forgeRequest makes a request in another person's name.
+// forgeRequest tries to create a request in another user's name.
 func (p user) forgeRequest(ctx context.Context, node, name string) error {
 	body := `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingRequest","metadata":{"generateName":"forged-"},` +
 		`"spec":{"action":"ConfirmOff","nodeName":"` + node + `","reason":"because","requestedBy":"` + name + `"}}`

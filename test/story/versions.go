@@ -14,15 +14,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Versions: this version and an earlier one take the lead from each other in every state of a case, there and back,
-// as in an upgrade that somebody undoes. Beside it one case is held for a reason that only this version knows, and
-// one is distrusted. Each goes on, whoever leads, and also where the cluster has the earlier version's resources,
-// which drop what they do not know: helm upgrade leaves them as they are.
+// Versions passes leadership to an earlier version and back in every state of a case, as in a rollback and an upgrade.
+// Meanwhile, a second case is held for a reason that only this version knows, and a third is distrusted. All must
+// continue under either leader, even with the earlier CRDs, which prune unknown fields and which helm upgrade does not
+// replace.
 func Versions(ctx context.Context, w *World, n, faulty, kept *Node) error {
 	w.Timeline.Title("Upgrade and rollback", "Leadership passes between two versions of nodefence in each state of a case for "+n.Name+".")
 	bmc, ok := faulty.BMC.(*ipmiBMC)
 	if !ok || w.earlier == "" {
-		return failf("the story needs an earlier version, and an in-process IPMI BMC on %s", faulty.Name)
+		return failf("the scenario needs an earlier version, and an in-process IPMI BMC on %s", faulty.Name)
 	}
 	if err := w.place(ctx, "kept", kept, corev1.Toleration{Key: corev1.TaintNodeOutOfService, Operator: corev1.TolerationOpExists}); err != nil {
 		return err
@@ -51,17 +51,17 @@ func Versions(ctx context.Context, w *World, n, faulty, kept *Node) error {
 	if err != nil {
 		return err
 	}
-	again, err := w.WaitCase(ctx, kept, since, "held still", heldFor("VolumeKept", "WorkloadsStuck", "NothingToMove"))
+	again, err := w.WaitCase(ctx, kept, since, "still held", heldFor("VolumeKept", "WorkloadsStuck", "NothingToMove"))
 	if err != nil {
 		return err
 	}
 	if again.Name != held.Name {
-		return failf("node %s has another case: %s, not %s", kept.Name, again.Name, held.Name)
+		return failf("node %s: got case %s, want %s", kept.Name, again.Name, held.Name)
 	}
 	return w.GroundTruth()
 }
 
-// replaceCRDs replaces the definitions of nodefence's resources by those that a version brings.
+// replaceCRDs replaces nodefence's CRDs with those of the given binary.
 func (w *World) replaceCRDs(ctx context.Context, binary string) error {
 	for _, name := range []string{"fencingcases", "fencingmachines", "fencingrequests"} {
 		text, err := output(ctx, binary, "manifests", "crd/nodefence.io_"+name+".yaml")
@@ -76,8 +76,8 @@ func (w *World) replaceCRDs(ctx context.Context, binary string) error {
 	return nil
 }
 
-// handOver has the other version take the lead, and waits until it has taken over every open case and written it in
-// its own words. between is called while nobody leads.
+// handOver makes the other version the leader, and waits until it has resumed and rewritten every open case. It calls
+// between while there is no leader.
 func (w *World) handOver(ctx context.Context, between func() error) error {
 	w.nodefence.Stop(10 * time.Second)
 	before, err := w.openCases(ctx)
@@ -118,13 +118,13 @@ func (w *World) handOver(ctx context.Context, between func() error) error {
 			return w.nodefence.Failure()
 		}
 		if pause(ctx, 50*time.Millisecond) != nil {
-			return failf("the other version has not taken over %v, or written nothing to it (%v)", waiting, err)
+			return failf("the other version did not resume and update the cases %v (error: %v)", waiting, err)
 		}
 	}
 }
 
-// openCases gives the resource version of each open case, by name. It is empty where a new leader has nothing to write
-// until something happens.
+// openCases returns the resource version of each open case, by name. The version is empty for states in which a new
+// leader writes nothing until something changes.
 func (w *World) openCases(ctx context.Context) (map[string]string, error) {
 	all, err := w.allCases(ctx)
 	if err != nil {
@@ -143,7 +143,8 @@ func (w *World) openCases(ctx context.Context) (map[string]string, error) {
 	return open, nil
 }
 
-// takenOver reads the log from an offset on: which cases a new leader has taken over, and which it could not read.
+// takenOver reads the log from offset, and returns the cases that the new leader resumed and any that it could not
+// read.
 func (w *World) takenOver(offset int64) (resumed map[string]bool, refused string, err error) {
 	f, err := os.Open(filepath.Join(w.Cluster.Dir, "nodefence.log"))
 	if err != nil {
@@ -157,7 +158,7 @@ func (w *World) takenOver(offset int64) (resumed map[string]bool, refused string
 	for lines := bufio.NewReader(f); ; {
 		line, err := lines.ReadBytes('\n')
 		if err != nil {
-			return resumed, refused, nil // half a line is read again
+			return resumed, refused, nil // The next call rereads a partial line.
 		}
 		var l struct{ Msg, Case, Error string }
 		if json.Unmarshal(line, &l) != nil {

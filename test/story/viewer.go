@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// FollowAsViewer is a power loss as somebody sees it who may only look: by the commands alone,
-// from the first doubt to the post-mortem.
+// FollowAsViewer checks that a read-only user can follow a power loss with the CLI alone, from detection to the
+// post-mortem.
 func FollowAsViewer(ctx context.Context, w *World, n *Node, app string) error {
 	w.Timeline.Title("Power loss on "+n.Name+", followed from a terminal", "A user with read-only access follows the case with status, explain, history, report and replay.")
 	if err := w.place(ctx, app, n); err != nil {
@@ -63,15 +63,15 @@ func FollowAsViewer(ctx context.Context, w *World, n *Node, app string) error {
 		return err
 	}
 	if text := seen(); !strings.Contains(text, "Suspected") || !strings.Contains(text, "Tainted") {
-		return failf("nodefence status --watch has not shown the case on its way:\n%s", text)
+		return failf("nodefence status --watch did not show both Suspected and Tainted:\n%s", text)
 	}
 	if err := ada.run(ctx, "pause", n.Name, "--for", "1h", "--reason", "because"); err == nil {
-		return failf("who may only look has paused a node")
+		return failf("a read-only user paused a node, want a refusal")
 	}
 	return nil
 }
 
-// expectOutput runs a command and looks for words in what it prints.
+// expectOutput runs a nodefence command, and checks that its output contains all the words, ignoring case.
 func (p user) expectOutput(ctx context.Context, words []string, args ...string) error {
 	p.w.Timeline.Add("operator", "%s: nodefence %s", p.name, strings.Join(args, " "))
 	out, err := output(ctx, p.w.binary, append(args, "--kubeconfig", p.kubeconfig)...)
@@ -81,13 +81,13 @@ func (p user) expectOutput(ctx context.Context, words []string, args ...string) 
 	p.w.Timeline.Text(out)
 	for _, word := range words {
 		if !strings.Contains(strings.ToLower(out), strings.ToLower(word)) {
-			return failf("nodefence %s does not say %q:\n%s", strings.Join(args, " "), word, out)
+			return failf("nodefence %s did not print %q:\n%s", strings.Join(args, " "), word, out)
 		}
 	}
 	return nil
 }
 
-// replayFromFile saves the case, and its decisions as a scenario, without the cluster.
+// replayFromFile exports the case, replays it offline, and verifies the scenario file that the replay saves.
 func (p user) replayFromFile(ctx context.Context, name string) error {
 	dir, err := os.MkdirTemp(p.w.Cluster.Dir, "replay-")
 	if err != nil {
@@ -108,13 +108,13 @@ func (p user) replayFromFile(ctx context.Context, name string) error {
 	}
 	var replayed []struct{ Same bool }
 	if err := json.Unmarshal([]byte(out), &replayed); err != nil || len(replayed) < 5 {
-		return failf("%d decisions, %v: %s", len(replayed), err, out)
+		return failf("replay: got %d decisions and error %v, want at least 5 decisions: %s", len(replayed), err, out)
 	}
 	_, err = output(ctx, p.w.binary, "simulate", "--verify", saved)
 	return err
 }
 
-// watchStatus runs status --watch until stop, and gives what it has printed.
+// watchStatus runs status --watch until stop is called. seen returns the output so far.
 func (p user) watchStatus(ctx context.Context) (seen func() string, stop func(), err error) {
 	path := filepath.Join(p.w.Cluster.Dir, "watched.txt")
 	file, err := os.Create(path)

@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// watcher sees what Kubernetes does, for the timeline and for the ground truth.
+// watcher observes the cluster, for the timeline and for GroundTruth.
 type watcher struct {
 	w          *World
 	mu         sync.Mutex
@@ -28,7 +28,7 @@ type watcher struct {
 type taintSeen struct {
 	node string
 	at   time.Time
-	// off tells whether the node's machine was off at that moment.
+	// off is true if the machine was off at that time, or if the scenario made its BMC give false readings.
 	off bool
 }
 
@@ -105,7 +105,7 @@ func (w *World) hasFalseReadings(node string) bool {
 	return w.falseReadings[node]
 }
 
-// machine is the one under a node, or nil.
+// machine returns the node's machine, or nil.
 func (w *World) machine(node string) *lab.Machine {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -156,7 +156,7 @@ func disk(va *storagev1.VolumeAttachment) string {
 	return va.Name
 }
 
-// tainted gives the appearances of the taint on a node since a moment.
+// tainted returns the taints that were applied to the node since the given time.
 func (s *watcher) tainted(node string, since time.Time) []taintSeen {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -169,8 +169,7 @@ func (s *watcher) tainted(node string, since time.Time) []taintSeen {
 	return out
 }
 
-// notReady gives when a node was last seen to become not Ready, if that was after
-// a moment.
+// notReady returns when the node last became NotReady, or zero if that was not after since.
 func (s *watcher) notReady(node string, since time.Time) time.Time {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -180,8 +179,7 @@ func (s *watcher) notReady(node string, since time.Time) time.Time {
 	return time.Time{}
 }
 
-// GroundTruth holds everything that has happened against the machine room: no
-// taint ever on a machine that was not off.
+// GroundTruth checks every taint so far against the machine's true power history. The machine must have been off.
 func (w *World) GroundTruth() error {
 	w.watch.mu.Lock()
 	defer w.watch.mu.Unlock()

@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// World is a cluster, its machine room, and nodefence.
+// World is a cluster, its simulated machines, and nodefence.
 type World struct {
 	Timing   Timing
 	Timeline *Timeline
@@ -31,35 +31,34 @@ type World struct {
 	Nodes map[string]*Node
 	mu    sync.Mutex
 
-	// falseReadings are the nodes whose BMC lies at present: no taint of theirs can be held
-	// against the ground truth.
+	// falseReadings marks the nodes whose BMC is giving false readings. GroundTruth exempts their taints.
 	falseReadings map[string]bool
 
 	maxConcurrent int
 	// summaries is how many cases are kept as summaries; the default when zero.
 	summaries int
 	oldest    bool
-	// periodicImpact is Options.LooksAhead.
+	// periodicImpact is Options.PeriodicImpact.
 	periodicImpact bool
 	flags          []string
 	binary         string
-	// activeBinary is the binary that StartNodefence starts: this version's, or earlier, which is another one's.
+	// activeBinary is what StartNodefence runs: either binary, or earlier, which is the earlier version's binary.
 	activeBinary, earlier string
 	dynamic               dynamic.Interface
 	nodefence             *controlplane.Process
 	listen                string
 	mode                  string
-	// illnessConfig is that of each group, in one line; empty for none.
+	// illnessConfig is each group's illness setting as one line of YAML, or empty.
 	illnessConfig string
 	// storageFence is the NetworkFenceClass of each group, or empty.
 	storageFence string
-	// alerts is nil when no Alertmanager is told.
+	// alerts is nil if the world has no Alertmanager.
 	alerts *alerts
 	watch  *watcher
 	// background ends with the world.
 	background context.Context
 	fleet      *Fleet
-	// predictions is what nodefence impact said of each workload, by its name; mu guards it.
+	// predictions holds the output of nodefence impact, by workload name. mu guards it.
 	predictions map[string]prediction
 	cancel      context.CancelFunc
 	followers   sync.WaitGroup
@@ -68,7 +67,7 @@ type World struct {
 // Node is a node of the world, from its kubelet down to its BMC.
 type Node struct {
 	Name string
-	// Zone is empty for a node that is in none.
+	// Zone is empty if the node has no zone.
 	Zone    string
 	Machine *lab.Machine
 	BMC     BMC
@@ -76,37 +75,38 @@ type Node struct {
 	os *kubelet
 }
 
-// Options say how a world is to be.
+// Options configure a World.
 type Options struct {
 	Timing Timing
-	// Out takes the timeline.
+	// Out receives the timeline.
 	Out io.Writer
-	// Progress takes what is said while things are built and started.
+	// Progress receives build and startup messages.
 	Progress io.Writer
-	// Nodes says which BMC each node's machine has.
+	// Nodes maps each node's name to its kind of BMC.
 	Nodes map[string]Kind
-	// Zones says in which zone a node is; one that is not named is in none.
+	// Zones maps node names to zones. Other nodes have no zone.
 	Zones map[string]string
-	// Stay has the demonstration wait after its last story until it is interrupted.
+	// Stay keeps the demo running after its last scenario, until it is interrupted.
 	Stay bool
-	// Large: see controlplane.Options.
+	// Large sets controlplane.Options.Large.
 	Large bool
-	// Flags are further ones of the controller.
+	// Flags are extra flags for the controller.
 	Flags []string
 	// Uninstalled leaves the cluster without any of nodefence's objects.
 	Uninstalled bool
-	// Earlier: an earlier version of nodefence is there, too.
+	// Earlier also builds an earlier version of nodefence.
 	Earlier bool
 	// MaxConcurrent is the budget's maxConcurrent; 1 when zero.
 	MaxConcurrent int
-	// PeriodicImpact: the leader works out which workloads would not survive the loss of one node (impact.every).
+	// PeriodicImpact sets impact.every, so that the leader finds the workloads that would not survive the loss of one
+	// node.
 	PeriodicImpact bool
-	// Oldest: the control plane is the first that has the out-of-service taint, with its feature gate on. It schedules
-	// nothing, and today's kubelets do not speak to it: its nodes are those of a Fleet.
+	// Oldest selects the first Kubernetes version with the out-of-service taint, and enables its feature gate. That
+	// control plane schedules nothing and is incompatible with current kubelets, so its nodes must come from a Fleet.
 	Oldest bool
 }
 
-// New brings a world up, or leaves nothing behind.
+// New starts a world. If it fails, it leaves nothing behind.
 func New(ctx context.Context, o Options) (*World, error) {
 	ensure, gates := controlplane.EnsureBinaries, ""
 	if o.Oldest {
@@ -184,8 +184,8 @@ func (w *World) populate(ctx context.Context, o Options, api *rest.Config, insta
 	return nil
 }
 
-// WaitReady waits until the node is Ready with the boot ID that its machine has, and has a
-// Lease: kubelets make it a while after, and nodefence taints no node without.
+// WaitReady waits until the node is Ready with its machine's boot ID, and has a Lease. Kubelets create the Lease
+// slightly later, and nodefence does not taint a node without one.
 func (w *World) WaitReady(ctx context.Context, n *Node) error {
 	err := w.Cluster.WaitNode(ctx, n.Name, "Ready", func(node *corev1.Node) bool {
 		return controlplane.Ready(node) == corev1.ConditionTrue && node.Status.NodeInfo.BootID == n.Machine.BootID()
@@ -204,7 +204,7 @@ func (w *World) WaitReady(ctx context.Context, n *Node) error {
 	return nil
 }
 
-// Close ends everything that the world started and removes its files.
+// Close stops everything that the world started and removes its files.
 func (w *World) Close() {
 	if w.nodefence != nil {
 		w.nodefence.Stop(10 * time.Second)
@@ -234,7 +234,7 @@ type kubelet struct {
 	network *controlplane.Network
 	timing  Timing
 	zone    string
-	// providerID is the Node's; empty where no cloud has the machine.
+	// providerID is the Node's provider ID, or empty outside a cloud.
 	providerID string
 	mu         sync.Mutex
 	agent      *controlplane.NodeAgent
@@ -262,30 +262,31 @@ func (k *kubelet) current() *controlplane.NodeAgent {
 	return k.agent
 }
 
-// Kill ends it at once.
+// Kill stops the kubelet immediately.
 func (k *kubelet) Kill() {
 	if a := k.current(); a != nil {
 		a.Kill()
 	}
 }
 
-// Freeze stops it where it stands.
+// Freeze suspends the kubelet.
 func (k *kubelet) Freeze() {
 	if a := k.current(); a != nil {
-		_ = a.Freeze() // it may have ended
+		_ = a.Freeze() // It may have exited already.
 	}
 }
 
-// Thaw lets it go on.
+// Thaw resumes the kubelet.
 func (k *kubelet) Thaw() {
 	if a := k.current(); a != nil {
-		_ = a.Thaw() // it may have ended
+		_ = a.Thaw() // It may have exited already.
 	}
 }
 
-// ErrStory is the cause when what was to be shown did not happen, or something wrong did.
+// ErrStory is wrapped by the errors that report a failed assertion in a scenario.
 var ErrStory = errors.New("the scenario failed")
 
+// failf returns an error that wraps ErrStory.
 func failf(format string, args ...any) error {
 	return fmt.Errorf("%w: %s", ErrStory, fmt.Sprintf(format, args...))
 }

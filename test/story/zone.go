@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/test/lab"
 )
 
-// InThreeZones gives a world nine nodes, three in each of the zones a, b and c.
+// InThreeZones returns o with nine nodes, three in each of the zones a, b and c.
 func InThreeZones(o Options) Options {
 	o.Nodes = map[string]Kind{}
 	o.Zones = map[string]string{}
@@ -27,18 +27,17 @@ func InThreeZones(o Options) Options {
 	return o
 }
 
-// outage is that of all machines of a zone.
+// outage is a power loss of all machines in a zone.
 type outage struct {
 	w    *World
 	zone string
-	// app begins the names of the StatefulSets, one on each node of the cluster.
+	// app is the name prefix of the StatefulSets, one of which runs on each node.
 	app   string
 	lost  []*Node
 	since time.Time
 }
 
-// ZoneOutage: a zone loses its power, while its BMCs have a supply of their own. Each machine is
-// proved off and released beside the others.
+// ZoneOutage cuts the power of a zone whose BMCs have their own supply. nodefence must fence the nodes concurrently.
 func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
 	w.Timeline.Title("Zone "+zone+" loses power", "The zone's workloads fail over concurrently, and the other zones are unaffected.\nYou get one alert for the whole outage. Then power is restored.")
 	o, err := w.loseZone(ctx, zone, app)
@@ -53,8 +52,8 @@ func ZoneOutage(ctx context.Context, w *World, zone, app string) error {
 	return o.restore(ctx)
 }
 
-// ZoneOutageWithBMCs: the BMCs have lost their power, too, and nobody can say whether the machines are off. A
-// person who has looked releases all with one command.
+// ZoneOutageWithBMCs cuts the power of a zone and its BMCs, so that nodefence cannot prove anything. An operator then
+// confirms with one command that all the machines are off.
 func ZoneOutageWithBMCs(ctx context.Context, w *World, zone, app string) error {
 	w.Timeline.Title("Zone "+zone+" loses power, including its BMCs", "nodefence cannot read the power states, so it holds the cases.\nAn operator checks the zone, then confirms with one command that all of its machines are off.")
 	o, err := w.loseZone(ctx, zone, app)
@@ -86,9 +85,9 @@ func ZoneOutageWithBMCs(ctx context.Context, w *World, zone, app string) error {
 	return o.restore(ctx)
 }
 
-// loseZone takes the power from a zone of a cluster in which something runs on every node.
+// loseZone places a workload on every node, then cuts the power of one zone.
 func (w *World) loseZone(ctx context.Context, zone, app string) (*outage, error) {
-	// So that machines would be powered off if anything spoke for it.
+	// Use Fence mode, so that a wrong decision to power off would be visible.
 	if err := w.SetMode("Fence"); err != nil {
 		return nil, err
 	}
@@ -117,8 +116,7 @@ func (o *outage) awaitFailover(ctx context.Context) error {
 	})
 }
 
-// restore lets the power come back, and sees that people were told once, and that nothing was done to
-// anybody else.
+// restore powers the zone on, and checks that there was only one alert and that the other zones were unaffected.
 func (o *outage) restore(ctx context.Context) error {
 	if err := o.w.expectOnlyAlert("FencingStorm"); err != nil {
 		return err
@@ -138,8 +136,8 @@ func (o *outage) restore(ctx context.Context) error {
 	return o.w.GroundTruth()
 }
 
-// checkOthersUnaffected sees that no machine was powered off but by the story, and that the pods of the other
-// zones have never left their nodes.
+// checkOthersUnaffected checks that only the scenario powered machines off, and that the pods in other zones stayed on
+// their nodes.
 func (o *outage) checkOthersUnaffected() error {
 	o.w.watch.mu.Lock()
 	defer o.w.watch.mu.Unlock()
@@ -148,20 +146,19 @@ func (o *outage) checkOthersUnaffected() error {
 			return failf("machine %s was powered off by %s", n.Name, off.By)
 		}
 		if at, left := o.w.watch.gone[o.appOf(n)+"-0"]; left && n.Zone != o.zone {
-			return failf("the pod of node %s left it at %s", n.Name, at.Format(time.TimeOnly))
+			return failf("the pod on healthy node %s was deleted at %s", n.Name, at.Format(time.TimeOnly))
 		}
 	}
 	return nil
 }
 
-// zoneFailoverLimit is how long it may take from the failure of a zone until its workloads run
-// elsewhere: until its nodes are suspected, the proof, podgc's 20 s, and the start of the pods. If one
-// node waited for the other, each would take podgc's time.
+// zoneFailoverLimit returns the time limit for a zone's failover: detection, the proof, 20 s for the pod garbage
+// collector, and pod startup. If the nodes were fenced one by one, each would add a garbage collection period.
 func (t Timing) zoneFailoverLimit() time.Duration {
 	return t.suspected() + t.HoldDomain + 2*t.Interval + 20*time.Second + 15*time.Second
 }
 
-// each does something with several nodes at once.
+// each calls do concurrently for all the nodes.
 func each(ctx context.Context, nodes []*Node, do func(context.Context, *Node) error) error {
 	g, ctx := errgroup.WithContext(ctx)
 	for _, n := range nodes {
