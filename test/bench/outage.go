@@ -104,7 +104,7 @@ func outage(ctx context.Context, w *story.World, fleet *story.Fleet, o options, 
 	return nil
 }
 
-// addOutcomes adds what became of the nodes, and how long it took.
+// addOutcomes adds rows for the nodes' outcomes and timings.
 func addOutcomes(r *result, o options, losses []story.Loss) {
 	var stored, proved, latency, sinceNotReady, sinceLoss []time.Duration
 	held := map[string]int{}

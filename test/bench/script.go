@@ -20,7 +20,7 @@ import (
 //go:embed naive.sh
 var naive string
 
-// startScript runs it until stop is called.
+// startScript runs the baseline script until stop is called.
 func startScript(ctx context.Context, w *story.World) (stop func(), err error) {
 	tool, err := peers.Find("ipmitool")
 	if err != nil {
@@ -41,7 +41,7 @@ func startScript(ctx context.Context, w *story.World) (stop func(), err error) {
 		return nil, fmt.Errorf("start the script: %w", err)
 	}
 	return func() {
-		_ = cmd.Cancel() // it may have ended
+		_ = cmd.Cancel() // It may have exited already.
 		_ = cmd.Wait()   // it was terminated
 	}, nil
 }

@@ -58,7 +58,7 @@ func serve(in io.Reader, out io.Writer) error {
 	return err
 }
 
-// startSimulators runs them until stop is called.
+// startSimulators runs the simulators until stop is called.
 func startSimulators(ctx context.Context) (s simulators, stop func(), err error) {
 	self, err := os.Executable()
 	if err != nil {

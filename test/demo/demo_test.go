@@ -80,7 +80,7 @@ func load(t *testing.T, url string) string {
 	defer response.Body.Close()
 	body, err := io.ReadAll(response.Body)
 	if err != nil || response.StatusCode != http.StatusOK {
-		t.Errorf("%s: %s, %v", url, response.Status, err)
+		t.Errorf("GET %s: got status %s and error %v, want 200", url, response.Status, err)
 	}
 	return string(body)
 }
@@ -93,7 +93,8 @@ func only(t *testing.T, run func(context.Context, *story.World, *story.Node, str
 	}
 }
 
-// A taint on the node of a running machine fails the demo, even if the scenario reports success.
+// TestTaintOnARunningMachineFails checks that tainting the node of a running machine fails the demo, even if the
+// scenario reports success.
 func TestTaintOnARunningMachineFails(t *testing.T) {
 	demo := only(t, func(ctx context.Context, w *story.World, n *story.Node, _ string) error {
 		patch := `{"spec": {"taints": [{"key": "node.kubernetes.io/out-of-service", "effect": "NoExecute"}]}}`
@@ -108,7 +109,7 @@ func TestTaintOnARunningMachineFails(t *testing.T) {
 	}
 }
 
-// An interrupted demo returns an error and leaves no files, however far it has come.
+// TestInterrupted checks that an interrupted demo returns an error and leaves no files.
 func TestInterrupted(t *testing.T) {
 	for name, atStart := range map[string]bool{"at the start": true, "during a scenario": false} {
 		t.Run(name, func(t *testing.T) {

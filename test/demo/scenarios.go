@@ -16,7 +16,7 @@ type scenario struct {
 	run             func(ctx context.Context, w *story.World, n *story.Node, app string) error
 }
 
-// With these, each driver has one failover and one reboot that must not cause a taint.
+// With these nodes and scenarios, each driver has one failover and one reboot that must not cause a taint.
 var (
 	fourNodes     = map[string]story.Kind{"node-1": story.Redfish, "node-2": story.IPMI, "node-3": story.Redfish, "node-4": story.IPMI}
 	fourScenarios = []scenario{

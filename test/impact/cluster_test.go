@@ -17,13 +17,13 @@ import (
 	"k8s.io/utils/ptr"
 )
 
-// randomCluster is a small cluster that chance has made: nodes without machines, which the scheduler does not miss.
+// randomCluster is a small, randomly generated cluster. Its nodes have no kubelets, which the scheduler does not need.
 type randomCluster struct {
 	*rand.Rand
 	api   kubernetes.Interface
 	name  string
 	nodes []string
-	// replicas are those of each workload, by its name.
+	// replicas holds the replica count of each workload, by name.
 	replicas map[string]int
 }
 
@@ -71,7 +71,7 @@ func (c *randomCluster) addNode(ctx context.Context, name string, i int) error {
 	})
 }
 
-// updateNode changes a node, beside the controllers that do.
+// updateNode calls update with the current Node, and retries on conflicts with the controllers.
 func (c *randomCluster) updateNode(ctx context.Context, name string, update func(*corev1.Node) error) error {
 	return retry.RetryOnConflict(retry.DefaultBackoff, func() error {
 		n, err := c.api.CoreV1().Nodes().Get(ctx, name, metav1.GetOptions{})
@@ -82,7 +82,7 @@ func (c *randomCluster) updateNode(ctx context.Context, name string, update func
 	})
 }
 
-// addWorkload makes a Deployment or a StatefulSet, with rules that chance has chosen.
+// addWorkload creates a Deployment or a StatefulSet with random scheduling constraints.
 func (c *randomCluster) addWorkload(ctx context.Context, name string) error {
 	replicas := int32(1 + c.IntN(4))
 	c.replicas[name] = int(replicas)
@@ -124,7 +124,7 @@ func claimSpec(volume string) corev1.PersistentVolumeClaimSpec {
 	}
 }
 
-// addDisk makes a volume that can be used where the nodes' label has a value, and its claim.
+// addDisk creates a volume that is restricted to nodes with the given label, and its claim.
 func (c *randomCluster) addDisk(ctx context.Context, claim, key, value string) error {
 	name := c.name + "-" + claim
 	_, err := c.api.CoreV1().PersistentVolumes().Create(ctx, &corev1.PersistentVolume{
@@ -146,7 +146,7 @@ func (c *randomCluster) addDisk(ctx context.Context, claim, key, value string) e
 	return err
 }
 
-// podSpec draws what the pods of a workload ask for. The lower half of the workloads may be the neighbours that others want.
+// podSpec returns random resource requests and constraints. Affinities to other workloads refer to the first three.
 func (c *randomCluster) podSpec(name string) corev1.PodSpec {
 	p := corev1.PodSpec{
 		AutomountServiceAccountToken: ptr.To(false),
@@ -189,10 +189,10 @@ func (c *randomCluster) podSpec(name string) corev1.PodSpec {
 	return p
 }
 
-// important is the class of pods for which others make room.
+// important is the PriorityClass of pods that preempt others.
 const important = "important"
 
-// settle waits until every pod has a node or no hope of one, for a while, and gives them by their workloads.
+// settle waits until every pod is stably scheduled or unschedulable, and returns the pods by workload.
 func (c *randomCluster) settle(ctx context.Context, t *testing.T) map[string][]corev1.Pod {
 	t.Helper()
 	const still = 2500 * time.Millisecond
@@ -225,19 +225,19 @@ func (c *randomCluster) settle(ctx context.Context, t *testing.T) map[string][]c
 		}
 		select {
 		case <-ctx.Done():
-			t.Fatalf("%s does not settle: %s of %v", c.name, state, c.replicas)
+			t.Fatalf("%s did not settle: got pods %s, want replicas %v", c.name, state, c.replicas)
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
 
-// forceDelete ends a pod that is being deleted, as its kubelet would if there was one.
+// forceDelete removes a pod immediately, because there is no kubelet to complete its deletion.
 func (c *randomCluster) forceDelete(ctx context.Context, p *corev1.Pod) {
 	now := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), Preconditions: &metav1.Preconditions{UID: &p.UID}}
-	_ = c.api.CoreV1().Pods(c.name).Delete(ctx, p.Name, now) // it may be gone, and is looked for again
+	_ = c.api.CoreV1().Pods(c.name).Delete(ctx, p.Name, now) // The pod may be gone already. Callers list the pods again.
 }
 
-// refusal is what the scheduler says of a pod that no node takes.
+// refusal returns the scheduler's message for an unschedulable pod, or "".
 func refusal(p *corev1.Pod) string {
 	for _, c := range p.Status.Conditions {
 		if c.Type == corev1.PodScheduled && c.Status == corev1.ConditionFalse {
@@ -247,12 +247,12 @@ func refusal(p *corev1.Pod) string {
 	return ""
 }
 
-// drop deletes a workload, and its pods as if they had ended.
+// drop deletes a workload and force-deletes its pods.
 func (c *randomCluster) drop(ctx context.Context, t *testing.T, name string) {
 	t.Helper()
 	now := metav1.DeleteOptions{GracePeriodSeconds: ptr.To[int64](0), PropagationPolicy: ptr.To(metav1.DeletePropagationBackground)}
-	_ = c.api.AppsV1().Deployments(c.name).Delete(ctx, name, now)  // it is one
-	_ = c.api.AppsV1().StatefulSets(c.name).Delete(ctx, name, now) // or the other
+	_ = c.api.AppsV1().Deployments(c.name).Delete(ctx, name, now) // Only one of the two exists.
+	_ = c.api.AppsV1().StatefulSets(c.name).Delete(ctx, name, now)
 	delete(c.replicas, name)
 	for {
 		left, err := c.api.CoreV1().Pods(c.name).List(ctx, metav1.ListOptions{LabelSelector: "app=" + name})
@@ -267,7 +267,7 @@ func (c *randomCluster) drop(ctx context.Context, t *testing.T, name string) {
 	}
 }
 
-// clear takes everything away that the next one could see.
+// clear deletes everything that could affect the next cluster.
 func (c *randomCluster) clear(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for name := range c.replicas {

@@ -19,21 +19,20 @@ import (
 )
 
 var (
-	seed     = flag.Uint64("seed", 1, "what the clusters are drawn by")
-	clusters = flag.Int("clusters", 12, "how many clusters are drawn; each loses three times a node or two")
+	seed     = flag.Uint64("seed", 1, "seed for the random clusters")
+	clusters = flag.Int("clusters", 12, "number of random clusters; each has three outages of one or two nodes")
 )
 
-// schedulerMessages are the words by which the scheduler refuses a node, for each cause.
+// schedulerMessages maps each cause to the phrases with which the scheduler rejects a node.
 var schedulerMessages = map[impact.Cause][]string{
 	impact.Room: {"Insufficient", "Too many pods"}, impact.NodeAffinity: {"node affinity/selector"}, impact.Taints: {"untolerated taint", "unschedulable"},
 	impact.LocalDisk: {"volume node affinity", "PersistentVolume's node affinity"}, impact.VolumeZone: {"volume node affinity", "PersistentVolume's node affinity"},
 	impact.HostPort: {"free ports"}, impact.PodAffinity: {"pod affinity rules"}, impact.PodAntiAffinity: {"anti-affinity rules"}, impact.TopologySpread: {"topology spread constraints"},
 }
 
-// TestPredictionsMatchScheduler foretells what the loss of nodes does to clusters that chance has made, takes the nodes away, and
-// compares with what the real scheduler does with the pods' successors. Where one pod alone has to move, both have to say
-// the same, and for the same cause. Where several compete, the scheduler's choice of a node decides who is left over: there
-// they may differ now and then.
+// TestPredictionsMatchScheduler predicts the impact of node losses in random clusters, and compares it with how the
+// real scheduler places the replacement pods. If only one pod moves, the outcome and its cause must match. If several
+// compete, the scheduler's choice of nodes decides which remain pending, so some mismatches are allowed.
 func TestPredictionsMatchScheduler(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
@@ -42,7 +41,7 @@ func TestPredictionsMatchScheduler(t *testing.T) {
 	must(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Duration(*clusters)*2*time.Minute)
 	defer cancel()
-	// The nodes have no kubelets: nobody is to wonder that they are silent.
+	// The nodes have no kubelets, so a long grace period keeps them Ready.
 	cp, err := controlplane.Start(ctx, controlplane.Options{Binaries: binaries, NodeMonitorGracePeriod: time.Hour, NodeMonitorPeriod: time.Second})
 	must(t, err)
 	defer cp.Stop()
@@ -62,19 +61,19 @@ func TestPredictionsMatchScheduler(t *testing.T) {
 		t.Logf("%s with %d nodes and %d workloads: so far %+v", c.name, len(c.nodes), len(c.replicas), sum)
 		c.clear(ctx, t)
 	}
-	t.Logf("%d workloads were hit, of %d pods were stuck; alone: %d losses; in competition %d workloads of %d went another way", sum.workloads, sum.stuck, sum.alone, sum.mismatches, sum.competing)
+	t.Logf("%d affected workloads, %d stuck pods, %d single-pod losses; %d mismatches among %d competing workloads", sum.workloads, sum.stuck, sum.alone, sum.mismatches, sum.competing)
 	if sum.stuck < 10 || sum.alone < 3 || sum.competing < 10 {
-		t.Error("too little happened to show anything: draw more clusters")
+		t.Errorf("got %+v, want at least 10 stuck, 3 alone and 10 competing; raise -clusters", sum)
 	}
 	if 5*sum.mismatches > sum.competing {
-		t.Error("more than a fifth of what competes went another way")
+		t.Errorf("got %d mismatches among %d competing workloads, want at most a fifth", sum.mismatches, sum.competing)
 	}
 }
 
 // tally counts what was compared.
 type tally struct{ workloads, stuck, alone, competing, mismatches int }
 
-// compare foretells the loss, brings it about, and undoes it.
+// compare predicts the loss of the nodes, simulates it, compares the results, and restores the nodes.
 func (c *randomCluster) compare(ctx context.Context, t *testing.T, lost []string, sum *tally) {
 	t.Helper()
 	s, err := kube.ReadSnapshot(ctx, c.api)
@@ -103,15 +102,15 @@ func (c *randomCluster) compare(ctx context.Context, t *testing.T, lost []string
 		sum.stuck += len(refused)
 		same := len(refused) == w.Stuck && causesMatch(w, refused)
 		switch {
-		case w.Lost == 0 && len(refused) == 0: // neither says anything of it
+		case w.Lost == 0 && len(refused) == 0: // Both agree that the workload is unaffected.
 		case moving > 1:
 			sum.competing++
 			if !same {
 				sum.mismatches++
-				t.Logf("%s without %v, %d pods move: %s: foretold %+v, the scheduler says %q", c.name, lost, moving, name, w, refused)
+				t.Logf("%s without %v, %d pods move: %s: predicted %+v, but the scheduler reports %q", c.name, lost, moving, name, w, refused)
 			}
 		case !same:
-			t.Errorf("%s without %v: %s: foretold %+v, the scheduler says %q", c.name, lost, name, w, refused)
+			t.Errorf("%s without %v: %s: predicted %+v, but the scheduler reports %q", c.name, lost, name, w, refused)
 		}
 	}
 	if moving == 1 {
@@ -120,7 +119,7 @@ func (c *randomCluster) compare(ctx context.Context, t *testing.T, lost []string
 	c.taint(ctx, t, lost)
 }
 
-// dropUnschedulable leaves only workloads all of whose pods have a node: what does not run cannot be lost.
+// dropUnschedulable deletes the workloads with pending pods, because a pod that is not running cannot be lost.
 func (c *randomCluster) dropUnschedulable(ctx context.Context, t *testing.T) {
 	t.Helper()
 	for dropped := true; dropped; {
@@ -134,7 +133,7 @@ func (c *randomCluster) dropUnschedulable(ctx context.Context, t *testing.T) {
 	}
 }
 
-// causesMatch tells whether the scheduler gives the cause that was foretold, among others.
+// causesMatch reports whether the scheduler's messages include every predicted cause.
 func causesMatch(w impact.Workload, refused []string) bool {
 	for _, r := range w.Reasons {
 		words := schedulerMessages[r.Cause]

@@ -17,11 +17,11 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// axePackage checks pages against the rules of accessibility that a program can check
-// (https://github.com/dequelabs/axe-core). It is fetched and not kept: it is not ours.
+// axePackage is an automated accessibility checker (https://github.com/dequelabs/axe-core). It is third-party code, so
+// the test downloads it instead of vendoring it.
 const axePackage = "axe-core@4.14.1"
 
-// fetchAxe gives the program that axePackage is.
+// fetchAxe downloads axePackage and returns its script.
 func fetchAxe(t *testing.T) string {
 	t.Helper()
 	npm, dir := peers.Require(t, "npm"), t.TempDir()
@@ -42,7 +42,7 @@ type screen struct {
 	dark, touch   bool
 }
 
-// browser is a tab on a screen.
+// browser is a tab with an emulated screen.
 type browser struct{ ctx context.Context }
 
 func open(ctx context.Context, t *testing.T, chromium string, s screen) browser {
@@ -64,14 +64,14 @@ func open(ctx context.Context, t *testing.T, chromium string, s screen) browser 
 	return browser{ctx}
 }
 
-// visit opens a page that does not renew itself, and gives its text.
+// visit opens a page without automatic refresh, and returns its text.
 func (b browser) visit(t *testing.T, url string) string {
 	t.Helper()
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))
 	return evaluate[string](t, b, `document.querySelector("main").innerText`)
 }
 
-// await visits a page until it says something.
+// await reloads a page until it contains want.
 func (b browser) await(t *testing.T, url, want string) {
 	t.Helper()
 	for end := time.Now().Add(2 * time.Minute); ; time.Sleep(time.Second) {
@@ -80,7 +80,7 @@ func (b browser) await(t *testing.T, url, want string) {
 			return
 		}
 		if time.Now().After(end) {
-			t.Fatalf("the page never says %q:\n%s", want, text)
+			t.Fatalf("the page never contained %q:\n%s", want, text)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func evaluate[T any](t *testing.T, b browser, script string) T {
 	return v
 }
 
-// withoutRefresh gives the address of a page that does not renew itself while it is looked at.
+// withoutRefresh returns the address with automatic refresh disabled.
 func withoutRefresh(address string) string {
 	if strings.Contains(address, "?") {
 		return address + "&still"
@@ -100,7 +100,7 @@ func withoutRefresh(address string) string {
 	return address + "?still"
 }
 
-// checkWidth: nobody has to move a page sideways to read it.
+// checkWidth checks that the page needs no horizontal scrolling.
 func (b browser) checkWidth(t *testing.T) {
 	t.Helper()
 	if over := evaluate[int](t, b, `document.scrollingElement.scrollWidth - innerWidth`); over > 0 {
@@ -108,7 +108,8 @@ func (b browser) checkWidth(t *testing.T) {
 	}
 }
 
-// checkDiagram: one drawing is shown, the one for this screen, and with the fonts of this machine no words cover others or leave it.
+// checkDiagram checks that exactly one diagram is visible if the page has one, and that its labels neither overlap nor
+// overflow with this host's fonts.
 func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 	t.Helper()
 	found := evaluate[string](t, b, `(() => {
@@ -131,20 +132,20 @@ func (b browser) checkDiagram(t *testing.T, hasDiagram bool) {
 	}
 	must(t, json.Unmarshal([]byte(found), &picture))
 	if len(picture.Wrong) > 0 || hasDiagram != (picture.Shown == 1) || !hasDiagram && picture.Shown > 0 {
-		t.Errorf("%d pictures are shown: %q", picture.Shown, picture.Wrong)
+		t.Errorf("got %d diagrams with layout problems %q, want no problems and a single diagram: %t", picture.Shown, picture.Wrong, hasDiagram)
 	}
 }
 
-// checkCopy: one click on a command selects it whole, and nothing else.
+// checkCopy checks that one click selects exactly the command.
 func (b browser) checkCopy(t *testing.T, url, command string) {
 	t.Helper()
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url)), chromedp.Click(chromedp.CSS(".command"))))
 	if selected := evaluate[string](t, b, `getSelection().toString().trim()`); selected != command {
-		t.Errorf("a click selects %q", selected)
+		t.Errorf("a click selected %q, want %q", selected, command)
 	}
 }
 
-// checkAccessibility runs every rule that the program has.
+// checkAccessibility runs axe-core's rules on the current page.
 func (b browser) checkAccessibility(t *testing.T, axe string) {
 	t.Helper()
 	evaluate[bool](t, b, axe+"; true")
@@ -158,14 +159,14 @@ func (b browser) checkAccessibility(t *testing.T, axe string) {
 	}
 	must(t, json.Unmarshal([]byte(found), &result))
 	if result.Checked < 10 {
-		t.Errorf("only %d rules were checked: %s", result.Checked, found)
+		t.Errorf("got %d passed rules, want at least 10: %s", result.Checked, found)
 	}
 	for _, v := range result.Violations {
 		t.Errorf("accessibility: %s: %s: %q", v.Rule, v.Help, v.Where)
 	}
 }
 
-// checkKeyboard goes from the top of the first page to a case by the keyboard alone.
+// checkKeyboard checks that a case can be opened from the overview with the keyboard alone.
 func (b browser) checkKeyboard(t *testing.T, url string) {
 	t.Helper()
 	must(t, chromedp.Do(b.ctx, chromedp.Navigate(withoutRefresh(url))))

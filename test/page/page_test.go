@@ -16,18 +16,17 @@ import (
 	"github.com/nodefence/nodefence/test/story"
 )
 
-var pictures = flag.String("pictures", "", "directory for a picture of each page")
+var pictures = flag.String("pictures", "", "directory for a screenshot of each page")
 
-// screens are what people look with, in the night and by day.
+// screens are the emulated devices, in light and dark mode.
 var screens = []screen{
 	{name: "desktop", width: 1280, height: 900},
 	{name: "tablet", width: 820, height: 1180, touch: true},
 	{name: "phone", width: 390, height: 844, dark: true, touch: true},
 }
 
-// TestPages: a node's machine has lost its power, is proved off, and its database runs elsewhere; another one's cannot be
-// reached. Both can be followed on the pages, on every screen, without a mouse, and by who
-// does not see them.
+// TestPages checks the pages while one node has failed over and another is held because its BMC is unreachable. They
+// must work on every screen, without a mouse, and with a screen reader.
 func TestPages(t *testing.T) {
 	if testing.Short() {
 		t.Skip("needs the control plane; skipped with -short")
@@ -41,7 +40,7 @@ func TestPages(t *testing.T) {
 	for _, node := range []string{"node-1", "node-2"} {
 		must(t, w.Nodes[node].Machine.PowerLoss("the pages are to show it"))
 	}
-	moved, err := w.WaitCase(ctx, w.Nodes["node-1"], since, "over for its workload", func(fc *v1alpha1.FencingCase) bool {
+	moved, err := w.WaitCase(ctx, w.Nodes["node-1"], since, "recorded as failed over", func(fc *v1alpha1.FencingCase) bool {
 		return len(fc.Status.Workloads) > 0 && fc.Status.Workloads[0].RunsSince != nil
 	})
 	must(t, err)
@@ -53,7 +52,7 @@ func TestPages(t *testing.T) {
 	for _, s := range screens {
 		t.Run(s.name, func(t *testing.T) {
 			b := open(ctx, t, chromium, s)
-			b.await(t, w.PageURL(), "13 of 15 nodes healthy: 12 not fenceable, 1 fenceable.") // the survey takes its time
+			b.await(t, w.PageURL(), "13 of 15 nodes healthy: 12 not fenceable, 1 fenceable.") // Wait for the periodic check.
 			for _, p := range []struct {
 				name, path string
 				want       []string
@@ -70,7 +69,7 @@ func TestPages(t *testing.T) {
 					text := b.visit(t, w.PageURL()+p.path)
 					for _, want := range p.want {
 						if !strings.Contains(text, want) {
-							t.Errorf("the page does not say %q:\n%s", want, text)
+							t.Errorf("the page does not contain %q:\n%s", want, text)
 						}
 					}
 					b.checkWidth(t)
@@ -102,7 +101,7 @@ func world(t *testing.T) (context.Context, *story.World) {
 	})
 	must(t, err)
 	t.Cleanup(w.Close)
-	_, err = w.AddFleet(ctx, story.FleetOptions{Nodes: 12, Domains: 3}) // machines that cannot be reached, as the pages are to say
+	_, err = w.AddFleet(ctx, story.FleetOptions{Nodes: 12, Domains: 3}) // The pages must report these unreachable machines.
 	must(t, err)
 	must(t, w.StartNodefence(ctx))
 	return ctx, w
