@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// BenchmarkDecide is the decision that comes most often: another Off reading of a
-// case that is held, with all the readings that a case keeps.
+// BenchmarkDecide measures the most frequent decision: another Off reading for a held case with a full reading
+// history.
 func BenchmarkDecide(b *testing.B) {
 	p := policy()
 	p.Mode = fencing.Observe
@@ -23,7 +23,7 @@ func BenchmarkDecide(b *testing.B) {
 	}
 }
 
-// BenchmarkCheck is the last look before a taint.
+// BenchmarkCheck measures the final safety check before a taint.
 func BenchmarkCheck(b *testing.B) {
 	p := policy()
 	c := feed(p, fencing.Case{}, offReadings(15, 50)...)

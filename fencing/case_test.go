@@ -11,23 +11,23 @@ import (
 
 func TestCaseBounds(t *testing.T) {
 	p := policy()
-	p.Hold = time.Hour // so that the streak goes on and on
+	p.Hold = time.Hour // so that the streak never becomes a proof
 	c := feed(p, fencing.Case{}, offReadings(15, 1000)...)
 	if len(c.Witnesses[0].Readings) != fencing.MaxReadings {
-		t.Errorf("%d readings", len(c.Witnesses[0].Readings))
+		t.Errorf("got %d readings, want %d", len(c.Witnesses[0].Readings), fencing.MaxReadings)
 	}
 	if !c.Witnesses[0].Readings[0].AskedAt.Equal(at(15)) || !c.Witnesses[0].Readings[1].AskedAt.Equal(at(910)) || !c.Witnesses[0].Readings[19].AskedAt.Equal(at(1000)) {
-		t.Errorf("kept are %s, %s … %s", c.Witnesses[0].Readings[0].AskedAt, c.Witnesses[0].Readings[1].AskedAt, c.Witnesses[0].Readings[19].AskedAt)
+		t.Errorf("got readings from %s, %s … %s, want seconds 15, 910 … 1000", c.Witnesses[0].Readings[0].AskedAt, c.Witnesses[0].Readings[1].AskedAt, c.Witnesses[0].Readings[19].AskedAt)
 	}
 	if c.Witnesses[0].Streak.Count != 198 {
-		t.Errorf("streak %d", c.Witnesses[0].Streak.Count)
+		t.Errorf("got a streak of %d, want 198", c.Witnesses[0].Streak.Count)
 	}
-	// Without a streak the oldest goes first.
+	// Without a streak, the oldest reading is dropped first.
 	for s := 1005.0; s < 1200; s += 5 {
 		c = feed(p, c, reading(s, fencing.On))
 	}
 	if len(c.Witnesses[0].Readings) != fencing.MaxReadings || !c.Witnesses[0].Readings[0].AskedAt.Equal(at(1100)) {
-		t.Errorf("%d readings, the first of %s", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt)
+		t.Errorf("got %d readings from %s, want %d from second 1100", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt, fencing.MaxReadings)
 	}
 }
 
@@ -42,10 +42,10 @@ func TestTimelineBounds(t *testing.T) {
 		c = feed(p, c, reading(float64(15+5*i), power))
 	}
 	if len(c.Timeline) != fencing.MaxTimeline {
-		t.Errorf("%d entries", len(c.Timeline))
+		t.Errorf("got %d entries, want %d", len(c.Timeline), fencing.MaxTimeline)
 	}
 	if c.Timeline[0].Reason != fencing.ReasonOpened {
-		t.Errorf("the first entry is %s", c.Timeline[0].Reason)
+		t.Errorf("the first entry is %s, want %s", c.Timeline[0].Reason, fencing.ReasonOpened)
 	}
 	for i := 1; i < len(c.Timeline); i++ {
 		if c.Timeline[i].At.Before(c.Timeline[i-1].At) {
@@ -59,7 +59,7 @@ func TestCaseName(t *testing.T) {
 	lease := fencing.LeaseFacts{RenewedAt: at(0)}
 	name := fencing.CaseName(node, lease)
 	if !strings.HasPrefix(name, "n1-") || name != fencing.CaseName(node, lease) {
-		t.Errorf("name %q", name)
+		t.Errorf("got the name %q, want a stable name that starts with n1-", name)
 	}
 	seen := map[string]string{name: "the first"}
 	other := func(what string, n fencing.NodeFacts, l fencing.LeaseFacts) {
@@ -77,17 +77,17 @@ func TestCaseName(t *testing.T) {
 	other("another name", n4, lease)
 	other("another renewal", node, fencing.LeaseFacts{RenewedAt: at(0.000001)})
 
-	// What does not tell two incidents apart: who looks, when, and in which zone.
+	// The name does not depend on the controller, the time of the observation or the time zone.
 	same := fencing.LeaseFacts{Exists: true, RenewedAt: at(0).In(time.FixedZone("X", 3600)).Add(100), SeenAt: at(99)}
 	ready := node
 	ready.Ready = fencing.ReadyFalse
 	if got := fencing.CaseName(ready, same); got != name {
-		t.Errorf("another controller calls it %s", got)
+		t.Errorf("another controller names the case %s, want %s", got, name)
 	}
 	long := node
 	long.Name = strings.Repeat("a", 239) + "." + strings.Repeat("b", 13)
 	if got := fencing.CaseName(long, lease); len(got) > 253 || strings.Contains(got, ".-") || strings.Contains(got, "--") {
-		t.Errorf("%d characters: %s", len(got), got)
+		t.Errorf("got %d characters: %s; want a valid object name", len(got), got)
 	}
 }
 
@@ -107,26 +107,26 @@ func TestInAction(t *testing.T) {
 					want = !evacuated
 				}
 				if got := c.Moving(); got != want {
-					t.Errorf("moving %t", got)
+					t.Errorf("Moving() = %t, want %t", got, want)
 				}
-				// What was off without our doing takes no place.
+				// A machine that nodefence did not power off takes no budget slot.
 				if got := c.InAction(); got != (s == fencing.PoweringOffMachine) {
-					t.Errorf("in action without a power-off: %t", got)
+					t.Errorf("without a power-off: InAction() = %t, want %t", got, !got)
 				}
 				c.PowerOff.Attempts = 1
 				if got := c.InAction(); got != want {
-					t.Errorf("in action after a power-off: %t", got)
+					t.Errorf("after a power-off: InAction() = %t, want %t", got, want)
 				}
 				if got, want := c.Open(), s != fencing.NoCase && s != fencing.Closed; got != want {
-					t.Errorf("open %t", got)
+					t.Errorf("Open() = %t, want %t", got, want)
 				}
 			})
 		}
 	}
 }
 
-// TestExplained: a silence counts as a sign of a broken network until its machine is proved off, or the node
-// was emptied before and somebody has cordoned it or switched it off (S6).
+// TestExplained checks that an unresponsive node counts as a sign of a network failure, unless its machine is proved
+// off, or the node is empty and was cordoned or shut down (S6).
 func TestExplained(t *testing.T) {
 	tainted := fencing.TaintRecord{AppliedAt: at(1)}
 	emptied := fencing.Hold{Reason: fencing.ReasonNothingToMove}
@@ -147,7 +147,7 @@ func TestExplained(t *testing.T) {
 	} {
 		k.c.State = fencing.Suspected
 		if got := k.c.Explained(fencing.NodeFacts{Cordoned: k.cordoned}); got != k.want {
-			t.Errorf("%s: explained %t", k.name, got)
+			t.Errorf("%s: Explained() = %t, want %t", k.name, got, k.want)
 		}
 		if k.c.State = fencing.Closed; k.c.Explained(fencing.NodeFacts{Cordoned: k.cordoned}) {
 			t.Errorf("%s: explained by a case that is closed", k.name)
@@ -155,7 +155,7 @@ func TestExplained(t *testing.T) {
 	}
 }
 
-// TestParked: a node is parked before it is not Ready only if it was emptied as well as cordoned (S6).
+// TestParked checks that a node counts as parked before it is NotReady only if it is both empty and cordoned (S6).
 func TestParked(t *testing.T) {
 	empty := fencing.Workloads{Known: true, Leaving: []string{"kube-system/proxy-1"}, Idle: 1}
 	for _, k := range []struct {
@@ -169,7 +169,7 @@ func TestParked(t *testing.T) {
 		{"cordoned, and its pods are not known", fencing.Observation{Node: fencing.NodeFacts{Cordoned: true}}, false},
 	} {
 		if got := k.o.Parked(); got != k.want {
-			t.Errorf("%s: %t", k.name, got)
+			t.Errorf("%s: Parked() = %t, want %t", k.name, got, k.want)
 		}
 	}
 }

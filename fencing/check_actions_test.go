@@ -13,8 +13,8 @@ type (
 	obse = *fencing.Observation
 )
 
-// poweringOff is a case with a stored intent to power off, and what the last look
-// sees: Check lets it pass.
+// poweringOff returns a case with a stored intent to power off, and a policy and an observation with which it passes
+// Check.
 func poweringOff(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
@@ -24,13 +24,13 @@ func poweringOff(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observatio
 	r := reading(110, fencing.On)
 	d := decide(p, c, 110.2, func(o *fencing.Observation) { o.Sources[0].Reading = &r })
 	if !has(d, fencing.ActionPowerOff) {
-		t.Fatalf("state %s", d.Case.State)
+		t.Fatalf("got the state %s without a power-off, want a power-off", d.Case.State)
 	}
 	return p, d.Case, silent(110.5)
 }
 
-// TestCheckCrashDump: a machine that says that it writes a crash dump is not powered off
-// before its time is up.
+// TestCheckCrashDump checks that a machine that reports a crash dump is not powered off until the dump wait has
+// passed.
 func TestCheckCrashDump(t *testing.T) {
 	p, c, o := poweringOff(t)
 	o.Node.DumpSeenAt = o.Now.Add(-p.PowerOffAfter - 29*time.Second)
@@ -38,43 +38,43 @@ func TestCheckCrashDump(t *testing.T) {
 	for wait, allowed := range map[time.Duration]bool{0: true, silent - p.PowerOffAfter: true, silent - p.PowerOffAfter + time.Second: false, time.Hour: false} {
 		p.DumpWait = wait
 		if got := fencing.Check(p, c, o, fencing.ActionPowerOff); (len(got) == 0) != allowed {
-			t.Errorf("wait %s: %v", wait, got)
+			t.Errorf("wait %s: got the violations %v, want allowed = %t", wait, got, allowed)
 		}
 	}
 	o.Node.DumpSeenAt = o.Now.Add(-p.PowerOffAfter - 30*time.Second)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
-		t.Errorf("an old message: %v", got)
+		t.Errorf("an old crash dump message: got the violations %v, want none", got)
 	}
 }
 
-// TestCheckOrdered: a detector that asks has waited itself, for a machine that hangs and not for one that restarts.
-// Its own Lease is no foreign claim, and somebody else's is one.
+// TestCheckOrdered checks that a detector's order replaces the grace period of a hung machine, but not of a rebooting
+// one. The detector's own Lease is not a claim, but any other Lease is.
 func TestCheckOrdered(t *testing.T) {
 	p, c, o := poweringOff(t)
 	p.PowerOffAfter = time.Hour
 	o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(60)}}
 	o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "NodeHealthCheck-a"}}
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	for _, v := range []violation{
-		{"nobody asks", "S5", "NotReady for", func(_ pol, _ cas, o obse) { o.Orders = nil }},
-		{"nobody asks, and the Lease is held", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Orders = nil }},
-		{"it asked in an earlier outage", "S5", "NotReady for", func(_ pol, c cas, o obse) {
+		{"no order", "S5", "NotReady for", func(_ pol, _ cas, o obse) { o.Orders = nil }},
+		{"no order, and the Lease is held", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Orders = nil }},
+		{"an order from an earlier outage", "S5", "NotReady for", func(_ pol, c cas, o obse) {
 			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			c.NotReadySince = o.Now.Add(-59 * time.Second)
 		}},
-		{"it asked before the case, and the leader is new", "S5", "NotReady for", func(_ pol, _ cas, o obse) {
+		{"an order that predates the case, and a new leader", "S5", "NotReady for", func(_ pol, _ cas, o obse) {
 			o.Orders = []fencing.Order{{By: "NodeHealthCheck a", Holder: "NodeHealthCheck-a", At: at(1)}}
 			o.Node.NotReadySeenAt = o.Now.Add(-59 * time.Second)
 		}},
 		{"a remediator may be at work", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-remediation"}} }},
-		{"maintenance is no earlier step", "S8", "claims the node", func(_ pol, _ cas, o obse) {
+		{"maintenance is not an earlier remediation step", "S8", "claims the node", func(_ pol, _ cas, o obse) {
 			o.Node.Claims = []fencing.Claim{{By: "medik8s-maintenance"}}
 			o.Orders = []fencing.Order{{At: at(60), CurrentStep: true}}
 		}},
-		{"it restarts", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.Verdict.Kind = fencing.Rebooting }},
-		{"another one's Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "somebody"}} }},
+		{"the machine is rebooting", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.Verdict.Kind = fencing.Rebooting }},
+		{"another holder's Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "medik8s-lease", Holder: "somebody"}} }},
 		{"a claim without a Lease", "S8", "claims the node", func(_ pol, _ cas, o obse) {
 			o.Node.Claims = []fencing.Claim{{By: "karpenter"}}
 			o.Orders = []fencing.Order{{By: "a script"}}
@@ -88,7 +88,7 @@ func TestCheckOrdered(t *testing.T) {
 func TestCheckPowerOff(t *testing.T) {
 	p, c, o := poweringOff(t)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(c.Witnesses[0].Readings) - 1
 	for _, v := range append(violationsOfAll,
@@ -98,7 +98,7 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"no intent", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOff.IntendedAt = time.Time{} }},
 		violation{"ended already", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOff.EndedAt = at(110) }},
 		violation{"an attempt too many", "S5", "attempt 4 exceeds the limit of 3", func(_ pol, c cas, _ obse) { c.PowerOff.Attempts = 4 }},
-		violation{"a control plane of which nothing is known", "S7", "0 other etcd members", func(_ pol, _ cas, o obse) { o.Node.ControlPlane = true }},
+		violation{"an unknown etcd quorum", "S7", "0 other etcd members", func(_ pol, _ cas, o obse) { o.Node.ControlPlane = true }},
 		violation{"a storm", "S6", "5 of 10", func(_ pol, _ cas, o obse) { o.Cluster.NotReady = 5 }},
 		violation{"an unknown cluster", "S6", "of 0", func(_ pol, _ cas, o obse) { o.Cluster.Nodes = 0 }},
 		violation{"tainted", "S10", "already", func(_ pol, _ cas, o obse) { o.Node.Taint.Present = true }},
@@ -106,8 +106,8 @@ func TestCheckPowerOff(t *testing.T) {
 		violation{"paused", "S5", "by me", func(_ pol, _ cas, o obse) { o.Node.Paused = "by me" }},
 		violation{"no Lease", "S4", "does not exist", func(_ pol, _ cas, o obse) { o.Lease.Exists = false }},
 		violation{"within the grace period", "S5", "NotReady for", func(p pol, _ cas, _ obse) { p.PowerOffAfter = 96 * time.Second }},
-		violation{"no clock of not Ready", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.NotReadySince = time.Time{} }},
-		violation{"within the time of a start", "S5", "may need", func(p pol, _ cas, _ obse) { p.StartWithin = 111 * time.Second }},
+		violation{"no NotReady timestamp", "S5", "NotReady for", func(_ pol, c cas, _ obse) { c.NotReadySince = time.Time{} }},
+		violation{"within the boot wait", "S5", "may need", func(p pol, _ cas, _ obse) { p.StartWithin = 111 * time.Second }},
 		violation{"a Lease that is renewed", "S5", "renewed", func(_ pol, _ cas, o obse) { o.Lease.SeenAt = at(100) }},
 		violation{"never read", "S5", "never read", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
 		violation{"another machine", "S3", "a different machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
@@ -126,7 +126,7 @@ func TestCheckPowerOff(t *testing.T) {
 	}
 	p.AllowUnproved, o.Sources[0].Expected.UUID = true, ""
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
-		t.Errorf("unproved but allowed: %v", got)
+		t.Errorf("unproved but allowed: got the violations %v, want none", got)
 	}
 }
 
@@ -138,7 +138,7 @@ func TestCheckUntaint(t *testing.T) {
 	wantState(t, c, fencing.Untainting)
 	o := ready(see(131))
 	if got := fencing.Check(p, c, o, fencing.ActionUntaint); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	for _, v := range append(violationsOfAll,
 		violation{"somebody else's taint", "S10", "does not belong to this case", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "" }},
@@ -147,7 +147,7 @@ func TestCheckUntaint(t *testing.T) {
 		violation{"state Tainted", "S9", "Tainted", func(_ pol, c cas, _ obse) { c.State = fencing.Tainted }},
 		violation{"no intent", "S9", "not stored", func(_ pol, c cas, _ obse) { c.Taint.UntaintIntendedAt = time.Time{} }},
 		violation{"not Ready", "S10", "Unknown", func(_ pol, _ cas, o obse) { o.Node.Ready = fencing.ReadyUnknown }},
-		violation{"no clock of Ready", "S10", "Ready condition", func(_ pol, c cas, _ obse) { c.ReadySince = time.Time{} }},
+		violation{"no Ready timestamp", "S10", "Ready condition", func(_ pol, c cas, _ obse) { c.ReadySince = time.Time{} }},
 		violation{"not stable yet", "S10", "of the required", func(_ pol, _ cas, o obse) { o.Now = at(129.9) }},
 		violation{"the same boot", "S10", "boot ID", func(_ pol, _ cas, o obse) { o.Node.BootID = "boot-1" }},
 		violation{"no boot ID", "S10", "boot ID", func(_ pol, _ cas, o obse) { o.Node.BootID = "" }},
@@ -160,7 +160,8 @@ func TestCheckUntaint(t *testing.T) {
 	}
 }
 
-// TestCheckUntaintPasses: what must not keep a taint on a live node.
+// TestCheckUntaintPasses checks that an overdue or distrusted case may remove its own taint, even if the workloads are
+// unknown.
 func TestCheckUntaintPasses(t *testing.T) {
 	p, c, see := tainted(t)
 	untainting := fencing.Decide(p, c, ready(see(100))).Case
@@ -177,15 +178,15 @@ func TestCheckUntaintPasses(t *testing.T) {
 		o    fencing.Observation
 	}{{"overdue", untainting, overdue}, {"distrusted", distrusted, at60}} {
 		if got := fencing.Check(p, k.c, k.o, fencing.ActionUntaint); len(got) != 0 {
-			t.Errorf("%s: %v", k.name, got)
+			t.Errorf("%s: got the violations %v, want none", k.name, got)
 		}
 		k.o.Node.Taint.Case = "n1-other"
 		if got := fencing.Check(p, k.c, k.o, fencing.ActionUntaint); len(got) == 0 {
-			t.Errorf("%s: another case's taint may be removed", k.name)
+			t.Errorf("%s: Check allows removing another case's taint", k.name)
 		}
 	}
 	overdue.Node.Ready = fencing.ReadyFalse
 	if got := fencing.Check(p, untainting, overdue, fencing.ActionUntaint); len(got) == 0 {
-		t.Error("overdue, but not Ready: may be removed")
+		t.Error("Check allows removing an overdue taint from a NotReady node")
 	}
 }

@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// fenced is a case whose proof, from second 116 to 131, needs the short hold: the
-// machine was powered off by second 111.
+// fenced returns a case whose machine was powered off by second 111. Its Off readings, from second 116 to 131, satisfy
+// only the short proof window.
 func fenced(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
@@ -24,12 +24,12 @@ func fenced(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	return p, c, silent(131.2)
 }
 
-// TestCheckHoldAfterPowerOff: Check finds by itself whether the short hold may be
-// used, whatever Decide thought (S1, S5).
+// TestCheckHoldAfterPowerOff checks that Check determines independently of Decide whether the short proof window
+// applies (S1, S5).
 func TestCheckHoldAfterPowerOff(t *testing.T) {
 	p, c, o := fenced(t)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	edit := func(name string, e func(*fencing.Case)) violation {
 		return violation{name, "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { e(c) }}
@@ -38,14 +38,14 @@ func TestCheckHoldAfterPowerOff(t *testing.T) {
 		edit("no power-off", func(c *fencing.Case) { c.PowerOff.Attempts = 0 }),
 		edit("under way", func(c *fencing.Case) { c.PowerOff.EndedAt = time.Time{} }),
 		edit("refused", func(c *fencing.Case) { c.PowerOff.Failure.Kind = fencing.Forbidden }),
-		edit("ended after the first Off was asked for", func(c *fencing.Case) { c.PowerOff.EndedAt = at(116) }),
+		edit("ended after the first Off reading began", func(c *fencing.Case) { c.PowerOff.EndedAt = at(116) }),
 		edit("another Off before", func(c *fencing.Case) { c.Witnesses[0].FirstOffAt = at(112) }),
 		edit("no first Off", func(c *fencing.Case) { c.Witnesses[0].FirstOffAt = time.Time{} }),
 		edit("another Off before, among the readings", func(c *fencing.Case) {
 			c.Witnesses[0].Readings = append([]*fencing.Evidence{{Reading: reading(112, fencing.Off)}}, c.Witnesses[0].Readings...)
 		}),
 		{"too long after", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.PowerOffRetry = 5 * time.Second }},
-		{"too short even for that", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) {
+		{"too short even for the short window", "S1", "span", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) {
 			p.HoldAfterPowerOff = 15 * time.Second
 		}},
 	} {
@@ -53,23 +53,22 @@ func TestCheckHoldAfterPowerOff(t *testing.T) {
 	}
 }
 
-// TestCheckBounds: what is just enough is enough, so that a limit in the
-// configuration means what it says.
+// TestCheckBounds checks that a value exactly at a configured limit satisfies that limit.
 func TestCheckBounds(t *testing.T) {
 	for _, b := range []struct {
 		name  string
 		exact func(*fencing.Policy, *fencing.Case, *fencing.Observation)
 	}{
-		{"just as many readings", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		{"exactly enough readings", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			p.Readings = len(c.Witnesses[0].Readings)
 		}},
-		{"just as long a span", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		{"exactly the proof window", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			p.Hold = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AskedAt.Sub(c.Witnesses[0].Readings[0].AnsweredAt)
 		}},
-		{"asked for at this moment", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+		{"a reading requested just now", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Now = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-1].AskedAt
 		}},
-		{"just as many nodes not Ready", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		{"exactly the limit of NotReady nodes", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes)
 		}},
 		{"gaps just as long as freshness", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
@@ -81,13 +80,13 @@ func TestCheckBounds(t *testing.T) {
 			p, c, o := tainting(t)
 			b.exact(&p, &c, &o)
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-				t.Errorf("%v", got)
+				t.Errorf("got the violations %v, want none", got)
 			}
 		})
 	}
 	p, c, o := fenced(t)
 	p.PowerOffRetry = c.Witnesses[0].Readings[len(c.Witnesses[0].Readings)-4].AnsweredAt.Sub(c.PowerOff.EndedAt)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Errorf("the first Off just as late as a power-off may show: %v", got)
+		t.Errorf("the first Off at the end of PowerOffRetry: got the violations %v, want none", got)
 	}
 }

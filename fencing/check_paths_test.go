@@ -6,8 +6,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// twoWays is a case of a machine with two providers that both prove it off, and an
-// intent to taint.
+// twoWays returns a case with an intent to taint, in which two providers both prove the machine off.
 func twoWays(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p, c, o := tainting(t)
@@ -22,8 +21,8 @@ func twoWays(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	return p, c, o
 }
 
-// TestCheckWays: what several providers prove together, found from their readings
-// alone, whatever Decide kept (S1, S2, S3).
+// TestCheckWays checks that Check combines several providers from their readings alone, regardless of what Decide
+// stored (S1, S2, S3).
 func TestCheckWays(t *testing.T) {
 	says := func(c cas, power fencing.PowerState, second float64) {
 		w := &c.Witnesses[1]
@@ -35,28 +34,28 @@ func TestCheckWays(t *testing.T) {
 	all := func(p pol) { p.Combine = fencing.CombineAll }
 	for _, k := range []struct {
 		name  string
-		words string // empty: Check lets it pass
+		words string // empty if Check must pass
 		brk   func(pol, cas, obse)
 	}{
 		{"both prove it", "", func(pol, cas, obse) {}},
 		{"all: both prove it", "", func(p pol, _ cas, _ obse) { all(p) }},
-		{"any: the second is silent", "", func(_ pol, c cas, _ obse) { silent(c) }},
-		{"any: the first is silent", "", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
-		{"all: the second is silent", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); silent(c) }},
-		{"all: the first is silent", "bmc: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses[0].Readings = nil }},
-		{"all: the second was never asked", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses = c.Witnesses[:1] }},
-		{"all: the second cannot be asked", "hv: the latest reading does not show the correct machine as off", func(p pol, _ cas, o obse) { all(p); o.Sources[1].Unaddressed = "no address" }},
-		{"a combination that there is not is as careful as all", "hv", func(p pol, c cas, _ obse) { p.Combine = 9; silent(c) }},
-		{"nobody can be asked", "cannot be queried", func(_ pol, _ cas, o obse) { o.Sources = nil }},
+		{"any: the second has no readings", "", func(_ pol, c cas, _ obse) { silent(c) }},
+		{"any: the first has no readings", "", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
+		{"all: the second has no readings", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); silent(c) }},
+		{"all: the first has no readings", "bmc: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses[0].Readings = nil }},
+		{"all: the second was never queried", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses = c.Witnesses[:1] }},
+		{"all: the second has no address", "hv: the latest reading does not show the correct machine as off", func(p pol, _ cas, o obse) { all(p); o.Sources[1].Unaddressed = "no address" }},
+		{"an invalid combination is as strict as all", "hv", func(p pol, c cas, _ obse) { p.Combine = 9; silent(c) }},
+		{"no providers", "cannot be queried", func(_ pol, _ cas, o obse) { o.Sources = nil }},
 		{"the node has no group", "no group", func(_ pol, _ cas, o obse) { o.Unaddressed = "no group" }},
-		{"the second said On after the first said Off", "S2: hv reported On after bmc first reported Off", func(_ pol, c cas, _ obse) { says(c, fencing.On, 20) }},
-		{"the second is asleep", "S2: hv reported Suspended", func(_ pol, c cas, _ obse) { says(c, fencing.Suspended, 50) }},
-		{"the second is on its way down", "S2: hv reported PoweringOff", func(_ pol, c cas, _ obse) { says(c, fencing.PoweringOff, 50) }},
-		{"the second says Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ pol, c cas, _ obse) {
+		{"the second reported On after the first reported Off", "S2: hv reported On after bmc first reported Off", func(_ pol, c cas, _ obse) { says(c, fencing.On, 20) }},
+		{"the second reports Suspended", "S2: hv reported Suspended", func(_ pol, c cas, _ obse) { says(c, fencing.Suspended, 50) }},
+		{"the second reports PoweringOff", "S2: hv reported PoweringOff", func(_ pol, c cas, _ obse) { says(c, fencing.PoweringOff, 50) }},
+		{"the second reports Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ pol, c cas, _ obse) {
 			says(c, fencing.Off, 50)
 			c.Witnesses[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
 		}},
-		{"its chassis always says so, and the second may have restarted", "S2: hv: the chassis always reports On", func(_ pol, c cas, o obse) {
+		{"the second's chassis always reports On, and its BMC may have restarted", "S2: hv: the chassis always reports On", func(_ pol, c cas, o obse) {
 			o.Sources[1].ChassisOn = true
 			for i, e := range c.Witnesses[1].Readings {
 				again := *e
@@ -64,14 +63,14 @@ func TestCheckWays(t *testing.T) {
 				c.Witnesses[1].Readings[i] = &again
 			}
 		}},
-		{"the second does not know", "", func(_ pol, c cas, _ obse) { says(c, fencing.Unknown, 50) }},
-		{"the second said On before", "", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings = nil; says2(c, fencing.On, 15) }},
+		{"the second reports Unknown", "", func(_ pol, c cas, _ obse) { says(c, fencing.Unknown, 50) }},
+		{"the second reported On before the proof", "", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings = nil; says2(c, fencing.On, 15) }},
 		{"an outlet is on", "", func(_ pol, c cas, o obse) { o.Sources[1].Supply = true; says(c, fencing.On, 50) }},
-		{"the second said On of a machine that it cannot prove to be the node's", "S2: hv reported On", func(_ pol, c cas, o obse) {
+		{"the second reported On with an unproved identity", "S2: hv reported On", func(_ pol, c cas, o obse) {
 			says(c, fencing.On, 50)
 			o.Sources[1].Expected = fencing.Expectation{}
 		}},
-		{"the same, of one that need not be proved", "S2: hv reported On", func(_ pol, c cas, o obse) {
+		{"the second reported On with an unproved identity that is allowed", "S2: hv reported On", func(_ pol, c cas, o obse) {
 			says(c, fencing.On, 50)
 			o.Sources[1].Expected, o.Sources[1].AllowUnproved = fencing.Expectation{}, true
 		}},
@@ -87,21 +86,21 @@ func TestCheckWays(t *testing.T) {
 			}
 			k.brk(&p, &c, &o)
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-				t.Errorf("%v", got)
+				t.Errorf("got the violations %v, want none", got)
 			}
 		})
 	}
 }
 
-// says2 makes a reading the only one of the second provider.
+// says2 replaces the second provider's history with one reading.
 func says2(c cas, power fencing.PowerState, second float64) {
 	r := reading(second, power)
 	r.Provider = "hv"
 	c.Witnesses[1].Readings, c.Witnesses[1].Streak = []*fencing.Evidence{{Reading: r}}, fencing.Streak{}
 }
 
-// TestCheckPowerOffBy: only a provider that has just seen the right machine, and
-// that may, powers it off (S3, S5).
+// TestCheckPowerOffBy checks that a provider may power a machine off only if it is not read-only and has just read the
+// correct machine (S3, S5).
 func TestCheckPowerOffBy(t *testing.T) {
 	p, c, o := poweringOff(t)
 	w := fencing.Witness{Provider: "pdu", Readings: c.Clone().Witnesses[0].Readings}
@@ -109,7 +108,7 @@ func TestCheckPowerOffBy(t *testing.T) {
 	o.Sources = append(o.Sources, fencing.Source{Provider: "pdu", Expected: o.Sources[0].Expected, Supply: true})
 	c.PowerOff.Provider = "pdu"
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOff); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(w.Readings) - 1
 	for _, v := range []violation{

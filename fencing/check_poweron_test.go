@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// startingAgain is a case with a stored intent to power on at second 133, and what the
-// last look sees: Check lets it pass.
+// startingAgain returns a case with a stored intent to power on at second 133, and a policy and an observation with
+// which it passes Check.
 func startingAgain(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p, c, o := fenced(t)
@@ -19,21 +19,21 @@ func startingAgain(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observat
 		o.Workloads = fencing.Workloads{Known: true}
 		d := fencing.Decide(p, c, o)
 		if c = d.Case; has(d, fencing.ActionPowerOn) != (now == 133) {
-			t.Fatalf("at %v: %+v", now, d.Actions)
+			t.Fatalf("at second %v: got the actions %+v, want a power-on only at second 133", now, d.Actions)
 		}
 	}
 	return p, c, o
 }
 
-// TestCheckPowerOn: each single thing that speaks against a power-on forbids it.
+// TestCheckPowerOn checks that any one unmet condition forbids a power-on.
 func TestCheckPowerOn(t *testing.T) {
 	p, c, o := startingAgain(t)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOn); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(c.Witnesses[0].Readings) - 1
 	for _, v := range []violation{
-		{"not asked for", "S5", "recover LeaveOff", func(p pol, _ cas, _ obse) { p.Recover = fencing.LeaveOff }},
+		{"not enabled", "S5", "recover LeaveOff", func(p pol, _ cas, _ obse) { p.Recover = fencing.LeaveOff }},
 		{"mode Confirm", "S5", "mode Confirm", func(p pol, _ cas, _ obse) { p.Mode = fencing.Confirm }},
 		{"not intended", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOn.IntendedAt = time.Time{} }},
 		{"ended", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOn.EndedAt = at(133) }},
@@ -42,7 +42,7 @@ func TestCheckPowerOn(t *testing.T) {
 		{"Ready", "S4", "Ready condition", func(_ pol, _ cas, o obse) { o.Node.Ready = fencing.ReadyTrue }},
 		{"paused", "S5", "by me", func(_ pol, _ cas, o obse) { o.Node.Paused = "by me" }},
 		{"claimed", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "karpenter"}} }},
-		{"the kubelet speaks", "S4", "renewed 1s ago", func(_ pol, _ cas, o obse) { o.Lease.SeenAt = at(132) }},
+		{"the kubelet sends heartbeats", "S4", "renewed 1s ago", func(_ pol, _ cas, o obse) { o.Lease.SeenAt = at(132) }},
 		{"no taint", "S5", "this case's taint", func(_ pol, _ cas, o obse) { o.Node.Taint = fencing.TaintFacts{} }},
 		{"somebody else's taint", "S5", "this case's taint", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "" }},
 		{"a pod left", "S5", "1 pods", func(_ pol, _ cas, o obse) { o.Workloads.Leaving = []string{"db-0"} }},
@@ -54,7 +54,7 @@ func TestCheckPowerOn(t *testing.T) {
 		{"powered off by another provider", "S5", "has not powered", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "pdu" }},
 		{"off long after", "S5", "by itself, or someone else", func(p pol, _ cas, _ obse) { p.PowerOffRetry = time.Second }},
 		{"off, on and off", "S5", "by itself, or someone else", func(_ pol, c cas, _ obse) { c.Witnesses[0].FirstOffAt = at(112) }},
-		{"a person wants it off", "S5", "jane has requested PowerOff", func(_ pol, c cas, _ obse) {
+		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ pol, c cas, _ obse) {
 			c.Requests = []fencing.Granted{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
 		}},
 		{"read only", "S5", "not allowed to power on", func(_ pol, _ cas, o obse) { o.Sources[0].ReadOnly = true }},

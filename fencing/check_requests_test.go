@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// vouchedFor is a case that is about to taint on a person's word alone, and what the last
-// look sees.
+// vouchedFor returns a case that is about to taint on a manual confirmation alone, and a policy and an observation
+// with which it passes Check.
 func vouchedFor(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
@@ -26,12 +26,11 @@ func vouchedFor(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation
 	return p, c, o
 }
 
-// TestCheckAsked: what the case says that a person has asked counts only as far as the API
-// server says so, too.
+// TestCheckAsked checks that a request that is stored in the case counts only if the API server has the same request.
 func TestCheckAsked(t *testing.T) {
 	p, c, o := vouchedFor(t)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	asked := func(change func(*fencing.Request)) func(pol, cas, obse) {
 		return func(_ pol, c cas, o obse) {
@@ -40,37 +39,37 @@ func TestCheckAsked(t *testing.T) {
 		}
 	}
 	for _, v := range []violation{
-		{"nothing", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ pol, _ cas, o obse) { o.Asked = nil }},
-		{"another one of that name", "S4", "no such request", asked(func(r *fencing.Request) { r.ID = "2" })},
-		{"by somebody else", "S4", "no such request", asked(func(r *fencing.Request) { r.By = "otto" })},
-		{"something else", "S4", "no such request", asked(func(r *fencing.Request) { r.Kind = fencing.RequestRelease })},
+		{"no request", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ pol, _ cas, o obse) { o.Asked = nil }},
+		{"another request with the same name", "S4", "no such request", asked(func(r *fencing.Request) { r.ID = "2" })},
+		{"another user", "S4", "no such request", asked(func(r *fencing.Request) { r.By = "otto" })},
+		{"another kind", "S4", "no such request", asked(func(r *fencing.Request) { r.Kind = fencing.RequestRelease })},
 		{"about another Node", "S4", "no such request", asked(func(r *fencing.Request) { r.NodeUID = "uid-2" })},
-		{"before the kubelet spoke", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
+		{"before the latest heartbeat", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
 		{"without force", "S4", "(forced)", func(_ pol, c cas, o obse) {
 			o.Asked = c.Words()
 			c.Requests[0].Force = true
 		}},
-		{"long ago", "S1", "does not show the correct machine as off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
+		{"expired", "S1", "does not show the correct machine as off", asked(func(r *fencing.Request) { r.At = at(61).Add(-fencing.RequestLasts) })},
 	} {
 		v.try(t, p, c, o, fencing.ActionTaint)
 	}
 }
 
-// TestWithdrawn: whoever deletes a request takes their word back.
+// TestWithdrawn checks that deleting a manual confirmation withdraws the intent to taint.
 func TestWithdrawn(t *testing.T) {
 	p, c, _ := vouchedFor(t)
 	o := silent(62)
 	o.Withdrawn = []string{"1"}
 	d := fencing.Decide(p, c, o)
 	if d.Case.State != fencing.Suspected || has(d, fencing.ActionTaint) || len(d.Case.Words()) != 0 {
-		t.Errorf("state %s, actions %+v, words %+v", d.Case.State, d.Actions, d.Case.Words())
+		t.Errorf("got the state %s, actions %+v and requests %+v; want Suspected without a taint or a request", d.Case.State, d.Actions, d.Case.Words())
 	}
 }
 
-// TestWithdrawnRelease: whoever takes their word back, that a taint is to go, has it stay for as
-// long as it would have stayed without it.
+// TestWithdrawnRelease checks that after a release request is withdrawn, the taint stays for as long as it would have
+// without the request.
 func TestWithdrawnRelease(t *testing.T) {
-	for name, back := range map[string]bool{"from a silent node, by force": false, "from a node that is back": true} {
+	for name, back := range map[string]bool{"from an unresponsive node, by force": false, "from a node that is back": true} {
 		t.Run(name, func(t *testing.T) {
 			p, c, see := tainted(t)
 			look := func(second float64) fencing.Observation {
@@ -90,7 +89,7 @@ func TestWithdrawnRelease(t *testing.T) {
 			o.Withdrawn = []string{"1"}
 			d = fencing.Decide(p, d.Case, o)
 			if wantState(t, d.Case, fencing.Recovering); has(d, fencing.ActionUntaint) {
-				t.Error("the taint is removed all the same")
+				t.Error("the taint is removed although the request was withdrawn")
 			}
 			if back {
 				d = fencing.Decide(p, d.Case, look(60+p.MaxWait.Seconds()))
@@ -100,8 +99,7 @@ func TestWithdrawnRelease(t *testing.T) {
 	}
 }
 
-// TestCheckDeletionIsWanted: a Node that is off for good is deleted because a person or the
-// policy wants it.
+// TestCheckDeletionIsWanted checks that a Node is deleted only if an operator or the policy calls for it.
 func TestCheckDeletionIsWanted(t *testing.T) {
 	p, c, see := tainted(t)
 	c.DeletionIntendedAt = at(900)
@@ -119,14 +117,14 @@ func TestCheckDeletionIsWanted(t *testing.T) {
 	for name, x := range map[string]struct {
 		unwanted, is bool
 	}{
-		"by nobody":                 {true, unwanted(p, c, nil)},
-		"by a person":               {false, unwanted(p, retired, retired.Words())},
-		"by a person who is forged": {true, unwanted(p, retired, nil)},
-		"by the policy":             {false, unwanted(soon, c, nil)},
-		"by the policy, but later":  {true, unwanted(late, c, nil)},
+		"by nobody":                {true, unwanted(p, c, nil)},
+		"by an operator":           {false, unwanted(p, retired, retired.Words())},
+		"by a forged request":      {true, unwanted(p, retired, nil)},
+		"by the policy":            {false, unwanted(soon, c, nil)},
+		"by the policy, but later": {true, unwanted(late, c, nil)},
 	} {
 		if x.is != x.unwanted {
-			t.Errorf("%s: unwanted %t", name, x.is)
+			t.Errorf("%s: got refused as not retired = %t, want %t", name, x.is, x.unwanted)
 		}
 	}
 }

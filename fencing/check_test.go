@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// violation breaks one thing in what Check lets pass.
+// violation is one change to inputs that pass Check, with the rule and the text of the refusal that it must cause.
 type violation struct {
 	name  string
 	rule  string
@@ -17,12 +17,13 @@ type violation struct {
 	brk   func(*fencing.Policy, *fencing.Case, *fencing.Observation)
 }
 
+// try calls find in a subtest.
 func (v violation) try(t *testing.T, p fencing.Policy, c fencing.Case, o fencing.Observation, a fencing.ActionKind) {
 	t.Helper()
 	t.Run(v.name, func(t *testing.T) { v.find(t, p, c, o, a) })
 }
 
-// find looks for the violation; an empty rule is any.
+// find applies the change, and fails unless Check reports the violation. An empty rule matches any rule.
 func (v violation) find(t *testing.T, p fencing.Policy, c fencing.Case, o fencing.Observation, a fencing.ActionKind) {
 	t.Helper()
 	c, o.Sources = c.Clone(), slices.Clone(o.Sources)
@@ -33,10 +34,10 @@ func (v violation) find(t *testing.T, p fencing.Policy, c fencing.Case, o fencin
 			return
 		}
 	}
-	t.Errorf("%s is not refused for %s (%q), but: %v", a, v.rule, v.words, got)
+	t.Errorf("%s: want a violation of %s with %q, got %v", a, v.rule, v.words, got)
 }
 
-// violationsOfAll are what forbids each of the irrevocable actions.
+// violationsOfAll lists the violations that forbid every irrevocable action.
 var violationsOfAll = []violation{
 	{"no Node", "S4", "does not exist", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Exists = false }},
 	{"another Node", "S4", "UID", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.UID = "uid-2" }},
@@ -46,12 +47,12 @@ var violationsOfAll = []violation{
 func TestCheckTaint(t *testing.T) {
 	p, c, o := tainting(t)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Fatalf("refused as it is: %v", got)
+		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(c.Witnesses[0].Readings) - 1
 	vs := append(slices.Clone(violationsOfAll),
 		violation{"mode Observe", "S5", "Observe", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Observe }},
-		violation{"a mode that there is not", "S5", "Mode(9)", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = 9 }},
+		violation{"an invalid mode", "S5", "Mode(9)", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = 9 }},
 		violation{"state Suspected", "S9", "Suspected", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.State = fencing.Suspected }},
 		violation{"state Distrusted", "S9", "Distrusted", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.State = fencing.Distrusted }},
 		violation{"no intent", "S9", "not stored", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.IntendedAt = time.Time{} }},
@@ -65,9 +66,9 @@ func TestCheckTaint(t *testing.T) {
 		violation{"the Lease renewed", "S4", "was renewed", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.RenewedAt = at(50) }},
 		violation{"tainted already", "S10", "already", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Taint.Present = true }},
 		violation{"another boot", "S11", "boot-2", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.BootID = "boot-2" }},
-		violation{"nodes of which nothing is heard, and which are called Ready", "S6", "5 of 10", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.Unnoticed = 5 }},
+		violation{"too many nodes are Ready without heartbeats", "S6", "5 of 10", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster.Unnoticed = 5 }},
 		violation{"an unknown cluster", "S6", "of 0", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Cluster = fencing.ClusterFacts{} }},
-		violation{"a provider that was wrong while the node was well", "S6", "when it was running", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		violation{"a provider that was contradicted while the node was healthy", "S6", "when it was running", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].WrongSince = at(10)
 		}},
 		violation{"no reading", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
@@ -79,18 +80,18 @@ func TestCheckTaint(t *testing.T) {
 		violation{"readings older than the streak", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Streak.First = c.Witnesses[0].Readings[3].AnsweredAt
 		}},
-		violation{"most of it by the last leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		violation{"most of the window by the previous leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Witnesses[0].Streak.CountedFrom = c.Witnesses[0].Readings[3].AnsweredAt
 		}},
-		violation{"all of it by the last leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+		violation{"the whole window by the previous leader's clock", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			*c = c.TakenOver()
 		}},
 		violation{"stale", "S1", "old", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(60.1) }},
 		violation{"from the future", "S1", "dated in the future", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(49.9) }},
-		violation{"the identity not the expected one", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		violation{"an unexpected identity", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = otherUUID
 		}},
-		violation{"the UUID shared by now", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		violation{"the UUID is now shared", "S1", "does not show the correct machine as off", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.SharedUUID = true
 		}},
 	)
@@ -99,7 +100,7 @@ func TestCheckTaint(t *testing.T) {
 	}
 	for _, power := range []fencing.PowerState{fencing.Unknown, fencing.On, fencing.PoweringOn, fencing.PoweringOff, fencing.Suspended} {
 		edit(power.String()+" in between", 4, "span", func(e *fencing.Evidence) { e.Power = power })
-		edit(power.String()+" at last", last, "does not show the correct machine as off", func(e *fencing.Evidence) { e.Power = power })
+		edit(power.String()+" as the last reading", last, "does not show the correct machine as off", func(e *fencing.Evidence) { e.Power = power })
 	}
 	edit("a failure in between", 4, "span", func(e *fencing.Evidence) { e.Failure.Kind = fencing.TimedOut })
 	edit("a conflict in between", 4, "span", func(e *fencing.Evidence) { e.Hints.Conflict = "the chassis is On" })
@@ -110,7 +111,7 @@ func TestCheckTaint(t *testing.T) {
 	edit("a reset in between", 4, "span", func(e *fencing.Evidence) { e.Hints.LastReset = at(30) })
 	edit("a gap", 4, "span", func(e *fencing.Evidence) { e.AskedAt, e.AnsweredAt = at(24.9), at(24.9) })
 	edit("readings out of order", 4, "span", func(e *fencing.Evidence) { e.AskedAt, e.AnsweredAt = at(20), at(36) })
-	edit("a time before its question", 0, "span", func(e *fencing.Evidence) { e.AnsweredAt = time.Time{} })
+	edit("a response dated before its request", 0, "span", func(e *fencing.Evidence) { e.AnsweredAt = time.Time{} })
 	for _, v := range vs {
 		v.try(t, p, c, o, fencing.ActionTaint)
 	}
@@ -120,7 +121,7 @@ func TestCheckTaintPasses(t *testing.T) {
 	for _, ch := range []violation{
 		{name: "mode Fence", brk: func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Fence }},
 		{name: "Ready False", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Ready = fencing.ReadyFalse }},
-		{name: "the identity in another order", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		{name: "the UUID in another byte order", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = "44454C4C-3500-1034-8050-C6C04F314733"
 		}},
 		{name: "unproved but allowed", brk: func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
@@ -132,30 +133,30 @@ func TestCheckTaintPasses(t *testing.T) {
 			p, c, o := tainting(t)
 			ch.brk(&p, &c, &o)
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-				t.Errorf("%v", got)
+				t.Errorf("got the violations %v, want none", got)
 			}
 		})
 	}
 }
 
-// TestCheckLongProof: a proof of more readings than are kept is still a proof, by
-// its first reading and the newest ones; without the first it is none.
+// TestCheckLongProof checks that a proof with more readings than a case keeps is verified from its first reading and
+// the newest ones. It fails without the first.
 func TestCheckLongProof(t *testing.T) {
 	p := policy()
 	p.Hold = 4 * time.Minute
 	c := feed(p, fencing.Case{}, offReadings(15, 260)...)
 	wantState(t, c, fencing.Tainting)
 	if len(c.Witnesses[0].Readings) != fencing.MaxReadings || !c.Witnesses[0].Readings[0].AskedAt.Equal(at(15)) {
-		t.Fatalf("%d readings, the first of %s", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt)
+		t.Fatalf("got %d readings from %s, want a full history from second 15", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt)
 	}
 	o := silent(260.2)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Errorf("%v", got)
+		t.Errorf("got the violations %v, want none", got)
 	}
 	violation{"a gap later on", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 		c.Witnesses[0].Readings[5].AskedAt, c.Witnesses[0].Readings[5].AnsweredAt = at(179), at(179)
 	}}.try(t, p, c, o, fencing.ActionTaint)
-	violation{"a reading less", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+	violation{"one reading fewer", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 		c.Witnesses[0].Readings = append(c.Witnesses[0].Readings[:1], c.Witnesses[0].Readings[2:]...)
 	}}.try(t, p, c, o, fencing.ActionTaint)
 	violation{"without the first", "S1", "span", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
@@ -164,22 +165,22 @@ func TestCheckLongProof(t *testing.T) {
 		try(t, p, c, o, fencing.ActionTaint)
 }
 
-// TestCheckLongProofOfTwoLeaders: of a proof that another leader has begun, the first reading is kept,
-// and the one from which the present leader counts.
+// TestCheckLongProofOfTwoLeaders checks that a proof that spans a change of leader keeps both its first reading and
+// the one from which the new leader counts.
 func TestCheckLongProofOfTwoLeaders(t *testing.T) {
 	p := policy()
 	p.Hold = 4 * time.Minute
 	c := feed(p, fencing.Case{}, offReadings(15, 50)...).TakenOver()
 	if c = feed(p, c, offReadings(55, 290)...); c.State != fencing.Suspected {
-		t.Fatalf("%s before the hold is over by the new leader's clock", c.State)
+		t.Fatalf("got %s before the proof window has passed by the new leader's clock, want Suspected", c.State)
 	}
 	c = feed(p, c, offReadings(295, 300)...)
 	wantState(t, c, fencing.Tainting)
 	if r := c.Witnesses[0].Readings; len(r) != fencing.MaxReadings || !r[0].AskedAt.Equal(at(15)) || !r[1].AskedAt.Equal(at(55)) {
-		t.Errorf("%d readings, the first of %s and %s", len(r), r[0].AskedAt, r[1].AskedAt)
+		t.Errorf("got %d readings that start with %s and %s, want a full history that starts with seconds 15 and 55", len(r), r[0].AskedAt, r[1].AskedAt)
 	}
 	if got := fencing.Check(p, c, silent(300.2), fencing.ActionTaint); len(got) != 0 {
-		t.Errorf("%v", got)
+		t.Errorf("got the violations %v, want none", got)
 	}
 }
 
@@ -187,12 +188,12 @@ func TestCheckKnowsItsActions(t *testing.T) {
 	p, c, o := tainting(t)
 	for _, a := range []fencing.ActionKind{fencing.ActionRead, fencing.ActionAlert, fencing.ActionAskNeighbours} {
 		if got := fencing.Check(p, c, o, a); len(got) != 0 {
-			t.Errorf("%s: %v", a, got)
+			t.Errorf("%s: got the violations %v, want none", a, got)
 		}
 	}
 	for _, a := range []fencing.ActionKind{0, fencing.ActionAskNeighbours + 1, 255} {
 		if got := fencing.Check(p, c, o, a); len(got) == 0 {
-			t.Errorf("action %d passes", a)
+			t.Errorf("Check allows the unknown action %d", a)
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestUnreadAnswers: what was answered while a case waited for the API server counts like what a decision took in
-// at once, in Decide and in Check: a run of Off goes on, and an On in its midst ends it (S1, S2).
+// TestUnreadAnswers checks that Decide and Check both count readings that arrived while the case waited for the API
+// server. Off readings continue a streak, and an On between them ends it (S1, S2).
 func TestUnreadAnswers(t *testing.T) {
 	p := policy()
 	answers := func(c fencing.Case, middle fencing.PowerState) (fencing.Decision, []fencing.Violation) {
@@ -23,10 +23,10 @@ func TestUnreadAnswers(t *testing.T) {
 	}
 	d, refused := answers(proven(t, p), fencing.Off)
 	if !has(d, fencing.ActionTaint) || len(refused) > 0 {
-		t.Errorf("three answers that complete the proof: %s: %s; refused for %v", d.Case.State, d.Case.Verdict.Message, refused)
+		t.Errorf("three Off readings: got %s (%s) and the violations %v, want a taint", d.Case.State, d.Case.Verdict.Message, refused)
 	}
 	d, refused = answers(proven(t, p), fencing.On)
 	if has(d, fencing.ActionTaint) || len(refused) == 0 {
-		t.Errorf("an On between two of them is passed over: %s: %s; refused for %v", d.Case.State, d.Case.Verdict.Message, refused)
+		t.Errorf("an On between two Off readings: got %s (%s) and the violations %v, want both to refuse the taint", d.Case.State, d.Case.Verdict.Message, refused)
 	}
 }

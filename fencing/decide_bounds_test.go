@@ -7,15 +7,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestStormBound: as many nodes not Ready as the budget allows are no storm; one more is, and no machine is
-// powered off. One that is proved off is released all the same (S6).
+// TestStormBound checks that a storm starts one NotReady node above the budget's limit. It blocks power-offs, but a
+// node whose machine is proved off is still tainted (S6).
 func TestStormBound(t *testing.T) {
 	for _, over := range []int{0, 1} {
 		p, c := hung()
 		silent := func(o *fencing.Observation) { o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes) + over }
 		d := nowOn(p, c, 110, silent)
 		if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (over > 0) || has(d, fencing.ActionPowerOff) == storm {
-			t.Errorf("%d over the limit: held for %q, power-off %t", over, d.Case.Hold.Reason, has(d, fencing.ActionPowerOff))
+			t.Errorf("%d over the limit: held for %q, power-off %t; want a storm instead of a power-off only above the limit", over, d.Case.Hold.Reason, has(d, fencing.ActionPowerOff))
 		}
 		d = decide(p, proven(t, p), 50.1, func(o *fencing.Observation) {
 			r := reading(50, fencing.Off)
@@ -23,12 +23,13 @@ func TestStormBound(t *testing.T) {
 			silent(o)
 		})
 		if !has(d, fencing.ActionTaint) {
-			t.Errorf("%d over the limit: not released, held for %q", over, d.Case.Hold.Reason)
+			t.Errorf("%d over the limit: held for %q, want a taint", over, d.Case.Hold.Reason)
 		}
 	}
 }
 
-// TestRefusedCredentialsSlowDown: an account is not locked by our own asking.
+// TestRefusedCredentialsSlowDown checks that readings back off after rejected credentials, so that nodefence does not
+// lock the account.
 func TestRefusedCredentialsSlowDown(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, reading(15, fencing.On))
@@ -43,15 +44,14 @@ func TestRefusedCredentialsSlowDown(t *testing.T) {
 		for _, early := range []time.Duration{time.Millisecond, 0} {
 			d := decide(p, c, e.AskedAt.Add(want-early).Sub(t0).Seconds(), nil)
 			if got := has(d, fencing.ActionRead); got != (early == 0) {
-				t.Errorf("after %d refusals, %s before %s: read %t", refusals, early, want, got)
+				t.Errorf("after %d refusals, %s before %s: read %t, want %t", refusals, early, want, got, !got)
 			}
 		}
 		now = e.AskedAt.Add(want).Sub(t0).Seconds()
 	}
 }
 
-// TestTimelineIsBounded: the first entry and the newest ones are kept, and not
-// fewer than there is room for.
+// TestTimelineIsBounded checks that a full timeline keeps its first entry and as many of the newest as fit.
 func TestTimelineIsBounded(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, reading(15, fencing.On))
@@ -59,20 +59,20 @@ func TestTimelineIsBounded(t *testing.T) {
 	for i := range 200 {
 		power := []fencing.PowerState{fencing.On, fencing.Suspended}[i%2]
 		c = feed(p, c, reading(20+5*float64(i), power))
-		if want := len(c.Timeline); want > fencing.MaxTimeline {
-			t.Fatalf("%d entries", want)
+		if got := len(c.Timeline); got > fencing.MaxTimeline {
+			t.Fatalf("got %d entries, want at most %d", got, fencing.MaxTimeline)
 		}
 	}
 	if len(c.Timeline) != fencing.MaxTimeline || c.Timeline[0] != first {
-		t.Errorf("%d entries, the first is %+v", len(c.Timeline), c.Timeline[0])
+		t.Errorf("got %d entries that start with %+v, want a full timeline that starts with %+v", len(c.Timeline), c.Timeline[0], first)
 	}
 	if last := c.Timeline[len(c.Timeline)-1]; last.At.Before(at(1000)) {
-		t.Errorf("the last entry is of %s", last.At)
+		t.Errorf("the last entry is dated %s, want second 1000 or later", last.At)
 	}
 }
 
-// TestUntaintWithoutBootID: a boot ID that is not known is no new boot. The taint
-// stays until it must go in any case, and then people are told (S10).
+// TestUntaintWithoutBootID checks that an unknown boot ID does not count as a new boot. The taint stays until MaxWait
+// has passed, and is then removed with an alert (S10).
 func TestUntaintWithoutBootID(t *testing.T) {
 	for _, k := range []struct{ name, before, after string }{
 		{"none before", "", "boot-2"}, {"none now", "boot-1", ""}, {"none at all", "", ""},
@@ -91,20 +91,20 @@ func TestUntaintWithoutBootID(t *testing.T) {
 			for _, now := range []float64{100 + p.StableFor.Seconds(), late - 0.1} {
 				d := fencing.Decide(p, c, back(now))
 				if has(d, fencing.ActionUntaint) {
-					t.Fatalf("untainted at %v", now)
+					t.Fatalf("untainted at second %v, before MaxWait has passed", now)
 				}
 				c = d.Case
 			}
 			d := fencing.Decide(p, c, back(late))
 			if !has(d, fencing.ActionUntaint) || !has(d, fencing.ActionAlert) {
-				t.Errorf("after %s: untaint %t, alert %t", p.MaxWait, has(d, fencing.ActionUntaint), has(d, fencing.ActionAlert))
+				t.Errorf("after %s: untaint %t, alert %t; want both", p.MaxWait, has(d, fencing.ActionUntaint), has(d, fencing.ActionAlert))
 			}
 		})
 	}
 }
 
-// TestUntaintWhileNotReady: the taint may be what keeps a node from being Ready. A kubelet that speaks from a
-// new boot is enough for it to go; one that speaks from the old boot never is (S10).
+// TestUntaintWhileNotReady checks that heartbeats from a new boot are enough to remove the taint, because the taint
+// may be what keeps the node NotReady. Heartbeats from the old boot are never enough (S10).
 func TestUntaintWhileNotReady(t *testing.T) {
 	for boot, want := range map[string]bool{"boot-2": true, "boot-1": false, "": false} {
 		t.Run(boot, func(t *testing.T) {
@@ -117,7 +117,7 @@ func TestUntaintWhileNotReady(t *testing.T) {
 					continue
 				}
 				if got := fencing.Check(p, c, o, fencing.ActionUntaint); !want || now != 60+p.StableFor.Seconds() || len(got) != 0 {
-					t.Errorf("untainted at %g; Check: %v", now, got)
+					t.Errorf("untainted at second %g with the violations %v, want that only for a new boot, after StableFor and without violations", now, got)
 				}
 				return
 			}
@@ -128,8 +128,8 @@ func TestUntaintWhileNotReady(t *testing.T) {
 	}
 }
 
-// TestTaintGoneWhileNotReady: a taint that goes while the node is silent again is
-// the end of the case only if it was ours to remove.
+// TestTaintGoneWhileNotReady checks that if the taint disappears from a NotReady node, the case closes only if
+// nodefence was removing the taint.
 func TestTaintGoneWhileNotReady(t *testing.T) {
 	for _, k := range []struct {
 		from, want fencing.CaseState
@@ -153,8 +153,8 @@ func TestTaintGoneWhileNotReady(t *testing.T) {
 	}
 }
 
-// TestLateButReady: while the control plane still calls the node Ready, a case
-// that waits waits no more, and one that is held stays so until it is clear why.
+// TestLateButReady checks that a pending hold is cleared while the node is Ready with a late Lease, and that an
+// established hold is kept.
 func TestLateButReady(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, reading(15, fencing.On))
@@ -162,17 +162,16 @@ func TestLateButReady(t *testing.T) {
 	waiting := c
 	waiting.Hold = fencing.Hold{Since: at(10)}
 	if got := decide(p, waiting, 20, back).Case.Hold; got != (fencing.Hold{}) {
-		t.Errorf("it waits still: %+v", got)
+		t.Errorf("got the pending hold %+v, want none", got)
 	}
 	held := c
 	held.Hold = fencing.Hold{Reason: fencing.ReasonPoweredOn, Since: at(10), AlertedAt: at(19)}
 	if got := decide(p, held, 20, back).Case.Hold; got != held.Hold {
-		t.Errorf("the hold became %+v", got)
+		t.Errorf("the hold became %+v, want %+v", got, held.Hold)
 	}
 }
 
-// TestLateLease: a Lease is late when one and a half of its kubelet's renewals are missing, or later
-// where the policy says so.
+// TestLateLease checks that a Lease is late after 1.5 renewal intervals, or later if the policy sets a longer minimum.
 func TestLateLease(t *testing.T) {
 	for _, c := range []struct{ duration, least, want time.Duration }{
 		{0, 0, 15 * time.Second}, {40 * time.Second, 0, 15 * time.Second},
@@ -186,7 +185,7 @@ func TestLateLease(t *testing.T) {
 			t.Errorf("duration %s, at least %s: late after %s, want %s", c.duration, c.least, got, c.want)
 		}
 		if l.Late(at(c.want.Seconds()-0.001), c.least) || !l.Late(at(c.want.Seconds()), c.least) || !l.LateAt(c.least).Equal(at(c.want.Seconds())) {
-			t.Errorf("duration %s, at least %s: late at another time than after %s", c.duration, c.least, c.want)
+			t.Errorf("duration %s, at least %s: Late or LateAt disagrees with the threshold of %s", c.duration, c.least, c.want)
 		}
 	}
 }

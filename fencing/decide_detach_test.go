@@ -8,23 +8,22 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// held is a case of a node that has not been Ready since second 50, and whose machine
-// does not answer.
+// held returns the case of a node that has been NotReady since second 50, and whose provider is unreachable.
 func held(p fencing.Policy) fencing.Case {
 	r := reading(50, fencing.Unknown)
 	r.Failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route"}
 	return feed(p, fencing.Case{}, r)
 }
 
-// using gives volumes that are known to be attached.
+// using returns a change that sets the node's attached volumes.
 func using(volumes ...fencing.Volume) func(*fencing.Observation) {
 	return func(o *fencing.Observation) {
 		o.Workloads.VolumesKnown, o.Workloads.Volumes = true, volumes
 	}
 }
 
-// TestDetachForecast: when Kubernetes lets go of a volume by itself, by who uses it
-// (S16).
+// TestDetachForecast checks the forecast of when Kubernetes force-detaches a volume, which depends on the pods that
+// use it (S16).
 func TestDetachForecast(t *testing.T) {
 	type user = fencing.VolumeUser
 	const five = 5 * time.Minute
@@ -44,11 +43,11 @@ func TestDetachForecast(t *testing.T) {
 		{"the last of two decides", one(user{Pod: "a/b", DeletedAt: at(60)}, deleted), 80 + 360, "a/gone"},
 		{"one of two keeps it", one(deleted, running), 0, "a/runs"},
 		{"a finished one needs nothing", one(deleted, user{Pod: "a/done", Finished: true, Running: true}), 80 + 360, "a/gone"},
-		{"only finished ones, since the node fell silent", one(user{Pod: "a/done", Finished: true}), 50 + 360, "no pod has needed it"},
+		{"only finished pods, counted from NotReady", one(user{Pod: "a/done", Finished: true}), 50 + 360, "no pod has needed it"},
 		{"no pod at all", one(), 50 + 360, "no pod has needed it"},
 		{"not deleted yet: estimated", one(user{Pod: "a/waits", Tolerates: five}), 50 + 300 + 360, "estimated"},
-		{"one that tolerates for good", one(user{Pod: "a/stays", Tolerates: -1}), 0, "a/stays"},
-		{"not known who uses it", []fencing.Volume{{Name: "pv-1", Unknown: true}}, 0, "cannot tell which pods"},
+		{"a pod with an unlimited toleration", one(user{Pod: "a/stays", Tolerates: -1}), 0, "a/stays"},
+		{"unknown users", []fencing.Volume{{Name: "pv-1", Unknown: true}}, 0, "cannot tell which pods"},
 		{"the earliest of several", append(one(running), fencing.Volume{Name: "pv-2", Users: []user{deleted}}, fencing.Volume{Name: "pv-3"}), 50 + 360, "pv-3"},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -59,23 +58,23 @@ func TestDetachForecast(t *testing.T) {
 				want = at(k.want)
 			}
 			if d := got.At.Sub(want); d < -time.Second || d > time.Second {
-				t.Errorf("at %s, want %s: %s", got.At, want, got.Message)
+				t.Errorf("got a detach at %s, want %s: %s", got.At, want, got.Message)
 			}
 			if !strings.Contains(got.Message, k.says) || (got.Message == "") != (k.says == "") {
-				t.Errorf("says %q, want %q", got.Message, k.says)
+				t.Errorf("got the message %q, want %q", got.Message, k.says)
 			}
 		})
 	}
 }
 
-// TestNoForecast: where Kubernetes waits for nothing, or it is not known, nothing is
-// foreseen.
+// TestNoForecast checks that the forecast is cleared if Kubernetes has nothing to force-detach, and kept if the
+// volumes are unknown.
 func TestNoForecast(t *testing.T) {
 	p := policy()
 	unused := using(fencing.Volume{Name: "pv-1"})
 	c := decide(p, held(p), 100, unused).Case
 	if c.Detach.At.IsZero() {
-		t.Fatal("nothing is foreseen")
+		t.Fatal("got no forecast for an unused volume, want one")
 	}
 	for what, change := range map[string]func(*fencing.Observation){
 		"Ready":         func(o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue },
@@ -83,15 +82,15 @@ func TestNoForecast(t *testing.T) {
 		"nothing there": func(o *fencing.Observation) { o.Workloads.Volumes = nil },
 	} {
 		if got := decide(p, c, 101, func(o *fencing.Observation) { unused(o); change(o) }).Case.Detach; got != (fencing.Detach{}) {
-			t.Errorf("%s: %+v", what, got)
+			t.Errorf("%s: got the forecast %+v, want none", what, got)
 		}
 	}
 	unasked := decide(p, c, 101, nil).Case
-	wantEqual(t, unasked.Detach, c.Detach) // it only could not be asked, as after a change of leader
+	wantEqual(t, unasked.Detach, c.Detach) // the volumes are merely unknown, as after a change of leader
 }
 
-// TestAlertBeforeDetach: people are told once, at the policy's time, while the machine
-// is not proved off (S16).
+// TestAlertBeforeDetach checks that one alert is raised at the configured time, unless the machine is proved off
+// (S16).
 func TestAlertBeforeDetach(t *testing.T) {
 	told := func(d fencing.Decision) bool {
 		for _, a := range d.Actions {
@@ -107,23 +106,23 @@ func TestAlertBeforeDetach(t *testing.T) {
 	due := 80 + 360 - p.AlertBeforeDetach.Seconds()
 	early := decide(p, c, due-0.001, deleted)
 	if told(early) || early.NextAt.After(at(due)) {
-		t.Errorf("told early: %t; next look %s", told(early), early.NextAt)
+		t.Errorf("just before the alert is due: got alert %t and NextAt %s, want no alert and NextAt by %s", told(early), early.NextAt, at(due))
 	}
 	now := decide(p, early.Case, due, deleted)
 	if !told(now) {
-		t.Error("not told when it was due")
+		t.Error("got no alert when it was due")
 	}
 	if told(decide(p, now.Case, due+30, deleted)) {
-		t.Error("told twice")
+		t.Error("got a second alert")
 	}
 	never := p
 	never.AlertBeforeDetach = 0
 	if told(decide(never, early.Case, due, deleted)) {
-		t.Error("told although the policy says never")
+		t.Error("got an alert although the policy disables it")
 	}
 	estimated := using(fencing.Volume{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "a/b", Tolerates: 5 * time.Minute}}})
 	if d := decide(p, c, 50+300+300, estimated); told(d) {
-		t.Errorf("told of a pod that was not deleted: %s", d.Case.Detach.Message)
+		t.Errorf("got an alert for a pod that was not deleted: %s", d.Case.Detach.Message)
 	}
 	off := early.Case.Clone()
 	off.Hold = fencing.Hold{}
@@ -131,9 +130,9 @@ func TestAlertBeforeDetach(t *testing.T) {
 	observe.Mode = fencing.Observe
 	off = feed(observe, off, offReadings(due-130, due-5)...)
 	if off.Verdict.Kind != fencing.VerdictOff {
-		t.Fatalf("verdict %+v", off.Verdict)
+		t.Fatalf("got the verdict %+v, want Off", off.Verdict)
 	}
 	if told(decide(observe, off, due, deleted)) {
-		t.Error("told though the machine is proved off")
+		t.Error("got an alert although the machine is proved off")
 	}
 }

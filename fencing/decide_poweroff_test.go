@@ -7,15 +7,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// hung is a case of a machine that is on while its node is Unknown since second
-// 15.1, in mode Fence: the power-off is due at second 75.1.
+// hung returns a Fence policy and the case of a running machine whose node has been NotReady since second 15.1. The
+// power-off is due at second 75.1.
 func hung() (fencing.Policy, fencing.Case) {
 	p := policy()
 	p.Mode = fencing.Fence
 	return p, feed(p, fencing.Case{}, reading(15, fencing.On))
 }
 
-// nowOn lets the machine be read On at a moment, and decides about that.
+// nowOn returns the decision after an On reading at the given second.
 func nowOn(p fencing.Policy, c fencing.Case, second float64, change func(*fencing.Observation)) fencing.Decision {
 	return decide(p, c, second+0.1, func(o *fencing.Observation) {
 		r := reading(second, fencing.On)
@@ -26,53 +26,53 @@ func nowOn(p fencing.Policy, c fencing.Case, second float64, change func(*fencin
 	})
 }
 
-// TestPowerOffGrace: a machine that runs has its grace from when the node was not
-// Ready, however late it answered; one that restarts has it from the restart.
+// TestPowerOffGrace checks that a running machine's grace period starts when its node becomes NotReady, however late
+// the provider responds. For a rebooting machine, it starts at the restart.
 func TestPowerOffGrace(t *testing.T) {
 	p, c := hung()
 	failed := reading(60, fencing.Unknown)
 	failed.Failure = fencing.Failure{Kind: fencing.TimedOut}
 	late := feed(p, c, failed)
 	if has(nowOn(p, late, 74.9, nil), fencing.ActionPowerOff) {
-		t.Error("powered off within the grace")
+		t.Error("powered off within the grace period")
 	}
 	if d := nowOn(p, late, 75, nil); !has(d, fencing.ActionPowerOff) {
-		t.Errorf("not powered off after the grace: %s, %s", d.Case.Verdict.Message, d.Case.Hold.Reason)
+		t.Errorf("not powered off after the grace period: %s, %s", d.Case.Verdict.Message, d.Case.Hold.Reason)
 	}
 	restarted := func(o *fencing.Observation) { o.Sources[0].Reading.Hints.LastReset = at(69) }
 	k := nowOn(p, c, 70, restarted).Case
 	if k.Verdict.Kind != fencing.Rebooting {
-		t.Fatalf("verdict %s", k.Verdict.Kind)
+		t.Fatalf("got the verdict %s, want Rebooting", k.Verdict.Kind)
 	}
 	for second, want := range map[float64]bool{80: false, 129.9: false, 130: true} {
 		if got := has(nowOn(p, k, second, restarted), fencing.ActionPowerOff); got != want {
-			t.Errorf("restarted at 70, power-off at %v: %t", second, got)
+			t.Errorf("restarted at 70, power-off at %v: %t, want %t", second, got, want)
 		}
 	}
 }
 
-// TestPowerOffGraceOfANewLeader: its own clock counts, too, at the first attempt and at each
-// further one; the last look would refuse what comes earlier.
+// TestPowerOffGraceOfANewLeader checks that the grace period must also pass by a new leader's own clock, for the first
+// attempt and for retries. The final safety check would refuse an earlier power-off.
 func TestPowerOffGraceOfANewLeader(t *testing.T) {
 	p, first := hung()
 	again := nowOn(p, first, 80, nil).Case
 	again.PowerOff.EndedAt = at(81)
 	seen := func(o *fencing.Observation) { o.Node.NotReadySeenAt = at(70) }
 	for second := 85.0; second < 129; second += 5 {
-		again = nowOn(p, again, second, seen).Case // it is seen to run on
+		again = nowOn(p, again, second, seen).Case // the machine is still on
 	}
 	for name, c := range map[string]fencing.Case{"first": first, "again": again} {
 		for second, want := range map[float64]bool{129.8: false, 130: true} {
 			d := nowOn(p, c, second, seen)
 			if got := has(d, fencing.ActionPowerOff); got != want {
-				t.Errorf("%s attempt, seen not Ready since 70, at %v: power-off %t", name, second, got)
+				t.Errorf("%s attempt, seen not Ready since 70, at %v: power-off %t, want %t", name, second, got, want)
 			}
 		}
 	}
 }
 
-// TestPowerOffByWhoSeesPower: one that cannot say whether the machine has power is not told
-// to take it; the next one is, once that has lasted.
+// TestPowerOffByWhoSeesPower checks that if a provider keeps reporting an unknown power state, the next provider sends
+// the power-off.
 func TestPowerOffByWhoSeesPower(t *testing.T) {
 	p, c, outlet := policy(), fencing.Case{}, reading(0, fencing.On)
 	p.Mode, p.Combine, outlet.Provider = fencing.Fence, fencing.CombineLevels, "pdu"
@@ -86,7 +86,7 @@ func TestPowerOffByWhoSeesPower(t *testing.T) {
 		c = d.Case
 		if has(d, fencing.ActionPowerOff) {
 			if c.PowerOff.Provider != "pdu" {
-				t.Errorf("powered off by %s", c.PowerOff.Provider)
+				t.Errorf("powered off by %s, want pdu", c.PowerOff.Provider)
 			}
 			return
 		}
@@ -94,20 +94,20 @@ func TestPowerOffByWhoSeesPower(t *testing.T) {
 	t.Errorf("never powered off: %s, held for %q", c.Verdict.Message, c.Hold.Reason)
 }
 
-// TestPowerOffAttempts: not one more than the policy allows, in whatever state.
+// TestPowerOffAttempts checks that the number of attempts never exceeds the policy's limit.
 func TestPowerOffAttempts(t *testing.T) {
 	p, c := hung()
 	for attempts, want := range []bool{0: true, 1: true, 2: true, 3: false, 4: false} {
 		c.PowerOff.Provider, c.PowerOff.Attempts = "bmc", attempts
 		d := nowOn(p, c, 120, nil)
 		if has(d, fencing.ActionPowerOff) != want || (d.Case.Hold.Reason == fencing.ReasonPowerOffFailed) == want {
-			t.Errorf("after %d of %d attempts: power-off %t, held for %q", attempts, p.PowerOffAttempts, !want, d.Case.Hold.Reason)
+			t.Errorf("after %d of %d attempts: got power-off %t and the hold %q, want power-off %t", attempts, p.PowerOffAttempts, has(d, fencing.ActionPowerOff), d.Case.Hold.Reason, want)
 		}
 	}
 }
 
-// TestPowerOffOfTheUnproved: an unproved identity forbids it, unless the group
-// allows that.
+// TestPowerOffOfTheUnproved checks that an unproved identity forbids a power-off, unless the group allows unproved
+// identities.
 func TestPowerOffOfTheUnproved(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		p, c := hung()
@@ -116,23 +116,23 @@ func TestPowerOffOfTheUnproved(t *testing.T) {
 			o.Sources[0].Reading.Identity, o.Sources[0].Expected = fencing.Identity{}, fencing.Expectation{}
 		})
 		if got := has(d, fencing.ActionPowerOff); got != allowed {
-			t.Errorf("allowed %t: power-off %t", allowed, got)
+			t.Errorf("allowed %t: power-off %t, want %t", allowed, got, allowed)
 		}
 	}
 }
 
-// TestPowerOffNeedsFreshReading: the newest reading of On is young when it is used.
+// TestPowerOffNeedsFreshReading checks that a power-off needs an On reading that is no older than Freshness.
 func TestPowerOffNeedsFreshReading(t *testing.T) {
 	p, c := hung()
 	c = feed(p, c, reading(70, fencing.On))
 	for now, want := range map[float64]bool{80: true, 80.1: false} {
 		if got := has(decide(p, c, now, nil), fencing.ActionPowerOff); got != want {
-			t.Errorf("a reading of second 70 at %v: power-off %t", now, got)
+			t.Errorf("a reading of second 70 at %v: power-off %t, want %t", now, got, want)
 		}
 	}
 }
 
-// TestPowerOffResults: only the outcome of the attempt under way counts, once.
+// TestPowerOffResults checks that only the result of the current attempt is recorded, and only once.
 func TestPowerOffResults(t *testing.T) {
 	p, c := hung()
 	c = nowOn(p, c, 110, nil).Case
@@ -165,7 +165,8 @@ func TestPowerOffResults(t *testing.T) {
 	}
 }
 
-// TestBudgetAfterPowerOff: others in action hold no taint, whoever has switched the machine off.
+// TestBudgetAfterPowerOff checks that a full concurrency budget does not block a taint, whoever powered the machine
+// off.
 func TestBudgetAfterPowerOff(t *testing.T) {
 	p, c := hung()
 	c = nowOn(p, c, 110, nil).Case
@@ -178,13 +179,13 @@ func TestBudgetAfterPowerOff(t *testing.T) {
 		o.Sources[0].Reading, o.Cluster.InAction = &r, p.Budget.MaxConcurrent
 	})
 	if !has(d, fencing.ActionTaint) {
-		t.Errorf("held for %q", d.Case.Hold.Reason)
+		t.Errorf("held for %q, want a taint", d.Case.Hold.Reason)
 	}
 	d = decide(p, proven(t, p), 50.1, func(o *fencing.Observation) {
 		r := reading(50, fencing.Off)
 		o.Sources[0].Reading, o.Cluster.InAction = &r, p.Budget.MaxConcurrent
 	})
 	if !has(d, fencing.ActionTaint) {
-		t.Errorf("without a power-off: held for %q", d.Case.Hold.Reason)
+		t.Errorf("without a power-off: held for %q, want a taint", d.Case.Hold.Reason)
 	}
 }

@@ -6,8 +6,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestIntentIsWithdrawn: each single thing that speaks against the taint takes the
-// stored intent back (S4, S5, S6, S10).
+// TestIntentIsWithdrawn checks that any one unmet condition withdraws the stored intent to taint (S4, S5, S6, S10).
 func TestIntentIsWithdrawn(t *testing.T) {
 	for name, change := range map[string]func(*fencing.Policy, *fencing.Observation){
 		"a foreign taint":    func(_ *fencing.Policy, o *fencing.Observation) { o.Node.Taint = fencing.TaintFacts{Present: true} },
@@ -21,12 +20,12 @@ func TestIntentIsWithdrawn(t *testing.T) {
 			r := reading(51, fencing.On)
 			o.Sources[0].Reading = &r
 		},
-		"no answer": func(_ *fencing.Policy, o *fencing.Observation) {
+		"an unknown power state": func(_ *fencing.Policy, o *fencing.Observation) {
 			r := reading(51, fencing.Unknown)
 			o.Sources[0].Reading = &r
 		},
 		"another machine":        func(_ *fencing.Policy, o *fencing.Observation) { o.Sources[0].Expected.UUID = otherUUID },
-		"the UUID shared by now": func(_ *fencing.Policy, o *fencing.Observation) { o.Sources[0].Expected.SharedUUID = true },
+		"the UUID is now shared": func(_ *fencing.Policy, o *fencing.Observation) { o.Sources[0].Expected.SharedUUID = true },
 		"no address any more":    func(_ *fencing.Policy, o *fencing.Observation) { o.Unaddressed = "no group" },
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -35,14 +34,14 @@ func TestIntentIsWithdrawn(t *testing.T) {
 			change(&p, &o)
 			d := fencing.Decide(p, c, o)
 			if has(d, fencing.ActionTaint) || d.Case.State == fencing.Tainting || !d.Case.Taint.IntendedAt.IsZero() {
-				t.Errorf("state %s, taint asked for: %t, record %+v", d.Case.State, has(d, fencing.ActionTaint), d.Case.Taint)
+				t.Errorf("got the state %s, taint %t and the record %+v; want the intent withdrawn", d.Case.State, has(d, fencing.ActionTaint), d.Case.Taint)
 			}
 		})
 	}
 }
 
-// TestWithdrawnTaintKeepsItsPlace: its patch may have been given up and arrive yet, so that no
-// other case may take the place in the budget before it cannot any more (S6).
+// TestWithdrawnTaintKeepsItsPlace checks that a withdrawn taint keeps its budget slot for as long as an abandoned
+// patch could still reach the API server (S6).
 func TestWithdrawnTaintKeepsItsPlace(t *testing.T) {
 	p, c, _ := tainting(t)
 	paused := func(o *fencing.Observation) { o.Node.Paused = "by me" }
@@ -55,22 +54,22 @@ func TestWithdrawnTaintKeepsItsPlace(t *testing.T) {
 	}{{51, true}, {52, true}, {over - 0.1, true}, {over, false}, {over + 1, false}} {
 		d = decide(p, d.Case, k.second, paused)
 		if got := d.Case.InAction(); got != k.want {
-			t.Errorf("after %g s in action: %t", k.second-51, got)
+			t.Errorf("after %g s: InAction() = %t, want %t", k.second-51, got, k.want)
 		}
 		if k.want && d.NextAt.After(at(over)) {
-			t.Errorf("after %g s the next look is at %s", k.second-51, d.NextAt)
+			t.Errorf("after %g s: got NextAt %s, want no later than %s", k.second-51, d.NextAt, at(over))
 		}
 	}
 }
 
-// TestOldProofIsRenewed: a proof that has only grown old, as after a change of
-// leader, is neither used nor given up before the next reading.
+// TestOldProofIsRenewed checks that a proof that is merely stale, as after a change of leader, is neither used nor
+// discarded before the next reading.
 func TestOldProofIsRenewed(t *testing.T) {
 	p, c, _ := tainting(t)
 	d := decide(p, c, 61, nil)
 	wantState(t, d.Case, fencing.Tainting)
 	if has(d, fencing.ActionTaint) || !has(d, fencing.ActionRead) {
-		t.Errorf("taint %t, read %t", has(d, fencing.ActionTaint), has(d, fencing.ActionRead))
+		t.Errorf("got taint %t, read %t; want only a read", has(d, fencing.ActionTaint), has(d, fencing.ActionRead))
 	}
 	exact := p
 	exact.Readings = c.Witnesses[0].Streak.Count
@@ -79,7 +78,7 @@ func TestOldProofIsRenewed(t *testing.T) {
 	wantState(t, short, fencing.Suspected)
 }
 
-// TestLeaseOfTheDead: two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
+// TestLeaseOfTheDead checks that two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
 // else differs between the readings (S11). The observations have no LeaseFacts.Sent, as with callers that predate it.
 func TestLeaseOfTheDead(t *testing.T) {
 	for _, k := range []struct {
@@ -107,12 +106,12 @@ func TestLeaseOfTheDead(t *testing.T) {
 			between.Now, between.Sources = at(60), see(60).Sources
 			c = fencing.Decide(p, c, between).Case
 			if c.State == fencing.Distrusted {
-				t.Fatal("distrusted for one renewal, which may have been on its way")
+				t.Fatal("distrusted for one renewal, which may have been in flight")
 			}
 			o.Lease.RenewedAt, o.Lease.SeenAt = at(70), at(70)
 			d := fencing.Decide(p, c, o)
 			if d.Case.State != fencing.Distrusted {
-				t.Errorf("state %s", d.Case.State)
+				t.Errorf("got the state %s, want Distrusted", d.Case.State)
 			}
 		})
 	}

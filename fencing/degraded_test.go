@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ward is five nodes of one group. The first has been ill for just long enough.
+// ward is five nodes in one group. The first has been degraded for exactly the required time.
 type ward struct {
 	fencing.Illness
 	*fencing.Patient
@@ -38,33 +38,34 @@ func TestTreat(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		change func(*ward)
-		// What is done without a cordon, with ours, and with one that was lifted; and what is said without one.
+		// The expected treatments without a cordon, with our cordon and with a lifted one, and the expected message without a
+		// cordon.
 		free, ours, lifted fencing.Treatment
 		says               string
 	}{
-		{"ill", func(*ward) {}, set, evict, yield, "KernelDeadlock has been True"},
+		{"degraded", func(*ward) {}, set, evict, yield, "KernelDeadlock has been True"},
 		{"a second too soon", func(w *ward) { w.Symptoms[0].Since = at(1) }, none, none, yield, ""},
-		{"well", func(w *ward) { w.Symptoms = nil }, none, end, end, "none of the conditions"},
-		{"well in a second", func(w *ward) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
-		{"no sign, and not Ready", func(w *ward) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
-		{"well, and paused", func(w *ward) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "none of the conditions"},
-		{"no signs are named", func(w *ward) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
+		{"healthy", func(w *ward) { w.Symptoms = nil }, none, end, end, "none of the conditions"},
+		{"healthy for a second too little", func(w *ward) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
+		{"no problem condition, and NotReady", func(w *ward) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
+		{"healthy and paused", func(w *ward) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "none of the conditions"},
+		{"no conditions configured", func(w *ward) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
 		{"no drain", func(w *ward) { w.Drain = false }, none, end, end, "illness.drain"},
 		{"Observe", func(w *ward) { w.Mode = fencing.Observe }, none, none, none, "Observe"},
 		{"paused", func(w *ward) { w.Node.Paused = "jane" }, none, none, none, "jane"},
 		{"claimed", func(w *ward) { w.Node.Claims = claim }, none, none, none, "claims"},
 		{"an ignored claim", func(w *ward) { w.Node.Claims, w.IgnoreClaims = claim, []string{"medik8s-lease"} }, set, evict, yield, "True"},
 		{"a detector's Lease", func(w *ward) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
-		{"silent", func(w *ward) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
+		{"unresponsive", func(w *ward) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
 		{"tainted", func(w *ward) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
 		{"a storm", func(w *ward) { w.census.Storm = true }, none, none, yield, "storm"},
 		{"two of five", func(w *ward) { w.nodes[1].Symptoms = w.Symptoms }, set, evict, yield, "True"},
 		{"three of five", func(w *ward) { w.nodes[1].Symptoms, w.nodes[2].Node.Cordoned = w.Symptoms, true }, none, none, yield, "maxUnhealthy"},
 		{"the last of its group", func(w *ward) { w.othersGroup = "other" }, none, none, yield, "no other node"},
-		{"no place", func(w *ward) { w.nodes[1].Cordon = fencing.OurCordon }, none, none, yield, "maxNodes"},
-		{"a second place", func(w *ward) { w.nodes[1].Cordon, w.MaxNodes = fencing.OurCordon, 2 }, set, evict, yield, "True"},
-		{"another's cordon is on its way", func(w *ward) { w.nodes[1].CordonSent = true }, none, none, yield, "maxNodes"},
-		{"its own is", func(w *ward) { w.CordonSent = true }, set, evict, yield, "True"},
+		{"no free slot", func(w *ward) { w.nodes[1].Cordon = fencing.OurCordon }, none, none, yield, "maxNodes"},
+		{"a second slot", func(w *ward) { w.nodes[1].Cordon, w.MaxNodes = fencing.OurCordon, 2 }, set, evict, yield, "True"},
+		{"another node's cordon is in flight", func(w *ward) { w.nodes[1].CordonSent = true }, none, none, yield, "maxNodes"},
+		{"its own cordon is in flight", func(w *ward) { w.CordonSent = true }, set, evict, yield, "True"},
 	} {
 		overruled := c.lifted
 		if overruled == yield {
@@ -82,7 +83,7 @@ func TestTreat(t *testing.T) {
 			}
 			got := w.Treat(*w.Patient, w.census)
 			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.says) || (got.Reason == "") != (c.says == "")) {
-				t.Errorf("%s, cordon %d: %+v, want treatment %d", c.name, cordon, got, want)
+				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
 			}
 		}
 	}
@@ -96,7 +97,7 @@ func TestWhoIsEvicted(t *testing.T) {
 		{}:                               false,
 	} {
 		if r.Evicted(at(0)) != want {
-			t.Errorf("%+v: want %t", r, want)
+			t.Errorf("%+v: Evicted() = %t, want %t", r, !want, want)
 		}
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// inquiry is about a node with a database, a web server and a budget without room.
+// inquiry describes a node with a database, a web server and an exhausted disruption budget.
 func inquiry() *fencing.Inquiry {
 	return &fencing.Inquiry{
 		Owners:  []fencing.Owner{{Kind: "Deployment", Name: "a/web", Pods: 2}, {Kind: "StatefulSet", Name: "b/db", Pods: 1}},
@@ -18,13 +18,13 @@ func inquiry() *fencing.Inquiry {
 
 func withInquiry(o *fencing.Observation) { o.Inquiry = inquiry() }
 
-// TestDisruptionIsRecorded: once, when the node is not Ready; afterwards only what the
-// budgets allow changes.
+// TestDisruptionIsRecorded checks that the disruption is recorded once, when the node becomes NotReady. Only the
+// budgets' allowed disruptions are updated later.
 func TestDisruptionIsRecorded(t *testing.T) {
 	p := policy()
 	early := decide(p, fencing.Case{}, 20, func(o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue; withInquiry(o) })
 	if !early.Case.Open() || !early.Case.Disruption.RecordedAt.IsZero() {
-		t.Fatalf("state %s, recorded while the node was Ready: %+v", early.Case.State, early.Case.Disruption)
+		t.Fatalf("while the node is Ready: got the state %s and %+v, want an open case without a record", early.Case.State, early.Case.Disruption)
 	}
 	c := decide(p, early.Case, 50, withInquiry).Case
 	want := fencing.Disruption{
@@ -42,7 +42,7 @@ func TestDisruptionIsRecorded(t *testing.T) {
 	wantEqual(t, later.Disruption, want)
 }
 
-// TestDisruptionIsBounded: the case stays small, and says how much there was.
+// TestDisruptionIsBounded checks that long lists are truncated, and that their totals are kept.
 func TestDisruptionIsBounded(t *testing.T) {
 	q, names := &fencing.Inquiry{}, []string{}
 	for i := range 200 {
@@ -60,16 +60,16 @@ func TestDisruptionIsBounded(t *testing.T) {
 		"volumes": {len(got.Volumes.First), got.Volumes.Total}, "budgets": {len(got.Budgets), got.BudgetsTotal}, "owners": {len(got.Owners), got.OwnersTotal - 1},
 	} {
 		if n != [2]int{fencing.MaxListed, 200} {
-			t.Errorf("%s: %d kept of %d", what, n[0], n[1])
+			t.Errorf("%s: %d kept of %d, want %d of 200", what, n[0], n[1], fencing.MaxListed)
 		}
 	}
 	if got.Owners[0].Name != "z/db" || got.Budgets[0].Name != "ns/app-199" {
-		t.Errorf("what matters most is not kept: %+v, %+v", got.Owners[0], got.Budgets[0])
+		t.Errorf("got %+v and %+v first, want the StatefulSet and the tightest budget", got.Owners[0], got.Budgets[0])
 	}
 }
 
-// TestTaintSaysWhatIsHit: the timeline names it when the taint is there, also what
-// could not be read.
+// TestTaintSaysWhatIsHit checks that the taint's timeline entry names the affected workloads, and any data that could
+// not be read.
 func TestTaintSaysWhatIsHit(t *testing.T) {
 	p, c, _ := tainting(t)
 	for problem, says := range map[string][]string{
@@ -90,8 +90,8 @@ func TestTaintSaysWhatIsHit(t *testing.T) {
 	}
 }
 
-// TestDrainWaits: people are told once which drain waits for which budget, however often it
-// comes and goes, and no more once the node's pods have left.
+// TestDrainWaits checks that a drain that a disruption budget blocks raises one alert, even if it is blocked again.
+// The record is cleared once the node's pods have left.
 func TestDrainWaits(t *testing.T) {
 	p := policy()
 	c := decide(p, fencing.Case{}, 50, withInquiry).Case
@@ -123,12 +123,12 @@ func TestDrainWaits(t *testing.T) {
 			}
 		}
 		if step.tells != (len(told) == 1) || step.tells && !strings.Contains(told[0], "node-2 for b/db") {
-			t.Errorf("step %d: told %q", i, told)
+			t.Errorf("step %d: got the alerts %q, want one for node-2: %t", i, told, step.tells)
 		}
 	}
 }
 
-// TestStuckNamesTheGate: where Kubernetes may be set to do nothing about the taint, the hold says so.
+// TestStuckNamesTheGate checks that the hold for stuck workloads names the feature gate if that gate may be disabled.
 func TestStuckNamesTheGate(t *testing.T) {
 	p, c, _ := tainting(t)
 	for _, mayBeOff := range []bool{false, true} {
@@ -140,13 +140,13 @@ func TestStuckNamesTheGate(t *testing.T) {
 			}).Case
 		}
 		if h := stuck.Hold; h.Reason != fencing.ReasonWorkloadsStuck || strings.Contains(h.Message, "NodeOutOfServiceVolumeDetach") != mayBeOff {
-			t.Errorf("the gate may be off: %t; held for %s: %s", mayBeOff, h.Reason, h.Message)
+			t.Errorf("the gate may be off: %t; held for %s: %s; want WorkloadsStuck, naming the gate only if it may be off", mayBeOff, h.Reason, h.Message)
 		}
 	}
 }
 
-// TestToldForAll: while three nodes are silent, their cases are told of together. Of one that is left over
-// people are told alone, a minute later: those of an outage end one after the other (S14).
+// TestToldForAll checks that cases share one alert while three nodes are unresponsive. A remaining case gets its own
+// alert only a minute later, because the cases of an outage close one after another (S14).
 func TestToldForAll(t *testing.T) {
 	p, c := policy(), fencing.Case{}
 	alone := 0.0
@@ -164,10 +164,10 @@ func TestToldForAll(t *testing.T) {
 			alone = now
 		}
 		if want := now < 260; c.Held() && c.Hold.Shared != want {
-			t.Fatalf("second %g: told for all is %t", now, c.Hold.Shared)
+			t.Fatalf("second %g: Hold.Shared = %t, want %t", now, c.Hold.Shared, want)
 		}
 	}
 	if alone != 260 {
-		t.Errorf("people are told of it alone at second %g; held for %q", alone, c.Hold.Reason)
+		t.Errorf("got the case's own alert at second %g, want 260; held for %q", alone, c.Hold.Reason)
 	}
 }

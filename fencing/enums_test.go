@@ -13,14 +13,14 @@ type enum interface {
 	fmt.Stringer
 }
 
-// TestEnums: every value's name leads back to it; any other text is an error and
-// leaves the zero value, which is always the one that permits nothing.
+// TestEnums checks that every value round-trips through its name. Any other text is an error and sets the zero value,
+// which always permits nothing.
 func TestEnums(t *testing.T) {
 	power := make([]fencing.PowerState, 1)
 	for _, e := range []struct {
 		name  string
 		count int
-		// make gives a fresh value with the given number.
+		// make returns a new value with the given number.
 		make func(uint8) enum
 	}{
 		{"PowerState", 6, func(v uint8) enum { p := fencing.PowerState(v); return &p }},
@@ -44,17 +44,17 @@ func TestEnums(t *testing.T) {
 				if m, ok := value.(encoding.TextMarshaler); ok {
 					got, err := m.MarshalText()
 					if err != nil || string(got) != value.String() {
-						t.Errorf("%s marshals as %q, %v", value, got, err)
+						t.Errorf("%s marshals as %q, %v; want its name", value, got, err)
 					}
 				}
 				if err := back.UnmarshalText(text); err != nil || back.String() != value.String() {
-					t.Errorf("%q leads to %s, %v", text, back, err)
+					t.Errorf("%q parses as %s, %v; want a round trip", text, back, err)
 				}
 			}
 			for _, bad := range []string{"off", "OFF", "Off ", " Off", "nonsense", "0", "2", "CaseState(9)", "Powering", "on", "confirm"} {
 				value := e.make(uint8(e.count - 1))
 				if err := value.UnmarshalText([]byte(bad)); err == nil || value.String() != zero {
-					t.Errorf("%q leads to %s, error %v; want %q and an error", bad, value, err, zero)
+					t.Errorf("%q parses as %s, error %v; want %q and an error", bad, value, err, zero)
 				}
 			}
 			beyond := e.make(uint8(e.count))
@@ -69,35 +69,35 @@ func TestEnums(t *testing.T) {
 		})
 	}
 	if power[0] != fencing.Unknown {
-		t.Error("a power state that nobody set is not Unknown")
+		t.Error("the zero PowerState is not Unknown")
 	}
 	if fencing.ActionKind(0).String() != "" || fencing.ActionTaint.String() != "Taint" {
-		t.Error("names of actions")
+		t.Errorf("got the action names %q and %q, want an empty name and Taint", fencing.ActionKind(0), fencing.ActionTaint)
 	}
 }
 
 func TestSaysOff(t *testing.T) {
 	for _, p := range []fencing.PowerState{fencing.Unknown, fencing.On, fencing.PoweringOn, fencing.PoweringOff, fencing.Suspended} {
 		if reading(0, p).SaysOff() {
-			t.Errorf("%s is taken for Off", p)
+			t.Errorf("%s counts as Off", p)
 		}
 		if got, want := p.Transitional(), p == fencing.PoweringOn || p == fencing.PoweringOff; got != want {
-			t.Errorf("%s: transitional %t", p, got)
+			t.Errorf("%s: Transitional() = %t, want %t", p, got, want)
 		}
 	}
 	r := reading(0, fencing.Off)
 	if !r.SaysOff() {
-		t.Error("a clean Off is none")
+		t.Error("a clean Off reading does not count as Off")
 	}
 	for k := fencing.Unreachable; k <= fencing.Failed; k++ {
 		failed := r
 		failed.Failure.Kind = k
 		if failed.SaysOff() || !failed.Failed() {
-			t.Errorf("%s is taken for Off", k)
+			t.Errorf("%s counts as Off", k)
 		}
 	}
 	r.Hints.Conflict = "the chassis is On"
 	if r.SaysOff() {
-		t.Error("a conflict is taken for Off")
+		t.Error("a reading with a conflict counts as Off")
 	}
 }

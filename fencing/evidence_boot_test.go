@@ -19,15 +19,15 @@ func TestStarts(t *testing.T) {
 	for _, k := range []struct {
 		name   string
 		change change
-		second float64 // from which on it is powered off
+		second float64 // when the power-off is due
 	}{
 		{"nothing is known", func(cas, obse) {}, 315},
-		{"its last start took longer", starts(fencing.Starts{Took: 4 * time.Minute}), 375},
-		{"its last start took hours", starts(fencing.Starts{Took: 4 * time.Hour}), 615},
+		{"its last boot took longer", starts(fencing.Starts{Took: 4 * time.Minute}), 375},
+		{"its last boot took hours", starts(fencing.Starts{Took: 4 * time.Hour}), 615},
 		{"the provider has reported a restart before", starts(fencing.Starts{BootID: "boot-1", Reset: at(-500), Tells: true}), 315},
 		{"the kubelet has announced a shutdown", func(c cas, _ obse) { c.ShutdownAt = at(20) }, 620},
-		{"others fell silent with it", func(_ cas, o obse) { o.Cluster.Lately = 2 }, 600},
-		{"as many as may be powered off at once", func(_ cas, o obse) { o.Cluster.Lately = 1 }, 315},
+		{"other nodes failed with it", func(_ cas, o obse) { o.Cluster.Lately = 2 }, 600},
+		{"no more failures than concurrent power-offs", func(_ cas, o obse) { o.Cluster.Lately = 1 }, 315},
 		{"others, and its volumes are detached soon", func(c cas, o obse) { o.Cluster.Lately, c.Detach.At = 2, at(500) }, 380},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -39,18 +39,18 @@ func TestStarts(t *testing.T) {
 				k.change(&c, &o)
 				d := fencing.Decide(p, c, o)
 				if has(d, fencing.ActionPowerOff) != (early == 0) {
-					t.Errorf("%g s before: %s, held for %q", early, d.Case.State, d.Case.Hold.Reason)
+					t.Errorf("%g s early: got %s, held for %q; want a power-off exactly when it is due", early, d.Case.State, d.Case.Hold.Reason)
 				}
 				if got := fencing.Check(p, d.Case, o, fencing.ActionPowerOff); early == 0 && len(got) != 0 {
-					t.Errorf("Check: %v", got)
+					t.Errorf("Check = %v, want no violations", got)
 				}
 			}
 		})
 	}
 }
 
-// TestStartsLearn: only of a provider whose time of the last reset changes with each boot, and never within
-// one, is it known that it tells of restarts.
+// TestStartsLearn checks that a provider is known to report restarts only if its reset time changes with each boot,
+// and never within one.
 func TestStartsLearn(t *testing.T) {
 	type told struct {
 		boot  string
@@ -63,10 +63,10 @@ func TestStartsLearn(t *testing.T) {
 	}{
 		{"one boot", []told{{"1", 10}, {"1", 10}}, false},
 		{"a restart", []told{{"1", 10}, {"2", 20}}, true},
-		{"a restart that it did not tell of", []told{{"1", 10}, {"2", 20}, {"3", 20}}, false},
+		{"an unreported restart", []told{{"1", 10}, {"2", 20}, {"3", 20}}, false},
 		{"a time that changes without a restart", []told{{"1", 10}, {"1", 15}, {"2", 20}}, false},
-		{"and has done so once", []told{{"1", 10}, {"1", 15}, {"2", 20}, {"3", 30}}, false},
-		{"nodes that do not say their boot", []told{{"1", 10}, {"", 20}}, false},
+		{"a time that once changed without a restart", []told{{"1", 10}, {"1", 15}, {"2", 20}, {"3", 30}}, false},
+		{"no boot ID", []told{{"1", 10}, {"", 20}}, false},
 		{"a clock that was never set", []told{{"1", -1e9}, {"2", 20}}, false},
 	} {
 		var s fencing.Starts
@@ -76,7 +76,7 @@ func TestStartsLearn(t *testing.T) {
 			s = s.Learn(at.boot, r)
 		}
 		if s.Tells != k.want {
-			t.Errorf("%s: %+v", k.name, s)
+			t.Errorf("%s: got %+v, want Tells = %t", k.name, s, k.want)
 		}
 	}
 }

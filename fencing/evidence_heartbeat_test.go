@@ -56,7 +56,7 @@ func TestAlive(t *testing.T) {
 		record := fencing.PathRecord{OffSince: at(100), BootID: "boot-1"}
 		node := fencing.NodeFacts{Exists: true, Ready: k.ready, BootID: k.boot}
 		if got := !record.WrongSince(node, leaseAfter(k.renewals...)).IsZero(); got != k.want {
-			t.Errorf("%s: contradicted is %t", k.name, got)
+			t.Errorf("%s: contradicted is %t, want %t", k.name, got, k.want)
 		}
 	}
 }
@@ -68,6 +68,6 @@ func TestSentCatchesUp(t *testing.T) {
 		renewals = append(renewals, renewal{s - 50, s})
 	}
 	if l := leaseAfter(renewals...); l.SeenAt.Sub(l.Sent[0]) > time.Second {
-		t.Errorf("seen at %s, and taken as sent at %s", l.SeenAt, l.Sent[0])
+		t.Errorf("seen at %s and estimated as sent at %s, want at most 1 s apart", l.SeenAt, l.Sent[0])
 	}
 }

@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// inChassis are readings of a machine whose chassis says On.
+// inChassis returns Off readings of a machine whose chassis reports On.
 func inChassis(from, to float64, awake time.Duration) []fencing.Reading {
 	rs := offReadings(from, to)
 	for i := range rs {
@@ -16,8 +16,8 @@ func inChassis(from, to float64, awake time.Duration) []fencing.Reading {
 	return rs
 }
 
-// TestChassisOn: the veto of a chassis that is known to say On for ever ends, and only for a BMC that is known to have
-// looked at its machine. Decide and Check are asked at the exact bound (S2).
+// TestChassisOn checks that a chassis that is known to always report On stops vetoing Off readings, but only once the
+// BMC is known to have sensed the machine's power state. It tests Decide and Check at the exact limits (S2).
 func TestChassisOn(t *testing.T) {
 	on := func(second float64) []fencing.Reading { return []fencing.Reading{reading(second, fencing.On)} }
 	join := func(parts ...[]fencing.Reading) (all []fencing.Reading) {
@@ -43,19 +43,19 @@ func TestChassisOn(t *testing.T) {
 		proof bool
 	}{
 		{"nothing is known of the chassis", false, join(on(15), inChassis(20, 55, time.Hour)), false},
-		{"called on just before", true, join(on(15), inChassis(20, 55, 0)), true},
-		{"called on as long before as a BMC needs to restart", true, join(on(15), inChassis(35.1, 70.1, 0)), false},
-		{"called on a moment less before", true, join(on(15), inChassis(35, 70, 0)), true},
-		{"an answer was lost in between", true, join(on(15), []fencing.Reading{failed}, inChassis(25, 150, 0)), true},
-		{"never called on", true, inChassis(20, 55, 0), false},
-		{"never called on, for ten minutes", true, inChassis(20, 625.1, 0), true},
-		{"never called on, for a moment less", true, inChassis(20, 615.1, 0), false},
-		{"never called on, and read seldom, for ten minutes", true, seldom[:26], true},
-		{"never called on, and read seldom, for a moment less", true, seldom[:25], false},
-		{"running for ten minutes, as it says", true, inChassis(20, 55, 10*time.Minute), true},
-		{"running for less, as it says", true, inChassis(20, 55, 8*time.Minute), false},
-		{"it has restarted since it called the machine on", true, join(on(15), inChassis(20, 40, 0), inChassis(45, 200, time.Second)), false},
-		{"something else speaks against it, too", true, other, false},
+		{"On just before", true, join(on(15), inChassis(20, 55, 0)), true},
+		{"On, then a gap long enough for a BMC restart", true, join(on(15), inChassis(35.1, 70.1, 0)), false},
+		{"On, then a slightly shorter gap", true, join(on(15), inChassis(35, 70, 0)), true},
+		{"a response was lost in between", true, join(on(15), []fencing.Reading{failed}, inChassis(25, 150, 0)), true},
+		{"never On", true, inChassis(20, 55, 0), false},
+		{"never On, and Off for 10 minutes", true, inChassis(20, 625.1, 0), true},
+		{"never On, and Off for slightly less", true, inChassis(20, 615.1, 0), false},
+		{"never On, and sparse readings for 10 minutes", true, seldom[:26], true},
+		{"never On, and sparse readings for slightly less", true, seldom[:25], false},
+		{"a BMC uptime of 10 minutes", true, inChassis(20, 55, 10*time.Minute), true},
+		{"a shorter BMC uptime", true, inChassis(20, 55, 8*time.Minute), false},
+		{"the BMC has restarted since it reported On", true, join(on(15), inChassis(20, 40, 0), inChassis(45, 200, time.Second)), false},
+		{"another conflict as well", true, other, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			p, k, last := policy(), fencing.Case{}, fencing.Observation{}
@@ -68,11 +68,11 @@ func TestChassisOn(t *testing.T) {
 				k = fencing.Decide(p, k, last).Case
 			}
 			if got := k.State == fencing.Tainting; got != c.proof {
-				t.Errorf("Decide: proof %t: %s, %s", got, k.State, k.Verdict.Message)
+				t.Errorf("Decide: got proof %t (%s, %s), want %t", got, k.State, k.Verdict.Message, c.proof)
 			}
 			k.State = fencing.Tainting
 			if got := fencing.Check(p, k, last, fencing.ActionTaint); (len(got) == 0) != c.proof {
-				t.Errorf("Check: %v", got)
+				t.Errorf("Check = %v, want allowed = %t", got, c.proof)
 			}
 		})
 	}

@@ -8,7 +8,7 @@ import (
 	"pgregory.net/rapid"
 )
 
-// Three orders in one dump of a Dell machine (QUIRKS).
+// One UUID in the three byte orders that appear in a single dump of a Dell machine.
 const (
 	dellSystem   = "4c4c4544-0035-3410-8050-c6c04f314733"
 	dellRaw      = "44454c4c-3500-1034-8050-c6c04f314733"
@@ -31,7 +31,7 @@ func TestMatch(t *testing.T) {
 		why       string
 	}{
 		{"nothing expected", id("", "", ""), id(ourUUID, "", ""), false, unproved, "reports no system UUID"},
-		{"nothing given", id(ourUUID, "", ""), id("", "", ""), false, unproved, "reports no identifier"},
+		{"nothing reported", id(ourUUID, "", ""), id("", "", ""), false, unproved, "reports no identifier"},
 		{"nothing in common", id(ourUUID, "", ""), id("", "S1", ""), false, unproved, "reports no identifier"},
 		{"same UUID", id(ourUUID, "", ""), id(ourUUID, "", ""), false, proved, "matches"},
 		{"upper case", id(ourUUID, "", ""), id(strings.ToUpper(ourUUID), "", ""), false, proved, "matches"},
@@ -46,9 +46,9 @@ func TestMatch(t *testing.T) {
 		{"vendor default expected", id(vendor, "", ""), id(ourUUID, "", ""), false, unproved, "vendor default"},
 		{"zeros", id("00000000-0000-0000-0000-000000000000", "", ""), id("00000000-0000-0000-0000-000000000000", "", ""), false, unproved, "vendor default"},
 		{"shared UUID", id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "shared by several Nodes"},
-		{"shared UUID, and another answers", id(ourUUID, "", ""), id(otherUUID, "", ""), true, mismatch, "a different machine"},
-		{"shared UUID, another answers, same serial", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), true, mismatch, "a different machine"},
-		{"shared UUID and nothing given", id(ourUUID, "", ""), id("", "", ""), true, unproved, "shared by several Nodes"},
+		{"shared UUID, and another machine responds", id(ourUUID, "", ""), id(otherUUID, "", ""), true, mismatch, "a different machine"},
+		{"shared UUID, another machine responds, same serial", id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), true, mismatch, "a different machine"},
+		{"shared UUID and nothing reported", id(ourUUID, "", ""), id("", "", ""), true, unproved, "shared by several Nodes"},
 		{"shared UUID, same serial", id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), true, proved, "serial S1 matches"},
 		{"same serial", id("", "S1", ""), id("", " s1 ", ""), false, proved, "matches"},
 		{"another serial", id("", "S1", ""), id("", "S2", ""), false, mismatch, `serial is "S2", but "S1" is expected`},
@@ -65,25 +65,25 @@ func TestMatch(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			match, why := fencing.Expectation{Identity: c.want, SharedUUID: c.shared}.Match(c.got)
 			if match != c.match || !strings.Contains(why, c.why) {
-				t.Errorf("%s: %s; want %s with %q", match, why, c.match, c.why)
+				t.Errorf("got %s: %s; want %s with %q", match, why, c.match, c.why)
 			}
 		})
 	}
 }
 
-// TestSharedInstanceID: two Nodes that name one machine may be a kubelet's claim on
-// another node's. Another machine is still another one.
+// TestSharedInstanceID checks that an instance ID that two Nodes share proves nothing, because a kubelet may have
+// claimed another node's machine. A different ID is still a mismatch.
 func TestSharedInstanceID(t *testing.T) {
 	want := fencing.Expectation{Identity: fencing.Identity{InstanceID: "i-1"}, SharedInstanceID: true}
 	if match, why := want.Match(fencing.Identity{InstanceID: "i-1"}); match != fencing.IdentityUnproved || !strings.Contains(why, "shared by several Nodes") {
-		t.Errorf("%s: %s", match, why)
+		t.Errorf("got %s: %s; want unproved because the ID is shared", match, why)
 	}
 	if match, why := want.Match(fencing.Identity{InstanceID: "i-2"}); match != fencing.IdentityMismatch {
-		t.Errorf("%s: %s", match, why)
+		t.Errorf("got %s: %s; want a mismatch", match, why)
 	}
 	want.Learned = want.Identity
 	if match, why := want.Match(fencing.Identity{InstanceID: "i-1"}); match != fencing.IdentityUnproved {
-		t.Errorf("by what was learned: %s: %s", match, why)
+		t.Errorf("with a learned identity: got %s: %s; want unproved", match, why)
 	}
 }
 
@@ -112,10 +112,10 @@ func TestUsableUUID(t *testing.T) {
 		"4c4c4544-0035-3410-8050 c6c04f314733": false,
 	} {
 		if got := fencing.UsableUUID(s); got != want {
-			t.Errorf("UsableUUID(%q) = %t", s, got)
+			t.Errorf("UsableUUID(%q) = %t, want %t", s, got, want)
 		}
 		if key := fencing.UUIDKey(s); (key != "") != want {
-			t.Errorf("UUIDKey(%q) = %q", s, key)
+			t.Errorf("UUIDKey(%q) = %q, want a key: %t", s, key, want)
 		}
 	}
 }
@@ -127,13 +127,13 @@ func TestUsableSerial(t *testing.T) {
 		"Not Specified": false, "System Serial Number": false, "0123456789": false, "Chassis Serial Number": false, " none ": false,
 	} {
 		if got := fencing.UsableSerial(s); got != want {
-			t.Errorf("UsableSerial(%q) = %t", s, got)
+			t.Errorf("UsableSerial(%q) = %t, want %t", s, got, want)
 		}
 	}
 }
 
-// TestUUIDOrders: whatever two orders two sources use, it is one machine, and the
-// index of Nodes by UUID finds it (S3: shared UUIDs must be seen to be shared).
+// TestUUIDOrders checks that all byte orders of a UUID match and have the same index key, so that shared UUIDs are
+// detected (S3).
 func TestUUIDOrders(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		u := rapid.SliceOfN(rapid.Byte(), 16, 16).Draw(t, "uuid")
@@ -146,7 +146,7 @@ func TestUUIDOrders(t *testing.T) {
 			}
 		}
 		if !fencing.SameUUID(printed(a), printed(b)) {
-			t.Fatalf("%s and %s are the same in another order", printed(a), printed(b))
+			t.Fatalf("SameUUID(%s, %s) = false, want true", printed(a), printed(b))
 		}
 		if fencing.UUIDKey(printed(a)) != fencing.UUIDKey(printed(b)) {
 			t.Fatalf("%s and %s have different keys", printed(a), printed(b))
@@ -185,8 +185,8 @@ func id(uuid, serial, instance string) fencing.Identity {
 
 const vendorUUID = "03000200-0400-0500-0006-000700080009"
 
-// TestMatchLearned: what a machine told while it was proved stands beside what the
-// Node says, and neither outweighs the other's doubt.
+// TestMatchLearned checks that a reading is compared with both the learned identity and the Node's. A mismatch with
+// either one prevails.
 func TestMatchLearned(t *testing.T) {
 	const (
 		proved, unproved, mismatch = fencing.IdentityProved, fencing.IdentityUnproved, fencing.IdentityMismatch
@@ -199,24 +199,24 @@ func TestMatchLearned(t *testing.T) {
 		match              fencing.IdentityMatch
 		why                string
 	}{
-		{"all as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), false, proved, "UUID"},
-		{"only the serial is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S1", ""), false, proved, "serial S1 matches, according to " + then},
-		{"only the instance is told now", id(ourUUID, "", ""), id("", "", "i-1"), id("", "", "i-1"), false, proved, then},
+		{"unchanged", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), false, proved, "UUID"},
+		{"only the serial is reported now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S1", ""), false, proved, "serial S1 matches, according to " + then},
+		{"only the instance is reported now", id(ourUUID, "", ""), id("", "", "i-1"), id("", "", "i-1"), false, proved, then},
 		{"the Node has lost its UUID", id("", "", ""), id(ourUUID, "S1", ""), id(dellReversed, "S2", ""), false, mismatch, then},
 		{"the Node has lost its UUID, and the machine is the same", id("", "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), false, proved, then},
 		{"another board, which the Node runs on", id(otherUUID, "", ""), id(ourUUID, "", ""), id(otherUUID, "", ""), false, mismatch, then},
 		{"same UUID, another serial", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S2", ""), false, mismatch, `serial is "S2", but "S1" is expected`},
 		{"another serial and nothing else", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "S2", ""), false, mismatch, then},
 		{"another UUID, the serial as it was", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(otherUUID, "S1", ""), false, mismatch, "a different machine"},
-		{"nothing is told now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "", ""), false, unproved, "reports no identifier"},
+		{"nothing is reported now", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id("", "", ""), false, unproved, "reports no identifier"},
 		{"another Node has the UUID now", id(ourUUID, "", ""), id(ourUUID, "", ""), id(ourUUID, "", ""), true, unproved, "shared by several Nodes"},
 		{"another Node has the UUID now, the serial is known", id(ourUUID, "", ""), id(ourUUID, "S1", ""), id(ourUUID, "S1", ""), true, proved, then},
-		{"a filler that somebody wrote there", id("", "", ""), id(vendorUUID, "None", ""), id(vendorUUID, "None", ""), false, unproved, "reports no system UUID"},
+		{"placeholders stored as the learned identity", id("", "", ""), id(vendorUUID, "None", ""), id(vendorUUID, "None", ""), false, unproved, "reports no system UUID"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			match, why := fencing.Expectation{Identity: c.node, SharedUUID: c.shared, Learned: c.learned}.Match(c.got)
 			if match != c.match || !strings.Contains(why, c.why) {
-				t.Errorf("%s: %s; want %s with %q", match, why, c.match, c.why)
+				t.Errorf("got %s: %s; want %s with %q", match, why, c.match, c.why)
 			}
 		})
 	}
@@ -244,24 +244,24 @@ func TestLearn(t *testing.T) {
 		want fencing.Identity
 	}{
 		{"everything", node, of(full), full},
-		{"it starts", node, of(full, func(r *fencing.Reading) { r.Power = fencing.PoweringOn }), full},
+		{"powering on", node, of(full, func(r *fencing.Reading) { r.Power = fencing.PoweringOn }), full},
 		{"white space", node, of(id(ourUUID, " S1 ", "")), id(ourUUID, "S1", "")},
 		{"another machine", node, of(id(otherUUID, "S1", "")), id("", "", "")},
 		{"not proved", node, of(id("", "S1", "")), id("", "", "")},
 		{"fillers", node, of(id(ourUUID, "Default string", "none")), id(ourUUID, "", "")},
-		{"endless", node, of(id(ourUUID, strings.Repeat("S1", fencing.MaxLearned), "")), id(ourUUID, "", "")},
+		{"an overlong serial", node, of(id(ourUUID, strings.Repeat("S1", fencing.MaxLearned), "")), id(ourUUID, "", "")},
 		{"a shared UUID, proved by the serial", with(node, func(x *fencing.Expectation) { x.SharedUUID, x.Serial = true, "S1" }), of(full), id("", "S1", "i-1")},
 		{"a vendor's UUID, proved by the serial", fencing.Expectation{Identity: id(vendorUUID, "S1", "")}, of(id(vendorUUID, "S1", "")), id("", "S1", "")},
 		{"more than before", with(node, func(x *fencing.Expectation) { x.Learned = id(ourUUID, "", "") }), of(full), full},
-		{"another than before", with(node, func(x *fencing.Expectation) { x.Learned = id("", "S1", "") }), of(id(ourUUID, "S2", "i-2")), id("", "", "")},
-		{"what was learned teaches nothing further", with(node, func(x *fencing.Expectation) { x.Learned = id("", "S1", "") }), of(id("", "S1", "i-1")), id("", "", "")},
+		{"different from before", with(node, func(x *fencing.Expectation) { x.Learned = id("", "S1", "") }), of(id(ourUUID, "S2", "i-2")), id("", "", "")},
+		{"proved only by the learned identity", with(node, func(x *fencing.Expectation) { x.Learned = id("", "S1", "") }), of(id("", "S1", "i-1")), id("", "", "")},
 		{"it reads off", node, of(full, func(r *fencing.Reading) { r.Power = fencing.Off }), id("", "", "")},
-		{"witnesses disagree", node, of(full, func(r *fencing.Reading) { r.Hints.Conflict = "the chassis is Off" }), id("", "", "")},
+		{"a chassis conflict", node, of(full, func(r *fencing.Reading) { r.Hints.Conflict = "the chassis is Off" }), id("", "", "")},
 		{"it failed", node, of(full, func(r *fencing.Reading) { r.Failure.Kind = fencing.Busy }), id("", "", "")},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			if got := c.x.Learn(c.r); got != c.want {
-				t.Errorf("%+v, want %+v", got, c.want)
+				t.Errorf("got %+v, want %+v", got, c.want)
 			}
 		})
 	}

@@ -8,10 +8,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestWitnesses: what the way to a machine says of others decides whether its Off proves anything, for
-// Decide and for Check (S6). The proof goes from second 15 to 50.
+// TestWitnesses checks that a management path's readings of other machines determine whether its Off is a proof, in
+// Decide and in Check (S6). The Off readings run from second 15 to 50.
 func TestWitnesses(t *testing.T) {
-	const long = 34 * time.Second // for a proof that is longer than BMCs need to wake up
+	const long = 34 * time.Second // a long proof window that the readings satisfy
 	dark := fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 3, NotReady: 3}}
 	for _, k := range []struct {
 		name   string
@@ -20,24 +20,24 @@ func TestWitnesses(t *testing.T) {
 		hold   time.Duration
 		want   bool
 	}{
-		{name: "no other is called off", n: fencing.Neighbours{Living: 3}, want: true},
-		{name: "one that lives is called on", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), On: 1}, want: true},
-		{name: "that was before the proof began", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(15), On: 3}, hold: long},
-		{name: "nobody was asked", n: fencing.Neighbours{Off: 1, Living: 3}, hold: long},
-		{name: "nobody answers", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}},
-		{name: "nobody answers for long", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}, hold: long, want: true},
-		{name: "the only one is called off, and may just have died", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Pending: 1}, hold: long},
-		{name: "the only one is called off, and runs", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Lying: 1}, hold: long},
-		{name: "one of several is called off, and runs", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), Lying: 1, On: 2}, want: true},
-		{name: "two are called off, and run", n: fencing.Neighbours{Off: 1, Living: 9, AskedAt: at(20), Lying: 2, On: 7}, hold: long},
-		{name: "nobody lives", n: fencing.Neighbours{Off: 3}},
-		{name: "nobody lives, for long", n: fencing.Neighbours{Off: 3}, hold: long, want: true},
-		{name: "nobody lives, and one server speaks for all", n: fencing.Neighbours{Off: 3, Server: true}, hold: long},
-		{name: "one server speaks for all, and not of those that live", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20)}, hold: long},
-		{name: "one server speaks for all, and calls one on", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20), On: 1}, want: true},
-		{name: "the whole domain is silent", domain: dark},
-		{name: "the whole domain is silent, for long", domain: dark, hold: long, want: true},
-		{name: "one elsewhere is called on", n: fencing.Neighbours{Off: 2, Living: 3, AskedAt: at(20), On: 3}, domain: dark},
+		{name: "no other machine reads Off", n: fencing.Neighbours{Living: 3}, want: true},
+		{name: "a reference machine reads On", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), On: 1}, want: true},
+		{name: "the references were read before the proof began", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(15), On: 3}, hold: long},
+		{name: "no reference was queried", n: fencing.Neighbours{Off: 1, Living: 3}, hold: long},
+		{name: "no reference responds", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}},
+		{name: "no reference responds, with the long window", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20)}, hold: long, want: true},
+		{name: "the only reference reads Off, and may just have failed", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Pending: 1}, hold: long},
+		{name: "the only reference reads Off, but is running", n: fencing.Neighbours{Off: 1, Living: 1, AskedAt: at(20), Lying: 1}, hold: long},
+		{name: "one of several references reads Off, but is running", n: fencing.Neighbours{Off: 1, Living: 3, AskedAt: at(20), Lying: 1, On: 2}, want: true},
+		{name: "two references read Off, but are running", n: fencing.Neighbours{Off: 1, Living: 9, AskedAt: at(20), Lying: 2, On: 7}, hold: long},
+		{name: "no reference exists", n: fencing.Neighbours{Off: 3}},
+		{name: "no reference exists, with the long window", n: fencing.Neighbours{Off: 3}, hold: long, want: true},
+		{name: "a shared server without references", n: fencing.Neighbours{Off: 3, Server: true}, hold: long},
+		{name: "a shared server reports nothing about the references", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20)}, hold: long},
+		{name: "a shared server reports a reference as on", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20), On: 1}, want: true},
+		{name: "the whole domain is unresponsive", domain: dark},
+		{name: "the whole domain is unresponsive, with the long window", domain: dark, hold: long, want: true},
+		{name: "a reference in another domain reads On", n: fencing.Neighbours{Off: 2, Living: 3, AskedAt: at(20), On: 3}, domain: dark},
 		{name: "the only node of a domain", domain: fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 1, NotReady: 1}}, want: true},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -47,28 +47,28 @@ func TestWitnesses(t *testing.T) {
 			}
 			o.Sources[0].Neighbours, o.Cluster.Domain = k.n, k.domain
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); (len(got) == 0) != k.want || !k.want && got[0].Rule != "S6" {
-				t.Errorf("Check: %v", got)
+				t.Errorf("Check = %v, want allowed = %t and no rule before S6", got, k.want)
 			}
 			r := reading(50, fencing.Off)
 			o.Now, o.Sources[0].Reading = r.AnsweredAt, &r
 			if d := fencing.Decide(p, proven(t, p), o); has(d, fencing.ActionTaint) != k.want {
-				t.Errorf("%s: %s", d.Case.State, d.Case.Verdict.Message)
+				t.Errorf("Decide: got %s (%s), want taint %t", d.Case.State, d.Case.Verdict.Message, k.want)
 			}
 		})
 	}
 }
 
-// TestOwnPowerOffNeedsNoWitness: that the machine went off when it was told to is proof that its BMC
-// speaks of it.
+// TestOwnPowerOffNeedsNoWitness checks that no reference machine is needed after nodefence's own power-off. The change
+// to Off shows that the BMC reports on this machine.
 func TestOwnPowerOffNeedsNoWitness(t *testing.T) {
 	p, c, o := fenced(t)
 	o.Sources[0].Neighbours = fencing.Neighbours{Off: 3, Server: true}
 	o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 3, NotReady: 3}}
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
-		t.Errorf("Check: %v", got)
+		t.Errorf("Check = %v, want no violations", got)
 	}
 	if d := fencing.Decide(p, c, o); !has(d, fencing.ActionTaint) {
-		t.Errorf("%s: %s", d.Case.State, d.Case.Verdict.Message)
+		t.Errorf("Decide: got %s (%s), want a taint", d.Case.State, d.Case.Verdict.Message)
 	}
 }
 
@@ -86,9 +86,9 @@ func TestPathRecordWithoutSent(t *testing.T) {
 		want    time.Time
 	}{
 		{"on", []fencing.Reading{reading(10, fencing.On)}, 40, "boot-1", time.Time{}},
-		{"off, and its kubelet speaks", []fencing.Reading{off}, 40, "boot-1", off.AnsweredAt},
-		{"since it was first called off", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-1", off.AnsweredAt},
-		{"off, and the last renewal was on its way", []fencing.Reading{off}, 15, "boot-1", time.Time{}},
+		{"off, and the kubelet sends heartbeats", []fencing.Reading{off}, 40, "boot-1", off.AnsweredAt},
+		{"counted from the first Off", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-1", off.AnsweredAt},
+		{"off, and the last renewal was in flight", []fencing.Reading{off}, 15, "boot-1", time.Time{}},
 		{"off, and started again", []fencing.Reading{off}, 40, "boot-2", time.Time{}},
 		{"known to be wrong, and started again", []fencing.Reading{off, reading(30, fencing.Off)}, 40, "boot-2", off.AnsweredAt},
 		{"on again", []fencing.Reading{off, reading(30, fencing.On)}, 40, "boot-1", time.Time{}},
@@ -105,13 +105,13 @@ func TestPathRecordWithoutSent(t *testing.T) {
 		}
 		o.Node.BootID, o.Lease.SeenAt = k.boot, at(k.renewed)
 		if got := h.WrongSince(o.Node, o.Lease); !got.Equal(k.want) {
-			t.Errorf("%s: wrong since %s", k.name, got)
+			t.Errorf("%s: WrongSince() = %s, want %s", k.name, got, k.want)
 		}
 	}
 }
 
-// TestDarkDomainAsksAll: where nobody is left to bear witness, whoever else can say something about the
-// machine is asked, too, and not only once the first provider fails.
+// TestDarkDomainAsksAll checks that if a whole failure domain is unresponsive, every provider is queried without
+// waiting for the first to fail.
 func TestDarkDomainAsksAll(t *testing.T) {
 	for nodes, want := range map[int]bool{3: true, 4: false} {
 		d := decide(policy(), proven(t, policy()), 45.5, func(o *fencing.Observation) {
@@ -119,7 +119,7 @@ func TestDarkDomainAsksAll(t *testing.T) {
 			o.Sources = append(o.Sources, fencing.Source{Provider: "hv", Expected: o.Sources[0].Expected})
 		})
 		if got := slices.Contains(d.Actions, fencing.Action{Kind: fencing.ActionRead, Provider: "hv"}); got != want {
-			t.Errorf("3 of %d nodes are silent: asked %t", nodes, got)
+			t.Errorf("3 of %d nodes are unresponsive: got a read of the second provider: %t, want %t", nodes, got, want)
 		}
 	}
 }

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestProof starts from a stream of readings and observations that proves Off, and
-// changes one thing: each must keep the machine from being called off (S1 to S4).
+// TestProof starts from readings and observations that prove Off, changes one thing, and checks whether they are still
+// a proof (S1 to S4).
 func TestProof(t *testing.T) {
 	type stream struct {
 		p    fencing.Policy
@@ -21,16 +21,16 @@ func TestProof(t *testing.T) {
 		change func(*stream)
 		proof  bool
 	}{
-		{"as it is", func(*stream) {}, true},
+		{"unchanged", func(*stream) {}, true},
 		{"S1: a reading too few", func(s *stream) { s.p.Readings = 9 }, false},
 		{"S1: just enough readings", func(s *stream) { s.p.Readings = 8 }, true},
-		{"S1: a hold longer than the span", func(s *stream) { s.p.Hold = 35 * time.Second }, false},
-		{"S1: a hold as long as the span", func(s *stream) { s.p.Hold = 35*time.Second - 100*time.Millisecond }, true},
-		{"S1: the span counts from the first answer to the last question", func(s *stream) {
+		{"S1: a proof window longer than the span", func(s *stream) { s.p.Hold = 35 * time.Second }, false},
+		{"S1: a proof window as long as the span", func(s *stream) { s.p.Hold = 35*time.Second - 100*time.Millisecond }, true},
+		{"S1: the span counts from the first response to the last request", func(s *stream) {
 			s.p.Hold = 35*time.Second - 100*time.Millisecond
 			s.rs[0].AnsweredAt = s.rs[0].AnsweredAt.Add(time.Millisecond)
 		}, false},
-		{"S1: the newest reading is stale when its answer comes", func(s *stream) {
+		{"S1: the newest reading is stale on arrival", func(s *stream) {
 			s.rs[7].AnsweredAt = s.rs[7].AskedAt.Add(s.p.Freshness + 1)
 		}, false},
 		{"S1: the newest reading is as old as allowed", func(s *stream) { s.rs[7].AnsweredAt = s.rs[7].AskedAt.Add(s.p.Freshness) }, true},
@@ -55,7 +55,7 @@ func TestProof(t *testing.T) {
 		{"S2: PoweringOn in between", func(s *stream) { s.rs[4].Power = fencing.PoweringOn }, false},
 		{"S12: suspended in between", func(s *stream) { s.rs[4].Power = fencing.Suspended }, false},
 		{"S2: a failure in between", func(s *stream) { s.rs[4].Failure = fencing.Failure{Kind: fencing.TimedOut} }, false},
-		{"S2: a failure that says Off all the same", func(s *stream) { s.rs[7].Failure = fencing.Failure{Kind: fencing.Busy} }, false},
+		{"S2: a failed reading with the state Off", func(s *stream) { s.rs[7].Failure = fencing.Failure{Kind: fencing.Busy} }, false},
 		{"S2: a conflict in between", func(s *stream) { s.rs[4].Hints.Conflict = "the chassis is On" }, false},
 		{"S2: reset in between", func(s *stream) { s.rs[4].Hints.LastReset = at(30) }, false},
 		{"S2: reset once, seen by all later ones", func(s *stream) {
@@ -81,7 +81,7 @@ func TestProof(t *testing.T) {
 				s.rs[i].Identity = fencing.Identity{}
 			}
 		}, true},
-		{"S3: unproved, and not even the same", func(s *stream) {
+		{"S3: an unproved identity that changes", func(s *stream) {
 			s.p.AllowUnproved = true
 			for i := range s.rs {
 				s.rs[i].Identity = fencing.Identity{Serial: "S" + string(rune('0'+i/4))}
@@ -104,19 +104,19 @@ func TestProof(t *testing.T) {
 				}
 			}
 		}, false},
-		{"S4: the Lease is renewed at last", func(s *stream) {
+		{"S4: the Lease is renewed during the last reading", func(s *stream) {
 			s.seen = func(i int, o *fencing.Observation) {
 				if i == 7 {
 					o.Lease.RenewedAt, o.Lease.SeenAt = at(50.05), at(50.05)
 				}
 			}
 		}, false},
-		{"S4: the first renewal seen may be younger than the first reading", func(s *stream) {
+		{"S4: the first renewal seen may be newer than the first reading", func(s *stream) {
 			s.p.Hold = 32 * time.Second
 			s.seen = func(_ int, o *fencing.Observation) { o.Lease.SeenAt = at(15.2) }
 		}, false},
-		{"a time that lies before its question", func(s *stream) { s.rs[0].AnsweredAt, s.p.Hold = time.Time{}, 32*time.Second }, false},
-		{"no time of asking", func(s *stream) {
+		{"a response dated before its request", func(s *stream) { s.rs[0].AnsweredAt, s.p.Hold = time.Time{}, 32*time.Second }, false},
+		{"no request time", func(s *stream) {
 			s.p.Readings = 2
 			s.rs = s.rs[:2]
 			s.rs[0].AskedAt, s.rs[0].AnsweredAt = time.Time{}, time.Time{}
@@ -140,13 +140,13 @@ func TestProof(t *testing.T) {
 				kase = d.Case
 			}
 			if got := kase.Verdict.Kind == fencing.VerdictOff; got != c.proof || has(d, fencing.ActionTaint) != c.proof {
-				t.Errorf("proof %t: %s: %s; state %s", got, kase.Verdict.Reason, kase.Verdict.Message, kase.State)
+				t.Errorf("got proof %t (%s: %s) in state %s, want proof and taint %t", got, kase.Verdict.Reason, kase.Verdict.Message, kase.State, c.proof)
 			}
 		})
 	}
 }
 
-// TestOldReadings: what comes twice, or late, is not taken in.
+// TestOldReadings checks that duplicate and out-of-order readings are ignored.
 func TestOldReadings(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, offReadings(15, 25)...)
@@ -155,12 +155,12 @@ func TestOldReadings(t *testing.T) {
 		again = decide(p, again, 26, func(o *fencing.Observation) { o.Sources[0].Reading = &r }).Case
 	}
 	if len(again.Witnesses[0].Readings) != 3 || again.Witnesses[0].Streak.Count != 3 {
-		t.Errorf("%d readings, streak %d", len(again.Witnesses[0].Readings), again.Witnesses[0].Streak.Count)
+		t.Errorf("got %d readings and a streak of %d, want 3 and 3", len(again.Witnesses[0].Readings), again.Witnesses[0].Streak.Count)
 	}
 }
 
-// TestHoldAfterPowerOff: the short hold is for the Off that our own power-off
-// brought about, and for no other (S1, S5).
+// TestHoldAfterPowerOff checks that the short proof window applies only to an Off that nodefence's own power-off
+// caused (S1, S5).
 func TestHoldAfterPowerOff(t *testing.T) {
 	off := offReadings
 	for _, c := range []struct {
@@ -169,12 +169,12 @@ func TestHoldAfterPowerOff(t *testing.T) {
 		rs      []fencing.Reading
 		proof   bool
 	}{
-		{"Off at once", fencing.NoFailure, off(116, 131), true},
-		{"Off, too short even for that", fencing.NoFailure, off(116, 121), false},
-		{"Off as late as a power-off may show", fencing.NoFailure, off(140, 155), true},
-		{"Off later than a power-off may show", fencing.NoFailure, off(142, 157), false},
-		{"Off later, with the full hold", fencing.NoFailure, off(142, 177), true},
-		{"refused, and Off all the same", fencing.Forbidden, off(116, 131), false},
+		{"Off immediately", fencing.NoFailure, off(116, 131), true},
+		{"Off for less than the short window", fencing.NoFailure, off(116, 121), false},
+		{"Off just within PowerOffRetry", fencing.NoFailure, off(140, 155), true},
+		{"Off after PowerOffRetry", fencing.NoFailure, off(142, 157), false},
+		{"Off later, for the full window", fencing.NoFailure, off(142, 177), true},
+		{"Off after a refused power-off", fencing.Forbidden, off(116, 131), false},
 		{"begun before the command ended", fencing.NoFailure, append([]fencing.Reading{reading(110.5, fencing.Off)}, off(115, 120)...), false},
 		{"Off, and after a gap Off again", fencing.NoFailure, append([]fencing.Reading{reading(116, fencing.Off)}, off(127, 140)...), false},
 		{"Off of an unknown machine, and then Off", fencing.NoFailure, append([]fencing.Reading{nameless(116, fencing.Off)}, off(121, 136)...), false},
@@ -194,47 +194,47 @@ func TestHoldAfterPowerOff(t *testing.T) {
 			}).Case
 			k = feed(p, k, c.rs...)
 			if got := k.State == fencing.Tainting; got != c.proof {
-				t.Errorf("proof %t: %s, %s", got, k.State, k.Verdict.Message)
+				t.Errorf("got proof %t (%s, %s), want %t", got, k.State, k.Verdict.Message, c.proof)
 			}
 		})
 	}
 }
 
-// nameless is a reading without an identity.
+// nameless returns a reading without an identity.
 func nameless(second float64, power fencing.PowerState) fencing.Reading {
 	r := reading(second, power)
 	r.Identity = fencing.Identity{}
 	return r
 }
 
-// TestClockSetBack: a controller whose clock is behind the last one's neither
-// believes what lies in its future nor waits for it.
+// TestClockSetBack checks that a leader whose clock is behind its predecessor's neither trusts nor waits for
+// timestamps in the future.
 func TestClockSetBack(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, reading(3600, fencing.On), reading(3605, fencing.On))
 	c.Hold = fencing.Hold{Reason: fencing.ReasonPoweredOn, Since: at(3600), AlertedAt: at(3600)}
 	d := decide(p, c, 60, nil)
 	if !has(d, fencing.ActionRead) {
-		t.Error("the machine is not read before the old clock's time comes")
+		t.Error("got no read, want one without waiting for the previous leader's clock")
 	}
 	if d.Case.Verdict.Kind != fencing.Unverifiable || len(d.Case.Witnesses[0].Readings) != 0 {
-		t.Errorf("%s from %d readings", d.Case.Verdict.Kind, len(d.Case.Witnesses[0].Readings))
+		t.Errorf("got %s from %d readings, want Unverifiable from none", d.Case.Verdict.Kind, len(d.Case.Witnesses[0].Readings))
 	}
 	if d.NextAt.After(at(60).Add(p.AlertEvery)) {
-		t.Errorf("next look at %s", d.NextAt)
+		t.Errorf("got NextAt %s, want it within AlertEvery", d.NextAt)
 	}
 	c = feed(p, d.Case, offReadings(65, 100)...)
 	wantState(t, c, fencing.Tainting)
 
 	_, stored, o := tainting(t)
-	o.Now = at(40) // in the midst of the proof
+	o.Now = at(40) // in the middle of the proof
 	d = fencing.Decide(p, stored, o)
 	if has(d, fencing.ActionTaint) || d.Case.Witnesses[0].Streak.Count != 0 {
 		t.Errorf("a proof from the future is used: %s", d.Case.Verdict.Message)
 	}
 }
 
-// TestReadingIsBounded: whatever a device sends, a case stays small.
+// TestReadingIsBounded checks that long text from a device is truncated, so that the case stays small.
 func TestReadingIsBounded(t *testing.T) {
 	r := reading(15, fencing.Off)
 	long := strings.Repeat("é", 100_000)
@@ -243,7 +243,7 @@ func TestReadingIsBounded(t *testing.T) {
 	e, _ := c.Newest()
 	for _, s := range []string{e.Raw, e.Failure.Message, e.Hints.Conflict} {
 		if len(s) > fencing.MaxRawLength || len(s) < fencing.MaxRawLength-4 || strings.ContainsRune(s, '\uFFFD') {
-			t.Errorf("%d bytes are kept", len(s))
+			t.Errorf("got %d bytes, want valid UTF-8 truncated to %d", len(s), fencing.MaxRawLength)
 		}
 	}
 }

@@ -157,6 +157,6 @@ func TestStandbyReadingsDoNotActWhileOpening(t *testing.T) {
 	d := fencing.Decide(policy(), fencing.Case{}, k.o)
 	wantState(t, d.Case, fencing.Suspected)
 	if d.NextAt.After(at(141.1)) {
-		t.Errorf("the next decision is at %s", d.NextAt)
+		t.Errorf("the next decision is at %s, want it by second 141.1", d.NextAt)
 	}
 }

@@ -45,7 +45,7 @@ func TestExplainDurations(t *testing.T) {
 		explainEach(t, string(text), func(_ fencing.Case, findings []fencing.RuleFinding) {
 			for _, f := range findings {
 				if strings.Contains(f.Evidence, " -") && negative.MatchString(f.Evidence) {
-					t.Fatalf("%s: %s: %s", path, f.Rule, f.Evidence)
+					t.Fatalf("%s: %s is explained with a negative duration: %s", path, f.Rule, f.Evidence)
 				}
 			}
 		})

@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestDomainLimit: one node of a domain may always fail, and all of it at once only
-// where the budget says so in as many words.
+// TestDomainLimit checks that one node of a domain may always fail, and that all of them may fail only with a limit of
+// 100%.
 func TestDomainLimit(t *testing.T) {
 	percent := func(n int) fencing.DomainBudget {
 		return fencing.DomainBudget{MaxUnhealthy: n, MaxUnhealthyPercent: true}
@@ -23,13 +23,13 @@ func TestDomainLimit(t *testing.T) {
 		{number(3), 10, 3}, {number(3), 3, 2}, {number(100), 10, 9}, {number(9), 1, 1},
 	} {
 		if got := k.budget.Limit(k.total); got != k.want {
-			t.Errorf("%+v of %d nodes: %d, want %d", k.budget, k.total, got, k.want)
+			t.Errorf("%+v of %d nodes: got the limit %d, want %d", k.budget, k.total, got, k.want)
 		}
 	}
 }
 
-// TestDomainsInDecisions: what holds the node of a domain holds no other node, and
-// Check sees the same storms as Decide.
+// TestDomainsInDecisions checks that a domain's limits apply only to its own nodes, and that Check and Decide agree on
+// storms.
 func TestDomainsInDecisions(t *testing.T) {
 	p := policy()
 	p.Mode, p.Budget.MaxConcurrent = fencing.Fence, 2
@@ -39,7 +39,7 @@ func TestDomainsInDecisions(t *testing.T) {
 		per    fencing.DomainBudget
 		want   fencing.Reason
 	}{
-		{"as many silent as may be", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 2}}, p.Budget.PerDomain, ""},
+		{"unresponsive nodes at the limit", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 2}}, p.Budget.PerDomain, ""},
 		{"one more", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 3}}, p.Budget.PerDomain, fencing.ReasonStorm},
 		{"the only one", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 1, NotReady: 1}}, p.Budget.PerDomain, ""},
 		{"all, within a number", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 2, NotReady: 2}}, fencing.DomainBudget{Label: "l", MaxUnhealthy: 5}, fencing.ReasonStorm},
@@ -47,7 +47,7 @@ func TestDomainsInDecisions(t *testing.T) {
 		{"no domain", fencing.DomainFacts{Counts: fencing.Counts{Nodes: 2, NotReady: 2, InAction: 1}}, fencing.DomainBudget{Label: "l", MaxConcurrent: 1, MaxUnhealthy: 1}, ""},
 		{"one being fenced", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 2, Fenced: 1}}, p.Budget.PerDomain, fencing.ReasonBudget},
 		{"as many in action as in the cluster", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 1, InAction: 1}}, p.Budget.PerDomain, ""},
-		{"as many in action as may be", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 1, InAction: 1}},
+		{"concurrent actions at the limit", fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 4, NotReady: 1, InAction: 1}},
 			fencing.DomainBudget{Label: "l", MaxConcurrent: 1, MaxUnhealthy: 3}, fencing.ReasonBudget},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -56,12 +56,12 @@ func TestDomainsInDecisions(t *testing.T) {
 			_, c := hung()
 			d := nowOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.InAction, o.Cluster.Domain = 1, k.domain })
 			if d.Case.Hold.Reason != k.want || has(d, fencing.ActionPowerOff) != (k.want == "") {
-				t.Errorf("held for %q: %s", d.Case.Hold.Reason, d.Case.Hold.Message)
+				t.Errorf("held for %q: %s; want the hold %q, and a power-off only without a hold", d.Case.Hold.Reason, d.Case.Hold.Message, k.want)
 			}
 			p, c, o := poweringOff(t)
 			p.Budget.PerDomain, o.Cluster.Domain = k.per, k.domain
 			if got := fencing.Check(p, c, o, fencing.ActionPowerOff); (len(got) > 0) != (k.want == fencing.ReasonStorm) {
-				t.Errorf("Check: %v", got)
+				t.Errorf("Check = %v, want a violation only in a storm", got)
 			}
 		})
 	}
@@ -92,8 +92,8 @@ func TestCheckCountsOwnPowerOffs(t *testing.T) {
 	}
 }
 
-// TestWhoGoesFirst: with one free place, the case acts only when nobody who waits for
-// the same place is hit harder (S6).
+// TestWhoGoesFirst checks that a case takes the last budget slot only if no case with a greater impact is waiting for
+// it (S6).
 func TestWhoGoesFirst(t *testing.T) {
 	type waiting = fencing.Waiting
 	// This case has two volumes, one StatefulSet and a full budget, and was opened at
@@ -101,37 +101,37 @@ func TestWhoGoesFirst(t *testing.T) {
 	for _, k := range []struct {
 		name  string
 		other waiting
-		first bool // the other
+		first bool // whether the other case goes first
 	}{
 		{"more pods stuck", waiting{Terminating: 1}, true},
 		{"more StatefulSets", waiting{StatefulSets: 2}, true},
 		{"as many, more volumes", waiting{StatefulSets: 1, Volumes: 3}, true},
 		{"as many, fewer volumes", waiting{StatefulSets: 1, Volumes: 1, FullBudgets: 9}, false},
 		{"as many, more full budgets", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 2}, true},
-		{"hit alike, silent for longer", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(10)}, true},
-		{"hit alike, silent later", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(20)}, false},
-		{"hit less", waiting{Volumes: 9}, false},
-		{"hit harder, without a place in its own domain", waiting{Terminating: 9, Domain: "b", DomainFull: true}, false},
-		{"hit harder, without a place in ours", waiting{Terminating: 9, Domain: "a", DomainFull: true}, true},
+		{"equal impact, failed earlier", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(10)}, true},
+		{"equal impact, failed later", waiting{StatefulSets: 1, Volumes: 2, FullBudgets: 1, Since: at(20)}, false},
+		{"less impact", waiting{Volumes: 9}, false},
+		{"more impact, without a slot in its own domain", waiting{Terminating: 9, Domain: "b", DomainFull: true}, false},
+		{"more impact, without a slot in our domain", waiting{Terminating: 9, Domain: "a", DomainFull: true}, true},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p := policy()
 			k.other.Node = "n0"
 			d := waitFor(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = []waiting{k.other} })
 			if yields := d.Case.Hold.Reason == fencing.ReasonBudget; yields != k.first || has(d, fencing.ActionPowerOff) == k.first {
-				t.Errorf("held for %q, power-off %t", d.Case.Hold.Reason, has(d, fencing.ActionPowerOff))
+				t.Errorf("held for %q, power-off %t; want the other case first: %t", d.Case.Hold.Reason, has(d, fencing.ActionPowerOff), k.first)
 			}
 			if waits := d.Waiting.Node == "n1"; waits != k.first {
-				t.Errorf("in the line: %+v", d.Waiting)
+				t.Errorf("got the queue entry %+v, want queued = %t", d.Waiting, k.first)
 			}
 			if k.first && !strings.Contains(d.Case.Hold.Message, "n0 goes first") {
-				t.Errorf("the hold does not say who goes first: %s", d.Case.Hold.Message)
+				t.Errorf("got the hold %s, want it to say that n0 goes first", d.Case.Hold.Message)
 			}
 		})
 	}
 }
 
-// waitFor is the decision of a case whose machine hangs, and is to be powered off.
+// waitFor returns the decision for a hung machine whose power-off is due.
 func waitFor(t *testing.T, p fencing.Policy, change func(*fencing.Observation)) fencing.Decision {
 	t.Helper()
 	_, c := hung()
@@ -144,7 +144,7 @@ func waitFor(t *testing.T, p fencing.Policy, change func(*fencing.Observation)) 
 	})
 }
 
-// TestPlacesForSeveral: who is ahead takes one place each, not all.
+// TestPlacesForSeveral checks that each case that is ahead in the queue reserves only one slot.
 func TestPlacesForSeveral(t *testing.T) {
 	urgent := []fencing.Waiting{{Node: "n2", Terminating: 1}, {Node: "n3", Terminating: 2}}
 	for most, acts := range map[int]bool{1: false, 2: false, 3: true} {
@@ -152,15 +152,15 @@ func TestPlacesForSeveral(t *testing.T) {
 		p.Budget.MaxConcurrent = most
 		d := waitFor(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = urgent })
 		if has(d, fencing.ActionPowerOff) != acts {
-			t.Errorf("%d places and two ahead: power-off %t", most, !acts)
+			t.Errorf("%d slots and two cases ahead: got power-off %t, want %t", most, !acts, acts)
 		}
 		if !acts && !strings.Contains(d.Case.Hold.Message, "n3 goes first") {
-			t.Errorf("says %q", d.Case.Hold.Message)
+			t.Errorf("got the hold %q, want it to say that n3 goes first", d.Case.Hold.Message)
 		}
 	}
 }
 
-// TestLineOfOneDomain: a domain's places are given in the same order.
+// TestLineOfOneDomain checks that a domain's slots are assigned in the same order as the cluster's.
 func TestLineOfOneDomain(t *testing.T) {
 	p := policy()
 	p.Budget.MaxConcurrent, p.Budget.PerDomain.MaxConcurrent = 5, 1
@@ -169,13 +169,13 @@ func TestLineOfOneDomain(t *testing.T) {
 			o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 1, Domain: domain}}
 		})
 		if has(d, fencing.ActionPowerOff) != acts {
-			t.Errorf("somebody ahead in domain %s: power-off %t, %s", domain, !acts, d.Case.Hold.Message)
+			t.Errorf("a case ahead in domain %s: got power-off %t (%s), want %t", domain, !acts, d.Case.Hold.Message, acts)
 		}
 	}
 }
 
-// TestPlaceIsKept: a machine that is being powered off has its place, and goes on
-// however urgent those are that wait for it; or nobody ever would.
+// TestPlaceIsKept checks that a machine that is being powered off keeps its slot, however urgent the waiting cases
+// are. Otherwise the cases would deadlock.
 func TestPlaceIsKept(t *testing.T) {
 	p, c := hung()
 	c = nowOn(p, c, 75, nil).Case
@@ -183,10 +183,10 @@ func TestPlaceIsKept(t *testing.T) {
 	ended := &fencing.PowerOffResult{Provider: "bmc", Attempt: 1, StartedAt: at(75.2), EndedAt: at(76)}
 	c = decide(p, c, 76, func(o *fencing.Observation) { o.PowerOff = ended }).Case
 	for second := 80.0; second < 110; second += 5 {
-		c = nowOn(p, c, second, nil).Case // it is seen to run on
+		c = nowOn(p, c, second, nil).Case // the machine is still on
 	}
 	d := nowOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 9}} })
 	if !has(d, fencing.ActionPowerOff) || d.Waiting != (fencing.Waiting{}) {
-		t.Errorf("held for %q, in the line: %+v", d.Case.Hold.Reason, d.Waiting)
+		t.Errorf("held for %q with the queue entry %+v, want a power-off without queueing", d.Case.Hold.Reason, d.Waiting)
 	}
 }

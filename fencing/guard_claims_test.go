@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/test/golden"
 )
 
-// TestClaimants: each row of the table is recognised by its sign, and by nothing else.
+// TestClaimants checks that each claimant is recognised by its own marker, and by nothing else.
 func TestClaimants(t *testing.T) {
 	type node struct{ taints, annotations map[string]string }
 	signs := map[string]node{
@@ -26,7 +26,7 @@ func TestClaimants(t *testing.T) {
 		if row.Name == "medik8s-lease" {
 			claim, ok := fencing.LeaseClaim("medik8s-leases", "node-maintenance", at(0), time.Hour, at(60))
 			if !ok || claim.By != row.Name || !claim.Until.Equal(at(3600)) || !strings.Contains(claim.Sign, "node-maintenance") {
-				t.Errorf("%s: %+v", row.Name, claim)
+				t.Errorf("%s: got %+v, want a one-hour claim that names the holder", row.Name, claim)
 			}
 			continue
 		}
@@ -40,7 +40,7 @@ func TestClaimants(t *testing.T) {
 		}
 		claims := fencing.Recognise(n.taints, n.annotations)
 		if len(claims) != 1 || claims[0].By != row.Name {
-			t.Errorf("%s: %+v", row.Name, claims)
+			t.Errorf("%s: got %+v, want only its own claim", row.Name, claims)
 			continue
 		}
 		for _, part := range []map[string]string{n.taints, n.annotations} {
@@ -54,7 +54,7 @@ func TestClaimants(t *testing.T) {
 	for _, key := range []string{"remediation.medik8s.io/fence-agents-remediation", "remediation.medik8s.io/self-node-remediation"} {
 		claims := fencing.Recognise(map[string]string{key: ""}, nil)
 		if len(claims) != 1 || claims[0].By != "medik8s-remediation" || !strings.Contains(claims[0].Sign, key) {
-			t.Errorf("%s: %+v", key, claims)
+			t.Errorf("%s: got %+v, want one medik8s-remediation claim that names the taint", key, claims)
 		}
 	}
 	for what, n := range map[string]node{
@@ -66,7 +66,7 @@ func TestClaimants(t *testing.T) {
 		"key as an annotation": {annotations: map[string]string{"karpenter.sh/disrupted": ""}},
 	} {
 		if claims := fencing.Recognise(n.taints, n.annotations); len(claims) != 0 {
-			t.Errorf("%s: %+v", what, claims)
+			t.Errorf("%s: got %+v, want no claim", what, claims)
 		}
 	}
 }
@@ -77,33 +77,33 @@ func TestLeaseClaimsThatAreNone(t *testing.T) {
 		renewed           time.Time
 		duration          time.Duration
 	}{
-		"run out":           {"medik8s-leases", "nhc", at(0), 59 * time.Second},
-		"nobody's":          {"medik8s-leases", "", at(0), time.Hour},
+		"expired":           {"medik8s-leases", "nhc", at(0), 59 * time.Second},
+		"no holder":         {"medik8s-leases", "", at(0), time.Hour},
 		"never renewed":     {"medik8s-leases", "nhc", time.Time{}, time.Hour},
-		"without a length":  {"medik8s-leases", "nhc", at(0), 0},
+		"no duration":       {"medik8s-leases", "nhc", at(0), 0},
 		"another namespace": {"kube-node-lease", "node-1", at(0), time.Hour},
 	} {
 		if claim, ok := fencing.LeaseClaim(c.namespace, c.holder, c.renewed, c.duration, at(60)); ok {
-			t.Errorf("%s: %+v", what, claim)
+			t.Errorf("%s: got %+v, want no claim", what, claim)
 		}
 	}
 	if _, ok := fencing.LeaseClaim("medik8s-leases", "nhc", at(600), time.Hour, at(60)); !ok {
-		t.Error("a Lease renewed by a clock that is ahead is no claim")
+		t.Error("got no claim for a Lease renewed by a clock that is ahead, want one")
 	}
 }
 
-// TestClaimedHold: the hold names who claims the node and how to have it ignored, and
-// is looked at again when a Lease runs out.
+// TestClaimedHold checks that the hold names the claimant and how to ignore it, and that the case is reconciled when
+// the Lease expires.
 func TestClaimedHold(t *testing.T) {
 	p := policy()
 	claim, _ := fencing.LeaseClaim("medik8s-leases", "nhc", at(0), 55*time.Second, at(50))
 	d := decide(p, proven(t, p), 50, func(o *fencing.Observation) { o.Node.Claims = []fencing.Claim{claim} })
 	h := d.Case.Hold
 	if h.Reason != fencing.ReasonClaimed || !strings.Contains(h.Message, "Medik8s") || !strings.Contains(h.Message, "held by nhc") || !strings.Contains(h.Message, "ignoreClaims: [medik8s-lease]") {
-		t.Errorf("held: %+v", h)
+		t.Errorf("got the hold %+v, want a claim that names Medik8s, the holder and ignoreClaims", h)
 	}
 	if has(d, fencing.ActionTaint) || d.NextAt.IsZero() || d.NextAt.After(at(56)) {
-		t.Errorf("actions %+v, next look at %s", d.Actions, d.NextAt)
+		t.Errorf("got the actions %+v and NextAt %s, want no taint and NextAt by second 56", d.Actions, d.NextAt)
 	}
 }
 
@@ -138,10 +138,10 @@ func TestClaimsPage(t *testing.T) {
 	golden.Section(t, page, begin, end, b.String())
 }
 
-// TestLongHolder: a Lease may have a holder of any length, and what becomes part of a case has to be stored.
+// TestLongHolder checks that a Lease's holder is truncated, because it can have any length and is stored in the case.
 func TestLongHolder(t *testing.T) {
 	claim, ok := fencing.LeaseClaim("medik8s-leases", "operator "+strings.Repeat("é", 20_000), at(0), time.Hour, at(60))
 	if !ok || len(claim.Sign) > 1000 || !strings.Contains(claim.Sign, "operator é") {
-		t.Errorf("%d bytes: %.100s", len(claim.Sign), claim.Sign)
+		t.Errorf("got %d bytes: %.100s; want the start of the holder in at most 1000 bytes", len(claim.Sign), claim.Sign)
 	}
 }

@@ -8,15 +8,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestStormBounds: Decide and Check hold for just as long as a storm and its cooldown, or a view that is not
-// yet whole, last: the one no more than power-offs, the other everything (S6).
+// TestStormBounds checks that Decide and Check block for exactly as long as a storm's cooldown or a stale view of the
+// cluster lasts. A cooldown blocks only power-offs, and a stale view also blocks taints (S6).
 func TestStormBounds(t *testing.T) {
 	p, on := hung()
 	for _, k := range []struct {
 		name  string
-		calm  time.Duration // until it is over
+		calm  time.Duration // how long the block lasts
 		since func(*fencing.ClusterFacts, time.Time)
-		all   bool // holds taints, too
+		all   bool // whether it also blocks taints
 	}{
 		{"cooldown", p.Budget.Cooldown, func(cl *fencing.ClusterFacts, at time.Time) { cl.StormSeenAt = at }, false},
 		{"connection regained", fencing.LateAfter, func(cl *fencing.ClusterFacts, at time.Time) { cl.RegainedAt = at }, true},
@@ -24,15 +24,15 @@ func TestStormBounds(t *testing.T) {
 		for _, left := range []time.Duration{time.Millisecond, 0} {
 			d := nowOn(p, on, 110, func(o *fencing.Observation) { k.since(&o.Cluster, o.Now.Add(left-k.calm)) })
 			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (left > 0) || has(d, fencing.ActionPowerOff) == storm {
-				t.Errorf("%s, %s left: held for %q", k.name, left, d.Case.Hold.Reason)
+				t.Errorf("%s, %s left: held for %q, want the power-off blocked: %t", k.name, left, d.Case.Hold.Reason, left > 0)
 			}
 			if left > 0 && d.NextAt.After(at(110.1).Add(left)) {
-				t.Errorf("%s: looked at again at %s", k.name, d.NextAt)
+				t.Errorf("%s: got NextAt %s, want it by the end of the block", k.name, d.NextAt)
 			}
 			fence, c, o := poweringOff(t)
 			k.since(&o.Cluster, o.Now.Add(left-k.calm))
 			if got := fencing.Check(fence, c, o, fencing.ActionPowerOff); (len(got) > 0) != (left > 0) || len(got) > 0 && got[0].Rule != "S6" {
-				t.Errorf("%s, %s left: Check: %v", k.name, left, got)
+				t.Errorf("%s, %s left: Check = %v, want a violation of S6: %t", k.name, left, got, left > 0)
 			}
 		}
 		for _, left := range []time.Duration{time.Millisecond, 0} {
@@ -43,21 +43,21 @@ func TestStormBounds(t *testing.T) {
 				k.since(&o.Cluster, o.Now.Add(left-k.calm))
 			})
 			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != holds || has(d, fencing.ActionTaint) == storm {
-				t.Errorf("%s, %s left: held for %q", k.name, left, d.Case.Hold.Reason)
+				t.Errorf("%s, %s left: held for %q, want the taint blocked: %t", k.name, left, d.Case.Hold.Reason, holds)
 			}
 			if holds && d.NextAt.After(at(50.1).Add(left)) {
-				t.Errorf("%s: looked at again at %s", k.name, d.NextAt)
+				t.Errorf("%s: got NextAt %s, want it by the end of the block", k.name, d.NextAt)
 			}
 			p, c, o := tainting(t)
 			k.since(&o.Cluster, o.Now.Add(left-k.calm))
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); (len(got) > 0) != holds || holds && got[0].Rule != "S6" {
-				t.Errorf("%s, %s left: Check: %v", k.name, left, got)
+				t.Errorf("%s, %s left: Check = %v, want a violation of S6: %t", k.name, left, got, holds)
 			}
 		}
 	}
 }
 
-// TestStormNext follows one storm through its life.
+// TestStormNext follows one storm from start to end.
 func TestStormNext(t *testing.T) {
 	b := fencing.DefaultPolicy().Budget
 	seen := func(second float64, silent, silentInA int) fencing.ClusterView {
@@ -70,7 +70,7 @@ func TestStormNext(t *testing.T) {
 	for _, k := range []struct {
 		seen    fencing.ClusterView
 		on      bool
-		inA, in time.Time // seen for nodes of the domain a, and of b
+		inA, in time.Time // when the storm was last seen for domains a and b
 		told    string
 	}{
 		{seen(0, 8, 2), false, time.Time{}, time.Time{}, ""},
@@ -91,29 +91,28 @@ func TestStormNext(t *testing.T) {
 			words += e.Message
 		}
 		if next.On() != k.on || !next.SeenFor("a").Equal(k.inA) || !next.SeenFor("b").Equal(k.in) {
-			t.Errorf("at %s: %+v", k.seen.Now, next)
+			t.Errorf("at %s: got %+v, want on = %t, seen at %s in a and %s in b", k.seen.Now, next, k.on, k.inA, k.in)
 		}
 		if (words == "") != (k.told == "") || !strings.Contains(words, k.told) {
-			t.Errorf("at %s: told %q, want %q", k.seen.Now, words, k.told)
+			t.Errorf("at %s: got the message %q, want %q", k.seen.Now, words, k.told)
 		}
 		wantEqual(t, s, before)
 		s = next
 	}
 }
 
-// TestStormOfTheFuture: a storm that was seen by a clock ahead of ours does not last
-// until that clock's time comes.
+// TestStormOfTheFuture checks that a storm dated in the future by another leader's clock ends after one cooldown.
 func TestStormOfTheFuture(t *testing.T) {
 	b := fencing.DefaultPolicy().Budget
 	s := fencing.ResumeStorm(at(99999), at(99999))
 	calm := fencing.ClusterView{Now: at(0), Nodes: fencing.Counts{Nodes: 20}}
 	s, told := s.Next(b, calm)
 	if len(told) != 1 || !s.SeenFor("").Equal(at(0)) {
-		t.Errorf("%+v, told %v", s, told)
+		t.Errorf("got %+v and the entries %v, want a storm seen now and one entry", s, told)
 	}
 	calm.Now = at(b.Cooldown.Seconds())
 	if s, _ = s.Next(b, calm); s.On() {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v after the cooldown, want no storm", s)
 	}
 }
 

@@ -11,7 +11,7 @@ import (
 
 var t0 = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
-// at is a moment of a test, in seconds from its beginning.
+// at returns the time that is the given number of seconds into a test.
 func at(seconds float64) time.Time { return t0.Add(time.Duration(seconds * float64(time.Second))) }
 
 const (
@@ -22,12 +22,12 @@ const (
 func policy() fencing.Policy {
 	p := fencing.DefaultPolicy()
 	p.Group = "workers"
-	p.StartWithin = 0 // how long a machine may need to start is the matter of starts_test.go alone
+	p.StartWithin = 0 // tests of the boot wait set this themselves
 	return p
 }
 
-// silent is an observation of a node that is Unknown, at the given second; its
-// Lease was renewed at 0.
+// silent returns an observation, at the given second, of a node whose Ready condition is Unknown. Its Lease was last
+// renewed at second 0.
 func silent(now float64) fencing.Observation {
 	return fencing.Observation{
 		Now:       at(now),
@@ -39,7 +39,7 @@ func silent(now float64) fencing.Observation {
 	}
 }
 
-// reading is a reading that was asked at the given second and answered at once.
+// reading returns a reading that was requested at the given second and took 100 ms.
 func reading(asked float64, p fencing.PowerState) fencing.Reading {
 	return fencing.Reading{
 		Provider: "bmc", Driver: "lab", Address: "https://bmc-1", AskedAt: at(asked), AnsweredAt: at(asked + 0.1),
@@ -47,7 +47,7 @@ func reading(asked float64, p fencing.PowerState) fencing.Reading {
 	}
 }
 
-// feed lets the case take in readings, one a decision, each when it was answered.
+// feed makes one decision for each reading, at the time of its response, and returns the resulting case.
 func feed(p fencing.Policy, c fencing.Case, readings ...fencing.Reading) fencing.Case {
 	for i := range readings {
 		r := readings[i]
@@ -58,7 +58,7 @@ func feed(p fencing.Policy, c fencing.Case, readings ...fencing.Reading) fencing
 	return c
 }
 
-// offReadings are clean Off readings every 5 s.
+// offReadings returns a clean Off reading for every 5 s of a period.
 func offReadings(from, to float64) []fencing.Reading {
 	var rs []fencing.Reading
 	for s := from; s <= to; s += 5 {
@@ -67,7 +67,8 @@ func offReadings(from, to float64) []fencing.Reading {
 	return rs
 }
 
-// decide decides about the case at the given second, with a change to what is seen.
+// decide returns the decision for an unresponsive node at the given second. If change is not nil, it edits the
+// observation first.
 func decide(p fencing.Policy, c fencing.Case, now float64, change func(*fencing.Observation)) fencing.Decision {
 	o := silent(now)
 	if change != nil {
@@ -85,30 +86,30 @@ func has(d fencing.Decision, kind fencing.ActionKind) bool {
 	return false
 }
 
-// proven is a case whose next reading, at second 50, completes the proof.
+// proven returns a case whose next reading, at second 50, completes the proof.
 func proven(t *testing.T, p fencing.Policy) fencing.Case {
 	t.Helper()
 	c := feed(p, fencing.Case{}, offReadings(15, 45)...)
 	if c.State != fencing.Suspected {
-		t.Fatalf("state %s before the proof", c.State)
+		t.Fatalf("got the state %s before the proof, want Suspected", c.State)
 	}
 	return c
 }
 
-// tainting is a case with a stored intent to taint at second 50, and what the last
-// look sees: Check lets it pass.
+// tainting returns a case with a stored intent to taint at second 50, and a policy and an observation with which it
+// passes Check.
 func tainting(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
 	c := feed(p, proven(t, p), reading(50, fencing.Off))
 	if c.State != fencing.Tainting {
-		t.Fatalf("state %s, verdict %+v", c.State, c.Verdict)
+		t.Fatalf("got the state %s, verdict %+v; want Tainting", c.State, c.Verdict)
 	}
 	return p, c, silent(50.2)
 }
 
-// tainted is a case whose taint is on the Node since second 51, with nothing left
-// on it, and a function that gives what is seen later.
+// tainted returns a case whose node was tainted at second 51 and is now empty, and a function that returns later
+// observations.
 func tainted(t *testing.T) (fencing.Policy, fencing.Case, func(float64) fencing.Observation) {
 	t.Helper()
 	p, c, _ := tainting(t)
@@ -123,7 +124,7 @@ func tainted(t *testing.T) (fencing.Policy, fencing.Case, func(float64) fencing.
 		c = fencing.Decide(p, c, see(s)).Case
 	}
 	if c.State != fencing.Tainted || c.Taint.EvacuatedAt.IsZero() {
-		t.Fatalf("state %s", c.State)
+		t.Fatalf("got the state %s, want Tainted and evacuated", c.State)
 	}
 	return p, c, see
 }

@@ -10,8 +10,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// mayPowerOn is the oracle for a power-on: what docs/safety.md says of it, over the raw
-// history.
+// mayPowerOn is the oracle for a power-on. It applies the rules of docs/safety.md to the raw history.
 func (h *history) mayPowerOn(p fencing.Policy, o fencing.Observation, name string) bool {
 	n := o.Node
 	switch {
@@ -24,11 +23,11 @@ func (h *history) mayPowerOn(p fencing.Policy, o fencing.Observation, name strin
 	case slices.ContainsFunc(n.Claims, func(c fencing.Claim) bool { return !slices.Contains(p.IgnoreClaims, c.By) }):
 		return false
 	case !o.Workloads.Known, len(o.Workloads.Leaving)+len(o.Workloads.Attachments) > 0:
-		return false // something has not left
+		return false // workloads may remain
 	case !h.poweredOff, !h.accepted, h.ended.IsZero():
-		return false // not our doing
+		return false // nodefence did not power it off
 	}
-	// Somebody has seen it go off in time, and nobody has seen it alive since.
+	// A provider must have reported Off in time, and none may have reported power since.
 	return slices.ContainsFunc(o.Sources, func(s fencing.Source) bool {
 		all := h.readings[s.Provider]
 		first := slices.IndexFunc(all, func(r seen) bool { return r.Power == fencing.Off && r.AskedAt.After(h.ended) })
@@ -50,7 +49,7 @@ func (h *history) aliveSince(p fencing.Policy, o fencing.Observation, first seen
 	return false
 }
 
-// checkPowerOn asks Check as if a power-on were intended.
+// checkPowerOn calls Check as if a power-on were intended, and compares the result with the oracle.
 func (s *stream) checkPowerOn(c fencing.Case, o fencing.Observation) {
 	if c.State != fencing.Tainted {
 		return
@@ -61,7 +60,7 @@ func (s *stream) checkPowerOn(c fencing.Case, o fencing.Observation) {
 	}
 }
 
-// checkStart holds an intended power-on against the oracle.
+// checkStart compares an intended power-on with the oracle.
 func (s *stream) checkStart(d fencing.Decision) {
 	s.powerOns++
 	if !s.h.mayPowerOn(s.p, s.o, d.Case.Name) || d.Case.PowerOn.Attempts > s.p.PowerOffAttempts {
@@ -69,18 +68,17 @@ func (s *stream) checkStart(d fencing.Decision) {
 	}
 }
 
-// checkDump: a machine that says that it writes a crash dump is powered off only when a
-// person has asked for it, or when it has had its time.
+// checkDump checks that a machine that reports a crash dump is powered off only on request, or after the dump wait.
 func (s *stream) checkDump(d fencing.Decision, asked bool) {
 	seen, silent := s.o.Node.DumpSeenAt, s.o.Now.Sub(d.Case.NotReadySince)
 	dumps := !seen.IsZero() && s.o.Now.Sub(seen) < 30*time.Second+s.p.PowerOffAfter
 	if dumps && !asked && silent < s.p.PowerOffAfter+s.p.DumpWait {
-		s.t.Fatalf("(iv) power-off of a machine that writes a crash dump, last heard at %s", seen)
+		s.t.Fatalf("(iv) power-off during a crash dump that was last reported at %s", seen)
 	}
 }
 
-// TestRandomPowerOns plays lives in which a machine hangs, is powered off, and is to be
-// started again, while the world changes as it likes.
+// TestRandomPowerOns runs random event sequences in which a hung machine is powered off and the policy calls for
+// powering it on again.
 func TestRandomPowerOns(t *testing.T) {
 	powerOns := 0
 	rapid.Check(t, func(t *rapid.T) {

@@ -8,41 +8,41 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// seen is a reading, and what was known when it was taken in.
+// seen is a reading, with the state of the Lease when it was recorded.
 type seen struct {
 	fencing.Reading
 	lease fencing.LeaseFacts
-	// setBack: the clock was set back after it.
+	// setBack is true if the clock was set back after the reading.
 	setBack bool
 }
 
-// history is everything that happened to a case, kept apart from the case.
+// history is the oracle's own record of everything that happened to a case.
 type history struct {
 	uid string
-	// readings are by provider.
+	// readings is keyed by provider.
 	readings map[string][]seen
-	// ended and accepted are of the newest power-off; lost ones count as refused.
+	// These fields describe the latest power-off. A lost result counts as a refusal.
 	poweredOff, accepted bool
 	intended, ended      time.Time
-	// words are what persons were granted.
+	// words lists the granted requests.
 	words []word
-	// wrong are the providers that have called the machine off while it ran, and not on since.
+	// wrong marks the providers that reported a running machine as off, and have not reported On since.
 	wrong map[string]bool
 }
 
-// calledOn tells whether the machine, known for certain, was called anything but off.
+// calledOn reports whether the reading shows power for a machine whose identity is proved.
 func (r seen) calledOn(source fencing.Source) bool {
 	match, _ := source.Expected.Match(r.Identity)
 	return r.Power != fencing.Off && r.Power != fencing.Unknown && r.Failure.Kind == fencing.NoFailure && match == fencing.IdentityProved && !source.Supply
 }
 
-// vetoed tells whether a second witness counts that speaks against the reading.
+// vetoed reports whether the reading has a conflict, other than from a chassis that is known to always report On.
 func (r seen) vetoed(source fencing.Source) bool {
 	return r.Hints.Conflict != "" && !(r.Hints.ChassisOn && source.ChassisOn)
 }
 
-// looked tells whether a BMC has certainly looked at its machine since it started: it has called it on and not been
-// away since, or it has been running for ten minutes.
+// looked reports whether a BMC has certainly sensed its machine's power state since the BMC started. Either it has
+// reported On and stayed reachable, or it has been running for 10 minutes.
 func looked(all []seen) bool {
 	newest := all[len(all)-1]
 	next := newest
@@ -63,12 +63,12 @@ func looked(all []seen) bool {
 	return false
 }
 
-// String tells what a refusal of the oracle rests on, a line for each reading.
+// String returns the evidence behind the oracle's decisions, with one line for each reading.
 func (h *history) String() string {
 	t := func(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 	s := fmt.Sprintf("power-off: %v, intended %s, ended %s, accepted: %v", h.poweredOff, t(h.intended), t(h.ended), h.accepted)
 	for _, w := range h.words {
-		s += fmt.Sprintf("\nword %+v", w)
+		s += fmt.Sprintf("\nrequest %+v", w)
 	}
 	for provider, all := range h.readings {
 		for _, r := range all {
@@ -85,18 +85,17 @@ func (h *history) String() string {
 	return s
 }
 
-// word is what a person was granted, and what was known then.
+// word is a granted request, with the time of the grant and the Lease's renewal time at that point.
 type word struct {
 	fencing.Request
 	at    time.Time
 	lease time.Time
-	// void: somebody has paused the node since, or the clock was set back. Once the taint is on, a pause changes
-	// nothing: Kubernetes acts upon the taint by itself.
+	// void is true if the node has since been paused, or the clock was set back. A pause has no effect once the node is
+	// tainted, because Kubernetes acts on the taint by itself.
 	void bool
 }
 
-// mayLiveSince tells whether anybody has said since that a machine has power that may be
-// the node's.
+// mayLiveSince reports whether any provider has reported power since t for a machine that may be the node's.
 func (h *history) mayLiveSince(o fencing.Observation, t time.Time) bool {
 	for _, s := range o.Sources {
 		for _, r := range h.readings[s.Provider] {
@@ -110,14 +109,14 @@ func (h *history) mayLiveSince(o fencing.Observation, t time.Time) bool {
 	return false
 }
 
-// counts tells whether a person's word counts now: for a quarter of an hour, and not
-// once the kubelet has spoken.
+// counts reports whether the request is of the given kind and still valid. It expires after 15 minutes, or with the
+// next heartbeat.
 func (w word) counts(kind fencing.RequestKind, o fencing.Observation) bool {
 	return !w.void && w.Kind == kind && o.Now.Sub(w.At) <= 15*time.Minute && w.lease.Equal(o.Lease.RenewedAt)
 }
 
-// persons says what persons permit: to go further than the mode, to pass by what
-// protects the cluster, and to take the machine for off.
+// persons reports what the valid requests permit: exceeding the mode, bypassing the cluster's guards, and treating the
+// machine as off.
 func (h *history) persons(p fencing.Policy, o fencing.Observation) (further, forced, off bool) {
 	for _, w := range h.words {
 		power, vouched := w.counts(fencing.RequestPowerOff, o), w.counts(fencing.RequestConfirmOff, o)
@@ -128,8 +127,8 @@ func (h *history) persons(p fencing.Policy, o fencing.Observation) (further, for
 	return further, forced, off
 }
 
-// mayTaint is the oracle: the text of S1 to S5 over the raw history, written
-// without regard for speed, and without a look at how fencing does it.
+// mayTaint is the oracle for a taint. It applies the text of S1 to S5 to the raw history, independently of package
+// fencing's implementation and without regard for speed.
 func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 	n := o.Node
 	further, forced, off := h.persons(p, o)
@@ -144,9 +143,9 @@ func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 	case n.Paused != "", n.Taint.Present, p.HoldCordoned && n.Cordoned:
 		return false
 	case slices.ContainsFunc(n.Claims, func(c fencing.Claim) bool { return !slices.Contains(p.IgnoreClaims, c.By) }):
-		return false // another fencer's, unless it is ignored
+		return false // claimed by a fencer that is not ignored
 	case !o.Lease.Exists, o.Lease.RenewedAt.IsZero():
-		return false // S4: cannot be seen not to have been renewed
+		return false // S4: the absence of heartbeats cannot be verified
 	}
 	if off {
 		return true
@@ -157,7 +156,7 @@ func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 		if len(all) > 0 {
 			newest := all[len(all)-1]
 			if match, _ := source.Expected.Match(newest.Identity); match == fencing.IdentityMismatch && newest.Failure.Kind == fencing.NoFailure {
-				return false // S3: whoever leads to another machine has to be mended first
+				return false // S3: a path to another machine must be fixed first
 			}
 		}
 		// S1: is there a run of readings, up to the newest, that proves Off?
@@ -174,8 +173,7 @@ func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 	return proofs > 0
 }
 
-// denied tells whether another provider said anything but Off of the machine since
-// the first reading of a proof.
+// denied reports whether another provider has contradicted a proof since its first reading.
 func (h *history) denied(p fencing.Policy, o fencing.Observation, by fencing.Source, first seen) bool {
 	for _, other := range o.Sources {
 		if other.Provider == by.Provider || other.Supply {
@@ -190,7 +188,7 @@ func (h *history) denied(p fencing.Policy, o fencing.Observation, by fencing.Sou
 			}
 		}
 		if all := h.readings[other.Provider]; len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !looked(all) {
-			return true // it may have restarted, and the other one may be the same BMC
+			return true // the BMC may have restarted, and both providers may use it
 		}
 	}
 	return false
@@ -234,7 +232,7 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 			return false // S2
 		}
 		if r.Hints.ChassisOn && !looked(h.readings[source.Provider]) {
-			return false // S2: who tells that the BMC has not restarted?
+			return false // S2: the BMC may have restarted
 		}
 		match, _ := source.Expected.Match(r.Identity)
 		if match == fencing.IdentityMismatch || match == fencing.IdentityUnproved && !p.AllowUnproved && !source.AllowUnproved {
@@ -244,34 +242,35 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 			return false // S4
 		}
 		if h.poweredOff && (h.ended.IsZero() || !r.AskedAt.After(h.ended)) {
-			return false // S5: only what was asked after the command counts
+			return false // S5: only readings requested after the command count
 		}
 		if i == 0 {
 			continue
 		}
 		before := run[i-1]
 		if before.Provider != r.Provider || before.Address != r.Address || !before.Hints.LastReset.Equal(r.Hints.LastReset) {
-			return false // S1: of one provider, and nothing in between
+			return false // S1: one provider and one address, with no reset in between
 		}
 		if before.setBack || r.AskedAt.Sub(before.AnsweredAt) > p.Freshness {
-			return false // S1: who knows what was in between, or for how long
+			return false // S1: the state during a gap is unknown
 		}
 	}
 	return true
 }
 
-// witnessed tells whether a proof is more than one cause could forge for many (S6): the text of that rule.
+// witnessed applies the text of S6. It reports whether the proof rules out a common fault that makes many machines
+// read Off.
 func (h *history) witnessed(p fencing.Policy, o fencing.Observation, source fencing.Source, run []seen) bool {
 	n, d := source.Neighbours, o.Cluster.Domain
 	if h.wrong[source.Provider] || n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 {
-		return false // it was wrong, or the way lies
+		return false // the path has reported this machine or a reference machine falsely
 	}
 	if h.ownDoing(p, source, run[0]) {
 		return true
 	}
 	long := run[len(run)-1].AskedAt.Sub(run[0].AnsweredAt) >= p.HoldDomain
 	if d.Name != "" && d.Nodes > 1 && d.NotReady+d.Late >= d.Nodes && !long {
-		return false // a domain that is silent as a whole
+		return false // the whole domain is unresponsive
 	}
 	if n.Off == 0 || n.On > 0 && !n.AskedAt.Before(run[0].AnsweredAt) {
 		return true
@@ -280,8 +279,8 @@ func (h *history) witnessed(p fencing.Policy, o fencing.Observation, source fenc
 	return long && !n.Server && (n.Living == 0 || !n.AskedAt.Before(run[0].AnsweredAt) && !answered)
 }
 
-// hold is the time that the run must span: the short one only for the first Off
-// that our own, accepted power-off has brought about.
+// hold returns the time that the readings must span. The short window applies only to the first Off after nodefence's
+// own accepted power-off.
 func (h *history) hold(p fencing.Policy, source fencing.Source, first seen) time.Duration {
 	if h.ownDoing(p, source, first) {
 		return p.HoldAfterPowerOff
@@ -298,14 +297,14 @@ func (h *history) ownDoing(p fencing.Policy, source fencing.Source, first seen) 
 	})
 }
 
-// take adds what an observation brings, before it is decided about.
+// take adds an observation to the history.
 func (h *history) take(o fencing.Observation) {
 	for i := range h.words {
 		h.words[i].void = h.words[i].void || o.Node.Paused != "" && !o.Node.Taint.Present || h.words[i].at.After(o.Now)
 	}
 	for _, t := range []*time.Time{&h.intended, &h.ended} {
 		if t.After(o.Now) {
-			*t = o.Now // by a clock that was set back since
+			*t = o.Now // the clock has since been set back
 		}
 	}
 	if r := o.PowerOff; r != nil && h.poweredOff && h.ended.IsZero() && !r.StartedAt.Before(h.intended) {
@@ -315,7 +314,7 @@ func (h *history) take(o fencing.Observation) {
 		h.readings, h.wrong = map[string][]seen{}, map[string]bool{}
 	}
 	for _, source := range o.Sources {
-		// A clock that was set back leaves readings that nobody can compare with new ones.
+		// Readings from before the clock was set back cannot be compared with new ones.
 		known := len(h.readings[source.Provider])
 		all := slices.DeleteFunc(h.readings[source.Provider], func(r seen) bool { return r.AnsweredAt.After(o.Now) })
 		if n := len(all); 0 < n && n < known {
@@ -334,13 +333,13 @@ func (h *history) take(o fencing.Observation) {
 	}
 }
 
-// begin forgets the evidence when a case begins.
+// begin resets the history for a new case.
 func (h *history) begin(uid string, o fencing.Observation) {
 	*h = history{uid: uid}
 	h.take(o)
 }
 
-// record takes in what was decided.
+// record adds a decision to the history.
 func (h *history) record(d fencing.Decision, o fencing.Observation) {
 	for _, a := range d.Answers {
 		known := slices.ContainsFunc(h.words, func(w word) bool { return w.ID == a.Request })
@@ -356,6 +355,6 @@ func (h *history) record(d fencing.Decision, o fencing.Observation) {
 		}
 	}
 	if h.poweredOff && h.ended.IsZero() && !d.Case.PowerOff.EndedAt.IsZero() {
-		h.ended = d.Case.PowerOff.EndedAt // given up for lost
+		h.ended = d.Case.PowerOff.EndedAt // the result is considered lost
 	}
 }

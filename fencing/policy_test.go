@@ -10,10 +10,10 @@ import (
 
 func TestDefaultPolicyIsValid(t *testing.T) {
 	if errs := fencing.DefaultPolicy().Validate(); len(errs) != 0 {
-		t.Errorf("%v", errs)
+		t.Errorf("got the errors %v, want none", errs)
 	}
 	if m := fencing.DefaultPolicy().Mode; m != fencing.Confirm {
-		t.Errorf("mode %s", m)
+		t.Errorf("got the mode %s, want Confirm", m)
 	}
 }
 
@@ -85,7 +85,7 @@ func (c bound) try(t *testing.T, i int) {
 	errs := p.Validate()
 	if c.ok {
 		if len(errs) > 0 {
-			t.Errorf("case %d: %v", i, errs)
+			t.Errorf("case %d: got the errors %v, want none", i, errs)
 		}
 		return
 	}
@@ -94,7 +94,7 @@ func (c bound) try(t *testing.T, i int) {
 			return
 		}
 	}
-	t.Errorf("case %d: %s is not refused, but %v", i, c.field, errs)
+	t.Errorf("case %d: want an error for %s, got %v", i, c.field, errs)
 }
 
 func TestBudgetLimit(t *testing.T) {
@@ -107,7 +107,7 @@ func TestBudgetLimit(t *testing.T) {
 		{percent(40), 10, 4}, {percent(40), 9, 3}, {percent(40), 1, 1}, {percent(1), 5, 1}, {percent(100), 7, 7}, {percent(40), 0, 1},
 	} {
 		if got := c.budget.Limit(c.total); got != c.want {
-			t.Errorf("%+v of %d: %d, want %d", c.budget, c.total, got, c.want)
+			t.Errorf("%+v of %d: got the limit %d, want %d", c.budget, c.total, got, c.want)
 		}
 	}
 }

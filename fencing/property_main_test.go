@@ -8,8 +8,8 @@ import (
 	"pgregory.net/rapid"
 )
 
-// TestMain lets rapid try more than its 100 where nobody says how much, and print
-// the seed instead of leaving files in the tree.
+// TestMain raises rapid's default of 100 checks, and makes it print the seed instead of writing files to the source
+// tree. Flags override both.
 func TestMain(m *testing.M) {
 	flag.Parse()
 	defaults := map[string]string{"rapid.checks": "1000", "rapid.nofailfile": "true"}
@@ -25,7 +25,7 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-// TestRandomLives holds Decide and Check to what must always be so.
+// TestRandomLives checks the invariants of Decide and Check on random event sequences.
 func TestRandomLives(t *testing.T) {
 	var sum stream
 	rapid.Check(t, func(t *rapid.T) {
@@ -42,9 +42,9 @@ func TestRandomLives(t *testing.T) {
 		sum.deletions += s.deletions
 		sum.hastened += s.hastened
 	})
-	t.Logf("%d taints, %d power-offs, %d untaints, %d times distrusted, %d times held, %d requests, %d deletions, %d times faster than Kubernetes",
+	t.Logf("%d taints, %d power-offs, %d untaints, %d times distrusted, %d times held, %d requests, %d deletions, %d taint.fast actions",
 		sum.taints, sum.powerOffs, sum.untaints, sum.distrusts, sum.held, sum.granted, sum.deletions, sum.hastened)
 	if sum.taints == 0 || sum.powerOffs == 0 || sum.untaints == 0 || sum.held == 0 || sum.granted == 0 || sum.deletions == 0 || sum.hastened == 0 {
-		t.Error("the lives are too dull to show anything")
+		t.Error("the random sequences did not cover every action; see the counts above")
 	}
 }

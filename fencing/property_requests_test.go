@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ask is a person who asks for something, more often while the node is tainted: that is
-// when Nodes are retired.
+// ask sometimes adds an operator's request. It does so more often while the node is tainted, because only then can it
+// be retired.
 func (s *stream) ask() {
 	if s.seldom("asks") || s.c.State == fencing.Tainted && rapid.IntRange(0, 3).Draw(s.t, "wants") == 3 {
 		kinds := []fencing.RequestKind{fencing.RequestConfirmOff, fencing.RequestConfirmOff, fencing.RequestPowerOff, fencing.RequestRelease, fencing.RequestTrust, fencing.RequestRetire}
@@ -21,11 +21,10 @@ func (s *stream) ask() {
 	}
 }
 
-// takeAnswers is the API server's part in requests: one that is answered is not shown
-// again, unless the answer was lost.
+// takeAnswers simulates the API server: an answered request is not presented again, unless the answer was lost.
 func (s *stream) takeAnswers(d fencing.Decision) {
 	if len(d.Answers) != len(s.o.Requests) {
-		s.t.Fatalf("(xi) %d requests and %d answers", len(s.o.Requests), len(d.Answers))
+		s.t.Fatalf("(xi) %d requests and %d answers, want one answer for each request", len(s.o.Requests), len(d.Answers))
 	}
 	if s.seldom("answer lost") {
 		return
@@ -34,7 +33,7 @@ func (s *stream) takeAnswers(d fencing.Decision) {
 	s.o.Requests = nil
 }
 
-// trusted tells whether a person has said that the provider may be believed again.
+// trusted reports whether an operator has restored trust since the case was opened.
 func trusted(c fencing.Case) bool {
 	return slices.ContainsFunc(c.Requests, func(r fencing.Granted) bool { return r.Kind == fencing.RequestTrust && r.GrantedAt.After(c.OpenedAt) })
 }

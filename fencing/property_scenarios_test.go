@@ -8,9 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// TestDrawnStories plays stories drawn from seeds, and holds them against the truth about
-// the machine. A failing one is printed as a scenario file; nodefence simulate --seed plays
-// it again.
+// TestDrawnStories runs scenarios generated from seeds, and checks them against the machine's true state. It prints a
+// failure as a scenario file, which nodefence simulate --seed reproduces.
 func TestDrawnStories(t *testing.T) {
 	seeds := uint64(500)
 	if testing.Short() {
@@ -20,16 +19,16 @@ func TestDrawnStories(t *testing.T) {
 	for seed := range seeds {
 		file, wrong, err := scenario.Play(seed)
 		if err != nil || len(wrong) > 0 {
-			t.Errorf("seed %d: %v %q\n%s", seed, err, wrong, file)
+			t.Errorf("seed %d: got error %v and the violations %q, want neither\n%s", seed, err, wrong, file)
 		}
 		taints += strings.Count(file, "node    tainted")
 	}
 	if taints < int(seeds)/4 {
-		t.Errorf("%d stories with %d taints are too dull to show anything", seeds, taints)
+		t.Errorf("%d scenarios produced %d taints, want at least %d", seeds, taints, seeds/4)
 	}
 }
 
-// TestDrawnStoryIsAFile: what is drawn can be kept as a scenario and played again, the same.
+// TestDrawnStoryIsAFile checks that a generated scenario can be saved and rerun with the same transcript.
 func TestDrawnStoryIsAFile(t *testing.T) {
 	for seed := range uint64(20) {
 		file, _, err := scenario.Play(seed)
@@ -38,7 +37,7 @@ func TestDrawnStoryIsAFile(t *testing.T) {
 		}
 		var out bytes.Buffer
 		if same, err := scenario.Run(strings.NewReader(file), &out); err != nil || !same {
-			t.Errorf("seed %d: same %t, %v\n%s", seed, same, err, out.String())
+			t.Errorf("seed %d: got same = %t and error %v, want the same transcript\n%s", seed, same, err, out.String())
 		}
 	}
 }

@@ -9,11 +9,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// stream is a random life of a node, and everything that was decided about it.
+// stream is a random sequence of events for one node, with the decisions made about it.
 type stream struct {
 	t     *rapid.T
-	noise int // of 100
-	// unsteady: the clock is set back again and again.
+	noise int // the probability of each rare event, in percent
+	// unsteady is true if the clock is set back repeatedly.
 	unsteady bool
 	steps    int
 	p        fencing.Policy
@@ -21,11 +21,11 @@ type stream struct {
 	o        fencing.Observation
 	h        history
 	power    fencing.PowerState
-	// apart: the second provider sees another state, which changes by itself.
+	// apart is true if the second provider reports its own power state, other, which changes independently.
 	apart bool
 	other fencing.PowerState
 	reset time.Time
-	// chassis: it says On whatever the machine does.
+	// chassis is true if the chassis always reports On.
 	chassis bool
 	alert   map[fencing.Reason]time.Time
 	sent    *fencing.PowerOffResult
@@ -43,7 +43,7 @@ func newStream(t *rapid.T) *stream {
 	s.p.AllowUnproved = rapid.IntRange(0, 9).Draw(t, "unproved") == 0
 	s.p.Hold = rapid.SampledFrom([]time.Duration{11 * time.Second, 30 * time.Second, 2 * time.Minute}).Draw(t, "hold")
 	s.p.Combine = rapid.SampledFrom([]fencing.Combine{fencing.CombineLevels, fencing.CombineAny, fencing.CombineAll}).Draw(t, "combine")
-	if rapid.IntRange(0, 1).Draw(t, "ways") == 1 {
+	if rapid.IntRange(0, 1).Draw(t, "paths") == 1 {
 		s.o.Sources = append(s.o.Sources, fencing.Source{
 			Provider: "pdu", Expected: s.o.Sources[0].Expected,
 			Supply: rapid.IntRange(0, 2).Draw(t, "supply") == 0, ReadOnly: rapid.IntRange(0, 4).Draw(t, "read only") == 0,
@@ -72,8 +72,8 @@ func newStream(t *rapid.T) *stream {
 	return s
 }
 
-// seldom is true as often as the stream is noisy. The least value means that
-// nothing happens, so that a failure shrinks to what matters.
+// seldom returns true with the probability noise. The smallest drawn value means false, so that a failure shrinks to
+// the events that matter.
 func (s *stream) seldom(what string) bool {
 	return s.noise > 0 && rapid.IntRange(0, 99).Draw(s.t, what) >= 100-s.noise
 }
@@ -113,14 +113,14 @@ func (s *stream) step() {
 	s.decide()
 }
 
-// decide decides, and holds the decision against everything that must be so.
+// decide makes a decision and checks every invariant.
 func (s *stream) decide() {
 	t, o := s.t, s.o
 	before := s.c.Clone()
 	d := fencing.Decide(s.p, s.c, o)
 	again := fencing.Decide(s.p, before.Clone(), o)
 	if !reflect.DeepEqual(d, again) {
-		t.Fatalf("(i) the same input gives another decision:\n%+v\n%+v", d, again)
+		t.Fatalf("(i) the same input produces a different decision:\n%+v\n%+v", d, again)
 	}
 	if !reflect.DeepEqual(s.c, before) {
 		t.Fatalf("(i) the argument was changed:\n%+v\n%+v", before, s.c)
@@ -137,7 +137,7 @@ func (s *stream) decide() {
 	s.checkLastLook(d)
 	for _, w := range d.Case.Witnesses {
 		if len(w.Readings) > fencing.MaxReadings || len(d.Case.Timeline) > fencing.MaxTimeline {
-			t.Fatalf("%d readings, %d entries", len(w.Readings), len(d.Case.Timeline))
+			t.Fatalf("got %d readings, %d entries; want at most %d and %d", len(w.Readings), len(d.Case.Timeline), fencing.MaxReadings, fencing.MaxTimeline)
 		}
 	}
 	s.c = d.Case
@@ -156,13 +156,13 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 	o.Asked = d.Case.Words()
 	for _, a := range d.Actions {
 		if got := fencing.Check(s.p, d.Case, o, a.Kind); len(got) > 0 && touches(a.Kind) {
-			t.Fatalf("(xi) the last look refuses %s although nothing has changed: %v", a.Kind, got)
+			t.Fatalf("(xi) Check refuses %s although nothing has changed: %v", a.Kind, got)
 		}
 		if stormy && !forced && a.Kind == fencing.ActionPowerOff {
 			t.Fatalf("(ix) %s in a storm: %+v", a.Kind, o.Cluster)
 		}
 		if blind && !forced && (a.Kind == fencing.ActionTaint || a.Kind == fencing.ActionPowerOff || a.Kind == fencing.ActionNotReady) {
-			t.Fatalf("(ix) %s while it is not known who is silent: %+v", a.Kind, o.Cluster)
+			t.Fatalf("(ix) %s with a stale view of the cluster: %+v", a.Kind, o.Cluster)
 		}
 		switch a.Kind {
 		case fencing.ActionTaint:
@@ -178,10 +178,10 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 			}
 			s.checkDump(d, further)
 			if age := o.Now.Sub(o.Lease.SeenAt); !further && age < s.p.StartWithin {
-				t.Fatalf("(iv) power-off %s after the last sign of life", age)
+				t.Fatalf("(iv) power-off %s after the last heartbeat", age)
 			}
 			if d.Case.PowerOff.Attempts > s.p.PowerOffAttempts {
-				t.Fatalf("(iv) attempt %d", d.Case.PowerOff.Attempts)
+				t.Fatalf("(iv) power-off attempt %d exceeds the limit", d.Case.PowerOff.Attempts)
 			}
 		case fencing.ActionDeleteNode:
 			s.deletions++
@@ -192,7 +192,7 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 			s.checkStart(d)
 		case fencing.ActionNotReady, fencing.ActionForceDelete:
 			s.hastened++
-			o.Node.Ready, o.Node.Taint = fencing.ReadyUnknown, fencing.TaintFacts{} // that is how it differs from a taint
+			o.Node.Ready, o.Node.Taint = fencing.ReadyUnknown, fencing.TaintFacts{} // the other conditions are those of a taint
 			if !s.p.Fast || !s.h.mayTaint(s.p, o) || a.Kind == fencing.ActionForceDelete && n.Taint.Case != d.Case.Name {
 				t.Fatalf("(xii) %s of node %+v, verdict %s", a.Kind, n, d.Case.Verdict.Kind)
 			}
@@ -220,13 +220,13 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 	}
 }
 
-// checkHolds: whoever is held, people know it.
+// checkHolds checks that every held case is alerted on time.
 func (s *stream) checkHolds(d fencing.Decision) {
 	told := map[fencing.Reason]bool{}
 	for _, a := range d.Actions {
 		if a.Kind == fencing.ActionAlert {
 			if told[a.Alert.Reason] {
-				s.t.Fatalf("(vii) told twice at once of %s", a.Alert.Reason)
+				s.t.Fatalf("(vii) two alerts for %s in one decision", a.Alert.Reason)
 			}
 			told[a.Alert.Reason] = true
 			s.alert[a.Alert.Reason] = s.o.Now
@@ -239,19 +239,19 @@ func (s *stream) checkHolds(d fencing.Decision) {
 	last, ok := s.alert[d.Case.Hold.Reason]
 	if d.Case.Hold.ToldForAll() {
 		if ok && d.Case.Hold.Reason == fencing.ReasonStorm || d.Case.Hold.AlertedAt.IsZero() {
-			s.t.Fatalf("(vii) told of a storm by the case: %v; counted as told at %s", ok, d.Case.Hold.AlertedAt)
+			s.t.Fatalf("(vii) a shared hold: got own alert %v and AlertedAt %s, want a timestamp and no storm alert of its own", ok, d.Case.Hold.AlertedAt)
 		}
 		return // there is one alert for all cases
 	}
 	if r := d.Case.Hold.Reason; (r == fencing.ReasonNothingToMove || r == fencing.ReasonCrashDump) && ok {
-		return // told once is enough: nothing is wrong
+		return // one notification is enough, because nothing is wrong
 	}
 	if !ok || s.o.Now.Sub(last) >= s.p.AlertEvery {
-		s.t.Fatalf("(vii) held for %s since %s, told %v at %s, now %s", d.Case.Hold.Reason, d.Case.Hold.Since, ok, last, s.o.Now)
+		s.t.Fatalf("(vii) an alert is overdue: held for %s since %s, alerted %v at %s, now %s", d.Case.Hold.Reason, d.Case.Hold.Since, ok, last, s.o.Now)
 	}
 }
 
-// checkLastLook asks Check as if the taint were intended, of a world that may have
+// checkLastLook calls Check as if a taint were intended, and compares the result with the oracle. The world may have
 // changed since the decision.
 func (s *stream) checkLastLook(d fencing.Decision) {
 	c, o := d.Case.Clone(), s.o
@@ -260,7 +260,7 @@ func (s *stream) checkLastLook(d fencing.Decision) {
 	}
 	s.checkPowerOn(c.Clone(), o)
 	if !c.Taint.AppliedAt.IsZero() {
-		return // from there no taint is ever intended
+		return // a case never intends a second taint
 	}
 	c.State, c.Taint.IntendedAt = fencing.Tainting, o.Now
 	o.Now = o.Now.Add(pick(s, "look after", 0, 0, time.Second, 20*time.Second))
@@ -276,12 +276,12 @@ func (s *stream) checkLastLook(d fencing.Decision) {
 	}
 }
 
-// touches tells whether an action changes something.
+// touches reports whether an action changes the cluster or a machine.
 func touches(a fencing.ActionKind) bool {
 	return a != fencing.ActionRead && a != fencing.ActionAlert && a != fencing.ActionAskNeighbours
 }
 
-// carryOut does what was decided, as far as the last look lets it.
+// carryOut applies the decided actions that pass Check.
 func (s *stream) carryOut(d fencing.Decision) {
 	s.o.Asked = d.Case.Words()
 	for _, a := range d.Actions {

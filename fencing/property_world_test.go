@@ -96,7 +96,7 @@ func (s *stream) changeWorld() {
 	}
 }
 
-// drawNeighbours says what is known of the other machines that are reached the same way.
+// drawNeighbours draws the state of the other machines on the same management path.
 func (s *stream) drawNeighbours() {
 	asked := pick(s, "asked", time.Time{}, s.o.Now)
 	s.o.Sources[0].Neighbours = pick(s, "neighbours", fencing.Neighbours{},

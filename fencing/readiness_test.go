@@ -22,7 +22,7 @@ func TestJudgeReadiness(t *testing.T) {
 		change func(*setting)
 		want   fencing.Reason
 	}{
-		{"well", func(*setting) {}, ""},
+		{"healthy", func(*setting) {}, ""},
 		{"starting", func(s *setting) { s.r.Power = fencing.PoweringOn }, ""},
 		{"no address", func(s *setting) { s.unaddressed = "no group" }, fencing.ReasonUnaddressed},
 		{"never read", func(s *setting) { s.r = fencing.Reading{} }, fencing.ReasonStateUnknown},
@@ -34,15 +34,15 @@ func TestJudgeReadiness(t *testing.T) {
 		{"no identity", func(s *setting) { s.r.Identity = fencing.Identity{} }, fencing.ReasonIdentityUnproved},
 		{"no identity, allowed", func(s *setting) { s.r.Identity, s.p.AllowUnproved = fencing.Identity{}, true }, ""},
 		{"shared UUID", func(s *setting) { s.x.SharedUUID = true }, fencing.ReasonIdentityUnproved},
-		{"witnesses", func(s *setting) { s.r.Hints.Conflict = "the chassis is Off" }, fencing.ReasonWitnessConflict},
+		{"a chassis conflict", func(s *setting) { s.r.Hints.Conflict = "the chassis is Off" }, fencing.ReasonWitnessConflict},
 		{"off", func(s *setting) { s.r.Power = fencing.Off }, fencing.ReasonOffWhileReady},
 		{"suspended", func(s *setting) { s.r.Power = fencing.Suspended }, fencing.ReasonOffWhileReady},
 		{"off and another machine", func(s *setting) { s.r.Power, s.r.Identity.UUID = fencing.Off, otherUUID }, fencing.ReasonWrongMachine},
 		{"may not power off, and need not", func(s *setting) { s.a.PowerOff = fencing.Denied }, ""},
 		{"may not power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Denied }, fencing.ReasonForbidden},
 		{"may power off", func(s *setting) { s.p.Mode, s.a.PowerOff = fencing.Fence, fencing.Permitted }, ""},
-		{"it is not known whether it may", func(s *setting) { s.p.Mode = fencing.Fence }, ""},
-		{"is never told to power off", func(s *setting) { s.p.Mode, s.a.PowerOff, s.readOnly = fencing.Fence, fencing.Denied, true }, ""},
+		{"unknown power-off permission", func(s *setting) { s.p.Mode = fencing.Fence }, ""},
+		{"a read-only provider", func(s *setting) { s.p.Mode, s.a.PowerOff, s.readOnly = fencing.Fence, fencing.Denied, true }, ""},
 		{"certificate for a year", func(s *setting) { s.a.TrustedUntil = s.r.AnsweredAt.AddDate(1, 0, 0) }, ""},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -50,47 +50,47 @@ func TestJudgeReadiness(t *testing.T) {
 			k.change(&s)
 			got := fencing.JudgeReadiness(s.p, fencing.Source{Expected: s.x, Unaddressed: s.unaddressed, ReadOnly: s.readOnly}, s.r, s.a)
 			if got.Reason != k.want || got.Ready() != (k.want == "") || (got.Message == "") != (k.want == "") {
-				t.Errorf("%+v, want %q", got, k.want)
+				t.Errorf("got %+v, want %q", got, k.want)
 			}
 		})
 	}
 }
 
-// TestForeseen: what a provider will not understand at night is a warning by day.
+// TestForeseen checks that a setting that would make a provider fail during an outage causes a warning in advance.
 func TestForeseen(t *testing.T) {
 	got := fencing.JudgeReadiness(policy(), silent(0).Sources[0], reading(10, fencing.On), fencing.Access{Foreseen: "set it"})
 	if got.Reason != fencing.ReasonSetting || !got.Warning || !strings.Contains(got.Message, "set it") {
-		t.Errorf("%+v", got)
+		t.Errorf("got %+v, want a warning about the setting", got)
 	}
 }
 
-// TestCertificateExpires: people are told from WarnExpiry before, and the machine can
-// be fenced until then. What stands in the way now comes first.
+// TestCertificateExpires checks that a warning starts WarnExpiry before a certificate expires, and that the machine
+// stays fenceable. A current problem takes precedence over the warning.
 func TestCertificateExpires(t *testing.T) {
 	p, s, r := policy(), silent(0).Sources[0], reading(10, fencing.On)
 	p.WarnExpiry = 14 * 24 * time.Hour
 	for left, warned := range map[time.Duration]bool{p.WarnExpiry: false, p.WarnExpiry - time.Second: true, time.Hour: true} {
 		got := fencing.JudgeReadiness(p, s, r, fencing.Access{TrustedUntil: r.AnsweredAt.Add(left)})
 		if got.Warning != warned || (got.Reason == fencing.ReasonTrustEnds) != warned || !got.Ready() {
-			t.Errorf("%s before it expires: %+v", left, got)
+			t.Errorf("%s before it expires: got %+v, want fenceable with warning = %t", left, got, warned)
 		}
 	}
 	soon := fencing.Access{TrustedUntil: r.AnsweredAt.Add(time.Hour)}
 	warning := fencing.JudgeReadiness(p, s, r, soon)
 	off := fencing.JudgeReadiness(p, s, reading(10, fencing.Off), soon)
 	if off.Reason != fencing.ReasonOffWhileReady || off.Ready() {
-		t.Errorf("off, with a certificate that expires: %+v", off)
+		t.Errorf("off, with a certificate that expires: got %+v, want OffWhileReady and not fenceable", off)
 	}
 	well := fencing.Readiness{}
 	for _, k := range []struct{ a, b, want fencing.Readiness }{
 		{well, well, well}, {well, warning, warning}, {warning, well, warning}, {warning, off, off}, {off, warning, off}, {off, well, off},
 	} {
 		if got := k.a.Worse(k.b); got != k.want {
-			t.Errorf("of %q and %q people are told %q", k.a.Reason, k.b.Reason, got.Reason)
+			t.Errorf("the worse of %q and %q is %q, want %q", k.a.Reason, k.b.Reason, got.Reason, k.want.Reason)
 		}
 	}
 	p.WarnExpiry = 0
 	if got := fencing.JudgeReadiness(p, s, r, soon); got != well {
-		t.Errorf("told although nobody wants to know: %+v", got)
+		t.Errorf("got %+v with the warning disabled, want no finding", got)
 	}
 }

@@ -16,8 +16,8 @@ import (
 
 const reasonsPage = "../docs/reasons.md"
 
-// declared reads the constants from the source, with the comments of their groups:
-// a constant that is missing from the table is found.
+// declared returns the reason constants and their groups' comments. It parses the source, so that it also finds
+// constants that the table lacks.
 func declared(t *testing.T) (groups []string, reasons map[string][]fencing.Reason) {
 	t.Helper()
 	f, err := parser.ParseFile(token.NewFileSet(), "reasons_table.go", nil, parser.ParseComments)
@@ -63,25 +63,25 @@ func TestReasons(t *testing.T) {
 		}
 		for what, s := range map[string]string{"sentence": text.Sentence, "explanation": text.Explanation, "remedy": text.Remedy} {
 			if len(s) < 10 || !strings.ContainsAny(s[:1], "ABCDEFGHIJKLMNOPQRSTUVWXYZ") && !strings.HasPrefix(s, "nodefence ") {
-				t.Errorf("%s: the %s is %q", r, what, s)
+				t.Errorf("%s: the %s is %q, want a capitalised sentence", r, what, s)
 			}
 		}
 		if !strings.HasSuffix(text.Sentence, ".") || text.Remedy != r.Remedy("") || strings.Contains(r.Remedy("node-3"), "NODE") {
-			t.Errorf("%s: %q, remedy %q", r, text.Sentence, r.Remedy("node-3"))
+			t.Errorf("%s: got %q and the remedy %q, want a final full stop and NODE replaced by the node's name", r, text.Sentence, r.Remedy("node-3"))
 		}
 		if len(text.Sentence) > 80 || strings.Contains(text.Sentence, ". ") {
-			t.Errorf("%s: %q is no title for a phone", r, text.Sentence)
+			t.Errorf("%s: got the title %q, want one sentence of at most 80 bytes", r, text.Sentence)
 		}
 		if all := strings.ToLower(text.Sentence + text.Explanation + text.Remedy); strings.Contains(all, "!") || strings.Contains(all, "please") {
-			t.Errorf("%s: docs/style.md has no exclamation marks and no please: %q", r, all)
+			t.Errorf("%s: docs/style.md forbids exclamation marks and \"please\": %q", r, all)
 		}
 		if was, dup := sentences[text.Sentence]; dup {
-			t.Errorf("%s says the same as %s", r, was)
+			t.Errorf("%s has the same sentence as %s", r, was)
 		}
 		sentences[text.Sentence] = r
 	}
 	if _, ok := fencing.Reason("Nonsense").Text(); ok || fencing.Reason("Nonsense").Remedy("") != "" {
-		t.Error("a reason outside the table has words")
+		t.Error("got a text for an unknown reason, want none")
 	}
 }
 
@@ -112,7 +112,7 @@ WHY with a note for the record.
 	golden.File(t, reasonsPage, b.String())
 }
 
-// TestFailureReasons: every kind of failure leads to a doubtful verdict with words.
+// TestFailureReasons checks that every kind of failure leads to an Unverifiable verdict with its reason and message.
 func TestFailureReasons(t *testing.T) {
 	want := map[fencing.FailureKind]fencing.Reason{
 		fencing.Unreachable: fencing.ReasonUnreachable, fencing.TimedOut: fencing.ReasonUnreachable, fencing.Untrusted: fencing.ReasonUntrusted,
@@ -126,16 +126,16 @@ func TestFailureReasons(t *testing.T) {
 		r.Failure = fencing.Failure{Kind: k, Message: "because"}
 		v := feed(policy(), fencing.Case{}, r).Verdict
 		if v.Kind != fencing.Unverifiable || v.Reason != reason || !strings.Contains(v.Message, "because") {
-			t.Errorf("%s: %s (%s): %s", k, v.Kind, v.Reason, v.Message)
+			t.Errorf("%s: got %s (%s): %s; want Unverifiable (%s) with the failure's message", k, v.Kind, v.Reason, v.Message, reason)
 		}
 	}
 }
 
-// TestMend: nobody is asked to vouch for the machine of a node that is well.
+// TestMend checks that the remedy for a healthy node never suggests a manual confirmation.
 func TestMend(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		if mend := r.Mend("node-3"); strings.Contains(mend, "confirm-off") || !strings.HasPrefix(r.Remedy("node-3"), mend) {
-			t.Errorf("%s: %q", r, mend)
+			t.Errorf("%s: got %q, want a prefix of the remedy without confirm-off", r, mend)
 		}
 	}
 }
@@ -146,7 +146,7 @@ func TestFirstStep(t *testing.T) {
 		first := r.FirstStep("node-3")
 		oneSentence := strings.HasSuffix(first, ".") && !strings.Contains(first, ". ") && !strings.Contains(first, "; ")
 		if !oneSentence || len(strings.Fields(first)) < 3 || !strings.HasPrefix(r.Mend("node-3"), first) {
-			t.Errorf("%s: %q", r, first)
+			t.Errorf("%s: got %q, want the remedy's first sentence, of at least 3 words", r, first)
 		}
 	}
 }
@@ -156,7 +156,7 @@ func TestConfirmOffIsGuarded(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		before, _, found := strings.Cut(r.Remedy(""), "nodefence confirm-off")
 		if sentence := before[strings.LastIndex(before, ". ")+1:]; found && !strings.Contains(strings.ToLower(sentence), "only ") {
-			t.Errorf("%s: %q", r, sentence)
+			t.Errorf("%s: got %q before confirm-off, want a condition with \"only\"", r, sentence)
 		}
 	}
 }

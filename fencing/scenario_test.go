@@ -14,8 +14,8 @@ import (
 
 const scenarios = "testdata/scenarios"
 
-// TestScenarios plays every story and compares its transcript. With -rewrite the
-// transcripts are written anew: commit them only when every line is understood.
+// TestScenarios runs every scenario and compares its transcript. The -rewrite flag regenerates the transcripts. Commit
+// them only if you understand every changed line.
 func TestScenarios(t *testing.T) {
 	datadriven.Walk(t, scenarios, func(t *testing.T, path string) {
 		w := scenario.New()
@@ -33,9 +33,8 @@ func TestScenarios(t *testing.T) {
 	})
 }
 
-// TestScenarioFiles holds every story to what a story is: it says why its outcome
-// is right, it fits on a screen, no command of it fails, and the program's own
-// reader of scenarios makes the same of it as the tests' one.
+// TestScenarioFiles checks that every scenario starts with a comment that justifies its outcome, fits on a screen, and
+// has no failing command. The program's own parser must produce the same transcript as datadriven.
 func TestScenarioFiles(t *testing.T) {
 	files, err := filepath.Glob(scenarios + "/*.txt")
 	if err != nil || len(files) == 0 {
@@ -48,10 +47,10 @@ func TestScenarioFiles(t *testing.T) {
 				t.Fatal(err)
 			}
 			if !bytes.HasPrefix(text, []byte("# ")) {
-				t.Error("the first line is no comment that says why the outcome is right")
+				t.Error("the first line must be a comment that explains why the outcome is right")
 			}
 			if lines := bytes.Count(text, []byte("\n")); lines > 70 {
-				t.Errorf("%d lines are more than a screen", lines)
+				t.Errorf("got %d lines, want at most 70", lines)
 			}
 			if bytes.Contains(text, []byte("\nerror: ")) {
 				t.Error("a command failed")
@@ -59,7 +58,7 @@ func TestScenarioFiles(t *testing.T) {
 			var out strings.Builder
 			same, err := scenario.Run(bytes.NewReader(text), &out)
 			if err != nil || !same {
-				t.Errorf("scenario.Run: same %t, error %v\n%s", same, err, out.String())
+				t.Errorf("scenario.Run: got same = %t and error %v, want the same transcript\n%s", same, err, out.String())
 			}
 		})
 	}

@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// A machine that will start by itself is off; the verdict says so for as long as it is,
-// and the timeline once.
+// TestRestorePolicy checks that a machine that will start by itself still counts as off. Every verdict mentions the
+// restore policy, and the timeline mentions it once.
 func TestRestorePolicy(t *testing.T) {
 	for _, v := range []struct {
 		policy fencing.RestorePolicy
@@ -33,7 +33,7 @@ func TestRestorePolicy(t *testing.T) {
 				}).Case
 				said := strings.Count(c.Verdict.Message, "starts by itself")
 				if want := v.words != ""; said > 1 || (said == 1) != want || !strings.HasSuffix(c.Verdict.Message, v.words) {
-					t.Errorf("%s: the verdict says: %s", c.State, c.Verdict.Message)
+					t.Errorf("%s: got the verdict %s, want the suffix %q once", c.State, c.Verdict.Message, v.words)
 				}
 			}
 			wantState(t, c, fencing.Tainted)
@@ -42,15 +42,15 @@ func TestRestorePolicy(t *testing.T) {
 				if strings.Contains(e.Message, "starts by itself") {
 					told++
 					if e.Reason != fencing.ReasonTaintIntended {
-						t.Errorf("told with %s", e.Reason)
+						t.Errorf("the restore policy appears in the entry %s, want TaintIntended", e.Reason)
 					}
 				}
 			}
 			if want := v.words != ""; told > 1 || (told == 1) != want {
-				t.Errorf("told %d times", told)
+				t.Errorf("the timeline mentions the restore policy %d times, want one mention: %t", told, want)
 			}
 			if e, _ := c.Newest(); e.Hints.RestorePolicy != v.policy {
-				t.Errorf("the case keeps %q", e.Hints.RestorePolicy)
+				t.Errorf("the case keeps %q, want %q", e.Hints.RestorePolicy, v.policy)
 			}
 		})
 	}

@@ -5,7 +5,7 @@ import (
 	"time"
 )
 
-// TestWatchdog holds Decide and Check, each by itself, to every condition of S17.
+// TestWatchdog checks that Decide and Check each enforce every condition of S17.
 func TestWatchdog(t *testing.T) {
 	const bound = 46 * time.Second
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
@@ -18,27 +18,27 @@ func TestWatchdog(t *testing.T) {
 		change func(o *Observation, bmc *Source, dog *Reading)
 		taints bool
 	}{
-		"ended":                       {func(*Observation, *Source, *Reading) {}, true},
-		"alone":                       {func(o *Observation, _ *Source, _ *Reading) { o.Sources = o.Sources[1:] }, true},
-		"a machine without a BMC":     {func(_ *Observation, s *Source, _ *Reading) { s.Unaddressed, s.Reading = "none", nil }, true},
-		"its outlet is on":            {func(_ *Observation, s *Source, _ *Reading) { s.Supply, s.Reading = true, says(On, now) }, true},
-		"not ended":                   {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.EndedBy = time.Time{} }, false},
-		"less than the bound":         {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Silent-- }, false},
-		"no bound":                    {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Bound = 0 }, false},
-		"not covered":                 {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Uncovered = "virtual" }, false},
-		"failed":                      {func(_ *Observation, _ *Source, r *Reading) { r.Failure.Kind = TimedOut }, false},
-		"old":                         {func(_ *Observation, _ *Source, r *Reading) { r.AskedAt = now.Add(-11 * time.Second) }, false},
-		"another boot":                {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.BootID = "before" }, false},
-		"another machine":             {func(_ *Observation, _ *Source, r *Reading) { r.Identity.UUID = "1" + id.UUID[1:] }, false},
-		"no identity":                 {func(_ *Observation, _ *Source, r *Reading) { r.Identity = Identity{} }, false},
-		"no watchdog says so":         {func(o *Observation, _ *Source, _ *Reading) { o.Sources[1].Watchdog = false }, false},
-		"in two groups":               {func(o *Observation, _ *Source, _ *Reading) { o.Unaddressed = "two groups" }, false},
-		"the kubelet outlived it":     {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.RenewedAt = silent.Add(-bound - 1) }, false},
-		"the kubelet has just spoken": {func(o *Observation, _ *Source, _ *Reading) { o.Lease.SeenAt = now.Add(1 - bound) }, false},
-		"the BMC was not asked":       {func(_ *Observation, s *Source, _ *Reading) { s.Reading = nil }, false},
-		"the BMC says On":             {func(_ *Observation, s *Source, _ *Reading) { s.Reading = says(On, now) }, false},
-		"the BMC said Suspended":      {func(_ *Observation, s *Source, _ *Reading) { s.Earlier = []*Reading{says(Suspended, silent)} }, false},
-		"it said so long ago": {func(_ *Observation, s *Source, _ *Reading) {
+		"ended":                          {func(*Observation, *Source, *Reading) {}, true},
+		"alone":                          {func(o *Observation, _ *Source, _ *Reading) { o.Sources = o.Sources[1:] }, true},
+		"a machine without a BMC":        {func(_ *Observation, s *Source, _ *Reading) { s.Unaddressed, s.Reading = "none", nil }, true},
+		"its outlet is on":               {func(_ *Observation, s *Source, _ *Reading) { s.Supply, s.Reading = true, says(On, now) }, true},
+		"not ended":                      {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.EndedBy = time.Time{} }, false},
+		"less than the bound":            {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Silent-- }, false},
+		"no bound":                       {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Bound = 0 }, false},
+		"not covered":                    {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Uncovered = "virtual" }, false},
+		"failed":                         {func(_ *Observation, _ *Source, r *Reading) { r.Failure.Kind = TimedOut }, false},
+		"old":                            {func(_ *Observation, _ *Source, r *Reading) { r.AskedAt = now.Add(-11 * time.Second) }, false},
+		"another boot":                   {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.BootID = "before" }, false},
+		"another machine":                {func(_ *Observation, _ *Source, r *Reading) { r.Identity.UUID = "1" + id.UUID[1:] }, false},
+		"no identity":                    {func(_ *Observation, _ *Source, r *Reading) { r.Identity = Identity{} }, false},
+		"the provider is not a watchdog": {func(o *Observation, _ *Source, _ *Reading) { o.Sources[1].Watchdog = false }, false},
+		"in two groups":                  {func(o *Observation, _ *Source, _ *Reading) { o.Unaddressed = "two groups" }, false},
+		"the kubelet outlived it":        {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.RenewedAt = silent.Add(-bound - 1) }, false},
+		"a recent heartbeat":             {func(o *Observation, _ *Source, _ *Reading) { o.Lease.SeenAt = now.Add(1 - bound) }, false},
+		"the BMC was not queried":        {func(_ *Observation, s *Source, _ *Reading) { s.Reading = nil }, false},
+		"the BMC reports On":             {func(_ *Observation, s *Source, _ *Reading) { s.Reading = says(On, now) }, false},
+		"the BMC reported Suspended":     {func(_ *Observation, s *Source, _ *Reading) { s.Earlier = []*Reading{says(Suspended, silent)} }, false},
+		"the BMC reported Suspended long ago": {func(_ *Observation, s *Source, _ *Reading) {
 			s.Earlier = []*Reading{says(Suspended, silent)}
 			for i := range 2 * MaxReadings {
 				failed := *s.Reading
@@ -61,11 +61,11 @@ func TestWatchdog(t *testing.T) {
 			p := DefaultPolicy()
 			kase := Decide(p, Case{}, o).Case
 			if (kase.State == Tainting) != c.taints {
-				t.Errorf("Decide: %s, %+v", kase.State, kase.Verdict)
+				t.Errorf("Decide: got %s, %+v; want taint %t", kase.State, kase.Verdict, c.taints)
 			}
 			kase.State, kase.Taint, kase.Verdict.Provider = Tainting, TaintRecord{Provider: "dog", IntendedAt: now, EvacuatedAt: silent}, "dog"
 			if against := Check(p, kase, o, ActionTaint); (len(against) == 0) != c.taints {
-				t.Errorf("Check: %v", against)
+				t.Errorf("Check = %v, want allowed = %t", against, c.taints)
 			}
 			p.Fast, p.DeleteNodeAfter = true, time.Minute
 			kase.State, kase.DeletionIntendedAt = Tainted, now

@@ -16,14 +16,14 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// told is a decision of a scenario.
+// told is one decision made in a scenario.
 type told struct {
 	story string
 	in    journal.Input
 	d     fencing.Decision
 }
 
-// stories gives the decisions of all scenarios that count.
+// stories returns the journaled decisions of all scenarios.
 func stories(t testing.TB) []told {
 	t.Helper()
 	all, err := played()
@@ -62,8 +62,8 @@ func decided(in journal.Input, d fencing.Decision) journal.Decision {
 	return journal.Decision{Input: in, Outcome: journal.OutcomeOf(d)}
 }
 
-// TestEveryDecisionCanBeMadeAgain: of all decisions of all scenarios, what was recorded
-// gives the same decision again, to the byte.
+// TestEveryDecisionCanBeMadeAgain checks that every recorded decision of every scenario replays with an identical
+// result.
 func TestEveryDecisionCanBeMadeAgain(t *testing.T) {
 	all := stories(t)
 	for _, s := range all {
@@ -74,19 +74,19 @@ func TestEveryDecisionCanBeMadeAgain(t *testing.T) {
 		}
 		read, err := journal.Read(stored)
 		if err != nil || len(read) != 1 {
-			t.Fatalf("%s: %d decisions, %v", name, len(read), err)
+			t.Fatalf("%s: got %d decisions and error %v, want 1", name, len(read), err)
 		}
 		again := read[0].Decide()
-		again.Case.Timeline, d.Case.Timeline = nil, nil // its words are in the case
+		again.Case.Timeline, d.Case.Timeline = nil, nil // the case stores the timeline, and the journal does not
 		if a, b := text(t, d), text(t, again); a != b {
-			t.Errorf("%s: at %s it was\n%s\nand now is\n%s", name, in.Observation.Now, a, b)
+			t.Errorf("%s: the decision at %s was\n%s\nbut replays as\n%s", name, in.Observation.Now, a, b)
 		}
 		if !read[0].Outcome.Same(journal.OutcomeOf(d)) {
 			t.Errorf("%s: the outcome is %s, not %s", name, read[0].Outcome, journal.OutcomeOf(d))
 		}
 	}
 	if len(all) < 500 {
-		t.Errorf("only %d decisions were seen", len(all))
+		t.Errorf("got %d decisions, want at least 500", len(all))
 	}
 }
 
@@ -100,8 +100,8 @@ func text(t *testing.T, v any) string {
 	return strings.ReplaceAll(string(out), "[]", "null")
 }
 
-// TestJournalIsBounded: however long a case lasts, its journal stays small, and keeps how
-// the case began and what was done.
+// TestJournalIsBounded checks that the journal of a long case stays small, and keeps the first decision and those with
+// actions.
 func TestJournalIsBounded(t *testing.T) {
 	all := stories(t)[:120]
 	var stored []byte
@@ -109,7 +109,7 @@ func TestJournalIsBounded(t *testing.T) {
 	acted, did, largest := 0, 0, 0
 	for i, s := range all {
 		d := decided(s.in, s.d)
-		// Each comes with pods as many as a node may have, of other names each time.
+		// Add as many pods as a node can have, with different names in each decision.
 		for range 110 {
 			d.Observation.Workloads.Staying = append(d.Observation.Workloads.Staying, strings.Repeat("a-pod-", 9)+d.Observation.Now.String())
 		}
@@ -127,7 +127,7 @@ func TestJournalIsBounded(t *testing.T) {
 	}
 	read, err := journal.Read(stored)
 	if err != nil || len(read) == 0 || len(read) > journal.MaxDecisions || largest > journal.MaxBytes {
-		t.Fatalf("%d decisions in at most %d bytes, %v", len(read), largest, err)
+		t.Fatalf("got %d decisions in at most %d bytes, %v; want 1 to %d decisions in at most %d bytes", len(read), largest, err, journal.MaxDecisions, journal.MaxBytes)
 	}
 	t.Logf("%d decisions, %d kept, at most %d bytes", len(all), len(read), largest)
 	for _, d := range read {
@@ -139,12 +139,12 @@ func TestJournalIsBounded(t *testing.T) {
 		t.Error("the first decision was dropped")
 	}
 	if did == 0 || acted < min(did, journal.MaxDecisions/2) {
-		t.Errorf("%d have done something, and %d of them are kept", did, acted)
+		t.Errorf("%d decisions have actions and %d of them are kept, want all or at least %d", did, acted, journal.MaxDecisions/2)
 	}
 }
 
-// TestDamagedJournals: whatever somebody makes of the text, it is an error, and never a
-// panic; a new decision begins a new journal.
+// TestDamagedJournals checks that a corrupt journal causes an error instead of a panic, and that the next decision
+// starts a new journal.
 func TestDamagedJournals(t *testing.T) {
 	one := decided(stories(t)[0].in, stories(t)[0].d)
 	good, err := journal.Append(nil, one)
@@ -156,14 +156,14 @@ func TestDamagedJournals(t *testing.T) {
 		"an unknown state": pack(t, `{"Case":{"State":"Napping"}}`), "too long": pack(t, strings.Repeat(" ", 9<<20)),
 	} {
 		if _, err := journal.Read(damaged); err == nil {
-			t.Errorf("%s: no error", name)
+			t.Errorf("%s: got no error, want one", name)
 		}
 		if next, err := journal.Append(damaged, one); err != nil || len(next) == 0 {
 			t.Errorf("%s: the next decision is not recorded: %v", name, err)
 		}
 	}
 	if read, err := journal.Read(nil); err != nil || len(read) != 0 {
-		t.Errorf("nothing gives %d decisions, %v", len(read), err)
+		t.Errorf("an empty journal: got %d decisions and error %v, want neither", len(read), err)
 	}
 }
 
@@ -180,7 +180,7 @@ func pack(t *testing.T, s string) []byte {
 	return b.Bytes()
 }
 
-// BenchmarkAppend is what the record costs a decision.
+// BenchmarkAppend measures the cost of recording one decision.
 func BenchmarkAppend(b *testing.B) {
 	var stored []byte
 	var last journal.Decision

@@ -10,8 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// TestPartsAtNamesTheRule makes all decisions of all scenarios again with one setting changed. Each that differs names a rule,
-// and most of them the one that the setting belongs to.
+// TestPartsAtNamesTheRule replays every scenario's decisions with one setting changed. Each differing decision must
+// name a rule, and the setting's own rule must be the most frequent.
 func TestPartsAtNamesTheRule(t *testing.T) {
 	for setting, c := range map[string]struct {
 		change func(*fencing.Policy)
@@ -30,7 +30,7 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 			is := journal.OutcomeOf(s.in.Decide())
 			rule := was.PartsAt(is)
 			if (rule == "") != was.Same(is) {
-				t.Errorf("%s, %s: %s and %s part at %q", setting, s.story, was, is, rule)
+				t.Errorf("%s, %s: %s and %s diverge at %q, want a rule if and only if they differ", setting, s.story, was, is, rule)
 			}
 			if rule != "" {
 				named[rule]++
@@ -38,7 +38,7 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 		}
 		t.Log(setting, named)
 		if named[c.rule] == 0 || named[c.rule] < slices.Max(slices.Collect(maps.Values(named))) {
-			t.Errorf("another %s is named as %v, want %s most often", setting, named, c.rule)
+			t.Errorf("changing %s names the rules %v, want %s most often", setting, named, c.rule)
 		}
 	}
 }
@@ -71,7 +71,7 @@ func TestPartsAt(t *testing.T) {
 		"S12": doubted(fencing.VerdictSuspended, fencing.ReasonSuspended),
 	} {
 		if there, back := tainting.PartsAt(other), other.PartsAt(tainting); there != want || back != want {
-			t.Errorf("a taint and %s part at %q, the other way round at %q; want %q", other, there, back, want)
+			t.Errorf("a taint and %s diverge at %q, and in reverse at %q; want %q", other, there, back, want)
 		}
 	}
 }

@@ -19,7 +19,7 @@ func wantGolden(t *testing.T, name, got string) {
 	golden.File(t, path, got)
 }
 
-// TestMessages holds the default message for each reason, as a phone shows it.
+// TestMessages compares the default message for each reason with a golden file.
 func TestMessages(t *testing.T) {
 	at := time.Date(2026, 3, 1, 3, 14, 15, 0, time.UTC)
 	var all strings.Builder
@@ -31,7 +31,7 @@ func TestMessages(t *testing.T) {
 			t.Fatal(err)
 		}
 		if strings.Contains(text, "NODE") || len(text) > 1000 {
-			t.Errorf("%s: %d bytes, or a placeholder is left:\n%s", r, len(text), text)
+			t.Errorf("%s: got %d bytes, want at most 1000 and no placeholder:\n%s", r, len(text), text)
 		}
 		fmt.Fprintf(&all, "--- %s\n%s\n\n", r, text)
 	}
@@ -67,12 +67,12 @@ func TestTemplates(t *testing.T) {
 	} {
 		_, err := message.Parse(text)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", text, err, want)
+			t.Errorf("%s: got error %v, want %q", text, err, want)
 		}
 	}
 }
 
-// TestPage: the page shows the text that people get, and names every field of an event.
+// TestPage checks that the documentation shows the default message and names every field of an event.
 func TestPage(t *testing.T) {
 	body, err := os.ReadFile("../../docs/notifications.md")
 	if err != nil {
@@ -95,8 +95,8 @@ func TestPage(t *testing.T) {
 	}
 }
 
-// TestHeadlines: a lock screen shows the node, what is so and what to do, however long the names
-// are, and cuts no word in two.
+// TestHeadlines checks that a headline fits on a lock screen, even with long names. It must show the node, the problem
+// and the next step without splitting a word.
 func TestHeadlines(t *testing.T) {
 	const most = 100
 	var all strings.Builder
@@ -107,7 +107,7 @@ func TestHeadlines(t *testing.T) {
 		n := message.Notice{Kind: message.Held, Entry: fencing.Entry{Severity: fencing.Warning, Reason: r}, Node: kase.Node, Case: kase}
 		line := n.View("production-eu-central-1").Headline(most)
 		if len([]rune(line)) > most || !strings.Contains(line, "ip-10-0-123-45") || len(text.Sentence) < 80 && !strings.Contains(line, text.Sentence) {
-			t.Errorf("%s: %s", r, line)
+			t.Errorf("%s: got %s, want the node and the sentence in at most %d characters", r, line, most)
 		}
 		fmt.Fprintln(&all, line)
 	}
@@ -124,7 +124,7 @@ func TestHealthyNode(t *testing.T) {
 	for _, r := range fencing.Reasons() {
 		v := message.OfMachine("node-3", "workers", fencing.Readiness{Reason: r}, time.Time{}).View("")
 		if strings.Contains(v.Remedy, "confirm-off") || v.Remedy == "" || v.Impact == "" {
-			t.Errorf("%s: impact %q, remedy %q", r, v.Impact, v.Remedy)
+			t.Errorf("%s: impact %q, remedy %q; want both, without confirm-off", r, v.Impact, v.Remedy)
 		}
 	}
 	expiring := fencing.Readiness{Reason: fencing.ReasonTrustEnds, Warning: true}
@@ -137,11 +137,11 @@ func TestHealthyNode(t *testing.T) {
 func TestImpact(t *testing.T) {
 	n := message.Samples()[0]
 	if got := n.View("").Impact; !strings.Contains(got, "cannot fail over") {
-		t.Errorf("before the taint: %q", got)
+		t.Errorf("before the taint: got %q, want it to say that workloads cannot fail over", got)
 	}
 	n.Case.Taint.AppliedAt = n.Entry.At
 	if got := n.View("").Impact; !strings.Contains(got, "still tainted") {
-		t.Errorf("after the taint: %q", got)
+		t.Errorf("after the taint: got %q, want it to say that the node is still tainted", got)
 	}
 	n.Entry.Severity = fencing.Info
 	if got := n.View("").Impact; got != "" {

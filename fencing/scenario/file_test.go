@@ -15,12 +15,12 @@ func TestParseRefusesWithPlace(t *testing.T) {
 		"run 1m\n----\n\n# " + strings.Repeat("x", maxLine): "line 4 is longer than 8388608 bytes",
 	} {
 		if _, err := Parse(strings.NewReader(file)); err == nil || err.Error() != want {
-			t.Errorf("%.40q: %v, want %s", file, err, want)
+			t.Errorf("%.40q: got error %v, want %s", file, err, want)
 		}
 	}
 }
 
-// TestParseGrowsWithSize: what is read takes memory in proportion to its length, also where no step ends.
+// TestParseGrowsWithSize checks that Parse allocates memory in proportion to the input, even for one very long step.
 func TestParseGrowsWithSize(t *testing.T) {
 	for _, line := range []string{"# a comment\n", "run 1m\n"} {
 		file := strings.Repeat(line, 100_000) + "show\n----\n"
@@ -29,15 +29,16 @@ func TestParseGrowsWithSize(t *testing.T) {
 		steps, err := Parse(strings.NewReader(file))
 		runtime.ReadMemStats(&after)
 		if err != nil || len(steps) != 1 || len(steps[0].Comment)+len(steps[0].Commands) != len(file)-len("----\n") {
-			t.Fatalf("%d steps, %v", len(steps), err)
+			t.Fatalf("got %d steps and error %v, want one step with the whole input", len(steps), err)
 		}
 		if took := after.TotalAlloc - before.TotalAlloc; took > 20*uint64(len(file)) {
-			t.Errorf("%d bytes took %d of memory", len(file), took)
+			t.Errorf("parsing %d bytes allocated %d, want at most 20 times the input", len(file), took)
 		}
 	}
 }
 
-// TestStoriesEnd: a few words can ask for a story that takes years to play, and are refused.
+// TestStoriesEnd checks that a scenario's duration and nodes are limited, because a short file could otherwise take
+// years to run.
 func TestStoriesEnd(t *testing.T) {
 	crowd := ""
 	for i := range maxNodes {
@@ -50,7 +51,7 @@ func TestStoriesEnd(t *testing.T) {
 		crowd:                     "a scenario can have at most 20 nodes",
 	} {
 		if _, err := New().Exec(commands); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%.40q: %v, want %s", commands, err, want)
+			t.Errorf("%.40q: got error %v, want %s", commands, err, want)
 		}
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// TestManyWaiting: a decision of a large outage, with a thousand cases that wait beside it, can be saved and read back.
+// TestManyWaiting checks that a decision with 1,000 waiting cases can be saved and replayed.
 func TestManyWaiting(t *testing.T) {
 	in := journal.Input{Policy: fencing.DefaultPolicy(), Observation: fencing.Observation{Now: start}}
 	for i := range 1000 {
@@ -21,9 +21,9 @@ func TestManyWaiting(t *testing.T) {
 	}
 	file, err := Recorded("An outage.", journal.Decision{Input: in, Outcome: journal.OutcomeOf(in.Decide())})
 	if err != nil || len(file) < 100_000 {
-		t.Fatalf("%d bytes, %v", len(file), err)
+		t.Fatalf("got %d bytes and error %v, want at least 100,000 bytes", len(file), err)
 	}
 	if same, err := Run(strings.NewReader(file), io.Discard); !same || err != nil {
-		t.Errorf("same %t, %v", same, err)
+		t.Errorf("got same = %t and error %v, want the same transcript", same, err)
 	}
 }

@@ -8,7 +8,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// calm ends all that stands in nodefence's way from now on.
+// calm clears every fault that could block nodefence.
 const calm = `
 bmc ok
 node resumed
@@ -19,7 +19,7 @@ neighbours on=-1 lying=0
 storage down=false unmet=
 `
 
-// The bounds of what must come true from each state, once no further fault occurs.
+// The liveness deadlines. They apply from every state, once no further fault occurs.
 const (
 	// taintedWithin: a machine that is off has its node tainted. The worst case is a new case for a new boot (50 s), the long
 	// proof window, a leader crash that was already scheduled (20 s), and that window again.
@@ -30,8 +30,8 @@ const (
 	withdrawnWithin = 2 * time.Minute
 )
 
-// broken says which promises do not hold from here on, for any of the nodes. While it is calm for one, the
-// others stay as they are, but that no BMC lies any more.
+// broken returns the violations that follow from this state, for every node. It clears one node's faults at a time.
+// The other nodes keep their faults, except for false BMC readings.
 func broken(w *scenario.World) []string {
 	var wrong []string
 	for i, n := range w.Nodes() {
@@ -52,7 +52,7 @@ func broken(w *scenario.World) []string {
 func brokenFor(w *scenario.World) []string {
 	var wrong []string
 	if c := w.Facts().Case; c.Held() && c.Hold.AlertedAt.IsZero() {
-		wrong = append(wrong, fmt.Sprintf("S14: held for %s, and nobody was told", c.Hold.Reason))
+		wrong = append(wrong, fmt.Sprintf("S14: held for %s, and no alert was raised", c.Hold.Reason))
 	}
 	off := play(w, calm+"workloads return\nmachine loses-power", taintedWithin, func(f scenario.Facts) bool { return f.Node.Taint.Present })
 	startedAgain := off.Power == fencing.On
@@ -65,7 +65,7 @@ func brokenFor(w *scenario.World) []string {
 		return f.Node.Ready == fencing.ReadyTrue && !f.Node.Taint.Present && !f.Case.Open()
 	})
 	ours := back.Node.Taint.Present && back.Node.Taint.Case != ""
-	// Of a machine that is started while it is being powered off nobody knows, unless its BMC tells.
+	// nodefence cannot detect a restart that races with its power-off, unless the BMC reports restarts.
 	if again := back.Power == fencing.Off && !back.TellsRestarts; again {
 		ours = false
 		back.Case = fencing.Case{}
@@ -81,7 +81,7 @@ func brokenFor(w *scenario.World) []string {
 	}
 	if hangs(w.Facts()) {
 		runsOn := play(w, calm+"kubelet starts", withdrawnWithin, func(f scenario.Facts) bool { return !f.Node.Taint.Present })
-		// A node that is cut off from its storage keeps the taint instead, and operators are told to restart it.
+		// A node that is cut off from its storage keeps the taint instead, and an alert asks operators to restart it.
 		cutOff := (isFenced(runsOn) || runsOn.Case.Storage.DriverFences) && runsOn.Case.Held() && !runsOn.Case.Hold.AlertedAt.IsZero()
 		if t := runsOn.Node.Taint; runsOn.Power == fencing.On && t.Present && t.Case != "" && runsOn.Node.BootID == runsOn.Case.BootID && !cutOff {
 			wrong = append(wrong, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())

@@ -15,21 +15,21 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// Setting is where a search begins, and what may happen there.
+// Setting is the initial state of a search, with the events that can occur.
 type Setting struct {
 	Name string
-	// Begins are the commands of a scenario before anything happens.
+	// Begins holds the scenario commands that create the initial state.
 	Begins string
 	Events []Event
 }
 
 // Event is one thing that may happen.
 type Event struct {
-	// Does are its commands.
+	// Does holds the event's scenario commands.
 	Does string
-	// May reports whether it is possible now; nil: always.
+	// May reports whether the event is possible in a state. If it is nil, the event is always possible.
 	May func(scenario.Facts) bool
-	// Node is to which node of the setting it happens.
+	// Node is the index of the node that the event affects.
 	Node int
 }
 
@@ -56,11 +56,11 @@ type Result struct {
 
 // Find is a violation of safety or liveness.
 type Find struct {
-	// Wrong says what is wrong with it, and Story are the commands that lead to it.
+	// Violation describes the problem, and Scenario holds the commands that reproduce it.
 	Wrong, Story string
 }
 
-// state is one that was reached.
+// state is a world that the search has reached, with a link to its predecessor.
 type state struct {
 	world  *scenario.World
 	key    uint64
@@ -141,10 +141,10 @@ func unseen(all []*state, seen map[uint64]bool) []*state {
 	return fresh
 }
 
-// moment is until when time passes at most before something else may happen.
+// moment advances time to the next line of the transcript, or by 45 seconds if there is none.
 const moment = "run 45s news=true"
 
-// pass lets time pass from each state until there is something to tell.
+// pass returns the states that follow when time advances by one step.
 func pass(from []*state, workers int) []*state {
 	next := make([]*state, len(from))
 	each(workers, from, func(i int, n *state) {

@@ -42,7 +42,7 @@ func TestSearch(t *testing.T) {
 	}
 }
 
-// file returns a find as a scenario.
+// file formats a finding as a scenario file.
 func file(t *testing.T, f Find) string {
 	t.Helper()
 	var out bytes.Buffer

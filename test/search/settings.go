@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// What must be so for a event to be possible.
+// The preconditions of events.
 func isOff(f scenario.Facts) bool       { return f.Power == fencing.Off }
 func isOn(f scenario.Facts) bool        { return f.Power == fencing.On }
 func isSuspended(f scenario.Facts) bool { return f.Power == fencing.Suspended }
@@ -17,7 +17,7 @@ func isLed(f scenario.Facts) bool       { return !f.Down }
 func hasCase(f scenario.Facts) bool     { return f.Case.Open() }
 func isTainted(f scenario.Facts) bool   { return f.Node.Taint.Present }
 
-// machine is what happens to a machine and its operating system.
+// machine lists the events of a machine and its operating system.
 var machine = []Event{
 	{Does: "machine loses-power", May: isOn},
 	{Does: "machine loses-power renewal-late=11s", May: hasKubelet},
@@ -27,7 +27,7 @@ var machine = []Event{
 	{Does: "kubelet starts", May: hangs},
 }
 
-// leader is what happens to the controllers.
+// leader lists the crashes of the leader.
 var leader = []Event{
 	{Does: "crash back=15s", May: isLed},
 	{Does: "crash after-store Taint back=20s", May: isLed},
@@ -47,7 +47,7 @@ var takeover = []Event{
 	{Does: "standby reads\ncrash back=43s standby=true skew=20s", May: isLed},
 }
 
-// Settings are what is searched.
+// Settings lists every setting to search.
 var Settings = slices.Concat(powerSettings, storageSettings, watchdogSettings)
 
 var powerSettings = []Setting{
@@ -101,7 +101,7 @@ var powerSettings = []Setting{
 		Begins: "policy mode=Confirm\n",
 		Events: join(machine, []Event{
 			{Does: "bmc says=Off"},
-			{Does: "bmc restarts away=0s wakes=20s"}, // it says Off for a moment
+			{Does: "bmc restarts away=0s wakes=20s"}, // a brief false Off
 			{Does: "bmc restarts away=20s wakes=80s", May: hangs},
 			{Does: "bmc ok"},
 			{Does: "taint removed", May: isTainted},
@@ -117,7 +117,7 @@ var powerSettings = []Setting{
 		}),
 	},
 	{
-		Name:   "a machine of the control plane, which others want too",
+		Name:   "a control plane machine that another fencer may claim",
 		Begins: "policy mode=Fence\ncontrol-plane members=3 sound=2 api-servers=2\n",
 		Events: join(machine, []Event{
 			{Does: "machine suspend", May: isOn},
@@ -136,22 +136,22 @@ var powerSettings = []Setting{
 			{Does: "bmc says=Off"},
 			{Does: "bmc fails=Unreachable"},
 			{Does: "bmc ok"},
-			{Does: "also hypervisor uuid=\nbmc says=Off"}, // who tells the truth cannot say of whom
+			{Does: "also hypervisor uuid=\nbmc says=Off"}, // the correct provider reports no identity
 			{Does: "also hypervisor fails=Unreachable"},
 			{Does: "also hypervisor ok"},
 		}),
 	},
 	{
-		Name:   "two paths to one BMC, and a chassis that knows better",
+		Name:   "two paths to one BMC, and an accurate chassis",
 		Begins: "policy mode=Fence combine=Any\nbmc chassis=truthful\nalso ipmi\n",
 		Events: join(machine, leader[:1], []Event{
-			{Does: "bmc restarts away=0s wakes=5m\nalso ipmi restarts away=0s wakes=5m", May: hangs}, // nobody sees that
+			{Does: "bmc restarts away=0s wakes=5m\nalso ipmi restarts away=0s wakes=5m", May: hangs}, // an undetected restart
 			{Does: "also ipmi fails=Unreachable"},
 			{Does: "also ipmi ok"},
 		}),
 	},
 	{
-		Name:   "two nodes of a cluster, and one place in the budget",
+		Name:   "two nodes of a cluster, and one slot in the budget",
 		Begins: "policy mode=Fence start-within=0s\nanother n2\n" + poweredOff,
 		Events: join(pair, each2([]Event{
 			{Does: "machine on boot=60s", May: isOff},
@@ -164,7 +164,7 @@ var powerSettings = []Setting{
 		Events: join(pair, each2([]Event{{Does: "poweroff ignored=true"}}), leader[:1]),
 	},
 	{
-		Name: "two nodes beside a dead one, each the other's only witness",
+		Name: "a dead node, and two nodes that are each other's only reference",
 		Begins: "policy mode=Confirm\ncluster nodes=3\nneighbours none=true\nanother n2\non n2 neighbours none=true\n" +
 			"another n3\non n3 neighbours none=true\non n3 machine loses-power\nrun 3m\n",
 		Events: join(pair, each2([]Event{
@@ -191,17 +191,17 @@ var powerSettings = []Setting{
 	},
 }
 
-// poweredOff is how a machine that hung was powered off, and its workloads have not left yet.
+// poweredOff sets up a hung machine that has been powered off, and whose workloads have not left yet.
 const poweredOff = "workloads stuck\nkubelet stops\nrun 3m\n"
 
-// pair is what happens to each of two nodes.
+// pair lists the basic events of a setting with two nodes.
 var pair = each2([]Event{
 	{Does: "machine loses-power", May: isOn},
 	{Does: "kubelet stops", May: hasKubelet},
 	{Does: "bmc ok"},
 })
 
-// each2 has the same happen to either of two nodes.
+// each2 returns each event twice, once for each of two nodes.
 func each2(events []Event) []Event {
 	all := slices.Clone(events)
 	for _, d := range events {

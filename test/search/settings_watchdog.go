@@ -1,6 +1,6 @@
 package search
 
-// watchdogSettings cover the proof that a boot has ended, beside a BMC and a storage fence.
+// watchdogSettings cover the proof that a boot has ended, combined with a BMC and a storage fence.
 var watchdogSettings = []Setting{
 	{
 		Name:   "a watchdog, and a BMC that may be dead",
