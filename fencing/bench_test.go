@@ -13,7 +13,7 @@ func BenchmarkDecide(b *testing.B) {
 	p.Mode = fencing.Observe
 	c := feed(p, fencing.Case{}, offReadings(15, 200)...)
 	r := reading(205, fencing.Off)
-	o := silent(205.1)
+	o := unresponsive(205.1)
 	o.Sources[0].Reading = &r
 	b.ReportAllocs()
 	for b.Loop() {
@@ -27,7 +27,7 @@ func BenchmarkDecide(b *testing.B) {
 func BenchmarkCheck(b *testing.B) {
 	p := policy()
 	c := feed(p, fencing.Case{}, offReadings(15, 50)...)
-	o := silent(50.2)
+	o := unresponsive(50.2)
 	b.ReportAllocs()
 	for b.Loop() {
 		if v := fencing.Check(p, c, o, fencing.ActionTaint); len(v) != 0 {

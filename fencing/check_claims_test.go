@@ -16,16 +16,20 @@ func TestCheckClaimTimeout(t *testing.T) {
 		t.Fatalf("refused after the timeout: %v", got)
 	}
 	for _, v := range []violation{
-		{"a second early", "S8", "claims the node", func(_ pol, c cas, _ obse) { c.ProvedOffAt = c.ProvedOffAt.Add(time.Second) }},
-		{"never proved", "S8", "claims the node", func(_ pol, c cas, _ obse) { c.ProvedOffAt = time.Time{} }},
-		{"no timeout", "S8", "claims the node", func(p pol, _ cas, _ obse) { p.ClaimTimeout = 0 }},
-		{"only confirmed", "S8", "claims the node", func(_ pol, c cas, _ obse) { c.Verdict.Reason = fencing.ReasonConfirmedOff }},
+		{"a second early", "S8", "claims the node", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.ProvedOffAt = c.ProvedOffAt.Add(time.Second)
+		}},
+		{"never proved", "S8", "claims the node", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.ProvedOffAt = time.Time{} }},
+		{"no timeout", "S8", "claims the node", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.ClaimTimeout = 0 }},
+		{"only confirmed", "S8", "claims the node", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Verdict.Reason = fencing.ReasonConfirmedOff
+		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionTaint)
 	}
 
 	p, c, o = poweringOff(t)
-	violation{"a power-off", "S8", "claims the node", func(p pol, c cas, o obse) {
+	violation{"a power-off", "S8", "claims the node", func(p *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 		o.Node.Claims, c.ProvedOffAt = claims, o.Now.Add(-p.ClaimTimeout)
 	}}.try(t, p, c, o, fencing.ActionPowerOff)
 }

@@ -21,7 +21,7 @@ func fenced(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	}).Case
 	c = feed(p, c, offReadings(116, 131)...)
 	wantState(t, c, fencing.Tainting)
-	return p, c, silent(131.2)
+	return p, c, unresponsive(131.2)
 }
 
 // TestCheckHoldAfterPowerOff checks that Check determines independently of Decide whether the short proof window

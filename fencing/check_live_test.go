@@ -11,7 +11,7 @@ import (
 func TestLiveRequestOverridesOnlyHeartbeats(t *testing.T) {
 	request := fencing.Request{ID: "1", Kind: fencing.RequestPowerOff, At: at(0), LiveBootID: "boot-1"}
 	observe := func(second float64) fencing.Observation {
-		o, r := silent(second+0.1), reading(second, fencing.On)
+		o, r := unresponsive(second+0.1), reading(second, fencing.On)
 		o.Node.Ready, o.Cluster.NotReady, o.Sources[0].Reading = fencing.ReadyTrue, 0, &r
 		o.Lease.RenewedAt, o.Lease.SeenAt = at(second), at(second)
 		o.Requests, o.Asked = []fencing.Request{request}, []fencing.Request{request}
@@ -25,16 +25,16 @@ func TestLiveRequestOverridesOnlyHeartbeats(t *testing.T) {
 	}
 	for name, k := range map[string]struct {
 		rule   string
-		change func(obse)
+		change func(*fencing.Observation)
 	}{
-		"another machine":   {"S3", func(o obse) { o.Sources[0].Reading.Identity.UUID = otherUUID }},
-		"another boot":      {"S5", func(o obse) { o.Node.BootID = "boot-2" }},
-		"a pause":           {"S5", func(o obse) { o.Node.Paused = "maintenance" }},
-		"a storm":           {"S6", func(o obse) { o.Cluster.StormSeenAt = at(-10) }},
-		"one node too many": {"S6", func(o obse) { o.Cluster.NotReady = 4 }},
-		"no quorum":         {"S7", func(o obse) { o.Node.ControlPlane = true }},
-		"the leader's node": {"S8", func(o obse) { o.Node.Host = true }},
-		"a claim":           {"S8", func(o obse) { o.Node.Claims = []fencing.Claim{{By: "karpenter"}} }},
+		"another machine":   {"S3", func(o *fencing.Observation) { o.Sources[0].Reading.Identity.UUID = otherUUID }},
+		"another boot":      {"S5", func(o *fencing.Observation) { o.Node.BootID = "boot-2" }},
+		"a pause":           {"S5", func(o *fencing.Observation) { o.Node.Paused = "maintenance" }},
+		"a storm":           {"S6", func(o *fencing.Observation) { o.Cluster.StormSeenAt = at(-10) }},
+		"one node too many": {"S6", func(o *fencing.Observation) { o.Cluster.NotReady = 4 }},
+		"no quorum":         {"S7", func(o *fencing.Observation) { o.Node.ControlPlane = true }},
+		"the leader's node": {"S8", func(o *fencing.Observation) { o.Node.Host = true }},
+		"a claim":           {"S8", func(o *fencing.Observation) { o.Node.Claims = []fencing.Claim{{By: "karpenter"}} }},
 	} {
 		o := observe(2)
 		k.change(&o)

@@ -6,8 +6,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// twoWays returns a case with an intent to taint, in which two providers both prove the machine off.
-func twoWays(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
+// twoPaths returns a case with an intent to taint, in which two providers both prove the machine off.
+func twoPaths(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p, c, o := tainting(t)
 	p.Combine = fencing.CombineAny
@@ -21,41 +21,50 @@ func twoWays(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	return p, c, o
 }
 
-// TestCheckWays checks that Check combines several providers from their readings alone, regardless of what Decide
+// TestCheckCombinesPaths checks that Check combines several providers from their readings alone, regardless of what Decide
 // stored (S1, S2, S3).
-func TestCheckWays(t *testing.T) {
-	says := func(c cas, power fencing.PowerState, second float64) {
+func TestCheckCombinesPaths(t *testing.T) {
+	reports := func(c *fencing.Case, power fencing.PowerState, second float64) {
 		w := &c.Witnesses[1]
 		r := reading(second, power)
 		r.Provider = "hv"
 		w.Readings, w.Streak = append(w.Readings[:2:2], &fencing.Evidence{Reading: r}), fencing.Streak{}
 	}
-	silent := func(c cas) { c.Witnesses[1].Readings, c.Witnesses[1].Streak = nil, fencing.Streak{} }
-	all := func(p pol) { p.Combine = fencing.CombineAll }
+	clearSecond := func(c *fencing.Case) { c.Witnesses[1].Readings, c.Witnesses[1].Streak = nil, fencing.Streak{} }
+	all := func(p *fencing.Policy) { p.Combine = fencing.CombineAll }
 	for _, k := range []struct {
-		name  string
-		words string // empty if Check must pass
-		brk   func(pol, cas, obse)
+		name    string
+		message string // empty if Check must pass
+		change  func(*fencing.Policy, *fencing.Case, *fencing.Observation)
 	}{
-		{"both prove it", "", func(pol, cas, obse) {}},
-		{"all: both prove it", "", func(p pol, _ cas, _ obse) { all(p) }},
-		{"any: the second has no readings", "", func(_ pol, c cas, _ obse) { silent(c) }},
-		{"any: the first has no readings", "", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings = nil }},
-		{"all: the second has no readings", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); silent(c) }},
-		{"all: the first has no readings", "bmc: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses[0].Readings = nil }},
-		{"all: the second was never queried", "hv: the latest reading does not show the correct machine as off", func(p pol, c cas, _ obse) { all(p); c.Witnesses = c.Witnesses[:1] }},
-		{"all: the second has no address", "hv: the latest reading does not show the correct machine as off", func(p pol, _ cas, o obse) { all(p); o.Sources[1].Unaddressed = "no address" }},
-		{"an invalid combination is as strict as all", "hv", func(p pol, c cas, _ obse) { p.Combine = 9; silent(c) }},
-		{"no providers", "cannot be queried", func(_ pol, _ cas, o obse) { o.Sources = nil }},
-		{"the node has no group", "no group", func(_ pol, _ cas, o obse) { o.Unaddressed = "no group" }},
-		{"the second reported On after the first reported Off", "S2: hv reported On after bmc first reported Off", func(_ pol, c cas, _ obse) { says(c, fencing.On, 20) }},
-		{"the second reports Suspended", "S2: hv reported Suspended", func(_ pol, c cas, _ obse) { says(c, fencing.Suspended, 50) }},
-		{"the second reports PoweringOff", "S2: hv reported PoweringOff", func(_ pol, c cas, _ obse) { says(c, fencing.PoweringOff, 50) }},
-		{"the second reports Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ pol, c cas, _ obse) {
-			says(c, fencing.Off, 50)
+		{"both prove it", "", func(*fencing.Policy, *fencing.Case, *fencing.Observation) {}},
+		{"all: both prove it", "", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { all(p) }},
+		{"any: the second has no readings", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { clearSecond(c) }},
+		{"any: the first has no readings", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].Readings = nil }},
+		{"all: the second has no readings", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { all(p); clearSecond(c) }},
+		{"all: the first has no readings", "bmc: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			all(p)
+			c.Witnesses[0].Readings = nil
+		}},
+		{"all: the second was never queried", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			all(p)
+			c.Witnesses = c.Witnesses[:1]
+		}},
+		{"all: the second has no address", "hv: the latest reading does not show the correct machine as off", func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			all(p)
+			o.Sources[1].Unaddressed = "no address"
+		}},
+		{"an invalid combination is as strict as all", "hv", func(p *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { p.Combine = 9; clearSecond(c) }},
+		{"no providers", "cannot be queried", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources = nil }},
+		{"the node has no group", "no group", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Unaddressed = "no group" }},
+		{"the second reported On after the first reported Off", "S2: hv reported On after bmc first reported Off", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.On, 20) }},
+		{"the second reports Suspended", "S2: hv reported Suspended", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.Suspended, 50) }},
+		{"the second reports PoweringOff", "S2: hv reported PoweringOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.PoweringOff, 50) }},
+		{"the second reports Off, and its chassis On", "S2: hv reported Off its chassis says On", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			reports(c, fencing.Off, 50)
 			c.Witnesses[1].Readings[2].Hints = fencing.Hints{Conflict: "its chassis says On", ChassisOn: true}
 		}},
-		{"the second's chassis always reports On, and its BMC may have restarted", "S2: hv: the chassis always reports On", func(_ pol, c cas, o obse) {
+		{"the second's chassis always reports On, and its BMC may have restarted", "S2: hv: the chassis always reports On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Sources[1].ChassisOn = true
 			for i, e := range c.Witnesses[1].Readings {
 				again := *e
@@ -63,28 +72,34 @@ func TestCheckWays(t *testing.T) {
 				c.Witnesses[1].Readings[i] = &again
 			}
 		}},
-		{"the second reports Unknown", "", func(_ pol, c cas, _ obse) { says(c, fencing.Unknown, 50) }},
-		{"the second reported On before the proof", "", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings = nil; says2(c, fencing.On, 15) }},
-		{"an outlet is on", "", func(_ pol, c cas, o obse) { o.Sources[1].Supply = true; says(c, fencing.On, 50) }},
-		{"the second reported On with an unproved identity", "S2: hv reported On", func(_ pol, c cas, o obse) {
-			says(c, fencing.On, 50)
+		{"the second reports Unknown", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { reports(c, fencing.Unknown, 50) }},
+		{"the second reported On before the proof", "", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[1].Readings = nil
+			setSecondReading(c, fencing.On, 15)
+		}},
+		{"an outlet is on", "", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			o.Sources[1].Supply = true
+			reports(c, fencing.On, 50)
+		}},
+		{"the second reported On with an unproved identity", "S2: hv reported On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			reports(c, fencing.On, 50)
 			o.Sources[1].Expected = fencing.Expectation{}
 		}},
-		{"the second reported On with an unproved identity that is allowed", "S2: hv reported On", func(_ pol, c cas, o obse) {
-			says(c, fencing.On, 50)
+		{"the second reported On with an unproved identity that is allowed", "S2: hv reported On", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
+			reports(c, fencing.On, 50)
 			o.Sources[1].Expected, o.Sources[1].AllowUnproved = fencing.Expectation{}, true
 		}},
-		{"the second leads to another machine", "S3: hv: a different machine", func(_ pol, _ cas, o obse) {
+		{"the second leads to another machine", "S3: hv: a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[1].Expected.UUID = otherUUID
 		}},
 	} {
 		t.Run(k.name, func(t *testing.T) {
-			p, c, o := twoWays(t)
-			if k.words != "" {
-				violation{k.name, "", k.words, k.brk}.find(t, p, c, o, fencing.ActionTaint)
+			p, c, o := twoPaths(t)
+			if k.message != "" {
+				violation{k.name, "", k.message, k.change}.find(t, p, c, o, fencing.ActionTaint)
 				return
 			}
-			k.brk(&p, &c, &o)
+			k.change(&p, &c, &o)
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 				t.Errorf("got the violations %v, want none", got)
 			}
@@ -92,8 +107,8 @@ func TestCheckWays(t *testing.T) {
 	}
 }
 
-// says2 replaces the second provider's history with one reading.
-func says2(c cas, power fencing.PowerState, second float64) {
+// setSecondReading replaces the second provider's history with one reading.
+func setSecondReading(c *fencing.Case, power fencing.PowerState, second float64) {
 	r := reading(second, power)
 	r.Provider = "hv"
 	c.Witnesses[1].Readings, c.Witnesses[1].Streak = []*fencing.Evidence{{Reading: r}}, fencing.Streak{}
@@ -112,15 +127,25 @@ func TestCheckPowerOffBy(t *testing.T) {
 	}
 	last := len(w.Readings) - 1
 	for _, v := range []violation{
-		{"not one of the node's", "S5", "not one of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "ilo" }},
-		{"none", "S5", "not one of the node's", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "" }},
-		{"read only", "S5", "read-only", func(_ pol, _ cas, o obse) { o.Sources[1].ReadOnly = true }},
-		{"it was not read", "S5", "pdu has never read", func(_ pol, c cas, _ obse) { c.Witnesses = c.Witnesses[:1] }},
-		{"its own reading failed", "S5", "TimedOut", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings[last].Failure.Kind = fencing.TimedOut }},
-		{"its own reading is old", "S5", "old", func(_ pol, c cas, _ obse) { c.Witnesses[1].Readings[last].AskedAt = at(80) }},
-		{"it cannot prove the machine", "S3", "no system UUID", func(_ pol, _ cas, o obse) { o.Sources[1].Expected = fencing.Expectation{} }},
-		{"it leads to another machine", "S3", "a different machine", func(_ pol, _ cas, o obse) { o.Sources[1].Expected.UUID = otherUUID }},
-		{"the other one leads to another machine", "S3", "bmc: a different machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
+		{"not one of the node's", "S5", "not one of the node's", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "ilo" }},
+		{"none", "S5", "not one of the node's", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "" }},
+		{"read only", "S5", "read-only", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[1].ReadOnly = true }},
+		{"it was not read", "S5", "pdu has never read", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses = c.Witnesses[:1] }},
+		{"its own reading failed", "S5", "TimedOut", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[1].Readings[last].Failure.Kind = fencing.TimedOut
+		}},
+		{"its own reading is old", "S5", "old", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[1].Readings[last].AskedAt = at(80)
+		}},
+		{"it cannot prove the machine", "S3", "no system UUID", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Sources[1].Expected = fencing.Expectation{}
+		}},
+		{"it leads to another machine", "S3", "a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Sources[1].Expected.UUID = otherUUID
+		}},
+		{"the other one leads to another machine", "S3", "bmc: a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Sources[0].Expected.UUID = otherUUID
+		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionPowerOff)
 	}

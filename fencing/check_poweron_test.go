@@ -7,14 +7,14 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// startingAgain returns a case with a stored intent to power on at second 133, and a policy and an observation with
+// poweringOn returns a case with a stored intent to power on at second 133, and a policy and an observation with
 // which it passes Check.
-func startingAgain(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
+func poweringOn(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p, c, o := fenced(t)
 	p.Recover = fencing.PowerOnAgain
 	for _, now := range []float64{132, 133} {
-		o = silent(now)
+		o = unresponsive(now)
 		o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
 		o.Workloads = fencing.Workloads{Known: true}
 		d := fencing.Decide(p, c, o)
@@ -27,43 +27,61 @@ func startingAgain(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observat
 
 // TestCheckPowerOn checks that any one unmet condition forbids a power-on.
 func TestCheckPowerOn(t *testing.T) {
-	p, c, o := startingAgain(t)
+	p, c, o := poweringOn(t)
 	if got := fencing.Check(p, c, o, fencing.ActionPowerOn); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(c.Witnesses[0].Readings) - 1
 	for _, v := range []violation{
-		{"not enabled", "S5", "recover LeaveOff", func(p pol, _ cas, _ obse) { p.Recover = fencing.LeaveOff }},
-		{"mode Confirm", "S5", "mode Confirm", func(p pol, _ cas, _ obse) { p.Mode = fencing.Confirm }},
-		{"not intended", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOn.IntendedAt = time.Time{} }},
-		{"ended", "S9", "not stored", func(_ pol, c cas, _ obse) { c.PowerOn.EndedAt = at(133) }},
-		{"recovering", "S9", "not stored", func(_ pol, c cas, _ obse) { c.State = fencing.Recovering }},
-		{"too often", "S5", "attempt 4 exceeds the limit of 3", func(_ pol, c cas, _ obse) { c.PowerOn.Attempts = 4 }},
-		{"Ready", "S4", "Ready condition", func(_ pol, _ cas, o obse) { o.Node.Ready = fencing.ReadyTrue }},
-		{"paused", "S5", "by me", func(_ pol, _ cas, o obse) { o.Node.Paused = "by me" }},
-		{"claimed", "S8", "claims the node", func(_ pol, _ cas, o obse) { o.Node.Claims = []fencing.Claim{{By: "karpenter"}} }},
-		{"the kubelet sends heartbeats", "S4", "renewed 1s ago", func(_ pol, _ cas, o obse) { o.Lease.SeenAt = at(132) }},
-		{"no taint", "S5", "this case's taint", func(_ pol, _ cas, o obse) { o.Node.Taint = fencing.TaintFacts{} }},
-		{"somebody else's taint", "S5", "this case's taint", func(_ pol, _ cas, o obse) { o.Node.Taint.Case = "" }},
-		{"a pod left", "S5", "1 pods", func(_ pol, _ cas, o obse) { o.Workloads.Leaving = []string{"db-0"} }},
-		{"a volume left", "S5", "1 volumes", func(_ pol, _ cas, o obse) { o.Workloads.Attachments = []string{"vol-1"} }},
-		{"workloads not known", "S5", "not known to be empty", func(_ pol, _ cas, o obse) { o.Workloads.Known = false }},
-		{"never empty before", "S5", "not known to be empty", func(_ pol, c cas, _ obse) { c.Taint.EvacuatedAt = time.Time{} }},
-		{"never powered off", "S5", "has not powered", func(_ pol, c cas, _ obse) { c.PowerOff.Attempts = 0 }},
-		{"power-off refused", "S5", "has not powered", func(_ pol, c cas, _ obse) { c.PowerOff.Failure.Kind = fencing.Forbidden }},
-		{"powered off by another provider", "S5", "has not powered", func(_ pol, c cas, _ obse) { c.PowerOff.Provider = "pdu" }},
-		{"off long after", "S5", "by itself, or someone else", func(p pol, _ cas, _ obse) { p.PowerOffRetry = time.Second }},
-		{"off, on and off", "S5", "by itself, or someone else", func(_ pol, c cas, _ obse) { c.Witnesses[0].FirstOffAt = at(112) }},
-		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ pol, c cas, _ obse) {
+		{"not enabled", "S5", "recover LeaveOff", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Recover = fencing.LeaveOff }},
+		{"mode Confirm", "S5", "mode Confirm", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Confirm }},
+		{"not intended", "S9", "not stored", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOn.IntendedAt = time.Time{} }},
+		{"ended", "S9", "not stored", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOn.EndedAt = at(133) }},
+		{"recovering", "S9", "not stored", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.State = fencing.Recovering }},
+		{"too often", "S5", "attempt 4 exceeds the limit of 3", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOn.Attempts = 4 }},
+		{"Ready", "S4", "Ready condition", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Ready = fencing.ReadyTrue }},
+		{"paused", "S5", "by me", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Paused = "by me" }},
+		{"claimed", "S8", "claims the node", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Node.Claims = []fencing.Claim{{By: "karpenter"}}
+		}},
+		{"the kubelet sends heartbeats", "S4", "renewed 1s ago", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Lease.SeenAt = at(132) }},
+		{"no taint", "S5", "this case's taint", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Taint = fencing.TaintFacts{} }},
+		{"somebody else's taint", "S5", "this case's taint", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Taint.Case = "" }},
+		{"a pod left", "S5", "1 pods", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Workloads.Leaving = []string{"db-0"}
+		}},
+		{"a volume left", "S5", "1 volumes", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Workloads.Attachments = []string{"vol-1"}
+		}},
+		{"workloads not known", "S5", "not known to be empty", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Workloads.Known = false }},
+		{"never empty before", "S5", "not known to be empty", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Taint.EvacuatedAt = time.Time{} }},
+		{"never powered off", "S5", "has not powered", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Attempts = 0 }},
+		{"power-off refused", "S5", "has not powered", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.PowerOff.Failure.Kind = fencing.Forbidden
+		}},
+		{"powered off by another provider", "S5", "has not powered", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.PowerOff.Provider = "pdu" }},
+		{"off long after", "S5", "by itself, or someone else", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.PowerOffRetry = time.Second }},
+		{"off, on and off", "S5", "by itself, or someone else", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.Witnesses[0].FirstOffAt = at(112) }},
+		{"an operator requested the power-off", "S5", "jane has requested PowerOff", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
 			c.Requests = []fencing.Granted{{Request: fencing.Request{Kind: fencing.RequestPowerOff, By: "jane"}}}
 		}},
-		{"read only", "S5", "not allowed to power on", func(_ pol, _ cas, o obse) { o.Sources[0].ReadOnly = true }},
-		{"no such provider", "S5", "not allowed to power on", func(_ pol, _ cas, o obse) { o.Sources[0].Provider = "ilo" }},
-		{"an old reading", "S1", "no recent Off reading", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last].AskedAt = at(100) }},
-		{"a failed reading", "S1", "no recent Off reading", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last].Failure.Kind = fencing.TimedOut }},
-		{"another machine", "S3", "a different machine", func(_ pol, _ cas, o obse) { o.Sources[0].Expected.UUID = otherUUID }},
-		{"seen on since", "S2", "bmc reported On", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last-1].Power = fencing.On }},
-		{"reset since", "S5", "someone else has started it", func(_ pol, c cas, _ obse) { c.Witnesses[0].Readings[last].Hints.LastReset = at(120) }},
+		{"read only", "S5", "not allowed to power on", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].ReadOnly = true }},
+		{"no such provider", "S5", "not allowed to power on", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Sources[0].Provider = "ilo" }},
+		{"an old reading", "S1", "no recent Off reading", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[0].Readings[last].AskedAt = at(100)
+		}},
+		{"a failed reading", "S1", "no recent Off reading", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[0].Readings[last].Failure.Kind = fencing.TimedOut
+		}},
+		{"another machine", "S3", "a different machine", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+			o.Sources[0].Expected.UUID = otherUUID
+		}},
+		{"seen on since", "S2", "bmc reported On", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[0].Readings[last-1].Power = fencing.On
+		}},
+		{"reset since", "S5", "someone else has started it", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) {
+			c.Witnesses[0].Readings[last].Hints.LastReset = at(120)
+		}},
 	} {
 		v.try(t, p, c, o, fencing.ActionPowerOn)
 	}

@@ -9,43 +9,43 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// vouchedFor returns a case that is about to taint on a manual confirmation alone, and a policy and an observation
+// confirmedOff returns a case that is about to taint on a manual confirmation alone, and a policy and an observation
 // with which it passes Check.
-func vouchedFor(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
+func confirmedOff(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
-	c := fencing.Decide(p, fencing.Case{}, silent(60)).Case
-	o := silent(61)
+	c := fencing.Decide(p, fencing.Case{}, unresponsive(60)).Case
+	o := unresponsive(61)
 	o.Requests = []fencing.Request{{
 		ID: "1", Name: "confirmoff-1", Kind: fencing.RequestConfirmOff, By: "jane", Why: "I was there", At: at(60.5), NodeUID: "uid-1", LeaseRenewedAt: at(0),
 	}}
 	c = fencing.Decide(p, c, o).Case
 	wantState(t, c, fencing.Tainting)
-	o = silent(61.2)
+	o = unresponsive(61.2)
 	o.Asked = c.Words()
 	return p, c, o
 }
 
-// TestCheckAsked checks that a request that is stored in the case counts only if the API server has the same request.
-func TestCheckAsked(t *testing.T) {
-	p, c, o := vouchedFor(t)
+// TestCheckVerifiesRequests checks that a request that is stored in the case counts only if the API server has the same request.
+func TestCheckVerifiesRequests(t *testing.T) {
+	p, c, o := confirmedOff(t)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
-	asked := func(change func(*fencing.Request)) func(pol, cas, obse) {
-		return func(_ pol, c cas, o obse) {
+	asked := func(change func(*fencing.Request)) func(*fencing.Policy, *fencing.Case, *fencing.Observation) {
+		return func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Asked = c.Words()
 			change(&o.Asked[0])
 		}
 	}
 	for _, v := range []violation{
-		{"no request", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ pol, _ cas, o obse) { o.Asked = nil }},
+		{"no request", "S4", "jane confirms that the machine is off: I was there, but the API server has no such request (confirmoff-1)", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Asked = nil }},
 		{"another request with the same name", "S4", "no such request", asked(func(r *fencing.Request) { r.ID = "2" })},
 		{"another user", "S4", "no such request", asked(func(r *fencing.Request) { r.By = "otto" })},
 		{"another kind", "S4", "no such request", asked(func(r *fencing.Request) { r.Kind = fencing.RequestRelease })},
 		{"about another Node", "S4", "no such request", asked(func(r *fencing.Request) { r.NodeUID = "uid-2" })},
 		{"before the latest heartbeat", "S4", "no such request", asked(func(r *fencing.Request) { r.LeaseRenewedAt = at(-10) })},
-		{"without force", "S4", "(forced)", func(_ pol, c cas, o obse) {
+		{"without force", "S4", "(forced)", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) {
 			o.Asked = c.Words()
 			c.Requests[0].Force = true
 		}},
@@ -57,8 +57,8 @@ func TestCheckAsked(t *testing.T) {
 
 // TestWithdrawn checks that deleting a manual confirmation withdraws the intent to taint.
 func TestWithdrawn(t *testing.T) {
-	p, c, _ := vouchedFor(t)
-	o := silent(62)
+	p, c, _ := confirmedOff(t)
+	o := unresponsive(62)
 	o.Withdrawn = []string{"1"}
 	d := fencing.Decide(p, c, o)
 	if d.Case.State != fencing.Suspected || has(d, fencing.ActionTaint) || len(d.Case.Words()) != 0 {

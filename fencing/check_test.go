@@ -11,10 +11,10 @@ import (
 
 // violation is one change to inputs that pass Check, with the rule and the text of the refusal that it must cause.
 type violation struct {
-	name  string
-	rule  string
-	words string
-	brk   func(*fencing.Policy, *fencing.Case, *fencing.Observation)
+	name    string
+	rule    string
+	message string
+	change  func(*fencing.Policy, *fencing.Case, *fencing.Observation)
 }
 
 // try calls find in a subtest.
@@ -27,18 +27,18 @@ func (v violation) try(t *testing.T, p fencing.Policy, c fencing.Case, o fencing
 func (v violation) find(t *testing.T, p fencing.Policy, c fencing.Case, o fencing.Observation, a fencing.ActionKind) {
 	t.Helper()
 	c, o.Sources = c.Clone(), slices.Clone(o.Sources)
-	v.brk(&p, &c, &o)
+	v.change(&p, &c, &o)
 	got := fencing.Check(p, c, o, a)
 	for _, g := range got {
-		if (g.Rule == v.rule || v.rule == "") && strings.Contains(g.Error(), v.words) {
+		if (g.Rule == v.rule || v.rule == "") && strings.Contains(g.Error(), v.message) {
 			return
 		}
 	}
-	t.Errorf("%s: want a violation of %s with %q, got %v", a, v.rule, v.words, got)
+	t.Errorf("%s: want a violation of %s with %q, got %v", a, v.rule, v.message, got)
 }
 
-// violationsOfAll lists the violations that forbid every irrevocable action.
-var violationsOfAll = []violation{
+// commonViolations lists the violations that forbid every irrevocable action.
+var commonViolations = []violation{
 	{"no Node", "S4", "does not exist", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Exists = false }},
 	{"another Node", "S4", "UID", func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.UID = "uid-2" }},
 	{"a case without UID", "S4", "UID", func(_ *fencing.Policy, c *fencing.Case, o *fencing.Observation) { c.NodeUID, o.Node.UID = "", "" }},
@@ -50,7 +50,7 @@ func TestCheckTaint(t *testing.T) {
 		t.Fatalf("got the violations %v for the unchanged case, want none", got)
 	}
 	last := len(c.Witnesses[0].Readings) - 1
-	vs := append(slices.Clone(violationsOfAll),
+	vs := append(slices.Clone(commonViolations),
 		violation{"mode Observe", "S5", "Observe", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Observe }},
 		violation{"an invalid mode", "S5", "Mode(9)", func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = 9 }},
 		violation{"state Suspected", "S9", "Suspected", func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { c.State = fencing.Suspected }},
@@ -95,8 +95,8 @@ func TestCheckTaint(t *testing.T) {
 			o.Sources[0].Expected.SharedUUID = true
 		}},
 	)
-	edit := func(name string, i int, words string, e func(*fencing.Evidence)) {
-		vs = append(vs, violation{name, "S1", words, func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { e(c.Witnesses[0].Readings[i]) }})
+	edit := func(name string, i int, message string, e func(*fencing.Evidence)) {
+		vs = append(vs, violation{name, "S1", message, func(_ *fencing.Policy, c *fencing.Case, _ *fencing.Observation) { e(c.Witnesses[0].Readings[i]) }})
 	}
 	for _, power := range []fencing.PowerState{fencing.Unknown, fencing.On, fencing.PoweringOn, fencing.PoweringOff, fencing.Suspended} {
 		edit(power.String()+" in between", 4, "span", func(e *fencing.Evidence) { e.Power = power })
@@ -119,19 +119,19 @@ func TestCheckTaint(t *testing.T) {
 
 func TestCheckTaintPasses(t *testing.T) {
 	for _, ch := range []violation{
-		{name: "mode Fence", brk: func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Fence }},
-		{name: "Ready False", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Ready = fencing.ReadyFalse }},
-		{name: "the UUID in another byte order", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		{name: "mode Fence", change: func(p *fencing.Policy, _ *fencing.Case, _ *fencing.Observation) { p.Mode = fencing.Fence }},
+		{name: "Ready False", change: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Node.Ready = fencing.ReadyFalse }},
+		{name: "the UUID in another byte order", change: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			o.Sources[0].Expected.UUID = "44454C4C-3500-1034-8050-C6C04F314733"
 		}},
-		{name: "unproved but allowed", brk: func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
+		{name: "unproved but allowed", change: func(p *fencing.Policy, _ *fencing.Case, o *fencing.Observation) {
 			p.AllowUnproved, o.Sources[0].Expected = true, fencing.Expectation{}
 		}},
-		{name: "just fresh", brk: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(60) }},
+		{name: "just fresh", change: func(_ *fencing.Policy, _ *fencing.Case, o *fencing.Observation) { o.Now = at(60) }},
 	} {
 		t.Run(ch.name, func(t *testing.T) {
 			p, c, o := tainting(t)
-			ch.brk(&p, &c, &o)
+			ch.change(&p, &c, &o)
 			if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 				t.Errorf("got the violations %v, want none", got)
 			}
@@ -149,7 +149,7 @@ func TestCheckLongProof(t *testing.T) {
 	if len(c.Witnesses[0].Readings) != fencing.MaxReadings || !c.Witnesses[0].Readings[0].AskedAt.Equal(at(15)) {
 		t.Fatalf("got %d readings from %s, want a full history from second 15", len(c.Witnesses[0].Readings), c.Witnesses[0].Readings[0].AskedAt)
 	}
-	o := silent(260.2)
+	o := unresponsive(260.2)
 	if got := fencing.Check(p, c, o, fencing.ActionTaint); len(got) != 0 {
 		t.Errorf("got the violations %v, want none", got)
 	}
@@ -179,7 +179,7 @@ func TestCheckLongProofOfTwoLeaders(t *testing.T) {
 	if r := c.Witnesses[0].Readings; len(r) != fencing.MaxReadings || !r[0].AskedAt.Equal(at(15)) || !r[1].AskedAt.Equal(at(55)) {
 		t.Errorf("got %d readings that start with %s and %s, want a full history that starts with seconds 15 and 55", len(r), r[0].AskedAt, r[1].AskedAt)
 	}
-	if got := fencing.Check(p, c, silent(300.2), fencing.ActionTaint); len(got) != 0 {
+	if got := fencing.Check(p, c, unresponsive(300.2), fencing.ActionTaint); len(got) != 0 {
 		t.Errorf("got the violations %v, want none", got)
 	}
 }

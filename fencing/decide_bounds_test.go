@@ -12,15 +12,15 @@ import (
 func TestStormBound(t *testing.T) {
 	for _, over := range []int{0, 1} {
 		p, c := hung()
-		silent := func(o *fencing.Observation) { o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes) + over }
-		d := nowOn(p, c, 110, silent)
+		setNotReady := func(o *fencing.Observation) { o.Cluster.NotReady = p.Budget.Limit(o.Cluster.Nodes) + over }
+		d := decideAfterOn(p, c, 110, setNotReady)
 		if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (over > 0) || has(d, fencing.ActionPowerOff) == storm {
 			t.Errorf("%d over the limit: held for %q, power-off %t; want a storm instead of a power-off only above the limit", over, d.Case.Hold.Reason, has(d, fencing.ActionPowerOff))
 		}
-		d = decide(p, proven(t, p), 50.1, func(o *fencing.Observation) {
+		d = decide(p, almostProved(t, p), 50.1, func(o *fencing.Observation) {
 			r := reading(50, fencing.Off)
 			o.Sources[0].Reading = &r
-			silent(o)
+			setNotReady(o)
 		})
 		if !has(d, fencing.ActionTaint) {
 			t.Errorf("%d over the limit: held for %q, want a taint", over, d.Case.Hold.Reason)

@@ -8,15 +8,15 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// held returns the case of a node that has been NotReady since second 50, and whose provider is unreachable.
-func held(p fencing.Policy) fencing.Case {
+// unreachableCase returns the case of a node that has been NotReady since second 50, and whose provider is unreachable.
+func unreachableCase(p fencing.Policy) fencing.Case {
 	r := reading(50, fencing.Unknown)
 	r.Failure = fencing.Failure{Kind: fencing.Unreachable, Message: "no route"}
 	return feed(p, fencing.Case{}, r)
 }
 
-// using returns a change that sets the node's attached volumes.
-func using(volumes ...fencing.Volume) func(*fencing.Observation) {
+// withVolumes returns a change that sets the node's attached volumes.
+func withVolumes(volumes ...fencing.Volume) func(*fencing.Observation) {
 	return func(o *fencing.Observation) {
 		o.Workloads.VolumesKnown, o.Workloads.Volumes = true, volumes
 	}
@@ -34,7 +34,7 @@ func TestDetachForecast(t *testing.T) {
 		name    string
 		volumes []fencing.Volume
 		want    float64 // the second; 0 when Kubernetes does nothing by itself
-		says    string
+		message string
 	}{
 		{"nothing attached", nil, 0, ""},
 		{"a pod that runs", one(user{Pod: "a/runs", Running: true, Tolerates: five}), 0, "a/runs"},
@@ -52,7 +52,7 @@ func TestDetachForecast(t *testing.T) {
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p := policy()
-			got := decide(p, held(p), 100, using(k.volumes...)).Case.Detach
+			got := decide(p, unreachableCase(p), 100, withVolumes(k.volumes...)).Case.Detach
 			want := time.Time{}
 			if k.want > 0 {
 				want = at(k.want)
@@ -60,8 +60,8 @@ func TestDetachForecast(t *testing.T) {
 			if d := got.At.Sub(want); d < -time.Second || d > time.Second {
 				t.Errorf("got a detach at %s, want %s: %s", got.At, want, got.Message)
 			}
-			if !strings.Contains(got.Message, k.says) || (got.Message == "") != (k.says == "") {
-				t.Errorf("got the message %q, want %q", got.Message, k.says)
+			if !strings.Contains(got.Message, k.message) || (got.Message == "") != (k.message == "") {
+				t.Errorf("got the message %q, want %q", got.Message, k.message)
 			}
 		})
 	}
@@ -71,8 +71,8 @@ func TestDetachForecast(t *testing.T) {
 // volumes are unknown.
 func TestNoForecast(t *testing.T) {
 	p := policy()
-	unused := using(fencing.Volume{Name: "pv-1"})
-	c := decide(p, held(p), 100, unused).Case
+	unused := withVolumes(fencing.Volume{Name: "pv-1"})
+	c := decide(p, unreachableCase(p), 100, unused).Case
 	if c.Detach.At.IsZero() {
 		t.Fatal("got no forecast for an unused volume, want one")
 	}
@@ -92,7 +92,7 @@ func TestNoForecast(t *testing.T) {
 // TestAlertBeforeDetach checks that one alert is raised at the configured time, unless the machine is proved off
 // (S16).
 func TestAlertBeforeDetach(t *testing.T) {
-	told := func(d fencing.Decision) bool {
+	alerted := func(d fencing.Decision) bool {
 		for _, a := range d.Actions {
 			if a.Kind == fencing.ActionAlert && a.Alert.Reason == fencing.ReasonDetachAhead && a.Alert.Severity == fencing.Critical {
 				return true
@@ -100,28 +100,28 @@ func TestAlertBeforeDetach(t *testing.T) {
 		}
 		return false
 	}
-	deleted := using(fencing.Volume{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "a/b", DeletedAt: at(80)}}})
+	deleted := withVolumes(fencing.Volume{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "a/b", DeletedAt: at(80)}}})
 	p := policy()
-	c := decide(p, held(p), 100, deleted).Case
+	c := decide(p, unreachableCase(p), 100, deleted).Case
 	due := 80 + 360 - p.AlertBeforeDetach.Seconds()
 	early := decide(p, c, due-0.001, deleted)
-	if told(early) || early.NextAt.After(at(due)) {
-		t.Errorf("just before the alert is due: got alert %t and NextAt %s, want no alert and NextAt by %s", told(early), early.NextAt, at(due))
+	if alerted(early) || early.NextAt.After(at(due)) {
+		t.Errorf("just before the alert is due: got alert %t and NextAt %s, want no alert and NextAt by %s", alerted(early), early.NextAt, at(due))
 	}
 	now := decide(p, early.Case, due, deleted)
-	if !told(now) {
+	if !alerted(now) {
 		t.Error("got no alert when it was due")
 	}
-	if told(decide(p, now.Case, due+30, deleted)) {
+	if alerted(decide(p, now.Case, due+30, deleted)) {
 		t.Error("got a second alert")
 	}
 	never := p
 	never.AlertBeforeDetach = 0
-	if told(decide(never, early.Case, due, deleted)) {
+	if alerted(decide(never, early.Case, due, deleted)) {
 		t.Error("got an alert although the policy disables it")
 	}
-	estimated := using(fencing.Volume{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "a/b", Tolerates: 5 * time.Minute}}})
-	if d := decide(p, c, 50+300+300, estimated); told(d) {
+	estimated := withVolumes(fencing.Volume{Name: "pv-1", Users: []fencing.VolumeUser{{Pod: "a/b", Tolerates: 5 * time.Minute}}})
+	if d := decide(p, c, 50+300+300, estimated); alerted(d) {
 		t.Errorf("got an alert for a pod that was not deleted: %s", d.Case.Detach.Message)
 	}
 	off := early.Case.Clone()
@@ -132,7 +132,7 @@ func TestAlertBeforeDetach(t *testing.T) {
 	if off.Verdict.Kind != fencing.VerdictOff {
 		t.Fatalf("got the verdict %+v, want Off", off.Verdict)
 	}
-	if told(decide(observe, off, due, deleted)) {
+	if alerted(decide(observe, off, due, deleted)) {
 		t.Error("got an alert although the machine is proved off")
 	}
 }

@@ -16,21 +16,25 @@ func TestOrdersAreAnsweredOnTime(t *testing.T) {
 		hold   fencing.Reason
 		after  time.Duration
 	}{
-		"paused":     {func(_ pol, o obse) { o.Node.Paused = "maintenance" }, fencing.ReasonPaused, time.Minute},
-		"cordoned":   {func(p pol, o obse) { p.HoldCordoned, o.Node.Cordoned = true, true }, fencing.ReasonCordoned, time.Minute},
-		"no Lease":   {func(_ pol, o obse) { o.Lease = fencing.LeaseFacts{} }, fencing.ReasonLeaseMissing, time.Minute},
-		"stale view": {func(_ pol, o obse) { o.Cluster.Nodes = 0 }, fencing.ReasonStorm, never},
-		"no pod is being deleted yet": {func(p pol, o obse) {
+		"paused":     {func(_ *fencing.Policy, o *fencing.Observation) { o.Node.Paused = "maintenance" }, fencing.ReasonPaused, time.Minute},
+		"cordoned":   {func(p *fencing.Policy, o *fencing.Observation) { p.HoldCordoned, o.Node.Cordoned = true, true }, fencing.ReasonCordoned, time.Minute},
+		"no Lease":   {func(_ *fencing.Policy, o *fencing.Observation) { o.Lease = fencing.LeaseFacts{} }, fencing.ReasonLeaseMissing, time.Minute},
+		"stale view": {func(_ *fencing.Policy, o *fencing.Observation) { o.Cluster.Nodes = 0 }, fencing.ReasonStorm, never},
+		"no pod is being deleted yet": {func(p *fencing.Policy, o *fencing.Observation) {
 			p.TaintEffect, o.Workloads = fencing.NoSchedule, fencing.Workloads{Known: true}
 		}, fencing.ReasonNothingLeaving, 10 * time.Minute},
-		"Ready without a Lease": {func(_ pol, o obse) { o.Node.Ready, o.Lease = fencing.ReadyTrue, fencing.LeaseFacts{} }, "", time.Minute},
+		"Ready without a Lease": {func(_ *fencing.Policy, o *fencing.Observation) {
+			o.Node.Ready, o.Lease = fencing.ReadyTrue, fencing.LeaseFacts{}
+		}, "", time.Minute},
 		// Each decision is a new leader's first.
-		"no heartbeat seen yet": {func(_ pol, o obse) { o.Node.Ready, o.Lease.SeenAt = fencing.ReadyFalse, o.Now }, "", never},
+		"no heartbeat seen yet": {func(_ *fencing.Policy, o *fencing.Observation) {
+			o.Node.Ready, o.Lease.SeenAt = fencing.ReadyFalse, o.Now
+		}, "", never},
 	} {
 		t.Run(name, func(t *testing.T) {
 			p, c, after := policy(), fencing.Case{}, time.Duration(never)
 			for now := at(start); after == never && !now.IsZero() && now.Before(at(start+3600)); {
-				o := silent(now.Sub(t0).Seconds())
+				o := unresponsive(now.Sub(t0).Seconds())
 				o.Orders = []fencing.Order{{By: "a script", At: at(start)}}
 				tc.change(&p, &o)
 				d := fencing.Decide(p, c, o)

@@ -15,8 +15,8 @@ func hung() (fencing.Policy, fencing.Case) {
 	return p, feed(p, fencing.Case{}, reading(15, fencing.On))
 }
 
-// nowOn returns the decision after an On reading at the given second.
-func nowOn(p fencing.Policy, c fencing.Case, second float64, change func(*fencing.Observation)) fencing.Decision {
+// decideAfterOn returns the decision after an On reading at the given second.
+func decideAfterOn(p fencing.Policy, c fencing.Case, second float64, change func(*fencing.Observation)) fencing.Decision {
 	return decide(p, c, second+0.1, func(o *fencing.Observation) {
 		r := reading(second, fencing.On)
 		o.Sources[0].Reading = &r
@@ -33,19 +33,19 @@ func TestPowerOffGrace(t *testing.T) {
 	failed := reading(60, fencing.Unknown)
 	failed.Failure = fencing.Failure{Kind: fencing.TimedOut}
 	late := feed(p, c, failed)
-	if has(nowOn(p, late, 74.9, nil), fencing.ActionPowerOff) {
+	if has(decideAfterOn(p, late, 74.9, nil), fencing.ActionPowerOff) {
 		t.Error("powered off within the grace period")
 	}
-	if d := nowOn(p, late, 75, nil); !has(d, fencing.ActionPowerOff) {
+	if d := decideAfterOn(p, late, 75, nil); !has(d, fencing.ActionPowerOff) {
 		t.Errorf("not powered off after the grace period: %s, %s", d.Case.Verdict.Message, d.Case.Hold.Reason)
 	}
 	restarted := func(o *fencing.Observation) { o.Sources[0].Reading.Hints.LastReset = at(69) }
-	k := nowOn(p, c, 70, restarted).Case
+	k := decideAfterOn(p, c, 70, restarted).Case
 	if k.Verdict.Kind != fencing.Rebooting {
 		t.Fatalf("got the verdict %s, want Rebooting", k.Verdict.Kind)
 	}
 	for second, want := range map[float64]bool{80: false, 129.9: false, 130: true} {
-		if got := has(nowOn(p, k, second, restarted), fencing.ActionPowerOff); got != want {
+		if got := has(decideAfterOn(p, k, second, restarted), fencing.ActionPowerOff); got != want {
 			t.Errorf("restarted at 70, power-off at %v: %t, want %t", second, got, want)
 		}
 	}
@@ -55,15 +55,15 @@ func TestPowerOffGrace(t *testing.T) {
 // attempt and for retries. The final safety check would refuse an earlier power-off.
 func TestPowerOffGraceOfANewLeader(t *testing.T) {
 	p, first := hung()
-	again := nowOn(p, first, 80, nil).Case
+	again := decideAfterOn(p, first, 80, nil).Case
 	again.PowerOff.EndedAt = at(81)
 	seen := func(o *fencing.Observation) { o.Node.NotReadySeenAt = at(70) }
 	for second := 85.0; second < 129; second += 5 {
-		again = nowOn(p, again, second, seen).Case // the machine is still on
+		again = decideAfterOn(p, again, second, seen).Case // the machine is still on
 	}
 	for name, c := range map[string]fencing.Case{"first": first, "again": again} {
 		for second, want := range map[float64]bool{129.8: false, 130: true} {
-			d := nowOn(p, c, second, seen)
+			d := decideAfterOn(p, c, second, seen)
 			if got := has(d, fencing.ActionPowerOff); got != want {
 				t.Errorf("%s attempt, seen not Ready since 70, at %v: power-off %t, want %t", name, second, got, want)
 			}
@@ -71,9 +71,9 @@ func TestPowerOffGraceOfANewLeader(t *testing.T) {
 	}
 }
 
-// TestPowerOffByWhoSeesPower checks that if a provider keeps reporting an unknown power state, the next provider sends
+// TestPowerOffSkipsInconclusiveProvider checks that if a provider keeps reporting an unknown power state, the next provider sends
 // the power-off.
-func TestPowerOffByWhoSeesPower(t *testing.T) {
+func TestPowerOffSkipsInconclusiveProvider(t *testing.T) {
 	p, c, outlet := policy(), fencing.Case{}, reading(0, fencing.On)
 	p.Mode, p.Combine, outlet.Provider = fencing.Fence, fencing.CombineLevels, "pdu"
 	for second := 15.0; second < 150; second += 5 {
@@ -99,20 +99,20 @@ func TestPowerOffAttempts(t *testing.T) {
 	p, c := hung()
 	for attempts, want := range []bool{0: true, 1: true, 2: true, 3: false, 4: false} {
 		c.PowerOff.Provider, c.PowerOff.Attempts = "bmc", attempts
-		d := nowOn(p, c, 120, nil)
+		d := decideAfterOn(p, c, 120, nil)
 		if has(d, fencing.ActionPowerOff) != want || (d.Case.Hold.Reason == fencing.ReasonPowerOffFailed) == want {
 			t.Errorf("after %d of %d attempts: got power-off %t and the hold %q, want power-off %t", attempts, p.PowerOffAttempts, has(d, fencing.ActionPowerOff), d.Case.Hold.Reason, want)
 		}
 	}
 }
 
-// TestPowerOffOfTheUnproved checks that an unproved identity forbids a power-off, unless the group allows unproved
+// TestPowerOffWithUnprovedIdentity checks that an unproved identity forbids a power-off, unless the group allows unproved
 // identities.
-func TestPowerOffOfTheUnproved(t *testing.T) {
+func TestPowerOffWithUnprovedIdentity(t *testing.T) {
 	for _, allowed := range []bool{false, true} {
 		p, c := hung()
 		p.AllowUnproved = allowed
-		d := nowOn(p, c, 120, func(o *fencing.Observation) {
+		d := decideAfterOn(p, c, 120, func(o *fencing.Observation) {
 			o.Sources[0].Reading.Identity, o.Sources[0].Expected = fencing.Identity{}, fencing.Expectation{}
 		})
 		if got := has(d, fencing.ActionPowerOff); got != allowed {
@@ -135,7 +135,7 @@ func TestPowerOffNeedsFreshReading(t *testing.T) {
 // TestPowerOffResults checks that only the result of the current attempt is recorded, and only once.
 func TestPowerOffResults(t *testing.T) {
 	p, c := hung()
-	c = nowOn(p, c, 110, nil).Case
+	c = decideAfterOn(p, c, 110, nil).Case
 	wantState(t, c, fencing.PoweringOffMachine)
 	second := c
 	second.PowerOff.Attempts = 2
@@ -169,7 +169,7 @@ func TestPowerOffResults(t *testing.T) {
 // off.
 func TestBudgetAfterPowerOff(t *testing.T) {
 	p, c := hung()
-	c = nowOn(p, c, 110, nil).Case
+	c = decideAfterOn(p, c, 110, nil).Case
 	c = decide(p, c, 111, func(o *fencing.Observation) {
 		o.PowerOff = &fencing.PowerOffResult{Provider: "bmc", Attempt: 1, StartedAt: at(110.3), EndedAt: at(111)}
 	}).Case
@@ -181,7 +181,7 @@ func TestBudgetAfterPowerOff(t *testing.T) {
 	if !has(d, fencing.ActionTaint) {
 		t.Errorf("held for %q, want a taint", d.Case.Hold.Reason)
 	}
-	d = decide(p, proven(t, p), 50.1, func(o *fencing.Observation) {
+	d = decide(p, almostProved(t, p), 50.1, func(o *fencing.Observation) {
 		r := reading(50, fencing.Off)
 		o.Sources[0].Reading, o.Cluster.InAction = &r, p.Budget.MaxConcurrent
 	})

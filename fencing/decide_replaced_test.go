@@ -41,11 +41,11 @@ func TestOffDuringANewBootRefutesNoProof(t *testing.T) {
 }
 
 func TestAlarmOutlastsAnotherMachinesBoot(t *testing.T) {
-	o := silent(60)
+	o := unresponsive(60)
 	o.Workloads.Exclusive = []string{"pod db-0"}
 	c := feed(policy(), fencing.Decide(policy(), fencing.Case{}, o).Case, reading(61, fencing.On), reading(66, fencing.On))
 	for uuid, want := range map[string]fencing.Reason{ourUUID: "", strings.ToUpper(ourUUID): "", otherUUID: fencing.ReasonSplitBrain, "": fencing.ReasonSplitBrain} {
-		o = ready(silent(90))
+		o = ready(unresponsive(90))
 		o.Node.SystemUUID = uuid
 		if got := fencing.Decide(policy(), c, o).Case.Hold.Reason; got != want {
 			t.Errorf("system UUID %q: got the hold %q, want %q", uuid, got, want)

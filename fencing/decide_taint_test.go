@@ -40,9 +40,9 @@ func TestIntentIsWithdrawn(t *testing.T) {
 	}
 }
 
-// TestWithdrawnTaintKeepsItsPlace checks that a withdrawn taint keeps its budget slot for as long as an abandoned
+// TestWithdrawnTaintKeepsItsSlot checks that a withdrawn taint keeps its budget slot for as long as an abandoned
 // patch could still reach the API server (S6).
-func TestWithdrawnTaintKeepsItsPlace(t *testing.T) {
+func TestWithdrawnTaintKeepsItsSlot(t *testing.T) {
 	p, c, _ := tainting(t)
 	paused := func(o *fencing.Observation) { o.Node.Paused = "by me" }
 	d := decide(p, c, 51, paused)
@@ -78,9 +78,9 @@ func TestOldProofIsRenewed(t *testing.T) {
 	wantState(t, short, fencing.Suspected)
 }
 
-// TestLeaseOfTheDead checks that two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
+// TestHeartbeatsRefuteOff checks that two renewals in one boot between two Off readings of a tainted machine are a contradiction, whatever
 // else differs between the readings (S11). The observations have no LeaseFacts.Sent, as with callers that predate it.
-func TestLeaseOfTheDead(t *testing.T) {
+func TestHeartbeatsRefuteOff(t *testing.T) {
 	for _, k := range []struct {
 		name   string
 		second float64

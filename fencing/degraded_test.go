@@ -9,8 +9,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ward is five nodes in one group. The first has been degraded for exactly the required time.
-type ward struct {
+// degradedGroup is five nodes in one group. The first has been degraded for exactly the required time.
+type degradedGroup struct {
 	fencing.Illness
 	*fencing.Patient
 	census      fencing.Census
@@ -18,9 +18,9 @@ type ward struct {
 	othersGroup string
 }
 
-func newWard() *ward {
+func newDegradedGroup() *degradedGroup {
 	sign := fencing.Sign{Condition: "KernelDeadlock", Status: "True", For: time.Minute}
-	w := &ward{
+	w := &degradedGroup{
 		Illness: fencing.Illness{Mode: fencing.Confirm, Signs: []fencing.Sign{sign}, Drain: true, MaxNodes: 1, WellFor: time.Minute},
 		census:  fencing.Census{Now: at(60), Budget: fencing.DefaultPolicy().Budget},
 	}
@@ -37,35 +37,35 @@ func TestTreat(t *testing.T) {
 	claim := []fencing.Claim{{By: "medik8s-lease", Holder: "a"}}
 	for _, c := range []struct {
 		name   string
-		change func(*ward)
+		change func(*degradedGroup)
 		// The expected treatments without a cordon, with our cordon and with a lifted one, and the expected message without a
 		// cordon.
 		free, ours, lifted fencing.Treatment
-		says               string
+		message            string
 	}{
-		{"degraded", func(*ward) {}, set, evict, yield, "KernelDeadlock has been True"},
-		{"a second too soon", func(w *ward) { w.Symptoms[0].Since = at(1) }, none, none, yield, ""},
-		{"healthy", func(w *ward) { w.Symptoms = nil }, none, end, end, "none of the conditions"},
-		{"healthy for a second too little", func(w *ward) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
-		{"no problem condition, and NotReady", func(w *ward) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
-		{"healthy and paused", func(w *ward) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "none of the conditions"},
-		{"no conditions configured", func(w *ward) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
-		{"no drain", func(w *ward) { w.Drain = false }, none, end, end, "illness.drain"},
-		{"Observe", func(w *ward) { w.Mode = fencing.Observe }, none, none, none, "Observe"},
-		{"paused", func(w *ward) { w.Node.Paused = "jane" }, none, none, none, "jane"},
-		{"claimed", func(w *ward) { w.Node.Claims = claim }, none, none, none, "claims"},
-		{"an ignored claim", func(w *ward) { w.Node.Claims, w.IgnoreClaims = claim, []string{"medik8s-lease"} }, set, evict, yield, "True"},
-		{"a detector's Lease", func(w *ward) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
-		{"unresponsive", func(w *ward) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
-		{"tainted", func(w *ward) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
-		{"a storm", func(w *ward) { w.census.Storm = true }, none, none, yield, "storm"},
-		{"two of five", func(w *ward) { w.nodes[1].Symptoms = w.Symptoms }, set, evict, yield, "True"},
-		{"three of five", func(w *ward) { w.nodes[1].Symptoms, w.nodes[2].Node.Cordoned = w.Symptoms, true }, none, none, yield, "maxUnhealthy"},
-		{"the last of its group", func(w *ward) { w.othersGroup = "other" }, none, none, yield, "no other node"},
-		{"no free slot", func(w *ward) { w.nodes[1].Cordon = fencing.OurCordon }, none, none, yield, "maxNodes"},
-		{"a second slot", func(w *ward) { w.nodes[1].Cordon, w.MaxNodes = fencing.OurCordon, 2 }, set, evict, yield, "True"},
-		{"another node's cordon is in flight", func(w *ward) { w.nodes[1].CordonSent = true }, none, none, yield, "maxNodes"},
-		{"its own cordon is in flight", func(w *ward) { w.CordonSent = true }, set, evict, yield, "True"},
+		{"degraded", func(*degradedGroup) {}, set, evict, yield, "KernelDeadlock has been True"},
+		{"a second too soon", func(w *degradedGroup) { w.Symptoms[0].Since = at(1) }, none, none, yield, ""},
+		{"healthy", func(w *degradedGroup) { w.Symptoms = nil }, none, end, end, "none of the conditions"},
+		{"healthy for a second too little", func(w *degradedGroup) { w.Symptoms, w.UnwellAt = nil, at(1) }, none, none, yield, ""},
+		{"no problem condition, and NotReady", func(w *degradedGroup) { w.Symptoms, w.Node.Ready = nil, fencing.ReadyFalse }, none, none, yield, ""},
+		{"healthy and paused", func(w *degradedGroup) { w.Symptoms, w.Node.Paused = nil, "jane" }, none, none, none, "none of the conditions"},
+		{"no conditions configured", func(w *degradedGroup) { w.Signs, w.Symptoms, w.UnwellAt = nil, nil, at(60) }, none, end, end, "none of the conditions"},
+		{"no drain", func(w *degradedGroup) { w.Drain = false }, none, end, end, "illness.drain"},
+		{"Observe", func(w *degradedGroup) { w.Mode = fencing.Observe }, none, none, none, "Observe"},
+		{"paused", func(w *degradedGroup) { w.Node.Paused = "jane" }, none, none, none, "jane"},
+		{"claimed", func(w *degradedGroup) { w.Node.Claims = claim }, none, none, none, "claims"},
+		{"an ignored claim", func(w *degradedGroup) { w.Node.Claims, w.IgnoreClaims = claim, []string{"medik8s-lease"} }, set, evict, yield, "True"},
+		{"a detector's Lease", func(w *degradedGroup) { w.Node.Claims, w.Orders = claim, []fencing.Order{{Holder: "a"}} }, set, evict, yield, "True"},
+		{"unresponsive", func(w *degradedGroup) { w.Lease.SeenAt = at(30) }, none, none, yield, "unresponsive"},
+		{"tainted", func(w *degradedGroup) { w.Node.Taint.Present = true }, none, none, yield, "out of service"},
+		{"a storm", func(w *degradedGroup) { w.census.Storm = true }, none, none, yield, "storm"},
+		{"two of five", func(w *degradedGroup) { w.nodes[1].Symptoms = w.Symptoms }, set, evict, yield, "True"},
+		{"three of five", func(w *degradedGroup) { w.nodes[1].Symptoms, w.nodes[2].Node.Cordoned = w.Symptoms, true }, none, none, yield, "maxUnhealthy"},
+		{"the last of its group", func(w *degradedGroup) { w.othersGroup = "other" }, none, none, yield, "no other node"},
+		{"no free slot", func(w *degradedGroup) { w.nodes[1].Cordon = fencing.OurCordon }, none, none, yield, "maxNodes"},
+		{"a second slot", func(w *degradedGroup) { w.nodes[1].Cordon, w.MaxNodes = fencing.OurCordon, 2 }, set, evict, yield, "True"},
+		{"another node's cordon is in flight", func(w *degradedGroup) { w.nodes[1].CordonSent = true }, none, none, yield, "maxNodes"},
+		{"its own cordon is in flight", func(w *degradedGroup) { w.CordonSent = true }, set, evict, yield, "True"},
 	} {
 		overruled := c.lifted
 		if overruled == yield {
@@ -74,7 +74,7 @@ func TestTreat(t *testing.T) {
 		for cordon, want := range map[fencing.Cordon]fencing.Treatment{
 			fencing.NoCordon: c.free, fencing.OurCordon: c.ours, fencing.LiftedCordon: c.lifted, fencing.OverruledCordon: overruled, fencing.OthersCordon: none,
 		} {
-			w := newWard()
+			w := newDegradedGroup()
 			w.Cordon = cordon
 			c.change(w)
 			w.census.Count(w.Group, *w.Patient)
@@ -82,14 +82,14 @@ func TestTreat(t *testing.T) {
 				w.census.Count(w.othersGroup, p)
 			}
 			got := w.Treat(*w.Patient, w.census)
-			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.says) || (got.Reason == "") != (c.says == "")) {
+			if got.Do != want || cordon == fencing.NoCordon && (!strings.Contains(got.Message, c.message) || (got.Reason == "") != (c.message == "")) {
 				t.Errorf("%s, cordon %d: got %+v, want treatment %d", c.name, cordon, got, want)
 			}
 		}
 	}
 }
 
-func TestWhoIsEvicted(t *testing.T) {
+func TestEvictedPods(t *testing.T) {
 	for r, want := range map[fencing.Resident]bool{
 		{Owned: true, CreatedAt: at(59)}: true,
 		{Owned: true, CreatedAt: at(60)}: false,

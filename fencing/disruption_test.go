@@ -68,11 +68,11 @@ func TestDisruptionIsBounded(t *testing.T) {
 	}
 }
 
-// TestTaintSaysWhatIsHit checks that the taint's timeline entry names the affected workloads, and any data that could
+// TestTaintEntryNamesWorkloads checks that the taint's timeline entry names the affected workloads, and any data that could
 // not be read.
-func TestTaintSaysWhatIsHit(t *testing.T) {
+func TestTaintEntryNamesWorkloads(t *testing.T) {
 	p, c, _ := tainting(t)
-	for problem, says := range map[string][]string{
+	for problem, wants := range map[string][]string{
 		"":                        {"owners: StatefulSet b/db, Deployment a/web", "exhausted disruption budgets: b/db (allowed 0 before)"},
 		"budgets: not allowed to": {"budgets: not allowed to"},
 	} {
@@ -82,9 +82,9 @@ func TestTaintSaysWhatIsHit(t *testing.T) {
 			o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
 		})
 		last := d.Entries[len(d.Entries)-1]
-		for _, words := range says {
-			if last.Reason != fencing.ReasonTaintApplied || !strings.Contains(last.Message, words) {
-				t.Errorf("%s lacks %q: %s", last.Reason, words, last.Message)
+		for _, text := range wants {
+			if last.Reason != fencing.ReasonTaintApplied || !strings.Contains(last.Message, text) {
+				t.Errorf("%s lacks %q: %s", last.Reason, text, last.Message)
 			}
 		}
 	}
@@ -100,30 +100,30 @@ func TestDrainWaits(t *testing.T) {
 		o.AllowedNow = map[string]int{"b/db": 0}
 		o.Drains = []fencing.Drain{drain}
 	}
-	goesOn := func(o *fencing.Observation) { o.AllowedNow = map[string]int{"b/db": 1} }
+	proceeds := func(o *fencing.Observation) { o.AllowedNow = map[string]int{"b/db": 1} }
 	left := func(o *fencing.Observation) { waits(o); o.Workloads.Leaving = nil }
 	for i, step := range []struct {
-		seen  func(*fencing.Observation)
-		kept  []fencing.Drain
-		tells bool
+		seen   func(*fencing.Observation)
+		kept   []fencing.Drain
+		alerts bool
 	}{
 		{waits, []fencing.Drain{drain}, true},
 		{func(*fencing.Observation) {}, []fencing.Drain{drain}, false}, // the budgets could not be read
-		{goesOn, nil, false},
+		{proceeds, nil, false},
 		{waits, []fencing.Drain{drain}, false},
 		{left, nil, false},
 	} {
 		d := decide(p, c, 52+float64(i), step.seen)
 		c = d.Case
 		wantEqual(t, c.Disruption.Drains, step.kept)
-		var told []string
+		var messages []string
 		for _, a := range d.Actions {
 			if a.Kind == fencing.ActionAlert && a.Alert.Reason == fencing.ReasonDrainWaits {
-				told = append(told, a.Alert.Message)
+				messages = append(messages, a.Alert.Message)
 			}
 		}
-		if step.tells != (len(told) == 1) || step.tells && !strings.Contains(told[0], "node-2 for b/db") {
-			t.Errorf("step %d: got the alerts %q, want one for node-2: %t", i, told, step.tells)
+		if step.alerts != (len(messages) == 1) || step.alerts && !strings.Contains(messages[0], "node-2 for b/db") {
+			t.Errorf("step %d: got the alerts %q, want one for node-2: %t", i, messages, step.alerts)
 		}
 	}
 }
@@ -145,9 +145,9 @@ func TestStuckNamesTheGate(t *testing.T) {
 	}
 }
 
-// TestToldForAll checks that cases share one alert while three nodes are unresponsive. A remaining case gets its own
+// TestSharedAlert checks that cases share one alert while three nodes are unresponsive. A remaining case gets its own
 // alert only a minute later, because the cases of an outage close one after another (S14).
-func TestToldForAll(t *testing.T) {
+func TestSharedAlert(t *testing.T) {
 	p, c := policy(), fencing.Case{}
 	alone := 0.0
 	for now := 15.0; now <= 300; now += 5 {

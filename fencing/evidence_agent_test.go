@@ -40,7 +40,7 @@ func TestLiveAgentVetoesOff(t *testing.T) {
 
 // Decide and Check each need two renewals in the node's boot, whatever the machine's clock says.
 func TestAgentVetoNeedsTwoRenewals(t *testing.T) {
-	for proof, intend := range map[string]func(*testing.T) (fencing.Policy, fencing.Case, fencing.Observation){"readings": tainting, "confirmation": vouchedFor} {
+	for proof, intend := range map[string]func(*testing.T) (fencing.Policy, fencing.Case, fencing.Observation){"readings": tainting, "confirmation": confirmedOff} {
 		for name, tc := range map[string]struct {
 			boot    string
 			renewed []float64

@@ -12,29 +12,31 @@ import (
 // A machine that is on gets its time to boot (S5), and longer while a network failure is likely (S6). The last heartbeat
 // is at second 0. The node is NotReady, and the machine is first seen on, at second 15.
 func TestStarts(t *testing.T) {
-	type change = func(cas, obse)
+	type change = func(*fencing.Case, *fencing.Observation)
 	starts := func(k fencing.Starts) change {
-		return func(_ cas, o obse) { o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = k, at(-500) }
+		return func(_ *fencing.Case, o *fencing.Observation) {
+			o.Sources[0].Starts, o.Sources[0].Reading.Hints.LastReset = k, at(-500)
+		}
 	}
 	for _, k := range []struct {
 		name   string
 		change change
 		second float64 // when the power-off is due
 	}{
-		{"nothing is known", func(cas, obse) {}, 315},
+		{"nothing is known", func(*fencing.Case, *fencing.Observation) {}, 315},
 		{"its last boot took longer", starts(fencing.Starts{Took: 4 * time.Minute}), 375},
 		{"its last boot took hours", starts(fencing.Starts{Took: 4 * time.Hour}), 615},
 		{"the provider has reported a restart before", starts(fencing.Starts{BootID: "boot-1", Reset: at(-500), Tells: true}), 315},
-		{"the kubelet has announced a shutdown", func(c cas, _ obse) { c.ShutdownAt = at(20) }, 620},
-		{"other nodes failed with it", func(_ cas, o obse) { o.Cluster.Lately = 2 }, 600},
-		{"no more failures than concurrent power-offs", func(_ cas, o obse) { o.Cluster.Lately = 1 }, 315},
-		{"others, and its volumes are detached soon", func(c cas, o obse) { o.Cluster.Lately, c.Detach.At = 2, at(500) }, 380},
+		{"the kubelet has announced a shutdown", func(c *fencing.Case, _ *fencing.Observation) { c.ShutdownAt = at(20) }, 620},
+		{"other nodes failed with it", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.Lately = 2 }, 600},
+		{"no more failures than concurrent power-offs", func(_ *fencing.Case, o *fencing.Observation) { o.Cluster.Lately = 1 }, 315},
+		{"others, and its volumes are detached soon", func(c *fencing.Case, o *fencing.Observation) { o.Cluster.Lately, c.Detach.At = 2, at(500) }, 380},
 	} {
 		t.Run(k.name, func(t *testing.T) {
 			p, first := hung()
 			p.StartWithin = 5 * time.Minute
 			for _, early := range []float64{0.2, 0} {
-				c, o, r := first.Clone(), silent(k.second-early+0.1), reading(k.second-early, fencing.On)
+				c, o, r := first.Clone(), unresponsive(k.second-early+0.1), reading(k.second-early, fencing.On)
 				o.Sources[0].Reading = &r
 				k.change(&c, &o)
 				d := fencing.Decide(p, c, o)
@@ -52,25 +54,25 @@ func TestStarts(t *testing.T) {
 // TestStartsLearn checks that a provider is known to report restarts only if its reset time changes with each boot,
 // and never within one.
 func TestStartsLearn(t *testing.T) {
-	type told struct {
+	type report struct {
 		boot  string
 		reset float64
 	}
 	for _, k := range []struct {
-		name string
-		told []told
-		want bool
+		name   string
+		report []report
+		want   bool
 	}{
-		{"one boot", []told{{"1", 10}, {"1", 10}}, false},
-		{"a restart", []told{{"1", 10}, {"2", 20}}, true},
-		{"an unreported restart", []told{{"1", 10}, {"2", 20}, {"3", 20}}, false},
-		{"a time that changes without a restart", []told{{"1", 10}, {"1", 15}, {"2", 20}}, false},
-		{"a time that once changed without a restart", []told{{"1", 10}, {"1", 15}, {"2", 20}, {"3", 30}}, false},
-		{"no boot ID", []told{{"1", 10}, {"", 20}}, false},
-		{"a clock that was never set", []told{{"1", -1e9}, {"2", 20}}, false},
+		{"one boot", []report{{"1", 10}, {"1", 10}}, false},
+		{"a restart", []report{{"1", 10}, {"2", 20}}, true},
+		{"an unreported restart", []report{{"1", 10}, {"2", 20}, {"3", 20}}, false},
+		{"a time that changes without a restart", []report{{"1", 10}, {"1", 15}, {"2", 20}}, false},
+		{"a time that once changed without a restart", []report{{"1", 10}, {"1", 15}, {"2", 20}, {"3", 30}}, false},
+		{"no boot ID", []report{{"1", 10}, {"", 20}}, false},
+		{"a clock that was never set", []report{{"1", -1e9}, {"2", 20}}, false},
 	} {
 		var s fencing.Starts
-		for _, at := range k.told {
+		for _, at := range k.report {
 			r := reading(0, fencing.On)
 			r.Hints.LastReset = t0.Add(time.Duration(at.reset) * time.Second)
 			s = s.Learn(at.boot, r)
@@ -95,7 +97,7 @@ func TestStoredTimeInTheFutureDoesNotDelayPowerOff(t *testing.T) {
 			c = c.TakenOver()
 			second := 20.0
 			for ; second < 10000 && c.State == fencing.Suspected; second += 5 {
-				c = nowOn(p, c, second, nil).Case
+				c = decideAfterOn(p, c, second, nil).Case
 			}
 			if c.State != fencing.PoweringOffMachine || second > 660 {
 				t.Errorf("the state is %s after %g s, want PoweringOff within 660 s", c.State, second)
@@ -127,35 +129,35 @@ func execCommands(t *testing.T, w *scenario.World, commands ...string) string {
 
 // The machine is read every 5 s from second 15, and startWithin is 5 minutes.
 func TestBootWait(t *testing.T) {
-	fail := func(o obse, is bool) {
+	fail := func(o *fencing.Observation, is bool) {
 		if r := o.Sources[0].Reading; is {
 			r.Power, r.Failure = fencing.Unknown, fencing.Failure{Kind: fencing.Unreachable}
 		}
 	}
-	reset := func(o obse, second int) { o.Sources[0].Reading.Hints.LastReset = at(float64(second)) }
+	reset := func(o *fencing.Observation, second int) { o.Sources[0].Reading.Hints.LastReset = at(float64(second)) }
 	for name, k := range map[string]struct {
-		change func(s int, o obse)
+		change func(s int, o *fencing.Observation)
 		want   int
 	}{
-		"single failed readings":          {func(s int, o obse) { fail(o, s%50 == 0) }, 315},
-		"two failed readings":             {func(s int, o obse) { fail(o, s == 100 || s == 105) }, 315},
-		"failed readings after a restart": {func(s int, o obse) { reset(o, 18); fail(o, s%50 == 0) }, 620},
-		"an outage":                       {func(s int, o obse) { fail(o, s >= 100 && s < 3000) }, 3300},
-		"an outage every 200 s":           {func(s int, o obse) { fail(o, s%200 >= 100) }, 1815},
-		"a second restart":                {func(s int, o obse) { reset(o, 18+min(s/200, 1)*180) }, 800},
-		"a boot loop":                     {func(s int, o obse) { reset(o, s/200*200) }, 915},
-		"a storm": {func(s int, o obse) {
+		"single failed readings":          {func(s int, o *fencing.Observation) { fail(o, s%50 == 0) }, 315},
+		"two failed readings":             {func(s int, o *fencing.Observation) { fail(o, s == 100 || s == 105) }, 315},
+		"failed readings after a restart": {func(s int, o *fencing.Observation) { reset(o, 18); fail(o, s%50 == 0) }, 620},
+		"an outage":                       {func(s int, o *fencing.Observation) { fail(o, s >= 100 && s < 3000) }, 3300},
+		"an outage every 200 s":           {func(s int, o *fencing.Observation) { fail(o, s%200 >= 100) }, 1815},
+		"a second restart":                {func(s int, o *fencing.Observation) { reset(o, 18+min(s/200, 1)*180) }, 800},
+		"a boot loop":                     {func(s int, o *fencing.Observation) { reset(o, s/200*200) }, 915},
+		"a storm": {func(s int, o *fencing.Observation) {
 			if s < 2000 {
 				o.Cluster.NotReady = 8
 			}
 		}, 2300},
-		"an outage after a long pause": {func(s int, o obse) {
+		"an outage after a long pause": {func(s int, o *fencing.Observation) {
 			if s < 3000 {
 				o.Node.Paused = "maintenance"
 			}
 			fail(o, s >= 2900 && s < 3100)
 		}, 3400},
-		"no readings during an API server outage": {func(s int, o obse) {
+		"no readings during an API server outage": {func(s int, o *fencing.Observation) {
 			if s >= 100 && s <= 1000 {
 				o.Sources[0].Reading = nil
 			}
@@ -171,7 +173,7 @@ func TestBootWait(t *testing.T) {
 			s, message := 15, ""
 			for c.State == fencing.Suspected && s < 4000 {
 				s, message = s+5, c.Hold.Message
-				c = nowOn(p, c, float64(s), func(o obse) { k.change(s, o); last = *o }).Case
+				c = decideAfterOn(p, c, float64(s), func(o *fencing.Observation) { k.change(s, o); last = *o }).Case
 			}
 			if s != k.want {
 				t.Errorf("got a power-off at second %d, want %d", s, k.want)

@@ -7,8 +7,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// inChassis returns Off readings of a machine whose chassis reports On.
-func inChassis(from, to float64, awake time.Duration) []fencing.Reading {
+// offWithChassisOn returns Off readings of a machine whose chassis reports On.
+func offWithChassisOn(from, to float64, awake time.Duration) []fencing.Reading {
 	rs := offReadings(from, to)
 	for i := range rs {
 		rs[i].Hints.Conflict, rs[i].Hints.ChassisOn, rs[i].Hints.Awake = "its chassis says On", true, awake
@@ -26,10 +26,10 @@ func TestChassisOn(t *testing.T) {
 		}
 		return all
 	}
-	other := inChassis(20, 55, time.Hour)
+	other := offWithChassisOn(20, 55, time.Hour)
 	other[3].Hints.ChassisOn = false // another chassis is between two states
 	var seldom []fencing.Reading
-	for i, r := range inChassis(20, 3100, 0) {
+	for i, r := range offWithChassisOn(20, 3100, 0) {
 		if i%5 == 0 {
 			seldom = append(seldom, r)
 		}
@@ -42,19 +42,19 @@ func TestChassisOn(t *testing.T) {
 		rs    []fencing.Reading
 		proof bool
 	}{
-		{"nothing is known of the chassis", false, join(on(15), inChassis(20, 55, time.Hour)), false},
-		{"On just before", true, join(on(15), inChassis(20, 55, 0)), true},
-		{"On, then a gap long enough for a BMC restart", true, join(on(15), inChassis(35.1, 70.1, 0)), false},
-		{"On, then a slightly shorter gap", true, join(on(15), inChassis(35, 70, 0)), true},
-		{"a response was lost in between", true, join(on(15), []fencing.Reading{failed}, inChassis(25, 150, 0)), true},
-		{"never On", true, inChassis(20, 55, 0), false},
-		{"never On, and Off for 10 minutes", true, inChassis(20, 625.1, 0), true},
-		{"never On, and Off for slightly less", true, inChassis(20, 615.1, 0), false},
+		{"nothing is known of the chassis", false, join(on(15), offWithChassisOn(20, 55, time.Hour)), false},
+		{"On just before", true, join(on(15), offWithChassisOn(20, 55, 0)), true},
+		{"On, then a gap long enough for a BMC restart", true, join(on(15), offWithChassisOn(35.1, 70.1, 0)), false},
+		{"On, then a slightly shorter gap", true, join(on(15), offWithChassisOn(35, 70, 0)), true},
+		{"a response was lost in between", true, join(on(15), []fencing.Reading{failed}, offWithChassisOn(25, 150, 0)), true},
+		{"never On", true, offWithChassisOn(20, 55, 0), false},
+		{"never On, and Off for 10 minutes", true, offWithChassisOn(20, 625.1, 0), true},
+		{"never On, and Off for slightly less", true, offWithChassisOn(20, 615.1, 0), false},
 		{"never On, and sparse readings for 10 minutes", true, seldom[:26], true},
 		{"never On, and sparse readings for slightly less", true, seldom[:25], false},
-		{"a BMC uptime of 10 minutes", true, inChassis(20, 55, 10*time.Minute), true},
-		{"a shorter BMC uptime", true, inChassis(20, 55, 8*time.Minute), false},
-		{"the BMC has restarted since it reported On", true, join(on(15), inChassis(20, 40, 0), inChassis(45, 200, time.Second)), false},
+		{"a BMC uptime of 10 minutes", true, offWithChassisOn(20, 55, 10*time.Minute), true},
+		{"a shorter BMC uptime", true, offWithChassisOn(20, 55, 8*time.Minute), false},
+		{"the BMC has restarted since it reported On", true, join(on(15), offWithChassisOn(20, 40, 0), offWithChassisOn(45, 200, time.Second)), false},
 		{"another conflict as well", true, other, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -63,7 +63,7 @@ func TestChassisOn(t *testing.T) {
 				p.Freshness = 30 * time.Second
 			}
 			for i := range c.rs {
-				last = silent(0)
+				last = unresponsive(0)
 				last.Now, last.Sources[0].Reading, last.Sources[0].ChassisOn = c.rs[i].AnsweredAt, &c.rs[i], c.known
 				k = fencing.Decide(p, k, last).Case
 			}

@@ -8,11 +8,11 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestWitnesses checks that a management path's readings of other machines determine whether its Off is a proof, in
+// TestReferenceMachines checks that a management path's readings of other machines determine whether its Off is a proof, in
 // Decide and in Check (S6). The Off readings run from second 15 to 50.
-func TestWitnesses(t *testing.T) {
+func TestReferenceMachines(t *testing.T) {
 	const long = 34 * time.Second // a long proof window that the readings satisfy
-	dark := fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 3, NotReady: 3}}
+	down := fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 3, NotReady: 3}}
 	for _, k := range []struct {
 		name   string
 		n      fencing.Neighbours
@@ -35,9 +35,9 @@ func TestWitnesses(t *testing.T) {
 		{name: "a shared server without references", n: fencing.Neighbours{Off: 3, Server: true}, hold: long},
 		{name: "a shared server reports nothing about the references", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20)}, hold: long},
 		{name: "a shared server reports a reference as on", n: fencing.Neighbours{Off: 3, Server: true, Living: 2, AskedAt: at(20), On: 1}, want: true},
-		{name: "the whole domain is unresponsive", domain: dark},
-		{name: "the whole domain is unresponsive, with the long window", domain: dark, hold: long, want: true},
-		{name: "a reference in another domain reads On", n: fencing.Neighbours{Off: 2, Living: 3, AskedAt: at(20), On: 3}, domain: dark},
+		{name: "the whole domain is unresponsive", domain: down},
+		{name: "the whole domain is unresponsive, with the long window", domain: down, hold: long, want: true},
+		{name: "a reference in another domain reads On", n: fencing.Neighbours{Off: 2, Living: 3, AskedAt: at(20), On: 3}, domain: down},
 		{name: "the only node of a domain", domain: fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 1, NotReady: 1}}, want: true},
 	} {
 		t.Run(k.name, func(t *testing.T) {
@@ -51,16 +51,16 @@ func TestWitnesses(t *testing.T) {
 			}
 			r := reading(50, fencing.Off)
 			o.Now, o.Sources[0].Reading = r.AnsweredAt, &r
-			if d := fencing.Decide(p, proven(t, p), o); has(d, fencing.ActionTaint) != k.want {
+			if d := fencing.Decide(p, almostProved(t, p), o); has(d, fencing.ActionTaint) != k.want {
 				t.Errorf("Decide: got %s (%s), want taint %t", d.Case.State, d.Case.Verdict.Message, k.want)
 			}
 		})
 	}
 }
 
-// TestOwnPowerOffNeedsNoWitness checks that no reference machine is needed after nodefence's own power-off. The change
+// TestOwnPowerOffNeedsNoReference checks that no reference machine is needed after nodefence's own power-off. The change
 // to Off shows that the BMC reports on this machine.
-func TestOwnPowerOffNeedsNoWitness(t *testing.T) {
+func TestOwnPowerOffNeedsNoReference(t *testing.T) {
 	p, c, o := fenced(t)
 	o.Sources[0].Neighbours = fencing.Neighbours{Off: 3, Server: true}
 	o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 3, NotReady: 3}}
@@ -79,11 +79,11 @@ func TestPathRecordWithoutSent(t *testing.T) {
 	failed.Failure.Kind, other.Identity.UUID = fencing.TimedOut, otherUUID
 	off := reading(10, fencing.Off)
 	for _, k := range []struct {
-		name    string
-		said    []fencing.Reading
-		renewed float64
-		boot    string
-		want    time.Time
+		name     string
+		readings []fencing.Reading
+		renewed  float64
+		boot     string
+		want     time.Time
 	}{
 		{"on", []fencing.Reading{reading(10, fencing.On)}, 40, "boot-1", time.Time{}},
 		{"off, and the kubelet sends heartbeats", []fencing.Reading{off}, 40, "boot-1", off.AnsweredAt},
@@ -96,8 +96,8 @@ func TestPathRecordWithoutSent(t *testing.T) {
 		{"off, and another machine is on", []fencing.Reading{off, other}, 40, "boot-1", off.AnsweredAt},
 	} {
 		var h fencing.PathRecord
-		o := silent(40)
-		for _, r := range k.said {
+		o := unresponsive(40)
+		for _, r := range k.readings {
 			if o.Lease.SeenAt = at(k.renewed); o.Lease.SeenAt.After(r.AskedAt) {
 				o.Lease.SeenAt = r.AskedAt
 			}
@@ -110,11 +110,11 @@ func TestPathRecordWithoutSent(t *testing.T) {
 	}
 }
 
-// TestDarkDomainAsksAll checks that if a whole failure domain is unresponsive, every provider is queried without
+// TestDomainOutageQueriesAllProviders checks that if a whole failure domain is unresponsive, every provider is queried without
 // waiting for the first to fail.
-func TestDarkDomainAsksAll(t *testing.T) {
+func TestDomainOutageQueriesAllProviders(t *testing.T) {
 	for nodes, want := range map[int]bool{3: true, 4: false} {
-		d := decide(policy(), proven(t, policy()), 45.5, func(o *fencing.Observation) {
+		d := decide(policy(), almostProved(t, policy()), 45.5, func(o *fencing.Observation) {
 			o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: nodes, NotReady: 3}}
 			o.Sources = append(o.Sources, fencing.Source{Provider: "hv", Expected: o.Sources[0].Expected})
 		})

@@ -127,7 +127,7 @@ func TestProof(t *testing.T) {
 			c.change(&s)
 			kase, d := fencing.Case{}, fencing.Decision{}
 			for i := range s.rs {
-				o := silent(0)
+				o := unresponsive(0)
 				o.Now, o.Sources[0].Reading = s.rs[i].AnsweredAt, &s.rs[i]
 				if o.Now.IsZero() {
 					o.Now = at(15)

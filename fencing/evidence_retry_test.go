@@ -65,7 +65,7 @@ func TestLostRequests(t *testing.T) {
 			}
 			c = feed(p, c, slices.Concat(tc.failures, offReadings(tc.offFrom, tc.taintAt))...)
 			wantEqual(t, c.Taint.IntendedAt, at(tc.taintAt+0.1))
-			wantEqual(t, fencing.Check(p, c, silent(tc.taintAt+0.2), fencing.ActionTaint), []fencing.Violation(nil))
+			wantEqual(t, fencing.Check(p, c, unresponsive(tc.taintAt+0.2), fencing.ActionTaint), []fencing.Violation(nil))
 		})
 	}
 }
@@ -74,7 +74,7 @@ func TestLostRequests(t *testing.T) {
 func TestCheckVerifiesAnExcusedFailure(t *testing.T) {
 	p := policy()
 	c := feed(p, fencing.Case{}, slices.Concat([]fencing.Reading{reading(20, fencing.On)}, failedReadings(fencing.TimedOut, 25, 26), offReadings(33, 68))...)
-	o := silent(68.2)
+	o := unresponsive(68.2)
 	wantEqual(t, fencing.Check(p, c, o, fencing.ActionTaint), []fencing.Violation(nil))
 	for name, change := range map[string]func(*fencing.Policy, []*fencing.Evidence){
 		"a late answer":         func(p *fencing.Policy, all []*fencing.Evidence) { p.Freshness, all[1].AskedAt = time.Minute, at(22) },

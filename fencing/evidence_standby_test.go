@@ -14,7 +14,7 @@ type takeover struct {
 }
 
 func newTakeover() *takeover {
-	k := &takeover{o: silent(141)}
+	k := &takeover{o: unresponsive(141)}
 	k.readOff(105, 140)
 	return k
 }

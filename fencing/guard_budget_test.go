@@ -54,7 +54,7 @@ func TestDomainsInDecisions(t *testing.T) {
 			p := p
 			p.Budget.PerDomain = k.per
 			_, c := hung()
-			d := nowOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.InAction, o.Cluster.Domain = 1, k.domain })
+			d := decideAfterOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.InAction, o.Cluster.Domain = 1, k.domain })
 			if d.Case.Hold.Reason != k.want || has(d, fencing.ActionPowerOff) != (k.want == "") {
 				t.Errorf("held for %q: %s; want the hold %q, and a power-off only without a hold", d.Case.Hold.Reason, d.Case.Hold.Message, k.want)
 			}
@@ -75,7 +75,7 @@ func TestCheckCountsOwnPowerOffs(t *testing.T) {
 	var o fencing.Observation
 	for s := 15.0; c.State != fencing.PoweringOffMachine && s < 200; s += 5 {
 		r := reading(s, fencing.On)
-		o = silent(s + 0.1)
+		o = unresponsive(s + 0.1)
 		o.Sources[0].Reading = &r
 		c = fencing.Decide(p, c, o).Case
 	}
@@ -92,9 +92,9 @@ func TestCheckCountsOwnPowerOffs(t *testing.T) {
 	}
 }
 
-// TestWhoGoesFirst checks that a case takes the last budget slot only if no case with a greater impact is waiting for
+// TestBudgetQueueOrder checks that a case takes the last budget slot only if no case with a greater impact is waiting for
 // it (S6).
-func TestWhoGoesFirst(t *testing.T) {
+func TestBudgetQueueOrder(t *testing.T) {
 	type waiting = fencing.Waiting
 	// This case has two volumes, one StatefulSet and a full budget, and was opened at
 	// second 15.1.
@@ -117,7 +117,7 @@ func TestWhoGoesFirst(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			p := policy()
 			k.other.Node = "n0"
-			d := waitFor(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = []waiting{k.other} })
+			d := decideWhenDue(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = []waiting{k.other} })
 			if yields := d.Case.Hold.Reason == fencing.ReasonBudget; yields != k.first || has(d, fencing.ActionPowerOff) == k.first {
 				t.Errorf("held for %q, power-off %t; want the other case first: %t", d.Case.Hold.Reason, has(d, fencing.ActionPowerOff), k.first)
 			}
@@ -131,12 +131,12 @@ func TestWhoGoesFirst(t *testing.T) {
 	}
 }
 
-// waitFor returns the decision for a hung machine whose power-off is due.
-func waitFor(t *testing.T, p fencing.Policy, change func(*fencing.Observation)) fencing.Decision {
+// decideWhenDue returns the decision for a hung machine whose power-off is due.
+func decideWhenDue(t *testing.T, p fencing.Policy, change func(*fencing.Observation)) fencing.Decision {
 	t.Helper()
 	_, c := hung()
 	p.Mode = fencing.Fence
-	return nowOn(p, c, 110, func(o *fencing.Observation) {
+	return decideAfterOn(p, c, 110, func(o *fencing.Observation) {
 		o.Workloads.Attachments = []string{"vol-1", "vol-2"}
 		o.Cluster.Domain = fencing.DomainFacts{Name: "a", Counts: fencing.Counts{Nodes: 5, NotReady: 1}}
 		o.Inquiry = &fencing.Inquiry{Owners: []fencing.Owner{{Kind: "StatefulSet", Name: "b/db"}}, Budgets: []fencing.BudgetRecord{{Name: "b/db"}}}
@@ -144,15 +144,15 @@ func waitFor(t *testing.T, p fencing.Policy, change func(*fencing.Observation)) 
 	})
 }
 
-// TestPlacesForSeveral checks that each case that is ahead in the queue reserves only one slot.
-func TestPlacesForSeveral(t *testing.T) {
+// TestSeveralBudgetSlots checks that each case that is ahead in the queue reserves only one slot.
+func TestSeveralBudgetSlots(t *testing.T) {
 	urgent := []fencing.Waiting{{Node: "n2", Terminating: 1}, {Node: "n3", Terminating: 2}}
-	for most, acts := range map[int]bool{1: false, 2: false, 3: true} {
+	for slots, acts := range map[int]bool{1: false, 2: false, 3: true} {
 		p := policy()
-		p.Budget.MaxConcurrent = most
-		d := waitFor(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = urgent })
+		p.Budget.MaxConcurrent = slots
+		d := decideWhenDue(t, p, func(o *fencing.Observation) { o.Cluster.Waiting = urgent })
 		if has(d, fencing.ActionPowerOff) != acts {
-			t.Errorf("%d slots and two cases ahead: got power-off %t, want %t", most, !acts, acts)
+			t.Errorf("%d slots and two cases ahead: got power-off %t, want %t", slots, !acts, acts)
 		}
 		if !acts && !strings.Contains(d.Case.Hold.Message, "n3 goes first") {
 			t.Errorf("got the hold %q, want it to say that n3 goes first", d.Case.Hold.Message)
@@ -160,12 +160,12 @@ func TestPlacesForSeveral(t *testing.T) {
 	}
 }
 
-// TestLineOfOneDomain checks that a domain's slots are assigned in the same order as the cluster's.
-func TestLineOfOneDomain(t *testing.T) {
+// TestDomainQueue checks that a domain's slots are assigned in the same order as the cluster's.
+func TestDomainQueue(t *testing.T) {
 	p := policy()
 	p.Budget.MaxConcurrent, p.Budget.PerDomain.MaxConcurrent = 5, 1
 	for domain, acts := range map[string]bool{"a": false, "b": true} {
-		d := waitFor(t, p, func(o *fencing.Observation) {
+		d := decideWhenDue(t, p, func(o *fencing.Observation) {
 			o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 1, Domain: domain}}
 		})
 		if has(d, fencing.ActionPowerOff) != acts {
@@ -174,18 +174,18 @@ func TestLineOfOneDomain(t *testing.T) {
 	}
 }
 
-// TestPlaceIsKept checks that a machine that is being powered off keeps its slot, however urgent the waiting cases
+// TestBudgetSlotIsKept checks that a machine that is being powered off keeps its slot, however urgent the waiting cases
 // are. Otherwise the cases would deadlock.
-func TestPlaceIsKept(t *testing.T) {
+func TestBudgetSlotIsKept(t *testing.T) {
 	p, c := hung()
-	c = nowOn(p, c, 75, nil).Case
+	c = decideAfterOn(p, c, 75, nil).Case
 	wantState(t, c, fencing.PoweringOffMachine)
 	ended := &fencing.PowerOffResult{Provider: "bmc", Attempt: 1, StartedAt: at(75.2), EndedAt: at(76)}
 	c = decide(p, c, 76, func(o *fencing.Observation) { o.PowerOff = ended }).Case
 	for second := 80.0; second < 110; second += 5 {
-		c = nowOn(p, c, second, nil).Case // the machine is still on
+		c = decideAfterOn(p, c, second, nil).Case // the machine is still on
 	}
-	d := nowOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 9}} })
+	d := decideAfterOn(p, c, 110, func(o *fencing.Observation) { o.Cluster.Waiting = []fencing.Waiting{{Node: "n2", Terminating: 9}} })
 	if !has(d, fencing.ActionPowerOff) || d.Waiting != (fencing.Waiting{}) {
 		t.Errorf("held for %q with the queue entry %+v, want a power-off without queueing", d.Case.Hold.Reason, d.Waiting)
 	}

@@ -71,7 +71,7 @@ func TestClaimants(t *testing.T) {
 	}
 }
 
-func TestLeaseClaimsThatAreNone(t *testing.T) {
+func TestLeasesThatAreNotClaims(t *testing.T) {
 	for what, c := range map[string]struct {
 		namespace, holder string
 		renewed           time.Time
@@ -97,7 +97,7 @@ func TestLeaseClaimsThatAreNone(t *testing.T) {
 func TestClaimedHold(t *testing.T) {
 	p := policy()
 	claim, _ := fencing.LeaseClaim("medik8s-leases", "nhc", at(0), 55*time.Second, at(50))
-	d := decide(p, proven(t, p), 50, func(o *fencing.Observation) { o.Node.Claims = []fencing.Claim{claim} })
+	d := decide(p, almostProved(t, p), 50, func(o *fencing.Observation) { o.Node.Claims = []fencing.Claim{claim} })
 	h := d.Case.Hold
 	if h.Reason != fencing.ReasonClaimed || !strings.Contains(h.Message, "Medik8s") || !strings.Contains(h.Message, "held by nhc") || !strings.Contains(h.Message, "ignoreClaims: [medik8s-lease]") {
 		t.Errorf("got the hold %+v, want a claim that names Medik8s, the holder and ignoreClaims", h)

@@ -22,7 +22,7 @@ func TestStormBounds(t *testing.T) {
 		{"connection regained", fencing.LateAfter, func(cl *fencing.ClusterFacts, at time.Time) { cl.RegainedAt = at }, true},
 	} {
 		for _, left := range []time.Duration{time.Millisecond, 0} {
-			d := nowOn(p, on, 110, func(o *fencing.Observation) { k.since(&o.Cluster, o.Now.Add(left-k.calm)) })
+			d := decideAfterOn(p, on, 110, func(o *fencing.Observation) { k.since(&o.Cluster, o.Now.Add(left-k.calm)) })
 			if storm := d.Case.Hold.Reason == fencing.ReasonStorm; storm != (left > 0) || has(d, fencing.ActionPowerOff) == storm {
 				t.Errorf("%s, %s left: held for %q, want the power-off blocked: %t", k.name, left, d.Case.Hold.Reason, left > 0)
 			}
@@ -37,7 +37,7 @@ func TestStormBounds(t *testing.T) {
 		}
 		for _, left := range []time.Duration{time.Millisecond, 0} {
 			holds := left > 0 && k.all
-			d := decide(p, proven(t, p), 50.1, func(o *fencing.Observation) {
+			d := decide(p, almostProved(t, p), 50.1, func(o *fencing.Observation) {
 				r := reading(50, fencing.Off)
 				o.Sources[0].Reading = &r
 				k.since(&o.Cluster, o.Now.Add(left-k.calm))
@@ -60,18 +60,18 @@ func TestStormBounds(t *testing.T) {
 // TestStormNext follows one storm from start to end.
 func TestStormNext(t *testing.T) {
 	b := fencing.DefaultPolicy().Budget
-	seen := func(second float64, silent, silentInA int) fencing.ClusterView {
+	seen := func(second float64, notReady, lateInA int) fencing.ClusterView {
 		return fencing.ClusterView{
-			Now: at(second), Nodes: fencing.Counts{Nodes: 20, NotReady: silent},
-			Domains: map[string]fencing.Counts{"a": {Nodes: 4, Late: silentInA}, "b": {Nodes: 4}},
+			Now: at(second), Nodes: fencing.Counts{Nodes: 20, NotReady: notReady},
+			Domains: map[string]fencing.Counts{"a": {Nodes: 4, Late: lateInA}, "b": {Nodes: 4}},
 		}
 	}
 	var s fencing.Storm
 	for _, k := range []struct {
-		seen    fencing.ClusterView
-		on      bool
-		inA, in time.Time // when the storm was last seen for domains a and b
-		told    string
+		seen     fencing.ClusterView
+		on       bool
+		inA, inB time.Time // when the storm was last seen for domains a and b
+		reported string
 	}{
 		{seen(0, 8, 2), false, time.Time{}, time.Time{}, ""},
 		{seen(1, 3, 3), true, at(1), time.Time{}, "3 of 20 nodes are unresponsive, by topology.kubernetes.io/zone: a 3 of 4; power-offs resume 5m0s after the count is back within the limit; nodes whose machines are proved off are still tainted"},
@@ -85,30 +85,30 @@ func TestStormNext(t *testing.T) {
 		{seen(601, 3, 0), false, time.Time{}, time.Time{}, ""},
 	} {
 		before := s
-		next, told := s.Next(b, k.seen)
-		words := ""
-		for _, e := range told {
-			words += e.Message
+		next, reported := s.Next(b, k.seen)
+		text := ""
+		for _, e := range reported {
+			text += e.Message
 		}
-		if next.On() != k.on || !next.SeenFor("a").Equal(k.inA) || !next.SeenFor("b").Equal(k.in) {
-			t.Errorf("at %s: got %+v, want on = %t, seen at %s in a and %s in b", k.seen.Now, next, k.on, k.inA, k.in)
+		if next.On() != k.on || !next.SeenFor("a").Equal(k.inA) || !next.SeenFor("b").Equal(k.inB) {
+			t.Errorf("at %s: got %+v, want on = %t, seen at %s in a and %s in b", k.seen.Now, next, k.on, k.inA, k.inB)
 		}
-		if (words == "") != (k.told == "") || !strings.Contains(words, k.told) {
-			t.Errorf("at %s: got the message %q, want %q", k.seen.Now, words, k.told)
+		if (text == "") != (k.reported == "") || !strings.Contains(text, k.reported) {
+			t.Errorf("at %s: got the message %q, want %q", k.seen.Now, text, k.reported)
 		}
 		wantEqual(t, s, before)
 		s = next
 	}
 }
 
-// TestStormOfTheFuture checks that a storm dated in the future by another leader's clock ends after one cooldown.
-func TestStormOfTheFuture(t *testing.T) {
+// TestStormDatedInTheFuture checks that a storm dated in the future by another leader's clock ends after one cooldown.
+func TestStormDatedInTheFuture(t *testing.T) {
 	b := fencing.DefaultPolicy().Budget
 	s := fencing.ResumeStorm(at(99999), at(99999))
 	calm := fencing.ClusterView{Now: at(0), Nodes: fencing.Counts{Nodes: 20}}
-	s, told := s.Next(b, calm)
-	if len(told) != 1 || !s.SeenFor("").Equal(at(0)) {
-		t.Errorf("got %+v and the entries %v, want a storm seen now and one entry", s, told)
+	s, reported := s.Next(b, calm)
+	if len(reported) != 1 || !s.SeenFor("").Equal(at(0)) {
+		t.Errorf("got %+v and the entries %v, want a storm seen now and one entry", s, reported)
 	}
 	calm.Now = at(b.Cooldown.Seconds())
 	if s, _ = s.Next(b, calm); s.On() {

@@ -26,9 +26,9 @@ func policy() fencing.Policy {
 	return p
 }
 
-// silent returns an observation, at the given second, of a node whose Ready condition is Unknown. Its Lease was last
+// unresponsive returns an observation, at the given second, of a node whose Ready condition is Unknown. Its Lease was last
 // renewed at second 0.
-func silent(now float64) fencing.Observation {
+func unresponsive(now float64) fencing.Observation {
 	return fencing.Observation{
 		Now:       at(now),
 		Node:      fencing.NodeFacts{Name: "n1", Exists: true, UID: "uid-1", Ready: fencing.ReadyUnknown, BootID: "boot-1", SystemUUID: ourUUID},
@@ -51,7 +51,7 @@ func reading(asked float64, p fencing.PowerState) fencing.Reading {
 func feed(p fencing.Policy, c fencing.Case, readings ...fencing.Reading) fencing.Case {
 	for i := range readings {
 		r := readings[i]
-		o := silent(0)
+		o := unresponsive(0)
 		o.Now, o.Sources[0].Reading = r.AnsweredAt, &r
 		c = fencing.Decide(p, c, o).Case
 	}
@@ -70,7 +70,7 @@ func offReadings(from, to float64) []fencing.Reading {
 // decide returns the decision for an unresponsive node at the given second. If change is not nil, it edits the
 // observation first.
 func decide(p fencing.Policy, c fencing.Case, now float64, change func(*fencing.Observation)) fencing.Decision {
-	o := silent(now)
+	o := unresponsive(now)
 	if change != nil {
 		change(&o)
 	}
@@ -86,8 +86,8 @@ func has(d fencing.Decision, kind fencing.ActionKind) bool {
 	return false
 }
 
-// proven returns a case whose next reading, at second 50, completes the proof.
-func proven(t *testing.T, p fencing.Policy) fencing.Case {
+// almostProved returns a case whose next reading, at second 50, completes the proof.
+func almostProved(t *testing.T, p fencing.Policy) fencing.Case {
 	t.Helper()
 	c := feed(p, fencing.Case{}, offReadings(15, 45)...)
 	if c.State != fencing.Suspected {
@@ -101,11 +101,11 @@ func proven(t *testing.T, p fencing.Policy) fencing.Case {
 func tainting(t *testing.T) (fencing.Policy, fencing.Case, fencing.Observation) {
 	t.Helper()
 	p := policy()
-	c := feed(p, proven(t, p), reading(50, fencing.Off))
+	c := feed(p, almostProved(t, p), reading(50, fencing.Off))
 	if c.State != fencing.Tainting {
 		t.Fatalf("got the state %s, verdict %+v; want Tainting", c.State, c.Verdict)
 	}
-	return p, c, silent(50.2)
+	return p, c, unresponsive(50.2)
 }
 
 // tainted returns a case whose node was tainted at second 51 and is now empty, and a function that returns later
@@ -115,7 +115,7 @@ func tainted(t *testing.T) (fencing.Policy, fencing.Case, func(float64) fencing.
 	p, c, _ := tainting(t)
 	name := c.Name
 	see := func(now float64) fencing.Observation {
-		o := silent(now)
+		o := unresponsive(now)
 		o.Node.Taint = fencing.TaintFacts{Present: true, Case: name, BootID: "boot-1"}
 		o.Workloads = fencing.Workloads{Known: true}
 		return o

@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// seen is a reading, with the state of the Lease when it was recorded.
-type seen struct {
+// observed is a reading, with the state of the Lease when it was recorded.
+type observed struct {
 	fencing.Reading
 	lease fencing.LeaseFacts
 	// setBack is true if the clock was set back after the reading.
@@ -20,30 +20,30 @@ type seen struct {
 type history struct {
 	uid string
 	// readings is keyed by provider.
-	readings map[string][]seen
+	readings map[string][]observed
 	// These fields describe the latest power-off. A lost result counts as a refusal.
 	poweredOff, accepted bool
 	intended, ended      time.Time
-	// words lists the granted requests.
-	words []word
+	// grants lists the granted requests.
+	grants []grant
 	// wrong marks the providers that reported a running machine as off, and have not reported On since.
 	wrong map[string]bool
 }
 
-// calledOn reports whether the reading shows power for a machine whose identity is proved.
-func (r seen) calledOn(source fencing.Source) bool {
+// reportsPower reports whether the reading shows power for a machine whose identity is proved.
+func (r observed) reportsPower(source fencing.Source) bool {
 	match, _ := source.Expected.Match(r.Identity)
 	return r.Power != fencing.Off && r.Power != fencing.Unknown && r.Failure.Kind == fencing.NoFailure && match == fencing.IdentityProved && !source.Supply
 }
 
 // vetoed reports whether the reading has a conflict, other than from a chassis that is known to always report On.
-func (r seen) vetoed(source fencing.Source) bool {
+func (r observed) vetoed(source fencing.Source) bool {
 	return r.Hints.Conflict != "" && !(r.Hints.ChassisOn && source.ChassisOn)
 }
 
-// looked reports whether a BMC has certainly sensed its machine's power state since the BMC started. Either it has
+// hasSensedPower reports whether a BMC has certainly sensed its machine's power state since the BMC started. Either it has
 // reported On and stayed reachable, or it has been running for 10 minutes.
-func looked(all []seen) bool {
+func hasSensedPower(all []observed) bool {
 	newest := all[len(all)-1]
 	next := newest
 	for i := len(all) - 1; i >= 0; i-- {
@@ -67,7 +67,7 @@ func looked(all []seen) bool {
 func (h *history) String() string {
 	t := func(t time.Time) string { return t.UTC().Format("15:04:05.000") }
 	s := fmt.Sprintf("power-off: %v, intended %s, ended %s, accepted: %v", h.poweredOff, t(h.intended), t(h.ended), h.accepted)
-	for _, w := range h.words {
+	for _, w := range h.grants {
 		s += fmt.Sprintf("\nrequest %+v", w)
 	}
 	for provider, all := range h.readings {
@@ -85,8 +85,8 @@ func (h *history) String() string {
 	return s
 }
 
-// word is a granted request, with the time of the grant and the Lease's renewal time at that point.
-type word struct {
+// grant is a granted request, with the time of the grant and the Lease's renewal time at that point.
+type grant struct {
 	fencing.Request
 	at    time.Time
 	lease time.Time
@@ -95,13 +95,13 @@ type word struct {
 	void bool
 }
 
-// mayLiveSince reports whether any provider has reported power since t for a machine that may be the node's.
-func (h *history) mayLiveSince(o fencing.Observation, t time.Time) bool {
+// mayHavePowerSince reports whether any provider has reported power since t for a machine that may be the node's.
+func (h *history) mayHavePowerSince(o fencing.Observation, t time.Time) bool {
 	for _, s := range o.Sources {
 		for _, r := range h.readings[s.Provider] {
 			match, _ := s.Expected.Match(r.Identity)
-			says := r.Power != fencing.Off && r.Power != fencing.Unknown || r.vetoed(s)
-			if says && r.Failure.Kind == fencing.NoFailure && !s.Supply && match != fencing.IdentityMismatch && r.AskedAt.After(t) {
+			powered := r.Power != fencing.Off && r.Power != fencing.Unknown || r.vetoed(s)
+			if powered && r.Failure.Kind == fencing.NoFailure && !s.Supply && match != fencing.IdentityMismatch && r.AskedAt.After(t) {
 				return true
 			}
 		}
@@ -111,32 +111,32 @@ func (h *history) mayLiveSince(o fencing.Observation, t time.Time) bool {
 
 // counts reports whether the request is of the given kind and still valid. It expires after 15 minutes, or with the
 // next heartbeat.
-func (w word) counts(kind fencing.RequestKind, o fencing.Observation) bool {
+func (w grant) counts(kind fencing.RequestKind, o fencing.Observation) bool {
 	return !w.void && w.Kind == kind && o.Now.Sub(w.At) <= 15*time.Minute && w.lease.Equal(o.Lease.RenewedAt)
 }
 
-// persons reports what the valid requests permit: exceeding the mode, bypassing the cluster's guards, and treating the
+// overrides reports what the valid requests permit: exceeding the mode, bypassing the cluster's guards, and treating the
 // machine as off.
-func (h *history) persons(p fencing.Policy, o fencing.Observation) (further, forced, off bool) {
-	for _, w := range h.words {
-		power, vouched := w.counts(fencing.RequestPowerOff, o), w.counts(fencing.RequestConfirmOff, o)
-		further = further || power && (w.Force || p.Mode != fencing.Observe) || vouched && w.Force
-		forced = forced || (power || vouched) && w.Force
-		off = off || vouched && (w.Force || !h.mayLiveSince(o, w.at))
+func (h *history) overrides(p fencing.Policy, o fencing.Observation) (beyondMode, forced, off bool) {
+	for _, w := range h.grants {
+		power, confirmed := w.counts(fencing.RequestPowerOff, o), w.counts(fencing.RequestConfirmOff, o)
+		beyondMode = beyondMode || power && (w.Force || p.Mode != fencing.Observe) || confirmed && w.Force
+		forced = forced || (power || confirmed) && w.Force
+		off = off || confirmed && (w.Force || !h.mayHavePowerSince(o, w.at))
 	}
-	return further, forced, off
+	return beyondMode, forced, off
 }
 
 // mayTaint is the oracle for a taint. It applies the text of S1 to S5 to the raw history, independently of package
 // fencing's implementation and without regard for speed.
 func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 	n := o.Node
-	further, forced, off := h.persons(p, o)
+	beyondMode, forced, off := h.overrides(p, o)
 	if forced {
 		n.Claims, n.Cordoned = nil, false
 	}
 	switch {
-	case p.Mode == fencing.Observe && !further:
+	case p.Mode == fencing.Observe && !beyondMode:
 		return false
 	case !n.Exists, n.UID != h.uid, n.Ready != fencing.ReadyFalse && n.Ready != fencing.ReadyUnknown:
 		return false // S4: same UID, still not Ready
@@ -161,7 +161,7 @@ func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 		}
 		// S1: is there a run of readings, up to the newest, that proves Off?
 		for first := range all {
-			if h.proves(p, o, source, all[first:]) && h.witnessed(p, o, source, all[first:]) && !h.denied(p, o, source, all[first]) {
+			if h.proves(p, o, source, all[first:]) && h.corroborated(p, o, source, all[first:]) && !h.contradicted(p, o, source, all[first]) {
 				proofs++
 				break
 			}
@@ -173,8 +173,8 @@ func (h *history) mayTaint(p fencing.Policy, o fencing.Observation) bool {
 	return proofs > 0
 }
 
-// denied reports whether another provider has contradicted a proof since its first reading.
-func (h *history) denied(p fencing.Policy, o fencing.Observation, by fencing.Source, first seen) bool {
+// contradicted reports whether another provider has contradicted a proof since its first reading.
+func (h *history) contradicted(p fencing.Policy, o fencing.Observation, by fencing.Source, first observed) bool {
 	for _, other := range o.Sources {
 		if other.Provider == by.Provider || other.Supply {
 			continue
@@ -182,12 +182,12 @@ func (h *history) denied(p fencing.Policy, o fencing.Observation, by fencing.Sou
 		for _, r := range h.readings[other.Provider] {
 			match, _ := other.Expected.Match(r.Identity)
 			right := match == fencing.IdentityProved || match == fencing.IdentityUnproved && (p.AllowUnproved || other.AllowUnproved)
-			says := r.Failure.Kind == fencing.NoFailure && (r.Power != fencing.Off && r.Power != fencing.Unknown || r.vetoed(other))
-			if says && right && r.AskedAt.After(first.AnsweredAt) {
+			powered := r.Failure.Kind == fencing.NoFailure && (r.Power != fencing.Off && r.Power != fencing.Unknown || r.vetoed(other))
+			if powered && right && r.AskedAt.After(first.AnsweredAt) {
 				return true
 			}
 		}
-		if all := h.readings[other.Provider]; len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !looked(all) {
+		if all := h.readings[other.Provider]; len(all) > 0 && all[len(all)-1].Hints.ChassisOn && !hasSensedPower(all) {
 			return true // the BMC may have restarted, and both providers may use it
 		}
 	}
@@ -196,9 +196,9 @@ func (h *history) denied(p fencing.Policy, o fencing.Observation, by fencing.Sou
 
 // withoutLostRequests drops the failures that S2 excuses: the path answered within 10 s of the first, and within 20 s of its
 // previous answer.
-func withoutLostRequests(p fencing.Policy, run []seen) []seen {
-	kept := []seen{run[0]}
-	var lost []seen
+func withoutLostRequests(p fencing.Policy, run []observed) []observed {
+	kept := []observed{run[0]}
+	var lost []observed
 	for _, r := range run[1:] {
 		if r.Failed() && r.Failure.Kind != fencing.Unauthorized && !r.setBack {
 			lost = append(lost, r)
@@ -212,7 +212,7 @@ func withoutLostRequests(p fencing.Policy, run []seen) []seen {
 	return append(kept, lost...)
 }
 
-func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing.Source, run []seen) bool {
+func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing.Source, run []observed) bool {
 	run = withoutLostRequests(p, run)
 	newest := run[len(run)-1]
 	if len(run) < p.Readings {
@@ -221,7 +221,7 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 	if age := o.Now.Sub(newest.AskedAt); age < 0 || age > p.Freshness {
 		return false
 	}
-	if newest.AskedAt.Sub(run[0].AnsweredAt) < h.hold(p, source, run[0]) {
+	if newest.AskedAt.Sub(run[0].AnsweredAt) < h.proofWindow(p, source, run[0]) {
 		return false
 	}
 	if run[0].lease.SeenAt.After(run[0].AnsweredAt) {
@@ -231,7 +231,7 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 		if r.Power != fencing.Off || r.Failure.Kind != fencing.NoFailure || r.vetoed(source) {
 			return false // S2
 		}
-		if r.Hints.ChassisOn && !looked(h.readings[source.Provider]) {
+		if r.Hints.ChassisOn && !hasSensedPower(h.readings[source.Provider]) {
 			return false // S2: the BMC may have restarted
 		}
 		match, _ := source.Expected.Match(r.Identity)
@@ -258,14 +258,14 @@ func (h *history) proves(p fencing.Policy, o fencing.Observation, source fencing
 	return true
 }
 
-// witnessed applies the text of S6. It reports whether the proof rules out a common fault that makes many machines
+// corroborated applies the text of S6. It reports whether the proof rules out a common fault that makes many machines
 // read Off.
-func (h *history) witnessed(p fencing.Policy, o fencing.Observation, source fencing.Source, run []seen) bool {
+func (h *history) corroborated(p fencing.Policy, o fencing.Observation, source fencing.Source, run []observed) bool {
 	n, d := source.Neighbours, o.Cluster.Domain
 	if h.wrong[source.Provider] || n.Lying > 1 || n.Lying == 1 && n.On+n.Pending == 0 {
 		return false // the path has reported this machine or a reference machine falsely
 	}
-	if h.ownDoing(p, source, run[0]) {
+	if h.followsOwnPowerOff(p, source, run[0]) {
 		return true
 	}
 	long := run[len(run)-1].AskedAt.Sub(run[0].AnsweredAt) >= p.HoldDomain
@@ -279,28 +279,28 @@ func (h *history) witnessed(p fencing.Policy, o fencing.Observation, source fenc
 	return long && !n.Server && (n.Living == 0 || !n.AskedAt.Before(run[0].AnsweredAt) && !answered)
 }
 
-// hold returns the time that the readings must span. The short window applies only to the first Off after nodefence's
+// proofWindow returns the time that the readings must span. The short window applies only to the first Off after nodefence's
 // own accepted power-off.
-func (h *history) hold(p fencing.Policy, source fencing.Source, first seen) time.Duration {
-	if h.ownDoing(p, source, first) {
+func (h *history) proofWindow(p fencing.Policy, source fencing.Source, first observed) time.Duration {
+	if h.followsOwnPowerOff(p, source, first) {
 		return p.HoldAfterPowerOff
 	}
 	return p.Hold
 }
 
-func (h *history) ownDoing(p fencing.Policy, source fencing.Source, first seen) bool {
+func (h *history) followsOwnPowerOff(p fencing.Policy, source fencing.Source, first observed) bool {
 	if !h.poweredOff || !h.accepted || first.AnsweredAt.Sub(h.ended) > p.PowerOffRetry {
 		return false
 	}
-	return !slices.ContainsFunc(h.readings[source.Provider], func(r seen) bool {
+	return !slices.ContainsFunc(h.readings[source.Provider], func(r observed) bool {
 		return r.Power == fencing.Off && r.AskedAt.After(h.ended) && r.AskedAt.Before(first.AskedAt)
 	})
 }
 
 // take adds an observation to the history.
 func (h *history) take(o fencing.Observation) {
-	for i := range h.words {
-		h.words[i].void = h.words[i].void || o.Node.Paused != "" && !o.Node.Taint.Present || h.words[i].at.After(o.Now)
+	for i := range h.grants {
+		h.grants[i].void = h.grants[i].void || o.Node.Paused != "" && !o.Node.Taint.Present || h.grants[i].at.After(o.Now)
 	}
 	for _, t := range []*time.Time{&h.intended, &h.ended} {
 		if t.After(o.Now) {
@@ -311,21 +311,21 @@ func (h *history) take(o fencing.Observation) {
 		h.ended, h.accepted = r.EndedAt, r.Failure.Kind == fencing.NoFailure
 	}
 	if h.readings == nil {
-		h.readings, h.wrong = map[string][]seen{}, map[string]bool{}
+		h.readings, h.wrong = map[string][]observed{}, map[string]bool{}
 	}
 	for _, source := range o.Sources {
 		// Readings from before the clock was set back cannot be compared with new ones.
 		known := len(h.readings[source.Provider])
-		all := slices.DeleteFunc(h.readings[source.Provider], func(r seen) bool { return r.AnsweredAt.After(o.Now) })
+		all := slices.DeleteFunc(h.readings[source.Provider], func(r observed) bool { return r.AnsweredAt.After(o.Now) })
 		if n := len(all); 0 < n && n < known {
 			all[n-1].setBack = true
 		}
-		if !source.WrongSince.IsZero() && !slices.ContainsFunc(all, func(r seen) bool { return r.calledOn(source) && r.AskedAt.After(source.WrongSince) }) {
+		if !source.WrongSince.IsZero() && !slices.ContainsFunc(all, func(r observed) bool { return r.reportsPower(source) && r.AskedAt.After(source.WrongSince) }) {
 			h.wrong[source.Provider] = true
 		}
 		if r := source.Reading; r != nil && (len(all) == 0 || r.AskedAt.After(all[len(all)-1].AskedAt)) {
-			all = append(all, seen{Reading: *r, lease: o.Lease})
-			if all[len(all)-1].calledOn(source) {
+			all = append(all, observed{Reading: *r, lease: o.Lease})
+			if all[len(all)-1].reportsPower(source) {
 				h.wrong[source.Provider] = false
 			}
 		}
@@ -342,10 +342,10 @@ func (h *history) begin(uid string, o fencing.Observation) {
 // record adds a decision to the history.
 func (h *history) record(d fencing.Decision, o fencing.Observation) {
 	for _, a := range d.Answers {
-		known := slices.ContainsFunc(h.words, func(w word) bool { return w.ID == a.Request })
+		known := slices.ContainsFunc(h.grants, func(w grant) bool { return w.ID == a.Request })
 		for _, r := range o.Requests {
 			if a.Granted && !known && r.ID == a.Request {
-				h.words = append(h.words, word{Request: r, at: o.Now, lease: o.Lease.RenewedAt})
+				h.grants = append(h.grants, grant{Request: r, at: o.Now, lease: o.Lease.RenewedAt})
 			}
 		}
 	}

@@ -40,11 +40,11 @@ func TestRandomLives(t *testing.T) {
 		sum.held += s.held
 		sum.granted += s.granted
 		sum.deletions += s.deletions
-		sum.hastened += s.hastened
+		sum.fastActions += s.fastActions
 	})
 	t.Logf("%d taints, %d power-offs, %d untaints, %d times distrusted, %d times held, %d requests, %d deletions, %d taint.fast actions",
-		sum.taints, sum.powerOffs, sum.untaints, sum.distrusts, sum.held, sum.granted, sum.deletions, sum.hastened)
-	if sum.taints == 0 || sum.powerOffs == 0 || sum.untaints == 0 || sum.held == 0 || sum.granted == 0 || sum.deletions == 0 || sum.hastened == 0 {
+		sum.taints, sum.powerOffs, sum.untaints, sum.distrusts, sum.held, sum.granted, sum.deletions, sum.fastActions)
+	if sum.taints == 0 || sum.powerOffs == 0 || sum.untaints == 0 || sum.held == 0 || sum.granted == 0 || sum.deletions == 0 || sum.fastActions == 0 {
 		t.Error("the random sequences did not cover every action; see the counts above")
 	}
 }

@@ -9,9 +9,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// ask sometimes adds an operator's request. It does so more often while the node is tainted, because only then can it
+// drawRequest sometimes adds an operator's request. It does so more often while the node is tainted, because only then can it
 // be retired.
-func (s *stream) ask() {
+func (s *stream) drawRequest() {
 	if s.seldom("asks") || s.c.State == fencing.Tainted && rapid.IntRange(0, 3).Draw(s.t, "wants") == 3 {
 		kinds := []fencing.RequestKind{fencing.RequestConfirmOff, fencing.RequestConfirmOff, fencing.RequestPowerOff, fencing.RequestRelease, fencing.RequestTrust, fencing.RequestRetire}
 		s.o.Requests = append(slices.Clone(s.o.Requests), fencing.Request{

@@ -8,9 +8,9 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// TestDrawnStories runs scenarios generated from seeds, and checks them against the machine's true state. It prints a
+// TestDrawnScenarios runs scenarios generated from seeds, and checks them against the machine's true state. It prints a
 // failure as a scenario file, which nodefence simulate --seed reproduces.
-func TestDrawnStories(t *testing.T) {
+func TestDrawnScenarios(t *testing.T) {
 	seeds := uint64(500)
 	if testing.Short() {
 		seeds = 100
@@ -28,8 +28,8 @@ func TestDrawnStories(t *testing.T) {
 	}
 }
 
-// TestDrawnStoryIsAFile checks that a generated scenario can be saved and rerun with the same transcript.
-func TestDrawnStoryIsAFile(t *testing.T) {
+// TestDrawnScenarioCanBeSaved checks that a generated scenario can be saved and rerun with the same transcript.
+func TestDrawnScenarioCanBeSaved(t *testing.T) {
 	for seed := range uint64(20) {
 		file, _, err := scenario.Play(seed)
 		if err != nil {

@@ -31,11 +31,11 @@ type stream struct {
 	sent    *fencing.PowerOffResult
 	start   *fencing.PowerOnResult
 
-	taints, powerOffs, powerOns, untaints, distrusts, held, granted, deletions, hastened int
+	taints, powerOffs, powerOns, untaints, distrusts, held, granted, deletions, fastActions int
 }
 
 func newStream(t *rapid.T) *stream {
-	s := &stream{t: t, p: policy(), o: silent(0), power: fencing.Off, alert: map[fencing.Reason]time.Time{}}
+	s := &stream{t: t, p: policy(), o: unresponsive(0), power: fencing.Off, alert: map[fencing.Reason]time.Time{}}
 	s.noise = rapid.SampledFrom([]int{0, 5, 10, 20, 50}).Draw(t, "noise")
 	s.unsteady = rapid.IntRange(0, 4).Draw(t, "unsteady") == 4
 	s.p.Mode = rapid.SampledFrom([]fencing.Mode{fencing.Observe, fencing.Confirm, fencing.Fence, fencing.Fence}).Draw(t, "mode")
@@ -134,7 +134,7 @@ func (s *stream) decide() {
 	s.h.record(d, o)
 	s.checkActions(before, d)
 	s.checkHolds(d)
-	s.checkLastLook(d)
+	s.checkFinalSafety(d)
 	for _, w := range d.Case.Witnesses {
 		if len(w.Readings) > fencing.MaxReadings || len(d.Case.Timeline) > fencing.MaxTimeline {
 			t.Fatalf("got %d readings, %d entries; want at most %d and %d", len(w.Readings), len(d.Case.Timeline), fencing.MaxReadings, fencing.MaxTimeline)
@@ -151,17 +151,17 @@ func (s *stream) decide() {
 func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 	t, o, n := s.t, s.o, s.o.Node
 	stormy := o.Cluster.NotReady > 4 || o.Now.Before(o.Cluster.StormSeenAt.Add(s.p.Budget.Cooldown))
-	blind := o.Cluster.Unnoticed > 4 || o.Now.Before(o.Cluster.RegainedAt.Add(30*time.Second))
-	_, forced, _ := s.h.persons(s.p, o)
+	staleView := o.Cluster.Unnoticed > 4 || o.Now.Before(o.Cluster.RegainedAt.Add(30*time.Second))
+	_, forced, _ := s.h.overrides(s.p, o)
 	o.Asked = d.Case.Words()
 	for _, a := range d.Actions {
-		if got := fencing.Check(s.p, d.Case, o, a.Kind); len(got) > 0 && touches(a.Kind) {
+		if got := fencing.Check(s.p, d.Case, o, a.Kind); len(got) > 0 && mutates(a.Kind) {
 			t.Fatalf("(xi) Check refuses %s although nothing has changed: %v", a.Kind, got)
 		}
 		if stormy && !forced && a.Kind == fencing.ActionPowerOff {
 			t.Fatalf("(ix) %s in a storm: %+v", a.Kind, o.Cluster)
 		}
-		if blind && !forced && (a.Kind == fencing.ActionTaint || a.Kind == fencing.ActionPowerOff || a.Kind == fencing.ActionNotReady) {
+		if staleView && !forced && (a.Kind == fencing.ActionTaint || a.Kind == fencing.ActionPowerOff || a.Kind == fencing.ActionNotReady) {
 			t.Fatalf("(ix) %s with a stale view of the cluster: %+v", a.Kind, o.Cluster)
 		}
 		switch a.Kind {
@@ -172,12 +172,12 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 			}
 		case fencing.ActionPowerOff:
 			s.powerOffs++
-			further, _, _ := s.h.persons(s.p, o)
-			if s.p.Mode != fencing.Fence && !further || n.ControlPlane && !forced || n.Paused != "" || !n.NotReady() {
+			beyondMode, _, _ := s.h.overrides(s.p, o)
+			if s.p.Mode != fencing.Fence && !beyondMode || n.ControlPlane && !forced || n.Paused != "" || !n.NotReady() {
 				t.Fatalf("(iv) power-off in mode %s, node %+v", s.p.Mode, n)
 			}
-			s.checkDump(d, further)
-			if age := o.Now.Sub(o.Lease.SeenAt); !further && age < s.p.StartWithin {
+			s.checkDump(d, beyondMode)
+			if age := o.Now.Sub(o.Lease.SeenAt); !beyondMode && age < s.p.StartWithin {
 				t.Fatalf("(iv) power-off %s after the last heartbeat", age)
 			}
 			if d.Case.PowerOff.Attempts > s.p.PowerOffAttempts {
@@ -191,7 +191,7 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 		case fencing.ActionPowerOn:
 			s.checkStart(d)
 		case fencing.ActionNotReady, fencing.ActionForceDelete:
-			s.hastened++
+			s.fastActions++
 			o.Node.Ready, o.Node.Taint = fencing.ReadyUnknown, fencing.TaintFacts{} // the other conditions are those of a taint
 			if !s.p.Fast || !s.h.mayTaint(s.p, o) || a.Kind == fencing.ActionForceDelete && n.Taint.Case != d.Case.Name {
 				t.Fatalf("(xii) %s of node %+v, verdict %s", a.Kind, n, d.Case.Verdict.Kind)
@@ -222,13 +222,13 @@ func (s *stream) checkActions(before fencing.Case, d fencing.Decision) {
 
 // checkHolds checks that every held case is alerted on time.
 func (s *stream) checkHolds(d fencing.Decision) {
-	told := map[fencing.Reason]bool{}
+	alerted := map[fencing.Reason]bool{}
 	for _, a := range d.Actions {
 		if a.Kind == fencing.ActionAlert {
-			if told[a.Alert.Reason] {
+			if alerted[a.Alert.Reason] {
 				s.t.Fatalf("(vii) two alerts for %s in one decision", a.Alert.Reason)
 			}
-			told[a.Alert.Reason] = true
+			alerted[a.Alert.Reason] = true
 			s.alert[a.Alert.Reason] = s.o.Now
 		}
 	}
@@ -251,9 +251,9 @@ func (s *stream) checkHolds(d fencing.Decision) {
 	}
 }
 
-// checkLastLook calls Check as if a taint were intended, and compares the result with the oracle. The world may have
+// checkFinalSafety calls Check as if a taint were intended, and compares the result with the oracle. The world may have
 // changed since the decision.
-func (s *stream) checkLastLook(d fencing.Decision) {
+func (s *stream) checkFinalSafety(d fencing.Decision) {
 	c, o := d.Case.Clone(), s.o
 	if c.State == fencing.NoCase || c.State == fencing.Closed {
 		return
@@ -276,8 +276,8 @@ func (s *stream) checkLastLook(d fencing.Decision) {
 	}
 }
 
-// touches reports whether an action changes the cluster or a machine.
-func touches(a fencing.ActionKind) bool {
+// mutates reports whether an action changes the cluster or a machine.
+func mutates(a fencing.ActionKind) bool {
 	return a != fencing.ActionRead && a != fencing.ActionAlert && a != fencing.ActionAskNeighbours
 }
 
@@ -285,7 +285,7 @@ func touches(a fencing.ActionKind) bool {
 func (s *stream) carryOut(d fencing.Decision) {
 	s.o.Asked = d.Case.Words()
 	for _, a := range d.Actions {
-		if !touches(a.Kind) || len(fencing.Check(s.p, d.Case, s.o, a.Kind)) > 0 || s.seldom("lost") {
+		if !mutates(a.Kind) || len(fencing.Check(s.p, d.Case, s.o, a.Kind)) > 0 || s.seldom("lost") {
 			continue
 		}
 		switch a.Kind {

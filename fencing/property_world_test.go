@@ -86,7 +86,7 @@ func (s *stream) changeWorld() {
 	if s.seldom("workloads") {
 		o.Workloads = pick(s, "work", fencing.Workloads{}, fencing.Workloads{Known: true}, lingering)
 	}
-	s.ask()
+	s.drawRequest()
 	if s.apart && rapid.IntRange(0, 9).Draw(s.t, "changes") == 9 {
 		s.other = pick(s, "sees", fencing.Off, fencing.On, fencing.Suspended, fencing.Unknown)
 	}

@@ -46,7 +46,7 @@ func TestJudgeReadiness(t *testing.T) {
 		{"certificate for a year", func(s *setting) { s.a.TrustedUntil = s.r.AnsweredAt.AddDate(1, 0, 0) }, ""},
 	} {
 		t.Run(k.name, func(t *testing.T) {
-			s := setting{p: policy(), x: silent(0).Sources[0].Expected, r: reading(10, fencing.On)}
+			s := setting{p: policy(), x: unresponsive(0).Sources[0].Expected, r: reading(10, fencing.On)}
 			k.change(&s)
 			got := fencing.JudgeReadiness(s.p, fencing.Source{Expected: s.x, Unaddressed: s.unaddressed, ReadOnly: s.readOnly}, s.r, s.a)
 			if got.Reason != k.want || got.Ready() != (k.want == "") || (got.Message == "") != (k.want == "") {
@@ -56,9 +56,9 @@ func TestJudgeReadiness(t *testing.T) {
 	}
 }
 
-// TestForeseen checks that a setting that would make a provider fail during an outage causes a warning in advance.
-func TestForeseen(t *testing.T) {
-	got := fencing.JudgeReadiness(policy(), silent(0).Sources[0], reading(10, fencing.On), fencing.Access{Foreseen: "set it"})
+// TestSettingWarning checks that a setting that would make a provider fail during an outage causes a warning in advance.
+func TestSettingWarning(t *testing.T) {
+	got := fencing.JudgeReadiness(policy(), unresponsive(0).Sources[0], reading(10, fencing.On), fencing.Access{Foreseen: "set it"})
 	if got.Reason != fencing.ReasonSetting || !got.Warning || !strings.Contains(got.Message, "set it") {
 		t.Errorf("got %+v, want a warning about the setting", got)
 	}
@@ -67,7 +67,7 @@ func TestForeseen(t *testing.T) {
 // TestCertificateExpires checks that a warning starts WarnExpiry before a certificate expires, and that the machine
 // stays fenceable. A current problem takes precedence over the warning.
 func TestCertificateExpires(t *testing.T) {
-	p, s, r := policy(), silent(0).Sources[0], reading(10, fencing.On)
+	p, s, r := policy(), unresponsive(0).Sources[0], reading(10, fencing.On)
 	p.WarnExpiry = 14 * 24 * time.Hour
 	for left, warned := range map[time.Duration]bool{p.WarnExpiry: false, p.WarnExpiry - time.Second: true, time.Hour: true} {
 		got := fencing.JudgeReadiness(p, s, r, fencing.Access{TrustedUntil: r.AnsweredAt.Add(left)})
@@ -81,16 +81,16 @@ func TestCertificateExpires(t *testing.T) {
 	if off.Reason != fencing.ReasonOffWhileReady || off.Ready() {
 		t.Errorf("off, with a certificate that expires: got %+v, want OffWhileReady and not fenceable", off)
 	}
-	well := fencing.Readiness{}
+	healthy := fencing.Readiness{}
 	for _, k := range []struct{ a, b, want fencing.Readiness }{
-		{well, well, well}, {well, warning, warning}, {warning, well, warning}, {warning, off, off}, {off, warning, off}, {off, well, off},
+		{healthy, healthy, healthy}, {healthy, warning, warning}, {warning, healthy, warning}, {warning, off, off}, {off, warning, off}, {off, healthy, off},
 	} {
 		if got := k.a.Worse(k.b); got != k.want {
 			t.Errorf("the worse of %q and %q is %q, want %q", k.a.Reason, k.b.Reason, got.Reason, k.want.Reason)
 		}
 	}
 	p.WarnExpiry = 0
-	if got := fencing.JudgeReadiness(p, s, r, soon); got != well {
+	if got := fencing.JudgeReadiness(p, s, r, soon); got != healthy {
 		t.Errorf("got %+v with the warning disabled, want no finding", got)
 	}
 }

@@ -12,7 +12,7 @@ import (
 func TestRestorePolicy(t *testing.T) {
 	for _, v := range []struct {
 		policy fencing.RestorePolicy
-		words  string
+		text   string
 	}{
 		{fencing.RestoreAlwaysOn, "(restore policy AlwaysOn)"},
 		{fencing.RestoreLastState, "(restore policy LastState)"},
@@ -31,23 +31,23 @@ func TestRestorePolicy(t *testing.T) {
 				c = decide(p, c, now, func(o *fencing.Observation) {
 					o.Node.Taint = fencing.TaintFacts{Present: true, Case: c.Name, BootID: "boot-1"}
 				}).Case
-				said := strings.Count(c.Verdict.Message, "starts by itself")
-				if want := v.words != ""; said > 1 || (said == 1) != want || !strings.HasSuffix(c.Verdict.Message, v.words) {
-					t.Errorf("%s: got the verdict %s, want the suffix %q once", c.State, c.Verdict.Message, v.words)
+				count := strings.Count(c.Verdict.Message, "starts by itself")
+				if want := v.text != ""; count > 1 || (count == 1) != want || !strings.HasSuffix(c.Verdict.Message, v.text) {
+					t.Errorf("%s: got the verdict %s, want the suffix %q once", c.State, c.Verdict.Message, v.text)
 				}
 			}
 			wantState(t, c, fencing.Tainted)
-			told := 0
+			mentions := 0
 			for _, e := range c.Timeline {
 				if strings.Contains(e.Message, "starts by itself") {
-					told++
+					mentions++
 					if e.Reason != fencing.ReasonTaintIntended {
 						t.Errorf("the restore policy appears in the entry %s, want TaintIntended", e.Reason)
 					}
 				}
 			}
-			if want := v.words != ""; told > 1 || (told == 1) != want {
-				t.Errorf("the timeline mentions the restore policy %d times, want one mention: %t", told, want)
+			if want := v.text != ""; mentions > 1 || (mentions == 1) != want {
+				t.Errorf("the timeline mentions the restore policy %d times, want one mention: %t", mentions, want)
 			}
 			if e, _ := c.Newest(); e.Hints.RestorePolicy != v.policy {
 				t.Errorf("the case keeps %q, want %q", e.Hints.RestorePolicy, v.policy)

@@ -9,9 +9,9 @@ import (
 func TestWatchdog(t *testing.T) {
 	const bound = 46 * time.Second
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
-	silent := now.Add(-80 * time.Second)
+	lastRenewal := now.Add(-80 * time.Second)
 	id := Identity{UUID: "4c4c4544-0035-3410-8050-c6c04f314733"}
-	says := func(p PowerState, at time.Time) *Reading {
+	reports := func(p PowerState, at time.Time) *Reading {
 		return &Reading{Provider: "bmc", AskedAt: at, AnsweredAt: at, Power: p, Identity: id}
 	}
 	for name, c := range map[string]struct {
@@ -21,7 +21,7 @@ func TestWatchdog(t *testing.T) {
 		"ended":                          {func(*Observation, *Source, *Reading) {}, true},
 		"alone":                          {func(o *Observation, _ *Source, _ *Reading) { o.Sources = o.Sources[1:] }, true},
 		"a machine without a BMC":        {func(_ *Observation, s *Source, _ *Reading) { s.Unaddressed, s.Reading = "none", nil }, true},
-		"its outlet is on":               {func(_ *Observation, s *Source, _ *Reading) { s.Supply, s.Reading = true, says(On, now) }, true},
+		"its outlet is on":               {func(_ *Observation, s *Source, _ *Reading) { s.Supply, s.Reading = true, reports(On, now) }, true},
 		"not ended":                      {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.EndedBy = time.Time{} }, false},
 		"less than the bound":            {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Silent-- }, false},
 		"no bound":                       {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.Bound = 0 }, false},
@@ -33,24 +33,24 @@ func TestWatchdog(t *testing.T) {
 		"no identity":                    {func(_ *Observation, _ *Source, r *Reading) { r.Identity = Identity{} }, false},
 		"the provider is not a watchdog": {func(o *Observation, _ *Source, _ *Reading) { o.Sources[1].Watchdog = false }, false},
 		"in two groups":                  {func(o *Observation, _ *Source, _ *Reading) { o.Unaddressed = "two groups" }, false},
-		"the kubelet outlived it":        {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.RenewedAt = silent.Add(-bound - 1) }, false},
+		"the kubelet outlived it":        {func(_ *Observation, _ *Source, r *Reading) { r.Watchdog.RenewedAt = lastRenewal.Add(-bound - 1) }, false},
 		"a recent heartbeat":             {func(o *Observation, _ *Source, _ *Reading) { o.Lease.SeenAt = now.Add(1 - bound) }, false},
 		"the BMC was not queried":        {func(_ *Observation, s *Source, _ *Reading) { s.Reading = nil }, false},
-		"the BMC reports On":             {func(_ *Observation, s *Source, _ *Reading) { s.Reading = says(On, now) }, false},
-		"the BMC reported Suspended":     {func(_ *Observation, s *Source, _ *Reading) { s.Earlier = []*Reading{says(Suspended, silent)} }, false},
+		"the BMC reports On":             {func(_ *Observation, s *Source, _ *Reading) { s.Reading = reports(On, now) }, false},
+		"the BMC reported Suspended":     {func(_ *Observation, s *Source, _ *Reading) { s.Earlier = []*Reading{reports(Suspended, lastRenewal)} }, false},
 		"the BMC reported Suspended long ago": {func(_ *Observation, s *Source, _ *Reading) {
-			s.Earlier = []*Reading{says(Suspended, silent)}
+			s.Earlier = []*Reading{reports(Suspended, lastRenewal)}
 			for i := range 2 * MaxReadings {
 				failed := *s.Reading
-				failed.AskedAt = silent.Add(time.Duration(i+1) * time.Second)
+				failed.AskedAt = lastRenewal.Add(time.Duration(i+1) * time.Second)
 				s.Earlier = append(s.Earlier, &failed)
 			}
 		}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			dog := &Reading{Provider: "dog", AskedAt: now, AnsweredAt: now, Identity: id, Watchdog: Watchdog{BootID: "boot", RenewedAt: silent, Bound: bound, Silent: bound, EndedBy: now}}
+			dog := &Reading{Provider: "dog", AskedAt: now, AnsweredAt: now, Identity: id, Watchdog: Watchdog{BootID: "boot", RenewedAt: lastRenewal, Bound: bound, Silent: bound, EndedBy: now}}
 			o := Observation{
-				Now: now, Node: NodeFacts{Name: "n", Exists: true, UID: "uid", BootID: "boot", Ready: ReadyUnknown}, Lease: LeaseFacts{Exists: true, RenewedAt: silent, SeenAt: silent},
+				Now: now, Node: NodeFacts{Name: "n", Exists: true, UID: "uid", BootID: "boot", Ready: ReadyUnknown}, Lease: LeaseFacts{Exists: true, RenewedAt: lastRenewal, SeenAt: lastRenewal},
 				Cluster: ClusterFacts{Counts: Counts{Nodes: 5, NotReady: 1}}, Workloads: Workloads{Known: true, Leaving: []string{"db-0"}},
 				Sources: []Source{
 					{Provider: "bmc", Expected: Expectation{Identity: id}, Reading: &Reading{Provider: "bmc", AskedAt: now, AnsweredAt: now, Failure: Failure{Kind: Unreachable}}},
@@ -63,9 +63,9 @@ func TestWatchdog(t *testing.T) {
 			if (kase.State == Tainting) != c.taints {
 				t.Errorf("Decide: got %s, %+v; want taint %t", kase.State, kase.Verdict, c.taints)
 			}
-			kase.State, kase.Taint, kase.Verdict.Provider = Tainting, TaintRecord{Provider: "dog", IntendedAt: now, EvacuatedAt: silent}, "dog"
-			if against := Check(p, kase, o, ActionTaint); (len(against) == 0) != c.taints {
-				t.Errorf("Check = %v, want allowed = %t", against, c.taints)
+			kase.State, kase.Taint, kase.Verdict.Provider = Tainting, TaintRecord{Provider: "dog", IntendedAt: now, EvacuatedAt: lastRenewal}, "dog"
+			if violations := Check(p, kase, o, ActionTaint); (len(violations) == 0) != c.taints {
+				t.Errorf("Check = %v, want allowed = %t", violations, c.taints)
 			}
 			p.Fast, p.DeleteNodeAfter = true, time.Minute
 			kase.State, kase.DeletionIntendedAt = Tainted, now

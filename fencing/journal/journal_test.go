@@ -16,24 +16,24 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// told is one decision made in a scenario.
-type told struct {
-	story string
-	in    journal.Input
-	d     fencing.Decision
+// scenarioDecision is one decision made in a scenario.
+type scenarioDecision struct {
+	file string
+	in   journal.Input
+	d    fencing.Decision
 }
 
-// stories returns the journaled decisions of all scenarios.
-func stories(t testing.TB) []told {
+// scenarioDecisions returns the journaled decisions of all scenarios.
+func scenarioDecisions(t testing.TB) []scenarioDecision {
 	t.Helper()
-	all, err := played()
+	all, err := runScenarios()
 	if err != nil {
 		t.Fatal(err)
 	}
 	return all
 }
 
-var played = sync.OnceValues(func() (all []told, err error) {
+var runScenarios = sync.OnceValues(func() (all []scenarioDecision, err error) {
 	files, err := filepath.Glob("../testdata/scenarios/*.txt")
 	if err != nil || len(files) == 0 {
 		return nil, fmt.Errorf("no scenarios: %w", err)
@@ -48,7 +48,9 @@ var played = sync.OnceValues(func() (all []told, err error) {
 			return nil, err
 		}
 		w := scenario.New()
-		w.Watch(func(in journal.Input, d fencing.Decision) { all = append(all, told{filepath.Base(path), in, d}) })
+		w.Watch(func(in journal.Input, d fencing.Decision) {
+			all = append(all, scenarioDecision{filepath.Base(path), in, d})
+		})
 		for _, s := range steps {
 			if _, err := w.Exec(s.Commands); err != nil {
 				return nil, fmt.Errorf("%s: %w", path, err)
@@ -62,12 +64,12 @@ func decided(in journal.Input, d fencing.Decision) journal.Decision {
 	return journal.Decision{Input: in, Outcome: journal.OutcomeOf(d)}
 }
 
-// TestEveryDecisionCanBeMadeAgain checks that every recorded decision of every scenario replays with an identical
+// TestEveryDecisionReplays checks that every recorded decision of every scenario replays with an identical
 // result.
-func TestEveryDecisionCanBeMadeAgain(t *testing.T) {
-	all := stories(t)
+func TestEveryDecisionReplays(t *testing.T) {
+	all := scenarioDecisions(t)
 	for _, s := range all {
-		name, in, d := s.story, s.in, s.d
+		name, in, d := s.file, s.in, s.d
 		stored, err := journal.Append(nil, decided(in, d))
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
@@ -103,7 +105,7 @@ func text(t *testing.T, v any) string {
 // TestJournalIsBounded checks that the journal of a long case stays small, and keeps the first decision and those with
 // actions.
 func TestJournalIsBounded(t *testing.T) {
-	all := stories(t)[:120]
+	all := scenarioDecisions(t)[:120]
 	var stored []byte
 	var begun journal.Decision
 	acted, did, largest := 0, 0, 0
@@ -146,7 +148,7 @@ func TestJournalIsBounded(t *testing.T) {
 // TestDamagedJournals checks that a corrupt journal causes an error instead of a panic, and that the next decision
 // starts a new journal.
 func TestDamagedJournals(t *testing.T) {
-	one := decided(stories(t)[0].in, stories(t)[0].d)
+	one := decided(scenarioDecisions(t)[0].in, scenarioDecisions(t)[0].d)
 	good, err := journal.Append(nil, one)
 	if err != nil {
 		t.Fatal(err)
@@ -184,8 +186,8 @@ func pack(t *testing.T, s string) []byte {
 func BenchmarkAppend(b *testing.B) {
 	var stored []byte
 	var last journal.Decision
-	for _, s := range stories(b) {
-		if s.story == "power-loss.txt" {
+	for _, s := range scenarioDecisions(b) {
+		if s.file == "power-loss.txt" {
 			last = decided(s.in, s.d)
 			stored, _ = journal.Append(stored, last)
 		}

@@ -24,13 +24,13 @@ func TestPartsAtNamesTheRule(t *testing.T) {
 		"holdAfter":      {func(p *fencing.Policy) { p.HoldAfter = time.Hour }, "S14"},
 	} {
 		named := map[string]int{}
-		for _, s := range stories(t) {
+		for _, s := range scenarioDecisions(t) {
 			was := journal.OutcomeOf(s.d)
 			c.change(&s.in.Policy)
 			is := journal.OutcomeOf(s.in.Decide())
 			rule := was.PartsAt(is)
 			if (rule == "") != was.Same(is) {
-				t.Errorf("%s, %s: %s and %s diverge at %q, want a rule if and only if they differ", setting, s.story, was, is, rule)
+				t.Errorf("%s, %s: %s and %s diverge at %q, want a rule if and only if they differ", setting, s.file, was, is, rule)
 			}
 			if rule != "" {
 				named[rule]++
@@ -52,14 +52,14 @@ func TestPartsAt(t *testing.T) {
 	}
 	tainting := with(func(o *journal.Outcome) { o.State, o.Actions = fencing.Tainting, []string{"Taint"} })
 	held := func(r fencing.Reason) journal.Outcome { return with(func(o *journal.Outcome) { o.Held = r }) }
-	doubted := func(k fencing.VerdictKind, r fencing.Reason) journal.Outcome {
+	withVerdict := func(k fencing.VerdictKind, r fencing.Reason) journal.Outcome {
 		return with(func(o *journal.Outcome) { o.Verdict, o.Because = k, r })
 	}
 	for want, other := range map[string]journal.Outcome{
 		"":    tainting,
-		"S1":  doubted(fencing.Unverifiable, fencing.ReasonOffNotProved),
-		"S2":  doubted(fencing.Unverifiable, fencing.ReasonUnreachable),
-		"S3":  doubted(fencing.Misidentified, fencing.ReasonWrongMachine),
+		"S1":  withVerdict(fencing.Unverifiable, fencing.ReasonOffNotProved),
+		"S2":  withVerdict(fencing.Unverifiable, fencing.ReasonUnreachable),
+		"S3":  withVerdict(fencing.Misidentified, fencing.ReasonWrongMachine),
 		"S4":  off,
 		"S5":  held(fencing.ReasonObserveOnly),
 		"S6":  held(fencing.ReasonBudget),
@@ -67,8 +67,8 @@ func TestPartsAt(t *testing.T) {
 		"S8":  held(fencing.ReasonClaimed),
 		"S9":  with(func(o *journal.Outcome) { o.State, o.Actions = fencing.Tainting, []string{"Taint", "OfALaterVersion"} }),
 		"S10": held(fencing.ReasonForeignTaint),
-		"S11": doubted(fencing.Contradicted, fencing.ReasonContradiction),
-		"S12": doubted(fencing.VerdictSuspended, fencing.ReasonSuspended),
+		"S11": withVerdict(fencing.Contradicted, fencing.ReasonContradiction),
+		"S12": withVerdict(fencing.VerdictSuspended, fencing.ReasonSuspended),
 	} {
 		if there, back := tainting.PartsAt(other), other.PartsAt(tainting); there != want || back != want {
 			t.Errorf("a taint and %s diverge at %q, and in reverse at %q; want %q", other, there, back, want)

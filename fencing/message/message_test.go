@@ -98,16 +98,16 @@ func TestPage(t *testing.T) {
 // TestHeadlines checks that a headline fits on a lock screen, even with long names. It must show the node, the problem
 // and the next step without splitting a word.
 func TestHeadlines(t *testing.T) {
-	const most = 100
+	const maxLength = 100
 	var all strings.Builder
 	for _, r := range fencing.Reasons() {
 		text, _ := r.Text()
 		kase := message.SampleCase(time.Time{})
 		kase.Node = "ip-10-0-123-45.eu-central-1.compute.internal"
 		n := message.Notice{Kind: message.Held, Entry: fencing.Entry{Severity: fencing.Warning, Reason: r}, Node: kase.Node, Case: kase}
-		line := n.View("production-eu-central-1").Headline(most)
-		if len([]rune(line)) > most || !strings.Contains(line, "ip-10-0-123-45") || len(text.Sentence) < 80 && !strings.Contains(line, text.Sentence) {
-			t.Errorf("%s: got %s, want the node and the sentence in at most %d characters", r, line, most)
+		line := n.View("production-eu-central-1").Headline(maxLength)
+		if len([]rune(line)) > maxLength || !strings.Contains(line, "ip-10-0-123-45") || len(text.Sentence) < 80 && !strings.Contains(line, text.Sentence) {
+			t.Errorf("%s: got %s, want the node and the sentence in at most %d characters", r, line, maxLength)
 		}
 		fmt.Fprintln(&all, line)
 	}

@@ -7,7 +7,7 @@ import (
 	"testing"
 )
 
-func TestParseRefusesWithPlace(t *testing.T) {
+func TestParseErrorsNameTheLine(t *testing.T) {
 	for file, want := range map[string]string{
 		"# why\n----\n":        "line 2: the transcript has no commands before it",
 		"run 1m\n\nrun 2m\n":   "line 3: the last commands are not followed by ----",
@@ -37,9 +37,9 @@ func TestParseGrowsWithSize(t *testing.T) {
 	}
 }
 
-// TestStoriesEnd checks that a scenario's duration and nodes are limited, because a short file could otherwise take
+// TestScenarioLimits checks that a scenario's duration and nodes are limited, because a short file could otherwise take
 // years to run.
-func TestStoriesEnd(t *testing.T) {
+func TestScenarioLimits(t *testing.T) {
 	crowd := ""
 	for i := range maxNodes {
 		crowd += fmt.Sprintf("another m%d\n", i)

@@ -3,7 +3,7 @@
 //
 // The search is exhaustive only for short sequences, and continues from a seeded sample. An event can follow the previous
 // one immediately, after any line of the transcript, or after each 45 seconds without one. Every state is checked for safety
-// violations. A sample is also checked for liveness (promises.go), which costs far more.
+// violations. A sample is also checked for liveness (liveness.go), which costs far more.
 package search
 
 import (
@@ -18,17 +18,17 @@ import (
 // Setting is the initial state of a search, with the events that can occur.
 type Setting struct {
 	Name string
-	// Begins holds the scenario commands that create the initial state.
-	Begins string
+	// Setup holds the scenario commands that create the initial state.
+	Setup  string
 	Events []Event
 }
 
 // Event is one thing that may happen.
 type Event struct {
-	// Does holds the event's scenario commands.
-	Does string
-	// May reports whether the event is possible in a state. If it is nil, the event is always possible.
-	May func(scenario.Facts) bool
+	// Commands holds the event's scenario commands.
+	Commands string
+	// Enabled reports whether the event is possible in a state. If it is nil, the event is always possible.
+	Enabled func(scenario.Facts) bool
 	// Node is the index of the node that the event affects.
 	Node int
 }
@@ -51,13 +51,13 @@ type Result struct {
 	Exhaustive, Depth int
 	// States counts the distinct states, and Live those that were checked for liveness.
 	States, Live int
-	Finds        []Find
+	Findings     []Finding
 }
 
-// Find is a violation of safety or liveness.
-type Find struct {
+// Finding is a violation of safety or liveness.
+type Finding struct {
 	// Violation describes the problem, and Scenario holds the commands that reproduce it.
-	Wrong, Story string
+	Violation, Scenario string
 }
 
 // state is a world that the search has reached, with a link to its predecessor.
@@ -67,24 +67,24 @@ type state struct {
 	before *state
 	event  string
 	// node is the node to which the last event happened.
-	node  int
-	wrong []string
+	node       int
+	violations []string
 }
 
-// story returns the commands that lead to the state.
-func (s *state) story(begins string) string {
+// commands returns the commands that lead to the state.
+func (s *state) commands(setup string) string {
 	var events []string
 	for ; s.before != nil; s = s.before {
 		events = append(events, s.event)
 	}
 	slices.Reverse(events)
-	return begins + strings.Join(events, "\n") + "\n"
+	return setup + strings.Join(events, "\n") + "\n"
 }
 
 // Run searches breadth first, and stops at the first depth that has a violation. It returns an error if a command is invalid.
 func Run(s Setting, b Bounds) (Result, error) {
 	begin := scenario.New()
-	if _, err := begin.Exec(s.Begins); err != nil {
+	if _, err := begin.Exec(s.Setup); err != nil {
 		return Result{}, err
 	}
 	level := []*state{{world: begin, key: begin.Key()}}
@@ -92,7 +92,7 @@ func Run(s Setting, b Bounds) (Result, error) {
 	random := rand.New(rand.NewPCG(b.Seed, 0))
 	budget := b.States / len(begin.Nodes())
 	var r Result
-	for r.Depth < b.Depth && len(r.Finds) == 0 {
+	for r.Depth < b.Depth && len(r.Findings) == 0 {
 		next, err := expand(s, level, b.Workers)
 		if err != nil {
 			return r, err
@@ -110,16 +110,16 @@ func Run(s Setting, b Bounds) (Result, error) {
 			moved = sample(random, level, 1+width/2)
 		}
 		for len(moved) > 0 {
-			moved = unseen(pass(moved, b.Workers), seen)
+			moved = unseen(advance(moved, b.Workers), seen)
 			level = append(level, moved...)
 		}
 		chosen := sample(random, level, width)
-		each(b.Workers, chosen, func(_ int, n *state) { n.wrong = append(n.wrong, broken(n.world)...) })
+		each(b.Workers, chosen, func(_ int, n *state) { n.violations = append(n.violations, checkLiveness(n.world)...) })
 		r.States += len(level)
 		r.Live += len(chosen)
 		for _, n := range level {
-			for _, w := range n.wrong {
-				r.Finds = append(r.Finds, Find{w, n.story(s.Begins)})
+			for _, w := range n.violations {
+				r.Findings = append(r.Findings, Finding{w, n.commands(s.Setup)})
 			}
 		}
 		if r.Depth >= b.Exhaustive {
@@ -141,16 +141,16 @@ func unseen(all []*state, seen map[uint64]bool) []*state {
 	return fresh
 }
 
-// moment advances time to the next line of the transcript, or by 45 seconds if there is none.
-const moment = "run 45s news=true"
+// timeStep advances time to the next line of the transcript, or by 45 seconds if there is none.
+const timeStep = "run 45s news=true"
 
-// pass returns the states that follow when time advances by one step.
-func pass(from []*state, workers int) []*state {
+// advance returns the states that follow when time advances by one step.
+func advance(from []*state, workers int) []*state {
 	next := make([]*state, len(from))
 	each(workers, from, func(i int, n *state) {
 		w := n.world.Copy()
-		_, _ = w.Exec(moment)
-		next[i] = &state{world: w, key: w.Key(), before: n, event: moment, node: n.node, wrong: wrongs(w)}
+		_, _ = w.Exec(timeStep)
+		next[i] = &state{world: w, key: w.Key(), before: n, event: timeStep, node: n.node, violations: safetyViolations(w)}
 	})
 	return next
 }
@@ -162,15 +162,15 @@ func expand(s Setting, level []*state, workers int) ([]*state, error) {
 	each(workers, level, func(i int, from *state) {
 		nodes := factsOf(from.world)
 		for _, d := range s.Events {
-			if d.May != nil && !d.May(nodes[d.Node]) {
+			if d.Enabled != nil && !d.Enabled(nodes[d.Node]) {
 				continue
 			}
 			w := from.world.Copy()
-			if _, err := w.Exec(d.Does); err != nil {
+			if _, err := w.Exec(d.Commands); err != nil {
 				errs[i] = err
 				return
 			}
-			follow[i] = append(follow[i], &state{world: w, key: w.Key(), before: from, event: d.Does, node: d.Node, wrong: wrongs(w)})
+			follow[i] = append(follow[i], &state{world: w, key: w.Key(), before: from, event: d.Commands, node: d.Node, violations: safetyViolations(w)})
 		}
 		from.world = nil
 	})
@@ -190,8 +190,8 @@ func factsOf(w *scenario.World) []scenario.Facts {
 	return all
 }
 
-// wrongs returns the safety violations of all nodes.
-func wrongs(w *scenario.World) []string {
+// safetyViolations returns the safety violations of all nodes.
+func safetyViolations(w *scenario.World) []string {
 	var all []string
 	for _, n := range factsOf(w) {
 		all = append(all, n.Wrong...)

@@ -28,25 +28,25 @@ func TestSearch(t *testing.T) {
 				t.Fatal(err)
 			}
 			t.Logf("%d kinds of event; exhaustive to depth %d, sampled to depth %d; %d states, %d checked for liveness", len(s.Events), r.Exhaustive, r.Depth, r.States, r.Live)
-			if len(r.Finds) == 0 && (r.Exhaustive < bounds.Exhaustive || r.Depth < bounds.Depth) {
+			if len(r.Findings) == 0 && (r.Exhaustive < bounds.Exhaustive || r.Depth < bounds.Depth) {
 				t.Errorf("got the depths %d and %d, want %d and %d", r.Exhaustive, r.Depth, bounds.Exhaustive, bounds.Depth)
 			}
-			for i, f := range r.Finds {
+			for i, f := range r.Findings {
 				if i == 3 {
-					t.Logf("and %d more", len(r.Finds)-i)
+					t.Logf("and %d more", len(r.Findings)-i)
 					break
 				}
-				t.Errorf("%s\n%s", f.Wrong, file(t, f))
+				t.Errorf("%s\n%s", f.Violation, scenarioFile(t, f))
 			}
 		})
 	}
 }
 
-// file formats a finding as a scenario file.
-func file(t *testing.T, f Find) string {
+// scenarioFile formats a finding as a scenario file.
+func scenarioFile(t *testing.T, f Finding) string {
 	t.Helper()
 	var out bytes.Buffer
-	if _, err := scenario.Run(strings.NewReader("# "+strings.ReplaceAll(f.Wrong, "\n", " ")+"\n"+f.Story+"show\n----\n"), &out); err != nil {
+	if _, err := scenario.Run(strings.NewReader("# "+strings.ReplaceAll(f.Violation, "\n", " ")+"\n"+f.Scenario+"show\n----\n"), &out); err != nil {
 		t.Error(err)
 	}
 	return out.String()

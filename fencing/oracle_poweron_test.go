@@ -30,12 +30,12 @@ func (h *history) mayPowerOn(p fencing.Policy, o fencing.Observation, name strin
 	// A provider must have reported Off in time, and none may have reported power since.
 	return slices.ContainsFunc(o.Sources, func(s fencing.Source) bool {
 		all := h.readings[s.Provider]
-		first := slices.IndexFunc(all, func(r seen) bool { return r.Power == fencing.Off && r.AskedAt.After(h.ended) })
+		first := slices.IndexFunc(all, func(r observed) bool { return r.Power == fencing.Off && r.AskedAt.After(h.ended) })
 		return first >= 0 && all[first].AnsweredAt.Sub(h.ended) <= p.PowerOffRetry && !h.aliveSince(p, o, all[first])
 	})
 }
 
-func (h *history) aliveSince(p fencing.Policy, o fencing.Observation, first seen) bool {
+func (h *history) aliveSince(p fencing.Policy, o fencing.Observation, first observed) bool {
 	for _, s := range o.Sources {
 		for _, r := range h.readings[s.Provider] {
 			match, _ := s.Expected.Match(r.Identity)
@@ -70,10 +70,10 @@ func (s *stream) checkStart(d fencing.Decision) {
 
 // checkDump checks that a machine that reports a crash dump is powered off only on request, or after the dump wait.
 func (s *stream) checkDump(d fencing.Decision, asked bool) {
-	seen, silent := s.o.Node.DumpSeenAt, s.o.Now.Sub(d.Case.NotReadySince)
-	dumps := !seen.IsZero() && s.o.Now.Sub(seen) < 30*time.Second+s.p.PowerOffAfter
-	if dumps && !asked && silent < s.p.PowerOffAfter+s.p.DumpWait {
-		s.t.Fatalf("(iv) power-off during a crash dump that was last reported at %s", seen)
+	observed, notReadyFor := s.o.Node.DumpSeenAt, s.o.Now.Sub(d.Case.NotReadySince)
+	dumps := !observed.IsZero() && s.o.Now.Sub(observed) < 30*time.Second+s.p.PowerOffAfter
+	if dumps && !asked && notReadyFor < s.p.PowerOffAfter+s.p.DumpWait {
+		s.t.Fatalf("(iv) power-off during a crash dump that was last reported at %s", observed)
 	}
 }
 

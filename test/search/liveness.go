@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// calm clears every fault that could block nodefence.
-const calm = `
+// clearFaults clears every fault that could block nodefence.
+const clearFaults = `
 bmc ok
 node resumed
 node unclaimed
@@ -30,38 +30,38 @@ const (
 	withdrawnWithin = 2 * time.Minute
 )
 
-// broken returns the violations that follow from this state, for every node. It clears one node's faults at a time.
+// checkLiveness returns the violations that follow from this state, for every node. It clears one node's faults at a time.
 // The other nodes keep their faults, except for false BMC readings.
-func broken(w *scenario.World) []string {
-	var wrong []string
+func checkLiveness(w *scenario.World) []string {
+	var violations []string
 	for i, n := range w.Nodes() {
 		if len(w.Nodes()) == 1 {
-			return brokenFor(n)
+			return checkNodeLiveness(n)
 		}
-		honest := w.Copy().Nodes()
-		for k, other := range honest {
+		nodes := w.Copy().Nodes()
+		for k, other := range nodes {
 			if k != i {
 				_, _ = other.Exec("bmc truthful")
 			}
 		}
-		wrong = append(wrong, brokenFor(honest[i])...)
+		violations = append(violations, checkNodeLiveness(nodes[i])...)
 	}
-	return wrong
+	return violations
 }
 
-func brokenFor(w *scenario.World) []string {
-	var wrong []string
+func checkNodeLiveness(w *scenario.World) []string {
+	var violations []string
 	if c := w.Facts().Case; c.Held() && c.Hold.AlertedAt.IsZero() {
-		wrong = append(wrong, fmt.Sprintf("S14: held for %s, and no alert was raised", c.Hold.Reason))
+		violations = append(violations, fmt.Sprintf("S14: held for %s, and no alert was raised", c.Hold.Reason))
 	}
-	off := play(w, calm+"workloads return\nmachine loses-power", taintedWithin, func(f scenario.Facts) bool { return f.Node.Taint.Present })
+	off := runUntil(w, clearFaults+"workloads return\nmachine loses-power", taintedWithin, func(f scenario.Facts) bool { return f.Node.Taint.Present })
 	startedAgain := off.Power == fencing.On
 	moved := off.Case.Hold.Reason == fencing.ReasonNothingToMove
 	if off.Node.Exists && !startedAgain && !moved && !off.Node.Taint.Present && !awaitsOperator(off.Case) {
-		wrong = append(wrong, fmt.Sprintf("no further fault occurs and the machine is off, but after %s its node is not tainted: the case is %s, held for %q; %s: %s",
+		violations = append(violations, fmt.Sprintf("no further fault occurs and the machine is off, but after %s its node is not tainted: the case is %s, held for %q; %s: %s",
 			taintedWithin, off.Case.State, off.Case.Hold.Reason, off.Case.Verdict.Kind, off.Case.Verdict.Message))
 	}
-	back := play(w, calm+"workloads leave\nmachine reset boot=60s\nrun 70s", closedWithin-70*time.Second, func(f scenario.Facts) bool {
+	back := runUntil(w, clearFaults+"workloads leave\nmachine reset boot=60s\nrun 70s", closedWithin-70*time.Second, func(f scenario.Facts) bool {
 		return f.Node.Ready == fencing.ReadyTrue && !f.Node.Taint.Present && !f.Case.Open()
 	})
 	ours := back.Node.Taint.Present && back.Node.Taint.Case != ""
@@ -71,27 +71,27 @@ func brokenFor(w *scenario.World) []string {
 		back.Case = fencing.Case{}
 	}
 	if ours || back.Case.Open() && !awaitsOperator(back.Case) {
-		wrong = append(wrong, fmt.Sprintf("no further fault occurs and the node is healthy, but after %s the case is %s, held for %q; our taint is present: %t",
+		violations = append(violations, fmt.Sprintf("no further fault occurs and the node is healthy, but after %s the case is %s, held for %q; our taint is present: %t",
 			closedWithin, back.Case.State, back.Case.Hold.Reason, ours))
 	}
 	// A case has one hold, and a contradiction is the more urgent one.
-	alerted := told(back.Case, fencing.ReasonForeignTaint) || told(back.Case, fencing.ReasonContradiction)
+	alerted := alertedFor(back.Case, fencing.ReasonForeignTaint) || alertedFor(back.Case, fencing.ReasonContradiction)
 	if t := back.Node.Taint; t.Present && t.Case == "" && back.Power == fencing.On && !alerted {
-		wrong = append(wrong, "S14: the node has long been healthy and has someone else's taint, but no alert was raised")
+		violations = append(violations, "S14: the node has long been healthy and has someone else's taint, but no alert was raised")
 	}
 	if hangs(w.Facts()) {
-		runsOn := play(w, calm+"kubelet starts", withdrawnWithin, func(f scenario.Facts) bool { return !f.Node.Taint.Present })
+		runsOn := runUntil(w, clearFaults+"kubelet starts", withdrawnWithin, func(f scenario.Facts) bool { return !f.Node.Taint.Present })
 		// A node that is cut off from its storage keeps the taint instead, and an alert asks operators to restart it.
 		cutOff := (isFenced(runsOn) || runsOn.Case.Storage.DriverFences) && runsOn.Case.Held() && !runsOn.Case.Hold.AlertedAt.IsZero()
 		if t := runsOn.Node.Taint; runsOn.Power == fencing.On && t.Present && t.Case != "" && runsOn.Node.BootID == runsOn.Case.BootID && !cutOff {
-			wrong = append(wrong, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())
+			violations = append(violations, "S11: no further fault occurs and the kubelet sends heartbeats from its old boot, but the taint is still present after "+withdrawnWithin.String())
 		}
 	}
-	return append(wrong, append(off.Wrong, back.Wrong...)...)
+	return append(violations, append(off.Wrong, back.Wrong...)...)
 }
 
-// play runs the commands on a copy of the world, and returns its state once it is as wanted or the time is up.
-func play(w *scenario.World, commands string, within time.Duration, wanted func(scenario.Facts) bool) scenario.Facts {
+// runUntil runs the commands on a copy of the world, and returns its state once it is as wanted or the time is up.
+func runUntil(w *scenario.World, commands string, within time.Duration, wanted func(scenario.Facts) bool) scenario.Facts {
 	w = w.Copy()
 	if _, err := w.Exec(commands); err != nil {
 		return scenario.Facts{Wrong: []string{err.Error()}}
@@ -102,7 +102,7 @@ func play(w *scenario.World, commands string, within time.Duration, wanted func(
 	return w.Facts()
 }
 
-func told(c fencing.Case, r fencing.Reason) bool {
+func alertedFor(c fencing.Case, r fencing.Reason) bool {
 	return c.Hold.Reason == r && !c.Hold.AlertedAt.IsZero()
 }
 
