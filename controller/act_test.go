@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestLaneOf: a node that is being tainted goes first, and one whose machine reads off before one of which nothing is
-// known.
+// TestLaneOf checks that a node that is being tainted has the highest priority, followed by a node whose machine reads
+// Off.
 func TestLaneOf(t *testing.T) {
 	off := []fencing.Witness{{Provider: "bmc", Streak: fencing.Streak{Count: 1}}}
 	silent := time.Unix(1, 0)
@@ -18,13 +18,13 @@ func TestLaneOf(t *testing.T) {
 		dec  fencing.Decision
 		want queue.Lane
 	}{
-		"no case":                 {fencing.Decision{}, queue.Others},
-		"only suspected":          {fencing.Decision{Case: fencing.Case{State: fencing.Suspected, NotReadySince: silent}}, queue.Others},
-		"reads off":               {fencing.Decision{Case: fencing.Case{State: fencing.Suspected, Witnesses: off}}, queue.UnderWay},
-		"is to be tainted":        {fencing.Decision{Case: fencing.Case{State: fencing.Tainting}, Actions: taint}, queue.Releases},
-		"is being tainted":        {fencing.Decision{Case: fencing.Case{State: fencing.Tainting}}, queue.Releases},
-		"its workloads leave":     {fencing.Decision{Case: fencing.Case{State: fencing.Tainted, NotReadySince: silent, Witnesses: off}}, queue.UnderWay},
-		"its workloads have left": {fencing.Decision{Case: fencing.Case{State: fencing.Tainted, NotReadySince: silent, Witnesses: off, Taint: fencing.TaintRecord{EvacuatedAt: time.Unix(2, 0)}}}, queue.Others},
+		"no case":              {fencing.Decision{}, queue.Others},
+		"only suspected":       {fencing.Decision{Case: fencing.Case{State: fencing.Suspected, NotReadySince: silent}}, queue.Others},
+		"reads off":            {fencing.Decision{Case: fencing.Case{State: fencing.Suspected, Witnesses: off}}, queue.UnderWay},
+		"about to be tainted":  {fencing.Decision{Case: fencing.Case{State: fencing.Tainting}, Actions: taint}, queue.Releases},
+		"being tainted":        {fencing.Decision{Case: fencing.Case{State: fencing.Tainting}}, queue.Releases},
+		"failover in progress": {fencing.Decision{Case: fencing.Case{State: fencing.Tainted, NotReadySince: silent, Witnesses: off}}, queue.UnderWay},
+		"failover complete":    {fencing.Decision{Case: fencing.Case{State: fencing.Tainted, NotReadySince: silent, Witnesses: off, Taint: fencing.TaintRecord{EvacuatedAt: time.Unix(2, 0)}}}, queue.Others},
 	} {
 		if got := laneOf(c.dec); got != c.want {
 			t.Errorf("%s: lane %d, want %d", name, got, c.want)

@@ -28,7 +28,7 @@ func TestCheckCRDs(t *testing.T) {
 		"bad token":        {apierrors.NewUnauthorized("expired"), true},
 		"etcd is down":     {apierrors.NewInternalError(errors.New("etcdserver: request timed out")), false},
 		"server is busy":   {apierrors.NewTooManyRequests("storage is initializing", 1), false},
-		"server is silent": {context.DeadlineExceeded, false},
+		"server times out": {context.DeadlineExceeded, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			client := fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(),

@@ -7,8 +7,7 @@ import (
 	"go.uber.org/zap/zaptest/observer"
 )
 
-// TestRepeatedLines: five thousand nodes whose turns fail are some lines, and not as many.
-// Other messages are not drowned.
+// TestRepeatedLines checks that a message repeated for 5,000 nodes is sampled, and that other messages are not lost.
 func TestRepeatedLines(t *testing.T) {
 	core, logs := observer.New(zap.InfoLevel)
 	log := zap.New(core)
@@ -19,9 +18,9 @@ func TestRepeatedLines(t *testing.T) {
 	}
 	retryLog.Warn("another")
 	if n := logs.FilterMessage("turn failed").Len(); n < sampleFirst || n > sampleFirst+5000/sampleThereafter {
-		t.Errorf("%d lines of what is repeated", n)
+		t.Errorf("got %d lines of the repeated message, want only a sample", n)
 	}
 	if n, other := logs.FilterMessage("a decision").Len(), logs.FilterMessage("another").Len(); n != 5000 || other != 1 {
-		t.Errorf("%d lines of decisions, %d of another message", n, other)
+		t.Errorf("got %d decision lines and %d other lines, want 5000 and 1", n, other)
 	}
 }

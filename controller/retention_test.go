@@ -19,10 +19,10 @@ func TestSummarySaysWhatTheTaintRestedOn(t *testing.T) {
 				{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}},
 			},
 		}
-		for range 2 { // the next leader may cut it again
+		for range 2 { // The next leader may summarise it again.
 			s = summaryOf(&s, time.Now())
 			if got := inspect.OutagesOf(&v1alpha1.FencingCase{Status: s}); len(got) != 1 || got[0].Proof != want {
-				t.Errorf("by %q it was %s, and the summary gives %+v", provider, want, got)
+				t.Errorf("provider %q: want one outage with the proof %s, got %+v", provider, want, got)
 			}
 		}
 	}

@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestLateLeases: a node that waits for nothing but its Lease is decided about at the moment
-// when that is late, whatever else is renewed, begun or forgotten meanwhile, and then only once.
+// TestLateLeases checks that a node is queued exactly once, at the moment when its Lease becomes late, whatever else
+// changes in the meantime.
 func TestLateLeases(t *testing.T) {
 	const late = 15 * time.Second
 	for name, c := range map[string]struct {
@@ -22,27 +22,27 @@ func TestLateLeases(t *testing.T) {
 		want      time.Duration // zero for never
 	}{
 		"nothing happens": {func(*memory.Renewals) {}, late},
-		"it is renewed": {func(w *memory.Renewals) {
+		"the Lease is renewed": {func(w *memory.Renewals) {
 			w.Observe("n", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(2, 0)}, time.Now())
 		}, 5*time.Second + late},
-		"the same is seen again": {func(w *memory.Renewals) {
+		"the same renewal is seen again": {func(w *memory.Renewals) {
 			w.Observe("n", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(1, 0)}, time.Now())
 		}, late},
-		"another is late sooner": {func(w *memory.Renewals) {
+		"another node is late sooner": {func(w *memory.Renewals) {
 			w.Observe("other", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(1, 0)}, time.Now())
 			w.Await("other", time.Second)
 		}, late},
-		"it may be less late":    {func(w *memory.Renewals) { w.Await("n", 7*time.Second) }, 7 * time.Second},
-		"it is too late already": {func(w *memory.Renewals) { w.Await("n", time.Second) }, 5 * time.Second},
-		"its kubelet becomes slower": {func(w *memory.Renewals) {
+		"the threshold is lowered":     {func(w *memory.Renewals) { w.Await("n", 7*time.Second) }, 7 * time.Second},
+		"the new threshold has passed": {func(w *memory.Renewals) { w.Await("n", time.Second) }, 5 * time.Second},
+		"the Lease duration grows": {func(w *memory.Renewals) {
 			w.Observe("n", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(1, 0), Duration: 80 * time.Second}, time.Now())
 		}, 2 * late},
-		"its kubelet becomes quicker": {func(w *memory.Renewals) {
+		"the Lease duration shrinks": {func(w *memory.Renewals) {
 			w.Observe("n", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(1, 0), Duration: 400 * time.Second}, time.Now())
-			time.Sleep(15 * time.Second) // the next look is far away now
+			time.Sleep(15 * time.Second) // The next check is now far in the future.
 			w.Observe("n", fencing.LeaseFacts{Exists: true, RenewedAt: time.Unix(2, 0), Duration: 40 * time.Second}, time.Now())
 		}, 20*time.Second + late},
-		"the policy says nothing":      {func(w *memory.Renewals) { w.Await("n", 0) }, late},
+		"the default threshold":        {func(w *memory.Renewals) { w.Await("n", 0) }, late},
 		"its Lease is deleted":         {func(w *memory.Renewals) { w.Gone("n", true) }, late},
 		"the node is gone":             {func(w *memory.Renewals) { w.Forget("n") }, 0},
 		"a node without a Lease waits": {func(w *memory.Renewals) { w.Await("unknown", time.Second) }, late},
@@ -76,7 +76,7 @@ func TestLateLeases(t *testing.T) {
 				time.Sleep(time.Minute)
 				synctest.Wait()
 				if c.want == 0 && len(woken) != 0 || c.want > 0 && (len(woken) != 1 || woken[0] != c.want) {
-					t.Errorf("decided about after %v, want %s", woken, c.want)
+					t.Errorf("the node was queued after %v, want %s", woken, c.want)
 				}
 			})
 		})

@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// readerAt gives a reader of an API server, and how others find that.
+// readerAt starts a fake API server, and returns a Reader and a client configuration for it.
 func readerAt(t *testing.T, answer http.HandlerFunc) (*Reader, *rest.Config) {
 	t.Helper()
 	server := httptest.NewServer(answer)
@@ -26,7 +26,7 @@ func readerAt(t *testing.T, answer http.HandlerFunc) (*Reader, *rest.Config) {
 	return r, cfg
 }
 
-// TestList: what cannot be read hides neither the others nor the next part of the list.
+// TestList checks that an unreadable item hides neither the other items nor the next page.
 func TestList(t *testing.T) {
 	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
@@ -38,15 +38,16 @@ func TestList(t *testing.T) {
 	})
 	all, unreadable, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource)
 	if err != nil || len(all) != 3 || all[0].Name != "a" || all[2].Name != "c" || len(unreadable) != 1 || !strings.Contains(unreadable[0].Error(), "FencingCase b") {
-		t.Errorf("%v, %v, %v", all, unreadable, err)
+		t.Errorf("got %v, unreadable %v, error %v; want 3 items and only FencingCase b unreadable", all, unreadable, err)
 	}
 	r, _ = readerAt(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
 	if _, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource); err == nil || !strings.Contains(err.Error(), "not a list") {
-		t.Errorf("what is no list is taken for an empty one: %v", err)
+		t.Errorf("got error %v, want one saying that the response is not a list", err)
 	}
 }
 
-// TestHitting: the owners of a namespace see all that lasts before what is over, within bounds, and learn what they do not see.
+// TestHitting checks that the selection of a namespace's cases is bounded, prefers open cases, and counts the omitted
+// ones.
 func TestHitting(t *testing.T) {
 	var rows []Row
 	add := func(n int, state, namespaces string) {
@@ -61,19 +62,19 @@ func TestHitting(t *testing.T) {
 	add(7, "Closed", "a,shop")
 	chosen, more := Hitting(rows, "shop")
 	if len(chosen) != maxOpen+maxUnlabelled+7 || more != 3 {
-		t.Errorf("%d are chosen, %d are not", len(chosen), more)
+		t.Errorf("got %d selected and %d omitted, want %d and 3", len(chosen), more, maxOpen+maxUnlabelled+7)
 	}
 	for _, r := range chosen {
 		if r.Columns["Namespaces"] == "bank,shopping" {
-			t.Error("another namespace's case is chosen")
+			t.Error("another namespace's case was selected")
 		}
 	}
 }
 
-// TestOpenCaseBehindTheLongestRecord: the API server lists by name, so an open case may come last. A list without an end
-// is cut.
+// TestOpenCaseBehindTheLongestRecord checks that an open case is found behind the longest possible history, because
+// the API server lists by name. It also checks that an endless list is truncated.
 func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
-	const kept = 20_000 // records.keep and records.summaries at their most
+	const kept = 20_000 // the maximum of records.keep plus records.summaries
 	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
 		from, _ := strconv.Atoi(r.URL.Query().Get("continue"))
 		state := "Closed"
@@ -90,11 +91,12 @@ func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
 	}
 }
 
-// TestBrokenColumnsMakeNoOutline: such a case is read whole, and then told as unreadable.
+// TestBrokenColumnsMakeNoOutline checks that a row with an invalid column has no outline. Such a case is read in full,
+// and then reported as unreadable.
 func TestBrokenColumnsMakeNoOutline(t *testing.T) {
 	for _, column := range []string{"Opened-At", "Closed-At", "Tainted-At", "Evacuated-At", "Power-Offs", "Last"} {
 		if fc, ok := (Row{Columns: map[string]string{column: "yesterday"}}).outline(); ok {
-			t.Errorf("%s: %+v", column, fc.Status)
+			t.Errorf("invalid column %s: got the outline %+v, want none", column, fc.Status)
 		}
 	}
 }

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// TestNextPartIsAskedForMeanwhile, and what only looks like its name neither misleads nor holds anything up.
+// TestNextPartIsAskedForMeanwhile checks that the next page is requested while the current page is processed. A label
+// named "continue" must neither replace the continue token nor block the list.
 func TestNextPartIsAskedForMeanwhile(t *testing.T) {
 	second := make(chan struct{})
 	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
@@ -30,7 +31,7 @@ func TestNextPartIsAskedForMeanwhile(t *testing.T) {
 		select {
 		case <-second:
 		case <-time.After(20 * time.Second):
-			t.Error("the second part is not asked for while the first is taken in")
+			t.Error("the second page was not requested while the first was being processed")
 		}
 		var p listPage[int]
 		err := json.Unmarshal(body, &p)
@@ -38,6 +39,6 @@ func TestNextPartIsAskedForMeanwhile(t *testing.T) {
 		return p.Metadata.Continue, err
 	})
 	if err != nil || !slices.Equal(all, []int{1, 2, 3}) {
-		t.Errorf("%v, %v", all, err)
+		t.Errorf("got %v and error %v, want [1 2 3]", all, err)
 	}
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// TestSpeed: 5,000 cases are read in much less time than a dynamic client takes for them, with which commands were slow.
+// TestSpeed checks that a Reader lists 5,000 cases in at most 80% of the time that a dynamic client needs.
 func TestSpeed(t *testing.T) {
 	const parts = 10
 	at := metav1.NewMicroTime(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
@@ -76,18 +76,18 @@ func TestSpeed(t *testing.T) {
 	})
 	t.Logf("5,000 cases: %s, and %s with a dynamic client", ours.Round(time.Millisecond), theirs.Round(time.Millisecond))
 	if ours > theirs*8/10 {
-		t.Errorf("5,000 cases take %s, and %s with a dynamic client", ours, theirs)
+		t.Errorf("5,000 cases took %s, want at most 80%% of the dynamic client's %s", ours, theirs)
 	}
 }
 
-// best gives the least time of a few tries to read 5,000 cases: the others were disturbed.
+// best returns the shortest of four times to read 5,000 cases, which filters out noise from other processes.
 func best(t *testing.T, read func() int) time.Duration {
 	t.Helper()
 	least := time.Hour
 	for range 4 {
 		begin := time.Now()
 		if n := read(); n != 5000 {
-			t.Fatalf("%d cases are read", n)
+			t.Fatalf("read %d cases, want 5000", n)
 		}
 		least = min(least, time.Since(begin))
 	}

@@ -38,7 +38,7 @@ func TestManagementThatMisbehaves(t *testing.T) {
 			}
 			b := &Book{Clock: clock.New(time.Now), Management: m}
 			if all, err := b.readManagement(t.Context()); len(all) > 0 || err == nil || !strings.Contains(err.Error(), want) {
-				t.Errorf("%d are asked for: %v", len(all), err)
+				t.Errorf("got %d remediations and error %v, want none and %q", len(all), err, want)
 			}
 		})
 	}

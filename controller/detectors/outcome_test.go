@@ -25,7 +25,7 @@ func TestAnswersAreNotForgotten(t *testing.T) {
 	var walk func(has []metav1.Condition, path []string, answered, success, refuted bool)
 	walk = func(has []metav1.Condition, path []string, answered, success, refuted bool) {
 		if hasAnswer(has) != answered || hasSucceeded(has) != success || apimeta.IsStatusConditionTrue(has, succeeded) != (success && !refuted) {
-			t.Fatalf("after %v: %v", path, has)
+			t.Fatalf("after %v: got conditions %v, want answered %t, succeeded %t, refuted %t", path, has, answered, success, refuted)
 		}
 		if len(path) == 4 {
 			return
@@ -57,6 +57,6 @@ func TestClusterctlMovesTheTemplate(t *testing.T) {
 		}
 	}
 	if len(moved) != 1 || moved[0] != "fencingremediationtemplates.nodefence.io" {
-		t.Errorf("clusterctl moves the objects of %v", moved)
+		t.Errorf("clusterctl moves the objects of %v, want only the templates", moved)
 	}
 }

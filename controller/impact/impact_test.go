@@ -41,7 +41,7 @@ func newWorld(nodes int) *world {
 	return w
 }
 
-// run adds the pods of a workload, one on each of the nodes. Its pods have the label app with its name.
+// run adds a workload with one pod for each letter in nodes. The pods have the label app=name.
 func (w *world) run(kind, name, nodes string, change ...func(*corev1.Pod)) {
 	for i, at := range strings.Split(nodes, "") {
 		p := &corev1.Pod{
@@ -80,7 +80,8 @@ func (w *world) snapshot() *Snapshot {
 	return s
 }
 
-// told gives a workload's outcome and causes in a line; nothing for one that is not hit.
+// told returns a workload's outcome and causes on one line, with "?" after an estimated cause. It returns "" if the
+// workload is unaffected.
 func told(t *testing.T, w *world, name string, lost ...string) string {
 	t.Helper()
 	loss, err := w.snapshot().Lose(lost...)
@@ -94,7 +95,7 @@ func told(t *testing.T, w *world, name string, lost ...string) string {
 	line := string(loss.Workloads[i].Outcome)
 	for _, r := range loss.Workloads[i].Reasons {
 		if strings.Contains(r.Message, "%!") || strings.HasSuffix(r.Message, " ") || r.Remedy == "" || r.Pods == 0 {
-			t.Errorf("%s: %+v", r.Cause, r)
+			t.Errorf("%s: got %+v, want a well-formed message, a remedy and a pod count", r.Cause, r)
 		}
 		line += " " + string(r.Cause)
 		if r.Estimated {
@@ -120,7 +121,7 @@ func claims(name string) func(*corev1.Pod) {
 	}
 }
 
-// disk adds a volume that can be used where the nodes' label has a value.
+// disk adds a volume that only nodes with the label key=value can access.
 func (w *world) disk(claim, key, value string) {
 	w.volumes = append(w.volumes, &corev1.PersistentVolume{
 		ObjectMeta: metav1.ObjectMeta{Name: "pv-" + claim},
@@ -183,10 +184,10 @@ func TestReasons(t *testing.T) {
 	}{
 		"one pod of two moves": {3, "a", func(w *world) { w.run("Deployment", "x", "ab") }, "Moves"},
 		"the only pod moves":   {3, "a", func(w *world) { w.run("Deployment", "x", "a") }, "Interrupted AllTogether"},
-		"not hit":              {3, "c", func(w *world) { w.run("Deployment", "x", "ab") }, ""},
+		"unaffected":           {3, "c", func(w *world) { w.run("Deployment", "x", "ab") }, ""},
 
-		"a disk of the node": {3, "a", func(w *world) { w.run("StatefulSet", "x", "a", claims("d")); w.disk("d", host, "a") }, "Gone LocalDisk"},
-		"a disk of the node, and a copy elsewhere": {3, "a", func(w *world) {
+		"a local disk": {3, "a", func(w *world) { w.run("StatefulSet", "x", "a", claims("d")); w.disk("d", host, "a") }, "Gone LocalDisk"},
+		"a local disk, and a replica elsewhere": {3, "a", func(w *world) {
 			w.run("StatefulSet", "x", "a", claims("d"))
 			w.run("StatefulSet", "x", "b", claims("e"))
 			w.disk("d", host, "a")
@@ -195,13 +196,13 @@ func TestReasons(t *testing.T) {
 		"a volume that another node of the zone reaches": {3, "a", func(w *world) { w.run("StatefulSet", "x", "a", claims("d")); w.disk("d", zone, "1") }, "Interrupted AllTogether"},
 		"a volume in the lost zone":                      {3, "ab", func(w *world) { w.run("StatefulSet", "x", "a", claims("d")); w.disk("d", zone, "1") }, "Gone VolumeZone"},
 		"a claim without a volume":                       {3, "a", func(w *world) { w.run("StatefulSet", "x", "a", claims("d")) }, "Interrupted AllTogether"},
-		"a volume that says its zone by a label": {3, "ab", func(w *world) {
+		"a volume with a zone label": {3, "ab", func(w *world) {
 			w.run("StatefulSet", "x", "a", claims("d"))
 			w.disk("d", zone, "1")
 			w.volumes[0].Spec.NodeAffinity = nil
 			w.volumes[0].Labels = map[string]string{zone: "1"}
 		}, "Gone VolumeZone"},
-		"a volume of two zones": {3, "ab", func(w *world) {
+		"a volume in two zones": {3, "ab", func(w *world) {
 			w.run("StatefulSet", "x", "a", claims("d"))
 			w.disk("d", zone, "1")
 			w.volumes[0].Spec.NodeAffinity = nil
@@ -211,20 +212,20 @@ func TestReasons(t *testing.T) {
 		"no room":             {2, "a", func(w *world) { w.run("Deployment", "x", "a", asks("2")); w.run("Deployment", "y", "b", asks("3")) }, "Gone Room"},
 		"room":                {2, "a", func(w *world) { w.run("Deployment", "x", "a", asks("2")); w.run("Deployment", "y", "b", asks("2")) }, "Interrupted AllTogether"},
 		"room for one of two": {2, "a", func(w *world) { w.run("Deployment", "a", "a", asks("3")); w.run("Deployment", "x", "a", asks("3")) }, "Gone Room?"},
-		"more important than others": {2, "a", func(w *world) {
+		"higher priority": {2, "a", func(w *world) {
 			w.run("Deployment", "x", "a", asks("2"), priorityOf(10))
 			w.run("Deployment", "y", "b", asks("3"))
 		}, "Interrupted AllTogether"},
-		"less important than others": {2, "a", func(w *world) {
+		"lower priority": {2, "a", func(w *world) {
 			w.run("Deployment", "y", "a", asks("2"), priorityOf(10))
 			w.run("Deployment", "x", "bb", asks("1500m"))
 		}, "Fewer Displaced? Room?"},
-		"displaced, with room elsewhere": {3, "a", func(w *world) {
+		"preempted, with room elsewhere": {3, "a", func(w *world) {
 			w.run("Deployment", "y", "a", asks("4"), priorityOf(10))
 			w.run("Deployment", "x", "b", asks("1"))
 			w.run("Deployment", "z", "c", asks("2"), priorityOf(5))
 		}, "Interrupted Displaced?"},
-		"no place for one more pod": {2, "a", func(w *world) {
+		"pod limit reached": {2, "a", func(w *world) {
 			w.run("Deployment", "x", "a")
 			w.run("Deployment", "y", "b")
 			w.nodes[1].Status.Allocatable[corev1.ResourcePods] = resource.MustParse("1")
@@ -242,27 +243,27 @@ func TestReasons(t *testing.T) {
 			w.run("Deployment", "y", "b", hostPortOf(81))
 		}, "Interrupted AllTogether"},
 
-		"apart from its own":         {3, "a", func(w *world) { w.run("Deployment", "x", "abc", apartFrom("x", host)) }, "Fewer PodAntiAffinity"},
-		"apart from its own, a node": {4, "a", func(w *world) { w.run("Deployment", "x", "abc", apartFrom("x", host)) }, "Moves"},
-		"others keep apart":          {2, "a", func(w *world) { w.run("Deployment", "x", "a"); w.run("Deployment", "y", "b", apartFrom("x", host)) }, "Gone PodAntiAffinity"},
-		"apart by zone, one of two":  {4, "a", func(w *world) { w.run("Deployment", "x", "ac", apartFrom("x", zone)) }, "Moves"},
-		"apart by zone, both":        {4, "ab", func(w *world) { w.run("Deployment", "x", "ac", apartFrom("x", zone)) }, "Fewer PodAntiAffinity"},
+		"self anti-affinity":             {3, "a", func(w *world) { w.run("Deployment", "x", "abc", apartFrom("x", host)) }, "Fewer PodAntiAffinity"},
+		"self anti-affinity, spare node": {4, "a", func(w *world) { w.run("Deployment", "x", "abc", apartFrom("x", host)) }, "Moves"},
+		"another pod's anti-affinity":    {2, "a", func(w *world) { w.run("Deployment", "x", "a"); w.run("Deployment", "y", "b", apartFrom("x", host)) }, "Gone PodAntiAffinity"},
+		"zone anti-affinity, node lost":  {4, "a", func(w *world) { w.run("Deployment", "x", "ac", apartFrom("x", zone)) }, "Moves"},
+		"zone anti-affinity, zone lost":  {4, "ab", func(w *world) { w.run("Deployment", "x", "ac", apartFrom("x", zone)) }, "Fewer PodAntiAffinity"},
 
-		"beside one that stays": {2, "a", func(w *world) { w.run("Deployment", "x", "a", beside("y", zone)); w.run("Deployment", "y", "b") }, "Interrupted AllTogether"},
-		"beside one that moves": {2, "a", func(w *world) { w.run("Deployment", "x", "a", beside("y", host)); w.run("Deployment", "y", "a") }, "Interrupted AllTogether"},
-		"beside one that is gone": {2, "a", func(w *world) {
+		"affinity to a pod that stays": {2, "a", func(w *world) { w.run("Deployment", "x", "a", beside("y", zone)); w.run("Deployment", "y", "b") }, "Interrupted AllTogether"},
+		"affinity to a pod that moves": {2, "a", func(w *world) { w.run("Deployment", "x", "a", beside("y", host)); w.run("Deployment", "y", "a") }, "Interrupted AllTogether"},
+		"affinity to a pod that is gone": {2, "a", func(w *world) {
 			w.run("Deployment", "x", "a", beside("y", host))
 			w.run("StatefulSet", "y", "a", claims("d"))
 			w.disk("d", host, "a")
 		}, "Gone PodAffinity"},
-		"beside its own, the first": {2, "a", func(w *world) { w.run("Deployment", "x", "aa", beside("x", host)) }, "Interrupted AllTogether"},
+		"self affinity, first pod": {2, "a", func(w *world) { w.run("Deployment", "x", "aa", beside("x", host)) }, "Interrupted AllTogether"},
 
 		"spread, the lost node counts": {3, "a", func(w *world) { w.run("Deployment", "x", "abc", evenly(host)) }, "Fewer TopologySpread"},
-		"spread past taints": {3, "a", func(w *world) {
+		"spread that honours taints": {3, "a", func(w *world) {
 			w.run("Deployment", "x", "abc", evenly(host, func(c *corev1.TopologySpreadConstraint) { c.NodeTaintsPolicy = ptr.To(corev1.NodeInclusionPolicyHonor) }))
 		}, "Moves"},
 		"spread by zone": {4, "a", func(w *world) { w.run("Deployment", "x", "abcd", evenly(zone)) }, "Moves"},
-		"spread wants more parts": {3, "a", func(w *world) {
+		"spread with too few domains": {3, "a", func(w *world) {
 			w.run("Deployment", "x", "abc", evenly(host, func(c *corev1.TopologySpreadConstraint) {
 				c.NodeTaintsPolicy = ptr.To(corev1.NodeInclusionPolicyHonor)
 				c.MinDomains = ptr.To(int32(3))
@@ -286,7 +287,7 @@ func TestReasons(t *testing.T) {
 			w := newWorld(c.nodes)
 			c.build(w)
 			if got := told(t, w, "x", strings.Split(c.lost, "")...); got != c.want {
-				t.Errorf("%q, want %q", got, c.want)
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 		})
 	}

@@ -113,7 +113,7 @@ func TestOnlyBoundVolumesCount(t *testing.T) {
 		w.run("StatefulSet", "db", "a", claims("d"))
 		w.volumes = append(w.volumes, diskOf("pv-0", "b", "d", phase), diskOf("pv-1", "a", "d", corev1.VolumeBound), diskOf("pv-2", "b", "d", phase))
 		if got := told(t, w, "db", "a"); got != "Gone LocalDisk" {
-			t.Errorf("%s: %q", phase, got)
+			t.Errorf("%s: got %q, want Gone LocalDisk", phase, got)
 		}
 	}
 }
@@ -124,7 +124,7 @@ func TestPortOfAnInitContainerIsFree(t *testing.T) {
 		p.Spec.InitContainers = []corev1.Container{{Ports: []corev1.ContainerPort{{HostPort: 443}}}}
 	})
 	if got := told(t, w, "x", "a"); got != "Moves" {
-		t.Errorf("%q, want Moves", got)
+		t.Errorf("got %q, want Moves", got)
 	}
 }
 
@@ -165,7 +165,7 @@ func TestAttachLimits(t *testing.T) {
 			for range 2 { // one simulation must not affect the next
 				got := workloadNamed(t, s, "x", "a")
 				if (got.Stuck == 1) != c.stuck || (got.Reasons[0].Cause == attachLimit) != c.stuck || got.Unjudged != 0 {
-					t.Errorf("%+v, want stuck: %t", got, c.stuck)
+					t.Errorf("got %+v, want stuck: %t", got, c.stuck)
 				}
 			}
 		})
@@ -198,10 +198,10 @@ func TestUnjudged(t *testing.T) {
 			w.networkVolume("d", csi("d"))
 			w.run(c.kind, "x", "ab", c.pod)
 			if got := told(t, w, "x", "a"); got != c.want {
-				t.Errorf("%q, want %q", got, c.want)
+				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if got := workloadNamed(t, w.snapshot(), "x", "a").Unjudged; got != strings.Count(c.want, "?") {
-				t.Errorf("%d pods are unjudged", got)
+				t.Errorf("got %d unjudged pods, want one per estimated cause in %q", got, c.want)
 			}
 		})
 	}
@@ -235,11 +235,11 @@ func TestVirtualMachines(t *testing.T) {
 		s.AddVirtualMachineInstance(vmi, c.runStrategy)
 		loss, err := s.Lose("a")
 		if err != nil || len(loss.Workloads) != 1 {
-			t.Fatalf("%+v: %+v, %v", c, loss, err)
+			t.Fatalf("%+v: got %+v and error %v, want one workload", c, loss, err)
 		}
 		vm := loss.Workloads[0]
 		if got := vm.Kind + " " + string(vm.Outcome) + " " + string(vm.Reasons[0].Cause); got != c.want || strings.Contains(vm.Reasons[0].Message, "%!") {
-			t.Errorf("%+v: %q, %+v", c, got, vm)
+			t.Errorf("%+v: got %q from %+v, want %q and a well-formed message", c, got, vm, c.want)
 		}
 		if target, _ := s.Lose("b"); len(target.Workloads) > 0 {
 			t.Errorf("%+v: losing the migration's target affects %+v", c, target.Workloads)
@@ -248,6 +248,6 @@ func TestVirtualMachines(t *testing.T) {
 	w := newWorld(2)
 	w.run(kindInstance, "vm", "a")
 	if got := told(t, w, "vm", "a"); got != "Interrupted UnknownRunStrategy? AllTogether" {
-		t.Errorf("without permission to read instances: %q", got)
+		t.Errorf("without permission to read instances: got %q, want an unknown run strategy", got)
 	}
 }

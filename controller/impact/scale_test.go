@@ -14,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// large is a cluster of 5,000 nodes in three zones with 100,000 pods of 20,000 workloads: a third keeps its pods apart,
-// a third spreads them, a tenth has disks of its nodes. filled is the share of the processors that is asked for, in %.
+// large returns a cluster with three zones and five pods per workload. A third of the workloads use anti-affinity, a
+// third use topology spread, and a tenth have local disks. filled is the percentage of CPU that is requested.
 func large(nodes, pods, filled int) *Snapshot {
 	s := NewSnapshot()
 	for i := range nodes {
@@ -34,7 +34,7 @@ func large(nodes, pods, filled int) *Snapshot {
 		p := &corev1.Pod{
 			ObjectMeta: metav1.ObjectMeta{Namespace: fmt.Sprintf("team-%d", app%500), Name: fmt.Sprintf("%s-%d", name, i), Labels: map[string]string{"app": name}},
 			Spec: corev1.PodSpec{
-				// A stride that has no divisor in common with the number of nodes fills all alike.
+				// A stride that is coprime with the number of nodes fills them evenly.
 				NodeName:   fmt.Sprintf("node-%d", i*1237%nodes),
 				Containers: []corev1.Container{{Resources: corev1.ResourceRequirements{Requests: corev1.ResourceList{corev1.ResourceCPU: *each}}}},
 			},
@@ -57,7 +57,7 @@ func large(nodes, pods, filled int) *Snapshot {
 	return s
 }
 
-// worked is the processor time of this process: what else runs here does not matter.
+// worked returns the CPU time of this process, which does not depend on other load on the host.
 func worked(t *testing.T) time.Duration {
 	t.Helper()
 	var used syscall.Rusage
@@ -67,14 +67,14 @@ func worked(t *testing.T) time.Duration {
 	return time.Duration(used.Utime.Nano() + used.Stime.Nano())
 }
 
-// TestScale: each node of the largest clusters by itself, within seconds on one core. The bound is several times what it
-// takes, and a rule that looks at every pod for every pod would need hours.
+// TestScale checks that analysing the loss of each of 5,000 nodes takes seconds on one core. The limit is several
+// times the usual duration; a rule that is quadratic in the number of pods would need hours.
 func TestScale(t *testing.T) {
 	if testing.Short() {
 		t.Skip("takes several seconds; skipped with -short")
 	}
 	for _, filled := range []int{60, 100} {
-		t.Run(fmt.Sprintf("%d %% asked for", filled), func(t *testing.T) {
+		t.Run(fmt.Sprintf("%d %% requested", filled), func(t *testing.T) {
 			begin := worked(t)
 			s := large(5000, 100_000, filled)
 			var m runtime.MemStats
@@ -89,12 +89,12 @@ func TestScale(t *testing.T) {
 				gone += loss.Count(Fewer)
 			}
 			took := worked(t) - begin
-			t.Logf("%d workloads hit, %d for good, in %s", workloads, gone, took.Round(time.Millisecond))
+			t.Logf("%d workloads affected, %d permanently, in %s", workloads, gone, took.Round(time.Millisecond))
 			if workloads != 100_000 || gone < 10_000 {
-				t.Errorf("%d workloads are hit, %d for good", workloads, gone)
+				t.Errorf("got %d affected workloads, %d permanently; want 100000 and at least 10000", workloads, gone)
 			}
 			if took > 30*time.Second {
-				t.Errorf("it took %s", took)
+				t.Errorf("took %s, want at most 30s", took)
 			}
 		})
 	}

@@ -17,19 +17,19 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// pictured are cases that are hard to draw, each with what is hard about it.
+// pictured lists scenarios that are hard to draw, each with its caption.
 var pictured = []struct{ what, story string }{
 	{"The machine was off for a night.", "machine loses-power\nrun 9h\nmachine on\nrun until=Closed"},
-	{"The node has just fallen silent, and Kubernetes still calls it Ready.", "machine loses-power\nrun 20s"},
-	{"It hangs and is powered off.", "policy mode=Fence\nkubelet stops\nrun until=Tainted\nrun 1m"},
-	{"Two ways lead to the machine, and a chassis says On for ever; a person has vouched for it.",
+	{"The node has just stopped sending heartbeats, and is still Ready.", "machine loses-power\nrun 20s"},
+	{"The machine hangs and is powered off.", "policy mode=Fence\nkubelet stops\nrun until=Tainted\nrun 1m"},
+	{"The machine has two management paths and a chassis that always reports On. It was manually confirmed off.",
 		"policy combine=Any\nbmc chassis=On\nalso ipmi\nmachine loses-power\nrun 2m\nask ConfirmOff force=true why=it_has_no_power\nrun 1m"},
-	{"A person had vouched for a machine that ran.", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m"},
-	{"The BMC calls every machine off.", "bmc wrong=true says=Off\nkubelet stops\nrun 10m"},
-	{"The node came back and went again before the taint was gone.", "machine loses-power\nworkloads stuck\nrun until=Tainted\nmachine on\nrun 2m\nmachine loses-power\nrun 4m"},
+	{"A running machine was manually confirmed off.", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m"},
+	{"The BMC reports every machine as off.", "bmc wrong=true says=Off\nkubelet stops\nrun 10m"},
+	{"The node came back and failed again before the taint was removed.", "machine loses-power\nworkloads stuck\nrun until=Tainted\nmachine on\nrun 2m\nmachine loses-power\nrun 4m"},
 }
 
-// quick is a case of four seconds.
+// quick returns a case that lasts 4 seconds.
 func quick() *v1alpha1.FencingCase {
 	fc := lost()
 	fc.Status.LeaseRenewedAt, fc.Status.OpenedAt, fc.Status.NotReadySince = after(0), after(1), after(2)
@@ -41,7 +41,7 @@ func quick() *v1alpha1.FencingCase {
 	return fc
 }
 
-// newestOf is when something of a case was written down last.
+// newestOf returns the time of the case's latest timeline entry or reading.
 func newestOf(fc *v1alpha1.FencingCase) time.Time {
 	newest := fc.Status.Timeline[len(fc.Status.Timeline)-1].At.Time
 	for _, w := range fc.Status.Witnesses {
@@ -54,7 +54,7 @@ func newestOf(fc *v1alpha1.FencingCase) time.Time {
 	return newest
 }
 
-// TestPictures shows them to whoever changes the drawing.
+// TestPictures compares the pictures with a golden file, so that a change to the drawing can be reviewed.
 func TestPictures(t *testing.T) {
 	var b strings.Builder
 	add := func(what string, fc *v1alpha1.FencingCase, now time.Time) {
@@ -65,7 +65,7 @@ func TestPictures(t *testing.T) {
 		add(p.what, fc, newestOf(fc))
 	}
 	fc := quick()
-	add("A cloud tells at once that the machine is off.", fc, newestOf(fc))
+	add("A cloud immediately reports the machine as off.", fc, newestOf(fc))
 	fc = lost()
 	add("Some workloads run elsewhere, and others wait.", fc, silent.Add(5*time.Minute))
 	for i := range 12 {
@@ -75,7 +75,7 @@ func TestPictures(t *testing.T) {
 	}
 	add("There are more workloads than lanes.", fc, silent.Add(5*time.Minute))
 	earlier(fc)
-	add("An earlier version has written it.", fc, silent.Add(5*time.Minute))
+	add("An earlier version stored the case.", fc, silent.Add(5*time.Minute))
 	fc = night.Play(t, "node-1", night.Stories["node-1"])
 	fc.Status.ZippedJournal = nil
 	fc.Status.Witnesses = nil
@@ -83,7 +83,7 @@ func TestPictures(t *testing.T) {
 	wantGolden(t, "pictures.txt", b.String())
 }
 
-// TestPictureInDocs: the manual shows what is drawn today.
+// TestPictureInDocs checks that the picture in the manual is up to date.
 func TestPictureInDocs(t *testing.T) {
 	fc := night.Play(t, "node-1", night.Stories["node-1"])
 	elsewhere := names("node-2")
@@ -93,12 +93,12 @@ func TestPictureInDocs(t *testing.T) {
 	wantGolden(t, "../../../docs/images/case.svg", inspect.ReportOf(fc).Page().Illustrated(inspect.Picture(fc, night.Now)).SVG())
 }
 
-// TestPictureOfEveryStory: whatever happens to a node, its states follow each other, nothing is drawn that lies in the future,
-// and no machine is drawn as off by a provider that has not said so.
+// TestPictureOfEveryStory draws every decision of every scenario. Spans must be in order, nothing may be in the
+// future, and a machine is drawn as off only while its provider reported Off.
 func TestPictureOfEveryStory(t *testing.T) {
 	files, err := filepath.Glob("../../fencing/testdata/scenarios/*.txt")
 	if err != nil || len(files) < 100 {
-		t.Fatalf("%d stories, %v", len(files), err)
+		t.Fatalf("got %d scenarios and error %v, want at least 100", len(files), err)
 	}
 	drawn := 0
 	for _, file := range files {
@@ -118,7 +118,7 @@ func TestPictureOfEveryStory(t *testing.T) {
 			checkPicture(t, filepath.Base(file), fc, in.Observation.Now)
 		})
 		for _, s := range steps {
-			_, _ = w.Exec(s.Commands) // what the step prints is another test's
+			_, _ = w.Exec(s.Commands) // The scenario tests check the output.
 		}
 	}
 	if drawn < 1000 {
@@ -132,7 +132,7 @@ func checkPicture(t *testing.T, story string, fc *v1alpha1.FencingCase, now time
 		last := time.Time{}
 		for _, s := range l.Spans {
 			if s.From.Before(last) || s.To.Before(s.From) || s.To.After(now) {
-				t.Errorf("%s at %s: %s: %+v after %s", story, now, l.Title, s, last)
+				t.Errorf("%s at %s: lane %s: got span %+v, want it between %s and now", story, now, l.Title, s, last)
 			}
 			last = s.To
 			if s.Says == "Off" {
@@ -141,13 +141,13 @@ func checkPicture(t *testing.T, story string, fc *v1alpha1.FencingCase, now time
 		}
 		for _, m := range l.Marks {
 			if m.At.After(now) {
-				t.Errorf("%s at %s: %s: %+v lies in the future", story, now, l.Title, m)
+				t.Errorf("%s at %s: lane %s: mark %+v is in the future", story, now, l.Title, m)
 			}
 		}
 	}
 }
 
-// checkOff wants that every reading from the time of a span says Off, without a doubt.
+// checkOff checks that every reading within the span is a conclusive Off.
 func checkOff(t *testing.T, story string, fc *v1alpha1.FencingCase, lane string, s picture.Span) {
 	t.Helper()
 	for _, w := range fc.Status.Witnesses {
@@ -156,7 +156,7 @@ func checkOff(t *testing.T, story string, fc *v1alpha1.FencingCase, lane string,
 		}
 		for _, r := range w.Readings {
 			if !r.AskedAt.Time.Before(s.From) && !r.AskedAt.After(s.To) && (r.Power != "Off" || r.Failure != nil || r.Conflict != "" || r.Identity != "Proved") {
-				t.Errorf("%s: %s Off from %s to %s, and at %s it said %s", story, lane, s.From, s.To, r.AskedAt, r.Power)
+				t.Errorf("%s: %s Off from %s to %s, but the reading at %s (%s) is not a conclusive Off", story, lane, s.From, s.To, r.AskedAt, r.Power)
 			}
 		}
 	}

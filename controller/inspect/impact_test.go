@@ -19,8 +19,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// shop is a cluster of three nodes: a database with a local disk, a queue of three that has two on one node, a web server, a
-// report that nothing runs anew, and a batch that finds no room.
+// shop returns a cluster of three nodes. It runs a database with a local disk, a queue with two of its three replicas
+// on one node, web and mail servers, a bare pod, and a batch workload that fits on no other node.
 func shop() *impact.Snapshot {
 	s := impact.NewSnapshot()
 	for _, name := range []string{"node-1", "node-2", "node-3"} {
@@ -53,7 +53,7 @@ func shop() *impact.Snapshot {
 	return s
 }
 
-// TestImpactPages: what people read who ask for a loss.
+// TestImpactPages compares the output of the impact analysis with golden files.
 func TestImpactPages(t *testing.T) {
 	s := shop()
 	loss, err := s.Lose("node-3")
@@ -77,8 +77,8 @@ func TestImpactPages(t *testing.T) {
 	wantGolden(t, "impact-each.txt", inspect.EachPage(each).Text(style))
 }
 
-// TestRecoveries: how long it takes comes from what this cluster has seen, else from the policy, else from the documents;
-// and where nodefence lets nothing go, nothing is promised.
+// TestRecoveries checks that the expected downtime comes from the cluster's past cases, otherwise from the policy, and
+// otherwise from the documented default. A node that nodefence would not taint has no estimate.
 func TestRecoveries(t *testing.T) {
 	machine := func(name, group, mode string, fenceable metav1.ConditionStatus) *v1alpha1.FencingMachine {
 		m := &v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: name}, Status: v1alpha1.FencingMachineStatus{Group: group, Mode: mode}}
@@ -96,7 +96,7 @@ func TestRecoveries(t *testing.T) {
 	}
 	begin := metav1.NewMicroTime(night.Now)
 	runs := metav1.NewMicroTime(night.Now.Add(63 * time.Second))
-	followed := took("old", 40, false) // they had left, and ran later
+	followed := took("old", 40, false) // The workloads left after 40 s, and ran again later.
 	followed.Status.Workloads = []v1alpha1.WorkloadOutage{{DownSince: &begin, RunsSince: &runs}, {DownSince: &begin}}
 	c := inspect.Cluster{
 		Nodes: []inspect.Node{{Name: "paused", Paused: "by ada"}},
@@ -108,12 +108,12 @@ func TestRecoveries(t *testing.T) {
 	}
 	got := c.Recoveries()
 	if want := (impact.Recovery{Seconds: 63, Basis: impact.Measured, Cases: 3}); len(got) != 2 || got["seen"] != want {
-		t.Errorf("%+v, want %+v of node seen", got, want)
+		t.Errorf("got %+v, want two nodes and %+v for node seen", got, want)
 	}
 	if want := (impact.Recovery{Seconds: 70, Basis: impact.Documented}); got["new"] != want {
-		t.Errorf("%+v, want %+v", got["new"], want)
+		t.Errorf("got %+v, want %+v", got["new"], want)
 	}
-	// A case that was opened and ended without a taint has the policy.
+	// A case without a taint has no measurement, but its journal contains the policy.
 	for _, fc := range night.Cluster(t).Cases {
 		if len(fc.Status.ZippedJournal) > 0 {
 			fc.Status.Taint = nil
@@ -123,7 +123,7 @@ func TestRecoveries(t *testing.T) {
 		}
 	}
 	if got := c.Recoveries()["new"]; got.Basis != impact.Policy || got.Seconds < 15 || got.Seconds > 200 {
-		t.Errorf("%+v, want what the policy says", got)
+		t.Errorf("got %+v, want an estimate from the policy", got)
 	}
 }
 
@@ -134,9 +134,9 @@ func TestUnjudgedIsNotPromised(t *testing.T) {
 	}}}
 	style := inspect.Style{Width: 200}
 	if text := inspect.ImpactPage(loss).Text(style); !strings.Contains(text, "about 70s at best") {
-		t.Error(text)
+		t.Errorf("want the downtime qualified with \"at best\", got:\n%s", text)
 	}
 	if text := inspect.EachPage([]impact.Loss{loss}).Text(style); !strings.Contains(text, "Cannot judge") || strings.Contains(text, "Not listed") {
-		t.Error(text)
+		t.Errorf("want the workload listed under \"Cannot judge\", got:\n%s", text)
 	}
 }

@@ -27,14 +27,14 @@ func wantGolden(t *testing.T, name, got string) {
 	golden.File(t, path, got)
 }
 
-// views are all pages of a cluster, by the names of their golden files, and their JSON form.
+// views returns all pages of a cluster and their JSON data, keyed by the names of their golden files.
 func views(c inspect.Cluster) (pages map[string]inspect.Page, data map[string]any) {
 	pages, data = map[string]inspect.Page{}, map[string]any{}
 	status, history := c.Status(), c.History(inspect.Filter{})
 	pages["status"], data["status"] = status.Page(night.Now), status
 	pages["history"], data["history"] = inspect.HistoryPage(history), history
 	for _, n := range c.Nodes {
-		e, _ := c.Explain(n.Name) // the node is there
+		e, _ := c.Explain(n.Name) // The node exists.
 		pages["explain-"+n.Name], data["explain-"+n.Name] = e.Page(), e
 	}
 	for _, fc := range c.Cases {
@@ -44,7 +44,7 @@ func views(c inspect.Cluster) (pages map[string]inspect.Page, data map[string]an
 	return pages, data
 }
 
-// TestPages: what people see after a bad night, on a terminal of 100 columns.
+// TestPages renders every view of the night fixture at 100 columns, and compares the output with golden files.
 func TestPages(t *testing.T) {
 	c := night.Cluster(t)
 	pages, data := views(c)
@@ -56,7 +56,7 @@ func TestPages(t *testing.T) {
 			}
 		}
 		if strings.ContainsRune(out, '\x1b') {
-			t.Errorf("%s: has colours that nobody asked for", name)
+			t.Errorf("%s: has colours, although they are disabled", name)
 		}
 		if !strings.HasPrefix(name, "report") {
 			wantGolden(t, name+".txt", out)
@@ -74,7 +74,7 @@ func TestPages(t *testing.T) {
 	}
 }
 
-// TestNarrowTerminal: words are wrapped, not cut off.
+// TestNarrowTerminal checks that the status page fits into 80 columns.
 func TestNarrowTerminal(t *testing.T) {
 	out := night.Cluster(t).Status().Page(night.Now).Text(inspect.Style{Width: 80})
 	for _, line := range strings.Split(out, "\n") {
@@ -84,7 +84,7 @@ func TestNarrowTerminal(t *testing.T) {
 	}
 }
 
-// TestColours: a line that wants to be seen is red, and the columns stay where they are.
+// TestColours checks that a row that needs attention is red, and that colours do not shift the columns.
 func TestColours(t *testing.T) {
 	page := night.Cluster(t).Status().Page(night.Now)
 	plain, coloured := page.Text(inspect.Style{Width: width}), page.Text(inspect.Style{Width: width, Colour: true})
@@ -96,49 +96,51 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// TestNothing: an empty cluster is no error and no empty page.
+// TestNothing checks that an empty cluster produces neither an error nor a blank page.
 func TestNothing(t *testing.T) {
 	c := inspect.Cluster{Now: night.Now}
 	wantGolden(t, "empty-status.txt", c.Status().Page(night.Now).Text(inspect.Style{Width: width}))
 	wantGolden(t, "empty-history.txt", inspect.HistoryPage(c.History(inspect.Filter{})).Text(inspect.Style{Width: width}))
 	e, err := c.Explain("node-1")
 	if err == nil || !strings.Contains(err.Error(), `there is no node "node-1"`) {
-		t.Errorf("a node that is not there is explained: %+v, %v", e, err)
+		t.Errorf("got %+v and error %v, want an error for the missing node", e, err)
 	}
 	for _, list := range []any{c.Status().Groups, c.Status().OpenCases, c.History(inspect.Filter{}), e.Rules} {
 		if out, err := json.Marshal(list); err != nil || string(out) != "[]" {
-			t.Errorf("an empty list is %s for a program, %v", out, err)
+			t.Errorf("an empty list is encoded as %s with error %v, want []", out, err)
 		}
 	}
 }
 
-// TestChannelsUnknown: who may not see whether notifications arrive is told so, and is not told that they do.
+// TestChannelsUnknown checks that the status page says so if the user may not read the delivery status of
+// notifications.
 func TestChannelsUnknown(t *testing.T) {
 	s := inspect.Cluster{Now: night.Now, NoOutages: "you may not list the Lease"}.Status()
 	if out := s.Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "Delivery status is unknown: you may not list the Lease") {
-		t.Errorf("nothing says so:\n%s", out)
+		t.Errorf("want the delivery status shown as unknown, got:\n%s", out)
 	}
 }
 
-// TestNobodyWatches: nodes that are lost without a case are no good news.
+// TestNobodyWatches checks that the status page warns about a NotReady node that has no case.
 func TestNobodyWatches(t *testing.T) {
 	c := inspect.Cluster{Now: night.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
 	if out := c.Status().Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
-		t.Errorf("nothing warns of it:\n%s", out)
+		t.Errorf("want a warning about the NotReady node, got:\n%s", out)
 	}
 }
 
-// TestSilentBeforeSurvey: a node that fell silent at once is counted in the group of its case.
+// TestSilentBeforeSurvey checks that a node that failed before its first periodic check is counted in the group of its
+// case.
 func TestSilentBeforeSurvey(t *testing.T) {
 	fc := &v1alpha1.FencingCase{Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1"}}
 	fc.Status = v1alpha1.FencingCaseStatus{State: "Suspected", Group: "workers", Verdict: &v1alpha1.Verdict{Kind: "Off"}}
 	s := inspect.Cluster{Nodes: []inspect.Node{{Name: "node-1"}}, Cases: []*v1alpha1.FencingCase{fc}}.Status()
 	if s.Groups[0].Name != "workers" || !strings.Contains(s.OpenCases[0].Next, "will taint the node once it is NotReady") {
-		t.Errorf("%+v", s)
+		t.Errorf("got %+v, want the group workers and the taint as the next step", s)
 	}
 }
 
-// TestFilters: history gives what is asked for.
+// TestFilters checks the filters of the history.
 func TestFilters(t *testing.T) {
 	c := night.Cluster(t)
 	closedAt := night.CaseOf(t, c, "node-1").Status.ClosedAt.Time
@@ -150,19 +152,19 @@ func TestFilters(t *testing.T) {
 		"its group": {inspect.Filter{Group: "workers"}, 2}, "since then": {inspect.Filter{Since: closedAt}, 1},
 	} {
 		if got := c.History(tt.filter); len(got) != tt.want {
-			t.Errorf("%s: %d cases, not %d", name, len(got), tt.want)
+			t.Errorf("%s: got %d cases, want %d", name, len(got), tt.want)
 		}
 	}
 }
 
-// TestForeignObjects: what another version or a person has written is shown as it is, and
-// nothing of it moves the cursor or becomes markup.
+// TestForeignObjects checks that cases written by another version or edited by hand can be shown, and that their text
+// cannot inject terminal escapes or markup.
 func TestForeignObjects(t *testing.T) {
 	const trap = "\x1b[2J<script>|`x`\n# title\u202e"
 	damages := map[string]func(*v1alpha1.FencingCase){
-		"nothing":    func(fc *v1alpha1.FencingCase) { *fc = v1alpha1.FencingCase{} },
-		"no status":  func(fc *v1alpha1.FencingCase) { fc.Status = v1alpha1.FencingCaseStatus{} },
-		"no verdict": func(fc *v1alpha1.FencingCase) { fc.Status.Verdict, fc.Status.OpenedAt = nil, nil },
+		"empty object": func(fc *v1alpha1.FencingCase) { *fc = v1alpha1.FencingCase{} },
+		"no status":    func(fc *v1alpha1.FencingCase) { fc.Status = v1alpha1.FencingCaseStatus{} },
+		"no verdict":   func(fc *v1alpha1.FencingCase) { fc.Status.Verdict, fc.Status.OpenedAt = nil, nil },
 		"a newer state": func(fc *v1alpha1.FencingCase) {
 			fc.Status.State, fc.Status.Verdict.Kind, fc.Status.Timeline[0].Severity = "Napping", "Sleepy", "Cosmic"
 		},
@@ -171,7 +173,7 @@ func TestForeignObjects(t *testing.T) {
 			fc.Status.Taint, fc.Status.PowerOff, fc.Status.PowerOn = &v1alpha1.Taint{}, &v1alpha1.PowerOff{Attempts: 1}, &v1alpha1.PowerOff{}
 			fc.Status.Disruption, fc.Status.Hold, fc.Status.Witnesses = &v1alpha1.Disruption{}, &v1alpha1.Hold{}, []v1alpha1.Witness{{}}
 		},
-		"a trap": func(fc *v1alpha1.FencingCase) {
+		"escapes and markup": func(fc *v1alpha1.FencingCase) {
 			fc.Status.Hold = &v1alpha1.Hold{Reason: trap, Message: trap, Remedy: trap}
 			fc.Status.Timeline[0].Message, fc.Status.Witnesses[0].Readings[0].Raw = trap, trap
 		},
@@ -185,7 +187,7 @@ func TestForeignObjects(t *testing.T) {
 			for which, page := range pages {
 				out := page.Text(inspect.Style{Width: width}) + page.Markdown()
 				if strings.ContainsAny(out, "\x1b\u202e") || strings.Contains(page.Markdown(), "<script") || strings.Contains(out, "\n# title") {
-					t.Errorf("%s, %s: the trap works:\n%s", name, which, out)
+					t.Errorf("%s, %s: the output contains unescaped input:\n%s", name, which, out)
 				}
 			}
 		}
@@ -213,7 +215,7 @@ func TestExplainAfterTheTaint(t *testing.T) {
 	fc := night.Play(t, "node-1", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m")
 	c := inspect.Cluster{Now: night.Now, Cases: []*v1alpha1.FencingCase{fc}}
 	if e, err := c.Explain("node-1"); err != nil || !strings.HasPrefix(e.Answer[0], "The node is not fenced") {
-		t.Errorf("a node whose taint was removed: %q, %v", e.Answer, err)
+		t.Errorf("got %q and error %v, want the node described as not fenced", e.Answer, err)
 	}
 	decisions, err := journal.Read(fc.Status.ZippedJournal)
 	if err != nil {
@@ -224,7 +226,7 @@ func TestExplainAfterTheTaint(t *testing.T) {
 		t.Fatal(err)
 	}
 	if e, err := c.Explain("node-1"); err != nil || len(e.Rules) > 0 {
-		t.Errorf("rules for a decision in state %s: %+v, %v", fc.Status.State, e.Rules, err)
+		t.Errorf("state %s: got rules %+v and error %v, want neither", fc.Status.State, e.Rules, err)
 	}
 }
 
@@ -234,7 +236,7 @@ func TestExplainAdoptedTaint(t *testing.T) {
 	fc.Status.Taint = &v1alpha1.Taint{AppliedAt: fc.Status.Taint.AppliedAt}
 	e, err := inspect.Cluster{Now: night.Now, Cases: []*v1alpha1.FencingCase{fc}}.Explain("node-1")
 	if err != nil || !strings.Contains(e.Answer[0], "adopted") {
-		t.Errorf("%q, %v", e.Answer, err)
+		t.Errorf("got %q and error %v, want the taint described as adopted", e.Answer, err)
 	}
 }
 

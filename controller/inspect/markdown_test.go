@@ -7,11 +7,12 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// TestMarkdownHasNoLinksOfStrangers: a backslash before a link does not undo the one that makes it text.
+// TestMarkdownHasNoLinksOfStrangers checks that a backslash in the input does not cancel the backslash that escapes a
+// link.
 func TestMarkdownHasNoLinksOfStrangers(t *testing.T) {
 	const wrote = `\[look here](https://example.com)`
 	page := inspect.Page{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
 	if out := page.Markdown(); strings.Count(out, `\\\[look here]`) != 3 {
-		t.Error(out)
+		t.Errorf("want the link escaped 3 times, got:\n%s", out)
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// silent is when the node of these tests was heard of last.
+// silent is the time of the node's last heartbeat in these tests.
 var silent = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 func after(seconds int) *metav1.MicroTime {
@@ -21,7 +21,7 @@ func after(seconds int) *metav1.MicroTime {
 
 func names(all ...string) v1alpha1.Names { return v1alpha1.Names{Total: int32(len(all)), Names: all} }
 
-// lost is a case of a node that was tainted after 50 s, with workloads in two namespaces.
+// lost returns the case of a node that was tainted after 50 s, with workloads in two namespaces.
 func lost() *v1alpha1.FencingCase {
 	elsewhere := names("node-2")
 	return &v1alpha1.FencingCase{
@@ -38,7 +38,7 @@ func lost() *v1alpha1.FencingCase {
 	}
 }
 
-// TestOutages: what the owners of a namespace read after one of its nodes was lost.
+// TestOutages checks the pages that a namespace's owners see after a node failure.
 func TestOutages(t *testing.T) {
 	fc := lost()
 	fc.Status.Taint.Provider = "bmc"
@@ -54,7 +54,8 @@ func TestOutages(t *testing.T) {
 	}
 }
 
-// TestOutageIsOver when the workload runs again, and else a while after its case was closed: nobody looks after it then.
+// TestOutageIsOver checks that an outage ends when the workload runs again, or else some time after its case has
+// closed, because the controller then stops tracking it.
 func TestOutageIsOver(t *testing.T) {
 	closed := func(fc *v1alpha1.FencingCase) { fc.Status.State, fc.Status.ClosedAt = "Closed", after(600) }
 	for name, tt := range map[string]struct {
@@ -65,43 +66,44 @@ func TestOutageIsOver(t *testing.T) {
 		"open":                    {func(*v1alpha1.FencingCase) {}, 86400, 1, 2},
 		"just closed":             {closed, 660, 1, 2},
 		"closed long ago":         {closed, 3600, 0, 3},
-		"of an earlier build":     {func(fc *v1alpha1.FencingCase) { earlier(fc); fc.Status.Taint = nil }, 660, 1, 0},
-		"left, as far as it knew": {earlier, 660, 0, 1},
-		"closed by it":            {func(fc *v1alpha1.FencingCase) { earlier(fc); closed(fc) }, 660, 0, 1},
+		"old format, not tainted": {func(fc *v1alpha1.FencingCase) { earlier(fc); fc.Status.Taint = nil }, 660, 1, 0},
+		"old format, evacuated":   {earlier, 660, 0, 1},
+		"old format, closed":      {func(fc *v1alpha1.FencingCase) { earlier(fc); closed(fc) }, 660, 0, 1},
 	} {
 		fc := lost()
 		tt.change(fc)
 		o := inspect.OutagesIn("shop", after(tt.at).Time, inspect.OutagesOf(fc))
 		if len(o.Down) != tt.down || len(o.Over) != tt.over {
-			t.Errorf("%s: %d are down and %d over, not %d and %d", name, len(o.Down), len(o.Over), tt.down, tt.over)
+			t.Errorf("%s: got %d down and %d over, want %d and %d", name, len(o.Down), len(o.Over), tt.down, tt.over)
 		}
 	}
 }
 
-// earlier makes of a case what earlier versions have stored.
+// earlier converts a case to the form that earlier versions stored.
 func earlier(fc *v1alpha1.FencingCase) {
 	fc.Status.Workloads = nil
 	fc.Status.Disruption = &v1alpha1.Disruption{Controllers: []v1alpha1.PodController{{Kind: "StatefulSet", Name: "shop/db", Pods: 1}}}
 }
 
-// TestOutageFilter: workloads are named as kubectl takes them.
+// TestOutageFilter checks the filters by workload, time and node. Workloads are named as in kubectl.
 func TestOutageFilter(t *testing.T) {
 	o := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(lost()))
 	for workload, want := range map[string]int{"": 3, "db": 1, "statefulset/db": 1, "StatefulSets/db": 1, "sts/db": 1, "deploy/web": 1, "deploy/db": 0, "sts/": 2, "ledger": 0} {
 		got := o.Only(inspect.OutageFilter{Workload: workload})
 		if n := len(got.Down) + len(got.Over); n != want {
-			t.Errorf("%q: %d, not %d", workload, n, want)
+			t.Errorf("%q: got %d outages, want %d", workload, n, want)
 		}
 	}
 	if got := o.Only(inspect.OutageFilter{Since: silent.Add(time.Minute)}); len(got.Over) != 1 || got.Over[0].Name != "db" || len(got.Down) != 1 {
-		t.Errorf("since a minute after: %+v", got)
+		t.Errorf("filtered by time: got %+v, want db over and one workload down", got)
 	}
 	if got := o.Only(inspect.OutageFilter{Node: "node-2"}); len(got.Down)+len(got.Over) != 0 {
-		t.Errorf("another node's: %+v", got)
+		t.Errorf("filtered by another node: got %+v, want no outages", got)
 	}
 }
 
-// A machine that its watchdog has reset may run again, and a person's word is no proof.
+// Neither a watchdog reset nor a manual confirmation may be shown as "proved off". A machine that was reset may be
+// running again.
 func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
 	for provider, want := range map[string]string{"bmc": "proved off", "dog": "stopped by its watchdog", "": "manually confirmed off"} {
 		fc := lost()
@@ -109,7 +111,7 @@ func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
 		fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}}}
 		got := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportPage().Text(inspect.Style{Width: 120})
 		if !strings.Contains(got, "node-1 was "+want) || provider != "bmc" && strings.Contains(got, "proved off") {
-			t.Errorf("by %q it was %s:\n%s", provider, want, got)
+			t.Errorf("provider %q: want the node described as %s, got:\n%s", provider, want, got)
 		}
 	}
 }
@@ -126,7 +128,7 @@ func TestOutageFollowsTheWorkload(t *testing.T) {
 		"deleted":                {func(w *v1alpha1.WorkloadOutage) { w.UnwantedAt = after(90) }, false, false, ""},
 		"not restarted":          {func(w *v1alpha1.WorkloadOutage) { w.StaysDown = "its run strategy is Manual" }, false, true, "Manual"},
 		"tolerating":             {func(w *v1alpha1.WorkloadOutage) { w.Stays = true }, false, true, "tolerates"},
-		"doubled":                {func(w *v1alpha1.WorkloadOutage) { w.TwiceSince = after(70) }, false, true, "twice"},
+		"running twice":          {func(w *v1alpha1.WorkloadOutage) { w.TwiceSince = after(70) }, false, true, "twice"},
 	} {
 		fc := lost()
 		fc.Status.Workloads = fc.Status.Workloads[3:]
@@ -135,7 +137,7 @@ func TestOutageFollowsTheWorkload(t *testing.T) {
 			fc.Status.State, fc.Status.ClosedAt = "Closed", after(300)
 		}
 		if o := inspect.OutagesOf(fc)[0]; o.Down != c.down || !strings.Contains(o.WaitsFor, c.waitsFor) || !c.down && o.WaitsFor != "" {
-			t.Errorf("%s: down %t, waits for %q", name, o.Down, o.WaitsFor)
+			t.Errorf("%s: got down %t, waiting for %q; want %t and %q", name, o.Down, o.WaitsFor, c.down, c.waitsFor)
 		}
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/journal"
 )
 
-// TestReplay: decisions are as they were, and under another policy some are not.
+// TestReplay checks that a replay reproduces the recorded decisions, and shows the differences under another policy.
 func TestReplay(t *testing.T) {
 	decisions, err := journal.Read(night.Play(t, "node-1", night.Stories["node-1"]).Status.ZippedJournal)
 	if err != nil {

@@ -22,7 +22,8 @@ func usualPod(name string) *corev1.Pod {
 	return p
 }
 
-// TestCachedPodIsJudgedAsTheWholeOne, in every combination of what matters (S10, S16).
+// TestCachedPodIsJudgedAsTheWholeOne checks that a cached pod is classified like the full pod, for every combination
+// of the relevant traits (S10, S16).
 func TestCachedPodIsJudgedAsTheWholeOne(t *testing.T) {
 	runBy := func(kind string) func(*corev1.Pod) {
 		return func(p *corev1.Pod) {

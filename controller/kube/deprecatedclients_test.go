@@ -28,13 +28,13 @@ func TestDeprecatedClientsStillRead(t *testing.T) {
 		t.Fatal(err)
 	}
 	if l, err := leases.Leases("kube-node-lease").Get(t.Context(), "node-1", metav1.GetOptions{}); err != nil || l.Name != "node-1" {
-		t.Errorf("Lease: %v, %v", l, err)
+		t.Errorf("got Lease %v and error %v, want node-1", l, err)
 	}
 	machines, err := NewLeanMachinesClient(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)
 	}
 	if m, err := machines.Resource(v1alpha1.FencingMachines).Get(t.Context(), "node-1", metav1.GetOptions{}); err != nil || m.GetName() != "node-1" {
-		t.Errorf("FencingMachine: %v, %v", m, err)
+		t.Errorf("got FencingMachine %v and error %v, want node-1", m, err)
 	}
 }

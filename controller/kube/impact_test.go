@@ -63,12 +63,12 @@ func TestReadSnapshotOfVirtualMachines(t *testing.T) {
 		s, err := ReadSnapshot(t.Context(), kubernetes.NewForConfigOrDie(&rest.Config{Host: server.URL, QPS: -1}))
 		if c.want == "" {
 			if err == nil || !strings.Contains(err.Error(), c.failing) {
-				t.Errorf("%+v: error %v", c, err)
+				t.Errorf("%+v: got error %v, want one that names the failing resource", c, err)
 			}
 			continue
 		}
 		if err != nil {
-			t.Fatalf("%+v: %v", c, err)
+			t.Fatalf("%+v: ReadSnapshot: %v", c, err)
 		}
 		loss, err := s.Lose("a")
 		var got []string
@@ -77,7 +77,7 @@ func TestReadSnapshotOfVirtualMachines(t *testing.T) {
 		}
 		slices.Sort(got)
 		if err != nil || strings.Join(got, " ") != c.want {
-			t.Errorf("%+v: %q, %v", c, got, err)
+			t.Errorf("%+v: got %q and error %v, want %q", c, got, err, c.want)
 		}
 	}
 }

@@ -7,8 +7,7 @@ import (
 	"time"
 )
 
-// TestUrgentCallsPass: those that matter do not wait behind a storm of others, which are
-// still limited.
+// TestUrgentCallsPass checks that urgent calls bypass the rate limit, which still applies to other calls.
 func TestUrgentCallsPass(t *testing.T) {
 	l := NewRateLimiter(0.001, 1)
 	if err := l.Wait(t.Context()); err != nil {
@@ -17,11 +16,11 @@ func TestUrgentCallsPass(t *testing.T) {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if err := l.Wait(AtLeisure(Urgently(ctx))); err == nil || errors.Is(err, context.Canceled) {
-		t.Errorf("a call beyond the limit: %v", err)
+		t.Errorf("a call beyond the limit: got %v, want a rate limit error", err)
 	}
 	for range 100 {
 		if err := l.Wait(Urgently(ctx)); err != nil {
-			t.Fatalf("an urgent call: %v", err)
+			t.Fatalf("an urgent call failed: %v", err)
 		}
 	}
 }

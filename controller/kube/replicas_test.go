@@ -12,7 +12,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestFamily: the next pod of a workload is found by its name, whoever runs it, and no other workload's is taken for it.
+// TestFamily checks that a replacement pod is recognised by its name for each kind of controller, and that another
+// workload's pod is not mistaken for it.
 func TestFamily(t *testing.T) {
 	long := "a-name-that-is-so-long-that-it-has-to-be-cut-by-the-api-se" // 58 characters
 	for _, c := range []struct {
@@ -37,10 +38,10 @@ func TestFamily(t *testing.T) {
 		f := familyOf(c.kind, "shop", c.lost)
 		next := familiesOf("shop", c.next)
 		if got := slices.Contains(next[:], f); got != c.same {
-			t.Errorf("%s: %s may follow %s: %t", c.kind, c.next, c.lost, got)
+			t.Errorf("%s: %s can replace %s: got %t, want %t", c.kind, c.next, c.lost, got, c.same)
 		}
 		if other := familiesOf("other", c.next); slices.Contains(other[:], f) {
-			t.Errorf("%s: that of another namespace follows %s", c.kind, c.lost)
+			t.Errorf("%s: a pod in another namespace counts as the replacement of %s", c.kind, c.lost)
 		}
 	}
 }

@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// slowSecrets answers after a while, with the count of its calls, or fails.
+// slowSecrets responds after a delay with the number of calls so far, and with the error in fail.
 type slowSecrets struct {
 	calls int
 	takes time.Duration
@@ -48,35 +48,35 @@ func TestSecretsAreShared(t *testing.T) {
 		}
 		all.Wait()
 		if from.calls != 1 {
-			t.Errorf("%d calls for 100 readings at the same moment", from.calls)
+			t.Errorf("got %d calls for 100 concurrent reads, want 1", from.calls)
 		}
 		time.Sleep(secretFresh)
 		if got := read(); got != 2 {
-			t.Errorf("a second later the Secret is still that of call %d", got)
+			t.Errorf("after secretFresh: got the Secret from call %d, want call 2", got)
 		}
 		time.Sleep(secretFresh)
 		from.fail = errors.New("the API server is away")
 		if got := read(); got != 2 || from.calls != 3 {
-			t.Errorf("while the API server is away the Secret is that of call %d, after %d calls", got, from.calls)
+			t.Errorf("API server down: got the Secret from call %d after %d calls, want call 2 after 3", got, from.calls)
 		}
 		time.Sleep(secretMaxAge)
 		if _, err := s.Secret(t.Context(), "nodefence", "bmc"); !errors.Is(err, from.fail) {
-			t.Errorf("error %v", err)
+			t.Errorf("after secretMaxAge: got error %v, want %v", err, from.fail)
 		}
 		from.fail = nil
 		if got := read(); got != 5 {
-			t.Errorf("after a failure the Secret is that of call %d", got)
+			t.Errorf("after recovery: got the Secret from call %d, want call 5", got)
 		}
 		time.Sleep(secretFresh)
 		from.fail = apierrors.NewNotFound(schema.GroupResource{Resource: "secrets"}, "bmc")
 		if _, err := s.Secret(t.Context(), "nodefence", "bmc"); !errors.Is(err, from.fail) {
-			t.Errorf("error %v of a Secret that was deleted", err)
+			t.Errorf("deleted Secret: got error %v, want NotFound", err)
 		}
 	})
 }
 
-// TestSlowSecrets: an API server that needs longer for a Secret than that is fresh is asked once for all, and who
-// has one from before does not wait.
+// TestSlowSecrets checks that callers share one request even if it takes longer than secretFresh, and that they wait
+// at most secretWait if there is a cached copy.
 func TestSlowSecrets(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := &slowSecrets{takes: 5 * time.Second}
@@ -94,18 +94,18 @@ func TestSlowSecrets(t *testing.T) {
 			all.Wait()
 			t.Log(time.Since(begin))
 			if took := time.Since(begin); took > from.takes || from.calls > 1 && took > secretWait {
-				t.Errorf("100 readings waited for %s", took)
+				t.Errorf("100 concurrent reads took %s, want at most %s, or %s with a cached copy", took, from.takes, secretWait)
 			}
 			time.Sleep(secretFresh)
 		}
 		if from.calls != 2 {
-			t.Errorf("%d calls", from.calls)
+			t.Errorf("got %d calls, want 2", from.calls)
 		}
 	})
 }
 
-// TestSecretsAreReadAnew: once a Secret is too old to be used, a reading waits for the API server as long as it
-// can, and does not fail.
+// TestSecretsAreReadAnew checks that a caller waits for a slow API server, instead of failing, once the cached copy is
+// too old to use.
 func TestSecretsAreReadAnew(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := &slowSecrets{takes: 2 * time.Second}
@@ -127,7 +127,7 @@ func TestWaitForASharedSecretHasADeadline(t *testing.T) {
 		ctx, cancel := context.WithTimeout(t.Context(), 10*time.Millisecond)
 		defer cancel()
 		if _, err := s.Secret(ctx, "nodefence", "bmc"); !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("error %v", err)
+			t.Errorf("got error %v, want the caller's deadline", err)
 		}
 	})
 }

@@ -7,8 +7,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// TestIdle: a pod that has finished gains nothing by leaving, unless it is being deleted and its controller
-// waits for its name.
+// TestIdle checks that a finished pod needs no failover, unless it is being deleted and its controller is waiting to
+// reuse its name.
 func TestIdle(t *testing.T) {
 	for _, k := range []struct {
 		owner    string
@@ -35,7 +35,7 @@ func TestIdle(t *testing.T) {
 		slim := newCachedPod(p).pod()
 		for what, pod := range map[string]*corev1.Pod{"live": p, "cached": slim} {
 			if got := idle(pod); got != k.want {
-				t.Errorf("%s pod of a %q, %s, being deleted %t: idle %t", what, k.owner, k.phase, k.deleting, got)
+				t.Errorf("%s pod of a %q, %s, being deleted %t: got idle %t, want %t", what, k.owner, k.phase, k.deleting, got, k.want)
 			}
 		}
 	}

@@ -33,6 +33,6 @@ func TestCachedNodeKeepsWhatOthersSayOfIt(t *testing.T) {
 		t.Errorf("conditions (-want +got):\n%s", diff)
 	}
 	if cached.Annotations["nodefence.io/any"] != "kept" {
-		t.Errorf("annotations: %v", cached.Annotations)
+		t.Errorf("got annotations %v, want nodefence.io/any kept", cached.Annotations)
 	}
 }

@@ -25,22 +25,22 @@ func TestServerSuffices(t *testing.T) {
 		info := &apiversion.Info{GitVersion: version}
 		for _, mode := range []fencing.Mode{fencing.Confirm, fencing.Fence} {
 			if err := ServerSuffices(info, mode, false); (err == nil) != want.suffices {
-				t.Errorf("%q, mode %s: %v", version, mode, err)
+				t.Errorf("%q, mode %s: got error %v, want accepted: %t", version, mode, err, want.suffices)
 			}
 			if err := ServerSuffices(info, mode, true); (err == nil) != want.withGate {
-				t.Errorf("%q, mode %s, with the gate: %v", version, mode, err)
+				t.Errorf("%q, mode %s, with the gate: got error %v, want accepted: %t", version, mode, err, want.withGate)
 			}
 		}
 		if err := ServerSuffices(info, fencing.Observe, false); err != nil {
-			t.Errorf("%q, mode Observe: %v", version, err)
+			t.Errorf("%q, mode Observe: got error %v, want none", version, err)
 		}
 		if got := GateMayBeOff(info); got != want.mayBeOff {
-			t.Errorf("%q: the gate may be off: %t", version, got)
+			t.Errorf("GateMayBeOff(%q) = %t, want %t", version, got, want.mayBeOff)
 		}
 	}
 }
 
-// The lines are those of Kubernetes 1.26 and later; 1.24 and 1.25 have none of them.
+// Kubernetes 1.26 and later export these metrics; 1.24 and 1.25 do not.
 func TestGateSaidOff(t *testing.T) {
 	const others = "# TYPE kubernetes_feature_enabled gauge\nkubernetes_feature_enabled{name=\"NodeSwap\",stage=\"ALPHA\"} 0\n"
 	for text, want := range map[string]bool{
@@ -49,15 +49,15 @@ func TestGateSaidOff(t *testing.T) {
 		others + "kubernetes_feature_enabled{name=\"NodeOutOfServiceVolumeDetach\",stage=\"BETA\"} 1\n": false,
 	} {
 		if off, err := GateSaidOff(strings.NewReader(text)); off != want || err != nil {
-			t.Errorf("off %t (%v) in\n%s", off, err, text)
+			t.Errorf("got off %t and error %v, want %t for:\n%s", off, err, want, text)
 		}
 	}
 	if _, err := GateSaidOff(strings.NewReader(strings.Repeat("x", 1<<20))); err == nil {
-		t.Error("a line without an end is no error")
+		t.Error("got no error for a line of 1 MiB")
 	}
 }
 
-// TestDefaultGrace: the default was raised once.
+// TestDefaultGrace checks the default node monitor grace period, which Kubernetes 1.32 raised.
 func TestDefaultGrace(t *testing.T) {
 	for server, want := range map[string]time.Duration{"v1.31.9": 40 * time.Second, "v1.32.0": 50 * time.Second, "v1.37.2+k3s1": 50 * time.Second, "": 50 * time.Second} {
 		if got := defaultGrace(server); got != want {

@@ -24,8 +24,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestWatch: nothing is read while nobody asks for it; then once in the time that the configuration has, whoever leads; and
-// what a leader has found goes with it.
+// TestWatch checks that the analysis runs only if it is enabled, and then once per interval even if the leader
+// changes. The result is stored, and a former leader stops exporting the metric.
 func TestWatch(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		every := time.Duration(0)
@@ -42,19 +42,19 @@ func TestWatch(t *testing.T) {
 		}
 		lead(24 * time.Hour)
 		if reads != 0 {
-			t.Errorf("read %d times, and nobody asked for it", reads)
+			t.Errorf("read %d times while disabled, want 0", reads)
 		}
 		every = time.Hour
 		lead(3*time.Hour + 10*time.Minute)
 		if reads != 4 {
-			t.Errorf("read %d times in three hours and a little, want 4", reads)
+			t.Errorf("read %d times in 3h10m, want 4", reads)
 		}
 		if testutil.CollectAndCount(metric) != 0 {
-			t.Error("who does not lead any more goes on to tell the number")
+			t.Error("a former leader still exports the metric")
 		}
-		lead(40 * time.Minute) // another leader, less than an hour after the last look
+		lead(40 * time.Minute) // another leader, less than an hour after the last analysis
 		if reads != 4 {
-			t.Errorf("a new leader did it again")
+			t.Errorf("the new leader repeated the analysis before it was due")
 		}
 		l, err := leases.Get(t.Context(), kube.StormLease, metav1.GetOptions{})
 		if err != nil {
@@ -62,12 +62,12 @@ func TestWatch(t *testing.T) {
 		}
 		found := Noted(l.Annotations)
 		if found.Total != 1 || found.First[0].Name != "Pod default/alone" || found.First[0].Node != "a" || found.First[0].Why == "" || found.First[0].Remedy == "" {
-			t.Errorf("written down is %+v", found)
+			t.Errorf("stored %+v, want only the bare pod on node a, with a cause and a remedy", found)
 		}
 	})
 }
 
-// TestNumber: the leader tells it, also what the last one has found.
+// TestNumber checks that the leader exports the number of fragile workloads, even if the previous leader computed it.
 func TestNumber(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := fake.NewClientset().CoordinationV1().Leases("nodefence")
@@ -81,7 +81,7 @@ func TestNumber(t *testing.T) {
 			time.Sleep(5 * time.Minute)
 			synctest.Wait()
 			if got := testutil.ToFloat64(metric); got != 1 {
-				t.Errorf("the metric says %v", got)
+				t.Errorf("the metric is %v, want 1", got)
 			}
 			cancel()
 			synctest.Wait()
@@ -89,14 +89,14 @@ func TestNumber(t *testing.T) {
 	})
 }
 
-// TestFailure: what keeps it from being known is said with its remedy, and tried again no sooner than it would be done.
+// TestFailure checks that a failed analysis is logged with its remedy, and is not retried before the next interval.
 func TestFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		err  error
 		want string
 	}{
 		"no permission": {apierrors.NewForbidden(schema.GroupResource{Resource: "persistentvolumes"}, "", errors.New("no")), "apply config/rbac/impact"},
-		"no answer":     {errors.New("connection refused"), "connection refused"},
+		"no response":   {errors.New("connection refused"), "connection refused"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -121,7 +121,7 @@ func TestFailure(t *testing.T) {
 	}
 }
 
-// twoNodes is a cluster with a pod that nothing runs anew, and a Deployment's that would move.
+// twoNodes returns a cluster with a bare pod, which nothing would recreate, and a Deployment's pod, which would move.
 func twoNodes() *impact.Snapshot {
 	s := impact.NewSnapshot()
 	for _, name := range []string{"a", "b"} {

@@ -9,8 +9,7 @@ import (
 	"time"
 )
 
-// asked begins a question to each address at the same moment, and gives when each began. Each
-// takes as long as took says.
+// asked queries all addresses concurrently, and returns when the gate admitted each query. Each query lasts for took.
 func asked(g *Gate, took time.Duration, addresses ...string) []time.Duration {
 	begin, begun := time.Now(), make([]time.Duration, len(addresses))
 	var all sync.WaitGroup
@@ -36,15 +35,15 @@ func TestGate(t *testing.T) {
 		most, perNetwork int
 		took             time.Duration
 		addresses        []string
-		// last is when the last question begins.
+		// last is when the last query starts.
 		last time.Duration
 	}{
-		"as many as may be":               {4, 9, time.Second / 10, rack("1", 4), 0},
-		"one more waits":                  {4, 9, time.Second / 10, rack("1", 5), time.Second / 10},
-		"two networks at once":            {9, 2, time.Second / 10, append(rack("1", 2), rack("2", 2)...), 0},
-		"one more of a network waits":     {9, 2, time.Second / 10, append(rack("1", 3), rack("2", 2)...), time.Second / 10},
-		"machines that hang lose a place": {2, 2, time.Minute, rack("1", 6), 2 * slowAfter},
-		"names have no network":           {9, 1, time.Second, []string{"bmc-1.example", "https://bmc-2.example", ""}, 0},
+		"at the limit":                  {4, 9, time.Second / 10, rack("1", 4), 0},
+		"over the limit":                {4, 9, time.Second / 10, rack("1", 5), time.Second / 10},
+		"two networks concurrently":     {9, 2, time.Second / 10, append(rack("1", 2), rack("2", 2)...), 0},
+		"over a network's limit":        {9, 2, time.Second / 10, append(rack("1", 3), rack("2", 2)...), time.Second / 10},
+		"slow queries free their slots": {2, 2, time.Minute, rack("1", 6), 2 * slowAfter},
+		"names have no network":         {9, 1, time.Second, []string{"bmc-1.example", "https://bmc-2.example", ""}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -54,29 +53,29 @@ func TestGate(t *testing.T) {
 					last = max(last, begun)
 				}
 				if last != c.last {
-					t.Errorf("the last question began after %s, want %s", last, c.last)
+					t.Errorf("the last query started after %s, want %s", last, c.last)
 				}
 				if len(g.all) != 0 || len(g.networks) != 0 {
-					t.Errorf("%d places are taken still, and %d networks remembered", len(g.all), len(g.networks))
+					t.Errorf("got %d slots in use and %d networks tracked, want none", len(g.all), len(g.networks))
 				}
 			})
 		})
 	}
 }
 
-// TestGateEnds: whoever waits when the term ends takes no place with them.
+// TestGateEnds checks that a caller whose context ends while it is waiting leaks no slot.
 func TestGateEnds(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGate(1, 1)
 		leave := g.Enter(t.Context(), "10.0.0.1")
-		for _, address := range []string{"10.0.0.2", "10.0.1.2"} { // for the network's place, and for the last of all
+		for _, address := range []string{"10.0.0.2", "10.0.1.2"} { // One waits for the network's slot, the other for the global slot.
 			ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 			g.Enter(ctx, address)()
 			cancel()
 		}
 		leave()
 		if len(g.all) != 0 || len(g.networks) != 0 {
-			t.Errorf("%d places are taken still, and %d networks remembered", len(g.all), len(g.networks))
+			t.Errorf("got %d slots in use and %d networks tracked, want none", len(g.all), len(g.networks))
 		}
 	})
 }

@@ -33,7 +33,7 @@ func nodeAt(addresses ...string) *corev1.Node {
 	return n
 }
 
-// dumpMessage is the published structure: a magic number and a version.
+// dumpMessage returns a fence_kdump message, which consists of a magic number and a version.
 func dumpMessage(order binary.AppendByteOrder, magic, version uint32) []byte {
 	return order.AppendUint32(order.AppendUint32(nil, magic), version)
 }
@@ -45,17 +45,17 @@ func TestParseDump(t *testing.T) {
 		packet []byte
 		ok     bool
 	}{
-		"of a machine with little end first": {good, true},
-		"of one with big end first":          {dumpMessage(big, 0x1B302A40, 1), true},
-		"another version":                    {dumpMessage(little, 0x1B302A40, 2), false},
-		"the version's bytes turned":         {append(dumpMessage(little, 0x1B302A40, 1)[:4], 0, 0, 0, 1), false},
-		"another number":                     {dumpMessage(little, 0x1B302A41, 1), false},
-		"nothing":                            {nil, false},
-		"too short":                          {good[:7], false},
-		"too long":                           {append(good[:8:8], 0), false},
+		"little-endian":      {good, true},
+		"big-endian":         {dumpMessage(big, 0x1B302A40, 1), true},
+		"another version":    {dumpMessage(little, 0x1B302A40, 2), false},
+		"mixed byte order":   {append(dumpMessage(little, 0x1B302A40, 1)[:4], 0, 0, 0, 1), false},
+		"wrong magic number": {dumpMessage(little, 0x1B302A41, 1), false},
+		"empty":              {nil, false},
+		"too short":          {good[:7], false},
+		"too long":           {append(good[:8:8], 0), false},
 	} {
 		if err := parseDump(v.packet); (err == nil) != v.ok {
-			t.Errorf("%s: %v", name, err)
+			t.Errorf("%s: got error %v, want accepted: %t", name, err, v.ok)
 		}
 	}
 }
@@ -67,18 +67,18 @@ func FuzzParseDump(f *testing.F) {
 	f.Fuzz(func(t *testing.T, packet []byte) {
 		little, big := string(dumpMessage(binary.LittleEndian, 0x1B302A40, 1)), string(dumpMessage(binary.BigEndian, 0x1B302A40, 1))
 		if ok := parseDump(packet) == nil; ok != (string(packet) == little || string(packet) == big) {
-			t.Errorf("%x is taken: %t", packet, ok)
+			t.Errorf("packet %x: got accepted %t, want %t", packet, ok, !ok)
 		}
 	})
 }
 
-// A message counts for the node that has its sender's address, and for no other; what
-// is remembered is bounded, whoever sends.
+// TestDumpsOfNodes checks that a message counts only for the node that has the sender's address, and that the number
+// of recorded senders is bounded.
 func TestDumpsOfNodes(t *testing.T) {
 	now := time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 	d := newDumps(t, func() time.Time { return now })
 	good := dumpMessage(binary.LittleEndian, 0x1B302A40, 1)
-	d.Receive(good, netip.MustParseAddr("::ffff:192.0.2.1")) // as a socket for both families gives it
+	d.Receive(good, netip.MustParseAddr("::ffff:192.0.2.1")) // as reported by a dual-stack socket
 	d.Receive(good[:7], netip.MustParseAddr("192.0.2.2"))
 	d.Receive(good, netip.MustParseAddr("fe80::7%eth0"))
 	for address, want := range map[string]time.Time{"192.0.2.1": now, "192.0.2.2": {}, "fe80::7": now, "node-1": {}, "": {}} {
@@ -87,16 +87,16 @@ func TestDumpsOfNodes(t *testing.T) {
 		}
 	}
 	if got := d.SeenFrom(nodeAt("2001:db8::1", "192.0.2.1")); !got.Equal(now) {
-		t.Errorf("a node with two addresses: %s", got)
+		t.Errorf("a node with two addresses: got %s, want %s", got, now)
 	}
 	outside := nodeAt("192.0.2.1")
 	outside.Status.Addresses[0].Type = corev1.NodeExternalIP
 	if got := d.SeenFrom(outside); !got.IsZero() {
-		t.Errorf("an address that is not internal: %s", got)
+		t.Errorf("an external address: got %s, want the zero time", got)
 	}
 	var nobody *Dumps
 	if got := nobody.SeenFrom(nodeAt("192.0.2.1")); !got.IsZero() {
-		t.Errorf("nobody listens: %s", got)
+		t.Errorf("without a listener: got %s, want the zero time", got)
 	}
 	flood := func(from byte) {
 		for i := range 2 * maxDumpSenders {
@@ -105,16 +105,16 @@ func TestDumpsOfNodes(t *testing.T) {
 	}
 	flood(1)
 	if len(d.seen) != maxDumpSenders {
-		t.Errorf("%d senders are remembered", len(d.seen))
+		t.Errorf("got %d recorded senders, want %d", len(d.seen), maxDumpSenders)
 	}
 	now = now.Add(2 * keepDumps)
 	flood(2)
 	if got := d.SeenFrom(nodeAt("10.2.0.0")); !got.Equal(now) || len(d.seen) != maxDumpSenders {
-		t.Errorf("after the flood: %s, %d senders", got, len(d.seen))
+		t.Errorf("after the second flood: got %s and %d senders, want %s and %d", got, len(d.seen), now, maxDumpSenders)
 	}
 }
 
-// The real sender, as kdump's initramfs runs it.
+// TestDumpsOfTheRealSender receives a message from fence_kdump_send, which kdump's initramfs runs.
 func TestDumpsOfTheRealSender(t *testing.T) {
 	sender := peers.Require(t, "fence_kdump_send")
 	conn, err := (&net.ListenConfig{}).ListenPacket(t.Context(), "udp", "127.0.0.1:0")
@@ -130,15 +130,15 @@ func TestDumpsOfTheRealSender(t *testing.T) {
 	done := make(chan error, 1)
 	go func() { done <- d.Listen(ctx, conn) }()
 	if out, err := exec.CommandContext(t.Context(), sender, "-p", port, "-f", "ipv4", "-c", "1", "127.0.0.1").CombinedOutput(); err != nil {
-		t.Fatalf("%v: %s", err, out)
+		t.Fatalf("fence_kdump_send: %v: %s", err, out)
 	}
 	for end := time.Now().Add(10 * time.Second); d.SeenFrom(nodeAt("127.0.0.1")).IsZero(); time.Sleep(5 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatal("the message was not taken in")
+			t.Fatal("the message was not received")
 		}
 	}
 	cancel()
 	if err := <-done; err != nil {
-		t.Errorf("the end: %v", err)
+		t.Errorf("Listen returned %v after cancellation, want nil", err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// bmc is a driver of which nothing is asked here, and cloud one that asks one server about all.
+// bmc and cloud are stub drivers that are never queried. cloud reaches all machines through one server.
 type (
 	bmc   struct{ providers.Driver }
 	cloud struct{ providers.Driver }
@@ -29,8 +29,8 @@ type (
 
 func (cloud) ManagedBy() string { return "the API" }
 
-// fleetOf is one who asks, and knows n nodes: "node-0" and so on, reached as address says, each in the
-// domain that domain says. The first down of them are silent and called off.
+// fleetOf returns a Prober with n nodes, named from "node-0", which have the given addresses and failure domains. The
+// first down nodes are unresponsive, and their machines are reported as off.
 func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) string) *Prober {
 	cluster := &kube.Cluster{Dynamic: dynamic.NewForConfigOrDie(&rest.Config{}), Nodes: cache.NewSharedIndexInformer(&cache.ListWatch{}, &corev1.Node{}, 0, cache.Indexers{})}
 	c := New(Prober{Clock: clock.New(time.Now), Kube: cluster, Memory: memory.New(cluster.UID)}, 4, 4)
@@ -53,7 +53,8 @@ func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) s
 	return c
 }
 
-// TestNeighbours: whose machines are reached the same way, and who of them can bear witness (S6).
+// TestNeighbours checks which machines share a management path, and which of them can serve as reference machines
+// (S6).
 func TestNeighbours(t *testing.T) {
 	none := func(int) string { return "" }
 	racks := func(of int) func(int) string { return func(i int) string { return fmt.Sprint("rack-", i/of) } }
@@ -66,26 +67,26 @@ func TestNeighbours(t *testing.T) {
 		address, domain func(int) string
 		want            fencing.Neighbours // of node-0
 	}{
-		"one network of BMCs, no domains":           {6, 2, bmc{}, network(6), none, fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 1, Living: 4}},
-		"the living of its own rack":                {6, 2, bmc{}, network(6), racks(3), fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 1, Living: 1}},
-		"none is left in its rack":                  {6, 3, bmc{}, network(6), racks(3), fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 2, Living: 3}},
-		"the others are in another network":         {6, 6, bmc{}, network(1), none, fencing.Neighbours{Way: "p 192.0.0.0/24"}},
-		"an enclosure speaks for its blades":        {6, 2, bmc{}, func(i int) string { return fmt.Sprintf("https://192.0.2.%d", i/3) }, none, fencing.Neighbours{Way: "p https://192.0.2.0", Server: true, Off: 1, Living: 1}},
-		"a cloud speaks for all":                    {6, 2, cloud{}, func(i int) string { return fmt.Sprint("i-", i) }, none, fencing.Neighbours{Way: "p, the API", Server: true, Off: 1, Living: 4}},
-		"where names lead to is not known":          {6, 2, bmc{}, func(i int) string { return fmt.Sprint("https://bmc-", i) }, none, fencing.Neighbours{Way: "p, by names", Off: 1, Living: 4}},
-		"a node that is well sees all that are off": {6, 0, bmc{}, network(6), none, fencing.Neighbours{}},
+		"one network of BMCs, no domains":   {6, 2, bmc{}, network(6), none, fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 1, Living: 4}},
+		"healthy nodes in the same rack":    {6, 2, bmc{}, network(6), racks(3), fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 1, Living: 1}},
+		"no healthy node in the same rack":  {6, 3, bmc{}, network(6), racks(3), fencing.Neighbours{Way: "p 192.0.0.0/24", Off: 2, Living: 3}},
+		"the others are in another network": {6, 6, bmc{}, network(1), none, fencing.Neighbours{Way: "p 192.0.0.0/24"}},
+		"blades share an enclosure":         {6, 2, bmc{}, func(i int) string { return fmt.Sprintf("https://192.0.2.%d", i/3) }, none, fencing.Neighbours{Way: "p https://192.0.2.0", Server: true, Off: 1, Living: 1}},
+		"instances share a cloud API":       {6, 2, cloud{}, func(i int) string { return fmt.Sprint("i-", i) }, none, fencing.Neighbours{Way: "p, the API", Server: true, Off: 1, Living: 4}},
+		"host names have no known network":  {6, 2, bmc{}, func(i int) string { return fmt.Sprint("https://bmc-", i) }, none, fencing.Neighbours{Way: "p, by names", Off: 1, Living: 4}},
+		"all nodes are healthy":             {6, 0, bmc{}, network(6), none, fencing.Neighbours{}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			ctl := fleetOf(c.n, c.down, c.driver, c.address, c.domain)
 			if got := ctl.Neighbours.of("node-0", c.domain(0), "p"); got != c.want {
-				t.Errorf("%+v\nwant %+v", got, c.want)
+				t.Errorf("got  %+v\nwant %+v", got, c.want)
 			}
 		})
 	}
 }
 
-// TestAnswersOfNeighbours: an On is a witness; an Off is a lie once the kubelet has renewed its Lease twice, and until
-// then may be the word about a machine that has just died.
+// TestAnswersOfNeighbours checks how the readings of reference machines are counted. On confirms the path. Off is a
+// false reading once the kubelet has renewed its Lease twice; until then, the machine may just have failed.
 func TestAnswersOfNeighbours(t *testing.T) {
 	c := fleetOf(6, 2, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
 	begun := time.Now()
@@ -94,7 +95,7 @@ func TestAnswersOfNeighbours(t *testing.T) {
 		"node-2": {Power: fencing.On, AskedAt: begun},
 		"node-3": {Power: fencing.Off, AskedAt: begun, OffSince: begun},
 		"node-4": {Power: fencing.Off, AskedAt: begun, OffSince: begun},
-		"node-5": {Power: fencing.On, AskedAt: begun.Add(-time.Second)}, // of an earlier question
+		"node-5": {Power: fencing.On, AskedAt: begun.Add(-time.Second)}, // from an earlier round
 	} {
 		c.Memory.Statements.Change(node, func(known map[string]memory.Statement) { known["p"] = memory.Statement{Heard: h} })
 	}
@@ -106,11 +107,11 @@ func TestAnswersOfNeighbours(t *testing.T) {
 	}
 	want := fencing.Neighbours{Way: "p https://192.0.2.1", Server: true, Off: 1, Living: 4, AskedAt: begun, On: 1, Lying: 1, Pending: 1}
 	if got := c.Neighbours.of("node-0", "", "p"); got != want {
-		t.Errorf("%+v\nwant %+v", got, want)
+		t.Errorf("got  %+v\nwant %+v", got, want)
 	}
 }
 
-// TestHeardIsKept: the next leader knows what providers said, of that very Node alone.
+// TestHeardIsKept checks that the next leader restores what providers reported, but only for a Node with the same UID.
 func TestHeardIsKept(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	before := memory.Statement{Heard: fencing.PathRecord{OffSince: at, Wrong: true}, Starts: fencing.Starts{BootID: "boot-1", Reset: at.Add(-time.Hour), Tells: true, Took: 4 * time.Minute}}
@@ -120,13 +121,13 @@ func TestHeardIsKept(t *testing.T) {
 		before.Store(&p)
 		c.Memory.Machines.Put("node-0", v1alpha1.FencingMachineStatus{NodeUID: uid, Providers: []v1alpha1.MachineProvider{p}}, nil)
 		if got := c.Memory.Statements.Get("node-0", "p"); got != want {
-			t.Errorf("of the Node %q it is known %+v\nwant %+v", uid, got, want)
+			t.Errorf("Node UID %q: got %+v\nwant %+v", uid, got, want)
 		}
 	}
 	unsteady := v1alpha1.MachineProvider{}
 	memory.Statement{Starts: fencing.Starts{BootID: "boot-1", Reset: at, Unsteady: true}}.Store(&unsteady)
 	if r := unsteady.Restarts; r == nil || *r != (v1alpha1.MachineRestarts{Unsteady: true}) {
-		t.Errorf("a time that changes all the time would be stored each time: %+v", r)
+		t.Errorf("stored %+v, want only Unsteady, because a changing reset time would cause constant writes", r)
 	}
 }
 
@@ -136,9 +137,9 @@ func TestSomeOf(t *testing.T) {
 		names[i] = fmt.Sprintf("node-%03d", i)
 	}
 	if got := sample(names, 4); fmt.Sprint(got) != "[node-000 node-250 node-500 node-750]" {
-		t.Error(got)
+		t.Errorf("got %v, want every 250th node", got)
 	}
 	if got := sample(names[:3], 4); len(got) != 3 {
-		t.Error(got)
+		t.Errorf("got %v, want all 3 nodes", got)
 	}
 }

@@ -19,8 +19,9 @@ import (
 	"github.com/nodefence/nodefence/controller/memory"
 )
 
-// TestDeletedBeforeTheAnswer: a person deletes a FencingMachine just after it was written, and the watch tells of that
-// before the write is answered. Were the answer kept, nothing would be left by which to have the machine forgotten.
+// TestDeletedBeforeTheAnswer covers a user who deletes a FencingMachine just after a write, so that the watch event
+// arrives before the write's response. If the response were cached, the user would have no object left to delete in
+// order to reset the machine's record.
 func TestDeletedBeforeTheAnswer(t *testing.T) {
 	for name, groups := range map[string][]string{"the first write": {"deleted"}, "a later write": {"kept", "deleted"}} {
 		t.Run(name, func(t *testing.T) {
@@ -52,7 +53,7 @@ func TestDeletedBeforeTheAnswer(t *testing.T) {
 					asker.Store.Note(ctx, node, v1alpha1.FencingMachineStatus{NodeUID: "node", Group: group})
 					synctest.Wait()
 					if known := asker.Memory.Machines.Knows("a"); known == deletes {
-						t.Errorf("the object was %s, and its machine is known: %t", group, known)
+						t.Errorf("the object was %s: got known %t, want %t", group, known, !deletes)
 					}
 				}
 			})

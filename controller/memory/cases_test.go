@@ -9,10 +9,10 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestDoubtKeepsThePlace: from the decision to act until it is known whether it was stored,
-// no other case sees the place free, at whatever moment it looks (S6).
+// TestDoubtKeepsThePlace checks that a case keeps its budget slot from the decision to act until the outcome of the
+// write is known. No other case may see the slot free at any moment in between (S6).
 func TestDoubtKeepsThePlace(t *testing.T) {
-	for name, known := range map[string]bool{"a case that is stored": true, "a case that is not": false} {
+	for name, known := range map[string]bool{"stored case": true, "new case": false} {
 		t.Run(name, func(t *testing.T) {
 			for range 15000 {
 				b := newCases()
@@ -39,7 +39,7 @@ func TestDoubtKeepsThePlace(t *testing.T) {
 					default:
 					}
 					if others := b.InAction("another", time.Unix(1, 0)); len(others) != 1 {
-						t.Fatalf("in action: %v", others)
+						t.Fatalf("got %v in action, want one node", others)
 					}
 					runtime.Gosched()
 				}
@@ -48,7 +48,7 @@ func TestDoubtKeepsThePlace(t *testing.T) {
 	}
 }
 
-// TestPlaceOfAnUnknownCase: a case may be in action of which not even the object is known.
+// TestPlaceOfAnUnknownCase checks that a case can occupy a budget slot before its object is known to exist.
 func TestPlaceOfAnUnknownCase(t *testing.T) {
 	b := newCases()
 	decide := func() fencing.Decision {
@@ -58,30 +58,30 @@ func TestPlaceOfAnUnknownCase(t *testing.T) {
 	}
 	b.NotStored("n", decide(), true, time.Unix(1, 0))
 	if others := b.InAction("another", time.Unix(1, 0)); len(others) != 1 {
-		t.Errorf("after a lost answer: in action %v", others)
+		t.Errorf("after a lost response: got %v in action, want one node", others)
 	}
 	b = newCases()
 	b.NotStored("n", decide(), false, time.Unix(1, 0))
 	if others := b.InAction("another", time.Unix(1, 0)); len(others) != 0 {
-		t.Errorf("certainly not stored: in action %v", others)
+		t.Errorf("after a rejected write: got %v in action, want none", others)
 	}
 }
 
-// TestOldDoubtsTakeNoPlace: what failed before the intent does not shorten the time for which that
-// may have been stored; what is never stored ends it.
+// TestOldDoubtsTakeNoPlace checks that earlier failed writes do not shorten the time for which an unconfirmed intent
+// occupies a budget slot, and that an intent that is never stored eventually frees it.
 func TestOldDoubtsTakeNoPlace(t *testing.T) {
 	quiet, intent := fencing.Case{Node: "n", State: fencing.Suspected}, fencing.Case{Node: "n", State: fencing.PoweringOffMachine}
 	for name, c := range map[string]struct {
-		failed []fencing.Case // one after the other, half a minute apart
-		since  int            // seconds since the last
+		failed []fencing.Case // failed writes, 30 seconds apart
+		since  int            // seconds since the last write
 		held   bool
 	}{
-		"nothing is intended":                {[]fencing.Case{quiet}, 0, false},
-		"the intent":                         {[]fencing.Case{intent}, 0, true},
-		"the intent, and nothing for long":   {[]fencing.Case{intent}, 61, false},
-		"the intent after long other doubts": {[]fencing.Case{quiet, quiet, quiet, quiet, intent}, 0, true},
-		"the intent, and more after it":      {[]fencing.Case{intent, quiet, quiet}, 0, true},
-		"the intent again and again":         {[]fencing.Case{intent, intent, intent, intent}, 0, false},
+		"no intent":                         {[]fencing.Case{quiet}, 0, false},
+		"recent intent":                     {[]fencing.Case{intent}, 0, true},
+		"expired intent":                    {[]fencing.Case{intent}, 61, false},
+		"intent after other failed writes":  {[]fencing.Case{quiet, quiet, quiet, quiet, intent}, 0, true},
+		"intent before other failed writes": {[]fencing.Case{intent, quiet, quiet}, 0, true},
+		"intent that keeps failing":         {[]fencing.Case{intent, intent, intent, intent}, 0, false},
 	} {
 		b := newCases()
 		for i, kase := range c.failed {
@@ -89,7 +89,7 @@ func TestOldDoubtsTakeNoPlace(t *testing.T) {
 		}
 		now := time.Unix(int64(30*(len(c.failed)-1)+c.since), 0)
 		if held := len(b.InAction("other", now)) == 1; held != c.held {
-			t.Errorf("%s: the place is held %t, want %t", name, held, c.held)
+			t.Errorf("%s: slot occupied: got %t, want %t", name, held, c.held)
 		}
 	}
 }

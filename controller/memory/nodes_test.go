@@ -7,7 +7,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestClaimedMachine: a machine that two nodes name is nobody's until one of them is gone.
+// TestClaimedMachine checks that a provider ID is reported as contested for as long as two nodes have it.
 func TestClaimedMachine(t *testing.T) {
 	h := newNodeHealth()
 	set := func(name, providerID string) {
@@ -30,6 +30,6 @@ func TestClaimedMachine(t *testing.T) {
 	want(false)
 	h.Remove("b")
 	if len(h.byProvider) != 0 {
-		t.Errorf("left over: %v", h.byProvider)
+		t.Errorf("got the index %v, want it empty", h.byProvider)
 	}
 }

@@ -8,7 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// While all is well nobody is looked at. Whatever happens, what is said of all is what is said of each.
+// TestAllAgreeWithEach checks that the results for all nodes equal the results for each node after random events. The
+// former use a shortcut while all nodes are healthy.
 func TestAllAgreeWithEach(t *testing.T) {
 	nodes := []string{"a", "b", "c"}
 	for seed := range uint64(200) {
@@ -21,10 +22,10 @@ func TestAllAgreeWithEach(t *testing.T) {
 			health.Listen(now, renewals)
 			for _, node := range nodes {
 				if all, one := health.late[node], renewals.Late(node, now); all != one {
-					t.Fatalf("seed %d: %s is late among all: %t, and by itself: %t", seed, node, all, one)
+					t.Fatalf("seed %d: %s: late is %t in the bulk lookup, but %t in the single lookup", seed, node, all, one)
 				}
 				if all, one := health.Standings()[node], health.Standing(node); all != one {
-					t.Fatalf("seed %d: %s stands among all: %+v, and by itself: %+v", seed, node, all, one)
+					t.Fatalf("seed %d: %s: Standings returned %+v, but Standing returned %+v", seed, node, all, one)
 				}
 			}
 		}

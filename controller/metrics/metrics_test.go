@@ -12,8 +12,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestCaseMetrics: what is counted, with the age of the oldest, and the next detaching that
-// nothing proves to be safe.
+// TestCaseMetrics checks the counts of cases and holds, the time of the oldest of each, and the time of the next
+// volume detach from a machine that is not proved off.
 func TestCaseMetrics(t *testing.T) {
 	at := func(s int64) time.Time { return time.Unix(s, 0) }
 	cases := []fencing.Case{
@@ -24,7 +24,7 @@ func TestCaseMetrics(t *testing.T) {
 	}
 	m := newCaseMetrics()
 	if n := testutil.CollectAndCount(m, "nodefence_cases", "nodefence_unusable_cases"); n != int(fencing.Closed) {
-		t.Errorf("%d series before there is a controller", n)
+		t.Errorf("got %d series before the controller started, want %d", n, int(fencing.Closed))
 	}
 	read := func() ([]fencing.Case, int) { return cases, 1 }
 	m.read.Store(&read)
@@ -48,8 +48,8 @@ nodefence_unusable_cases 1
 	wantSeries(t, m, want)
 }
 
-// TestSurveyMetrics: machines are counted by group and domain, and a label that each node has
-// another value of does not make a series for each.
+// TestSurveyMetrics checks that machines are counted by group and failure domain, and that the number of series stays
+// bounded if every node is in its own domain.
 func TestSurveyMetrics(t *testing.T) {
 	m := newSurveyMetrics()
 	bad := fencing.Readiness{Reason: fencing.ReasonUnreachable}
@@ -70,11 +70,11 @@ nodefence_unfenceable_machines{domain="b",group="workers",reason="Unreachable"} 
 		m.Set(fmt.Sprint("node-", i), "workers", fmt.Sprintf("host-%04d", i), fencing.Readiness{})
 	}
 	if n := testutil.CollectAndCount(m); n != maxDomains+1 {
-		t.Errorf("%d series of 5,000 domains", n)
+		t.Errorf("got %d series for 5,000 domains, want %d", n, maxDomains+1)
 	}
 	m.Reset()
 	if n := testutil.CollectAndCount(m); n != 0 {
-		t.Errorf("%d series after the term", n)
+		t.Errorf("got %d series after Reset, want 0", n)
 	}
 }
 

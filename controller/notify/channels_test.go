@@ -20,7 +20,8 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// receive reads an event as the documentation tells a receiver to, and says what is wrong.
+// receive verifies and decodes an event as the documentation instructs receivers to. problem is empty if the event is
+// valid.
 func receive(r *http.Request, key string) (e event.Event, problem string) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
@@ -46,7 +47,7 @@ func receive(r *http.Request, key string) (e event.Event, problem string) {
 	return e, ""
 }
 
-// alertmanager is Debian's.
+// alertmanager is a real Alertmanager process, from Debian's package.
 type alertmanager struct{ url string }
 
 func startAlertmanager(t *testing.T) alertmanager {
@@ -69,7 +70,7 @@ func startAlertmanager(t *testing.T) alertmanager {
 		http.DefaultClient.CloseIdleConnections()
 	})
 	a := alertmanager{"http://" + address}
-	await(t, "Alertmanager runs", func() bool { _, err := a.get("/api/v2/status"); return err == nil })
+	await(t, "Alertmanager is running", func() bool { _, err := a.get("/api/v2/status"); return err == nil })
 	return a
 }
 
@@ -90,7 +91,7 @@ type gotAlert struct {
 	EndsAt              time.Time
 }
 
-// active gives the active alerts by name, as people see them.
+// active returns the active alerts, grouped by name.
 func (a alertmanager) active(t *testing.T) map[string][]gotAlert {
 	t.Helper()
 	body, err := a.get("/api/v2/alerts/groups?active=true")
@@ -115,8 +116,8 @@ func (a alertmanager) active(t *testing.T) map[string][]gotAlert {
 	return all
 }
 
-// TestAlertmanager: it receives, groups and resolves; and the next leader ends what the last
-// one has begun, knowing only the case.
+// TestAlertmanager checks that a real Alertmanager receives, groups and resolves the alerts, and that the next leader
+// needs only the case to resolve its predecessor's alert.
 func TestAlertmanager(t *testing.T) {
 	a := startAlertmanager(t)
 	channel := fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s', cluster: prod}\n", a.url)
@@ -125,7 +126,7 @@ func TestAlertmanager(t *testing.T) {
 	first.Tell(message.OfDecision(one)...)
 	first.Tell(message.OfDecision(two)...)
 	first.Tell(message.OfStorm(fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonStorm, Message: "7 of 9 nodes are silent"}))
-	await(t, "three alerts in two groups", func() bool { all := a.active(t); return len(all["FencingHeld"]) == 2 && len(all["FencingStorm"]) == 1 })
+	await(t, "three alerts are active in two groups", func() bool { all := a.active(t); return len(all["FencingHeld"]) == 2 && len(all["FencingStorm"]) == 1 })
 	got := a.active(t)["FencingHeld"][0]
 	for label, want := range map[string]string{"severity": "warning", "reason": "PoweredOn", "group": "workers", "cluster": "prod", "case": got.Labels["node"] + "-1"} {
 		if got.Labels[label] != want {
@@ -133,17 +134,17 @@ func TestAlertmanager(t *testing.T) {
 		}
 	}
 	if !strings.Contains(got.Annotations["description"], "nodefence explain") || !strings.HasSuffix(got.Annotations["runbook_url"], "/runbook.md#nodefencecaseheld") {
-		t.Errorf("annotations %v", got.Annotations)
+		t.Errorf("got annotations %v, want the explain command and the runbook link", got.Annotations)
 	}
 	first.Tell(message.OfDecision(over(one, time.Now()))...)
-	await(t, "one is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
+	await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
 	first.end()
-	// The second case ends while nobody is told.
+	// The second case closes while there is no leader.
 	second := start(t, channel)
 	second.Tell(message.OfResumed(over(two, time.Now()).Case, time.Now())...)
-	await(t, "the other one is resolved by the next leader", func() bool { return len(a.active(t)["FencingHeld"]) == 0 })
+	await(t, "the next leader resolves the other alert", func() bool { return len(a.active(t)["FencingHeld"]) == 0 })
 	if len(a.active(t)["FencingStorm"]) != 1 {
-		t.Error("the storm is not active any more")
+		t.Error("the storm alert is no longer active")
 	}
 }
 
@@ -153,13 +154,14 @@ func TestTestMessages(t *testing.T) {
 	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]); err != nil {
 		t.Error(err)
 	}
-	await(t, "the test's alert is there", func() bool { return len(a.active(t)["NodefenceTest"]) == 1 })
+	await(t, "the test alert is active", func() bool { return len(a.active(t)["NodefenceTest"]) == 1 })
 	if err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[1]); err == nil || !strings.Contains(err.Error(), "cannot connect") {
-		t.Error(err)
+		t.Errorf("got error %v, want a connection failure", err)
 	}
 }
 
-// Whatever a service does with the token in its URL, what is said of it has no part of it.
+// TestNoTokenInFailures checks that errors never contain the token from a channel's URL, even if the service echoes
+// it.
 func TestNoTokenInFailures(t *testing.T) {
 	const token = "CANARY0000CANARY1111CANARY"
 	echoes := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -182,10 +184,10 @@ func TestNoTokenInFailures(t *testing.T) {
 		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
 		err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0])
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ToUpper(err.Error()), "CANARY") {
-			t.Errorf("%s: %v, want %q", url, err, want)
+			t.Errorf("%s: got error %v, want %q without the token", url, err, want)
 		}
 		if err := notify.Check(t.Context(), &c.Notifications[0], nil); err != nil && strings.Contains(strings.ToUpper(err.Error()), "CANARY") {
-			t.Errorf("%s: checked: %v", url, err)
+			t.Errorf("%s: the error from Check contains the token: %v", url, err)
 		}
 	}
 	http.DefaultClient.CloseIdleConnections()

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// channelTo gives a configuration with one channel, which is called it.
+// channelTo returns the configuration of one channel to the service. The channel is named "it".
 func channelTo(t *testing.T, x *world, s *station, id string) string {
 	t.Helper()
 	settings, secret := s.channel(x, id)
@@ -21,7 +21,7 @@ func channelTo(t *testing.T, x *world, s *station, id string) string {
 	return "- {name: it, cluster: prod, " + settings + "}\n"
 }
 
-// about counts the messages that begin something about a node.
+// about counts the messages that report a problem with a node. Updates of one alert count once.
 func (p *player) about(node string) int {
 	seen, n := map[string]bool{}, 0
 	for _, g := range p.all() {
@@ -33,8 +33,8 @@ func (p *player) about(node string) int {
 	return n
 }
 
-// TestConformance: whatever a service answers, in the end people have each message, once, and no
-// alert stays open.
+// TestConformance checks that each message arrives exactly once and no alert stays open, however the service fails at
+// first. Only a message that is rejected permanently is dropped.
 func TestConformance(t *testing.T) {
 	x := newWorld(t)
 	number := 0
@@ -70,17 +70,17 @@ func conform(t *testing.T, x *world, s *station, id, how string) {
 	now := time.Now()
 	dec := held("node-1", now)
 	b.Tell(message.OfDecision(dec)...)
-	await(t, "it is asked", func() bool { return len(p.times()) > 0 })
+	await(t, "the service receives a request", func() bool { return len(p.times()) > 0 })
 	switch how {
 	case refuses:
-		await(t, "people learn that a message was refused", func() bool {
+		await(t, "the rejection is reported", func() bool {
 			return strings.Contains(b.said(), "rejected a message") && b.count(t, "it", "dropped") == 1
 		})
 		p.behave(takes)
 		b.Tell(message.OfDecision(held("node-2", now))...)
-		await(t, "the next one arrives", func() bool { return p.about("node-2") == 1 })
+		await(t, "the next message arrives", func() bool { return p.about("node-2") == 1 })
 		if n := p.about("node-1"); n != 0 || len(p.times()) != 2 {
-			t.Errorf("what was refused has come %d times, after %d calls", n, len(p.times()))
+			t.Errorf("the rejected message arrived %d times in %d requests, want 0 in 2", n, len(p.times()))
 		}
 		return
 	case takes:
@@ -90,21 +90,21 @@ func conform(t *testing.T, x *world, s *station, id, how string) {
 	}
 	await(t, "the message arrives", func() bool { return p.about("node-1") == 1 })
 	if at := p.times(); how == limits && at[1].Sub(at[0]) < pause-100*time.Millisecond {
-		t.Errorf("asked to come back after %s, it came after %s", pause, at[1].Sub(at[0]))
+		t.Errorf("the service requested a delay of %s, but the retry came after %s", pause, at[1].Sub(at[0]))
 	}
 	b.Tell(message.OfDecision(over(dec, time.Now()))...)
-	await(t, "the end arrives", func() bool {
+	await(t, "the resolution arrives", func() bool {
 		open, _ := p.open()
 		all := p.all()
 		return s.alerts && len(open) == 0 || !s.alerts && strings.Contains(all[len(all)-1].text, "is back")
 	})
 	if n := p.about("node-1"); n != 1 {
-		t.Errorf("people were told %d times: %v", n, p.all())
+		t.Errorf("got %d notifications, want 1: %v", n, p.all())
 	}
 	if p.written > 16<<20 {
-		t.Errorf("%d bytes of an answer without an end were taken", p.written)
+		t.Errorf("read %d bytes of an endless response, want at most 16 MiB", p.written)
 	}
 	if b.count(t, "it", "dropped") != 0 {
-		t.Errorf("something was given up:\n%s", b.said())
+		t.Errorf("a message was dropped:\n%s", b.said())
 	}
 }

@@ -16,7 +16,7 @@ func TestNextLeaderResolvesControllerAlerts(t *testing.T) {
 		for _, r := range reasons {
 			first.Tell(message.OfController(r, "the cause", time.Now()))
 		}
-		await(t, "both are open", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		first.end()
 		second := start(t, channel)
 		for i, r := range reasons {

@@ -12,15 +12,15 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// TestCounted: a service answers in every way, again and again, and the leader changes in the middle. In the end each case
-// was told once, and its end was, and no alert is open.
+// TestCounted checks that each case and its resolution are notified once, and that no alert stays open, although the
+// service fails at random and the leader changes.
 func TestCounted(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
 		p := v.player
 		const cases = 20
 		seed := rand.Uint64()
 		chance := rand.New(rand.NewPCG(seed, 0))
-		// moody lets the service change its ways while something is said.
+		// moody calls its argument for each case, and changes the service's behaviour at random before each call.
 		moody := func(say func(i int)) {
 			ways := []string{takes, takes, breaks, hangs}
 			for i := range cases {
@@ -38,16 +38,16 @@ func TestCounted(t *testing.T) {
 		})
 		told := func(node string) bool { return p.about(node) > 0 }
 		for i := range cases {
-			await(t, fmt.Sprintf("node-%d is told (seed %d)", i, seed), func() bool { return told(fmt.Sprint("node-", i)) })
+			await(t, fmt.Sprintf("node-%d is reported (seed %d)", i, seed), func() bool { return told(fmt.Sprint("node-", i)) })
 		}
-		await(t, "nothing is sent any more", func() bool { return len(notify.Outages(first.Record())) == 0 })
+		await(t, "the channel has recovered", func() bool { return len(notify.Outages(first.Record())) == 0 })
 		pass(time.Minute)
 		record := first.Record()
 		first.end()
 
 		second := v.lead(t, "")
 		second.Resume(record)
-		for _, dec := range all[1:] { // somebody has deleted the first one
+		for _, dec := range all[1:] { // The first case was deleted.
 			second.Tell(message.OfResumed(dec.Case, time.Now())...)
 		}
 		second.Settle(func(kase string) bool { return kase != all[0].Case.Name }, func(string) bool { return true })
@@ -65,28 +65,29 @@ func TestCounted(t *testing.T) {
 			return n
 		}
 		for i := 1; i < cases && !p.station.alerts; i++ {
-			await(t, fmt.Sprintf("the end of node-%d is told (seed %d)", i, seed), func() bool { return ended(fmt.Sprint("node-", i)) > 0 })
+			await(t, fmt.Sprintf("the recovery of node-%d is reported (seed %d)", i, seed), func() bool { return ended(fmt.Sprint("node-", i)) > 0 })
 		}
-		if p.station.alerts && p.station.name != "Alertmanager" { // of a case that is deleted it hears nothing more, and forgets
+		if p.station.alerts && p.station.name != "Alertmanager" { // Alertmanager lets a deleted case's alert expire.
 			p.ended(t, cases)
 		}
 		pass(time.Minute)
 		for i := range cases {
 			if node := fmt.Sprint("node-", i); p.about(node) != 1 || ended(node) > 1 {
-				t.Errorf("seed %d: %s was told %d times, and its end %d times", seed, node, p.about(node), ended(node))
+				t.Errorf("seed %d: %s was reported %d times and its recovery %d times, want 1 and at most 1", seed, node, p.about(node), ended(node))
 			}
 		}
 	})
 }
 
-// TestMailAndTheNextLeader: nobody gets a mail twice because the leader changes, or one about a case that is deleted.
+// TestMailAndTheNextLeader checks that a change of leader causes neither a duplicate email nor an email about a
+// deleted case.
 func TestMailAndTheNextLeader(t *testing.T) {
 	m := &mailbox{}
 	channel := serveMail(t, m, "oncall@example.com")
 	first := start(t, channel)
 	stays, goes := held("node-1", time.Now()), held("node-2", time.Now())
 	first.Tell(append(message.OfDecision(stays), message.OfDecision(goes)...)...)
-	await(t, "both are told", func() bool { return first.count(t, "mail", "sent") == 2 })
+	await(t, "both emails are sent", func() bool { return first.count(t, "mail", "sent") == 2 })
 	record := first.Record()
 	first.end()
 	second := start(t, channel)
@@ -94,8 +95,8 @@ func TestMailAndTheNextLeader(t *testing.T) {
 	second.Tell(message.OfResumed(stays.Case, time.Now())...)
 	second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
 	second.Tell(message.OfDecision(over(stays, time.Now()))...)
-	await(t, "the end is told", func() bool { return len(m.all()) > 2 })
+	await(t, "the resolution arrives", func() bool { return len(m.all()) > 2 })
 	if all := m.all(); len(all) != 3 || !strings.Contains(all[2].text, "node-1: The node is back") {
-		t.Errorf("%d mails: %v", len(all), all)
+		t.Errorf("got %d emails, want 3, ending with the recovery of node-1: %v", len(all), all)
 	}
 }

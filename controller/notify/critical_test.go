@@ -104,7 +104,7 @@ func TestRemindersOpenNoAlert(t *testing.T) {
 		b.decided(remind(dec))
 		pass(time.Minute)
 		if _, opened := v.open(); opened != 1 || len(v.all()) != 2 {
-			t.Errorf("%d alerts for %d events", opened, len(v.all()))
+			t.Errorf("got %d alerts for %d events, want 1 for 2", opened, len(v.all()))
 		}
 	})
 }

@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// behindProxy is an Alertmanager behind a proxy that takes a megabyte, as many do unless told otherwise.
+// behindProxy is a fake Alertmanager behind a proxy that limits requests to 1 MiB, which is a common default.
 type behindProxy struct {
 	mu      sync.Mutex
 	active  map[string]bool
@@ -54,8 +54,8 @@ func (a *behindProxy) count() int {
 	return n
 }
 
-// However many alerts there are, no request is too large for a proxy; and a machine that fails, heals
-// and fails again is one alert, which an old end does not end.
+// TestManyAlerts checks that no request exceeds a proxy's size limit, however many alerts there are. A machine that
+// fails, recovers and fails again has one alert, which the earlier recovery must not resolve.
 func TestManyAlerts(t *testing.T) {
 	a := &behindProxy{active: map[string]bool{}}
 	server := httptest.NewServer(a)
@@ -75,7 +75,8 @@ func TestManyAlerts(t *testing.T) {
 	}
 }
 
-// Services that the library speaks to have an end to their answers, too.
+// TestEndlessAnswerToTheLibrary checks that the response size is also limited for the services that use Shoutrrr's
+// clients.
 func TestEndlessAnswerToTheLibrary(t *testing.T) {
 	x := newWorld(t)
 	host := strings.TrimPrefix(x.plain.URL, "http://")
@@ -89,16 +90,16 @@ func TestEndlessAnswerToTheLibrary(t *testing.T) {
 			p := x.play("ENDLESS"+name, &station{})
 			p.behave(endless)
 			c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
-			_ = notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]) // some need no more than the status
-			await(t, "the answer is cut", func() bool { p.mu.Lock(); defer p.mu.Unlock(); return p.written > 0 })
+			_ = notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]) // Some clients succeed on the status alone.
+			await(t, "the client stops reading", func() bool { p.mu.Lock(); defer p.mu.Unlock(); return p.written > 0 })
 			if p.written > 16<<20 {
-				t.Errorf("%d bytes were taken", p.written)
+				t.Errorf("read %d bytes, want at most 16 MiB", p.written)
 			}
 		})
 	}
 }
 
-// When a channel reaches nobody, people learn it by the others, and that it works again.
+// TestOthersTellOfAFailure checks that the other channels report when a channel fails and when it recovers.
 func TestOthersTellOfAFailure(t *testing.T) {
 	x := newWorld(t)
 	bad, good := x.play("BADCHANNEL", cloudEvents()), x.play("GOODCHANNEL", cloudEvents())
@@ -111,22 +112,23 @@ func TestOthersTellOfAFailure(t *testing.T) {
 			s.Now = func() time.Time { mu.Lock(); defer mu.Unlock(); return time.Now().Add(ahead) }
 		})
 	b.Tell(message.OfDecision(held("node-1", begin))...)
-	await(t, "it fails", func() bool { return b.count(t, "bad", "failed") > 0 })
+	await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
 	mu.Lock()
 	ahead = time.Minute
 	mu.Unlock()
 	says := func(p *player, text string) func() bool {
 		return func() bool { return strings.Contains(fmt.Sprint(p.all()), text) }
 	}
-	await(t, "the other one tells of it", says(good, `Notifications to channel "bad" are failing.`))
+	await(t, "the other channel reports the failure", says(good, `Notifications to channel "bad" are failing.`))
 	bad.behave(takes)
-	await(t, "and that it is over", says(good, `Notifications to channel "bad" are working again.`))
+	await(t, "the other channel reports the recovery", says(good, `Notifications to channel "bad" are working again.`))
 	if says(bad, "channel bad")() {
-		t.Error("the channel tells of itself")
+		t.Error("the failing channel was notified about itself")
 	}
 }
 
-// Check finds a URL that its maker serves no more, and takes those that makers show.
+// TestCheck checks that Check accepts the URL forms that vendors document, and rejects retired, incomplete and
+// placeholder URLs.
 func TestCheck(t *testing.T) {
 	for url, want := range map[string]string{
 		"teams://11111111-4444-4444-8444-cccccccccccc@22222222-4444-4444-8444-cccccccccccc/33333333012222222222333333333344/44444444-4444-4444-8444-cccccccccccc/V2ESyij_gAljSoUQHvZoZYzlpAoAXExyOl26dlf1xHEx05?host=example.webhook.office.com": "retired",
@@ -156,18 +158,19 @@ func TestCheck(t *testing.T) {
 		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
 		err := notify.Check(t.Context(), &c.Notifications[0], nil)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%.40s: %v, want %q", url, err, want)
+			t.Errorf("%.40s: got error %v, want %q", url, err, want)
 		}
 	}
 	for url, want := range map[string]string{"http://am:9093": "", "http://am:0": "port 0", "http://am:99999": "port 99999", "http://:80/x": "no host"} {
 		c := parse(t, "- {name: am, kind: Alertmanager, url: '"+url+"'}\n")
 		if err := notify.Check(t.Context(), &c.Notifications[0], nil); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v, want %q", url, err, want)
+			t.Errorf("%s: got error %v, want %q", url, err, want)
 		}
 	}
 }
 
-// A refusal for a key or a setting keeps the message until somebody has mended that: nothing is lost.
+// TestMendableRefusal checks that a message that is rejected because of a wrong key or setting is kept until the cause
+// is fixed.
 func TestMendableRefusal(t *testing.T) {
 	x := newWorld(t)
 	for i, tt := range []struct {
@@ -186,14 +189,14 @@ func TestMendableRefusal(t *testing.T) {
 			p.behave(refuses)
 			b := start(t, channelTo(t, x, tt.s, id))
 			b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-			await(t, "it is refused", func() bool { return b.count(t, "it", "failed") > 0 })
+			await(t, "the message is rejected", func() bool { return b.count(t, "it", "failed") > 0 })
 			p.behave(takes)
-			await(t, "it arrives", func() bool { return p.about("node-1") == 1 })
+			await(t, "the message arrives", func() bool { return p.about("node-1") == 1 })
 		})
 	}
 }
 
-// The many ends that a new leader finds take the place of no warning.
+// TestManyEnds checks that a new leader's many resolutions do not displace a warning from the queue.
 func TestManyEnds(t *testing.T) {
 	x := newWorld(t)
 	s := pagerDuty()
@@ -208,6 +211,6 @@ func TestManyEnds(t *testing.T) {
 	p.behave(takes)
 	await(t, "the warning arrives first", func() bool { return len(p.all()) > 0 })
 	if first := p.all()[0]; !strings.Contains(first.text, "node-0") || b.count(t, "it", "dropped") != 0 {
-		t.Errorf("the first is %v, and %v were given up", first, b.count(t, "it", "dropped"))
+		t.Errorf("got %v first and %v dropped, want the warning about node-0 and none dropped", first, b.count(t, "it", "dropped"))
 	}
 }

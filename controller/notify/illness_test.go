@@ -20,14 +20,14 @@ func ill(node string, r fencing.Reason) message.Notice {
 	return message.OfIllness(node, "workers", fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: r})
 }
 
-// An illness has one alert, beside that of the node's machine.
+// TestIllnessHasItsOwnAlert checks that a degraded node's alert is separate from the alert about its machine.
 func TestIllnessHasItsOwnAlert(t *testing.T) {
 	with(t, func(s *station) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *player, channel string) {
 		b := start(t, channel)
 		b.Tell(ill("node-1", fencing.ReasonIll), message.OfMachine("node-1", "workers", unreachable, time.Now()))
-		await(t, "both are open", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		b.Tell(ill("node-1", fencing.ReasonWell))
-		await(t, "one is left", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "one alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 	})
 }
 
@@ -43,7 +43,8 @@ func (in inbox) Do(_ context.Context, q providers.Request) (providers.Answer, er
 	return providers.Answer{Status: http.StatusOK}, err
 }
 
-// The next leader does not tell again of a node that is still ill, and ends what was said of one that is not.
+// TestNextLeaderAndIllness checks that the next leader does not report a degraded node again, and resolves the alert
+// of a node that has recovered.
 func TestNextLeaderAndIllness(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := make(inbox, 100)
@@ -66,7 +67,7 @@ func TestNextLeaderAndIllness(t *testing.T) {
 			got = append(got, <-in)
 		}
 		if !slices.Equal(got, []string{"node-1 NodeIll", "node-2 NodeIll", "node-2 IllnessOver"}) {
-			t.Errorf("told: %q", got)
+			t.Errorf("got %q, want each node reported once, then the recovery of node-2", got)
 		}
 	})
 }

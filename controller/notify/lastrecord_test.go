@@ -10,6 +10,6 @@ func TestRecordIsPackedWhenItChanges(t *testing.T) {
 	}
 	changed := n.record.of(map[string]channelRecord{"pager": {Open: map[string]string{"case": "node-1"}}})
 	if got := unpack(changed); got["pager"].Open["case"] != "node-1" {
-		t.Errorf("what is new is not in the record: %v", got)
+		t.Errorf("got the record %v, want it to contain the new open case", got)
 	}
 }

@@ -23,13 +23,13 @@ func storm(reason fencing.Reason) fencing.Entry {
 	return e
 }
 
-// eachPager runs a test with each service that keeps alerts and pages people.
+// eachPager runs a test against each paging service.
 func eachPager(t *testing.T, test func(t *testing.T, p *player, channel string)) {
 	t.Helper()
 	with(t, func(s *station) bool { return s.alerts && s.name != "Alertmanager" }, test)
 }
 
-// with runs a test with some services.
+// with runs a test in real time against each service that wanted selects.
 func with(t *testing.T, wanted func(*station) bool, test func(t *testing.T, p *player, channel string)) {
 	t.Helper()
 	x := newWorld(t)
@@ -42,17 +42,17 @@ func with(t *testing.T, wanted func(*station) bool, test func(t *testing.T, p *p
 	}
 }
 
-// ended waits until a number of alerts were opened and none is open.
+// ended waits until no alert is open, and checks that exactly want alerts were opened.
 func (p *player) ended(t *testing.T, want int) {
 	t.Helper()
-	await(t, "every alert has ended", func() bool { open, opened := p.open(); return len(open) == 0 && opened >= want })
+	await(t, "every alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened >= want })
 	if _, opened := p.open(); opened != want {
 		t.Errorf("%d alerts were opened, want %d: %v", opened, want, p.all())
 	}
 }
 
-// An alert ends on every way out: a good end, a deleted case or Node, a machine that is looked at
-// no more, a channel that is removed.
+// TestEveryAlertEnds checks that an alert is resolved when the problem ends, when its case or Node is deleted, when
+// its machine is no longer checked, and when its channel is removed.
 func TestEveryAlertEnds(t *testing.T) {
 	with(t, func(s *station) bool { return s.alerts }, func(t *testing.T, p *player, channel string) {
 		b := start(t, channel)
@@ -62,13 +62,13 @@ func TestEveryAlertEnds(t *testing.T) {
 			b.Tell(message.OfDecision(dec)...)
 		}
 		b.Tell(message.OfMachine("node-5", "workers", unreachable, now), message.OfMachine("node-6", "workers", unreachable, now), message.OfStorm(storm(fencing.ReasonStorm)))
-		await(t, "all are open", func() bool { open, _ := p.open(); return len(open) == 7 })
+		await(t, "all alerts are open", func() bool { open, _ := p.open(); return len(open) == 7 })
 
 		b.Tell(message.OfDecision(over(good, now))...)
 		b.Tell(message.OfDeleted(deleted.Case, now))
 		b.Tell(message.OfDecision(nodeDeleted(gone, now))...)
 		b.Tell(message.OfForgotten("node-5", now), message.OfMachine("node-6", "workers", fencing.Readiness{}, now), message.OfStorm(storm(fencing.ReasonStormOver)))
-		await(t, "one is open", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "one alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
 		b.Reload()
@@ -76,19 +76,20 @@ func TestEveryAlertEnds(t *testing.T) {
 	})
 }
 
-// A cluster that gets another name leaves no alert under the former one.
+// TestRenamedCluster checks that renaming the cluster resolves the alerts that have the former name.
 func TestRenamedCluster(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		b := start(t, channel)
 		b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
-		await(t, "it is open", func() bool { return b.count(t, "it", "sent") == 1 })
+		await(t, "the alert is sent", func() bool { return b.count(t, "it", "sent") == 1 })
 		b.store.Set(parse(t, strings.Replace(channel, "prod", "west", 1)))
 		b.Reload()
 		p.ended(t, 1)
 	})
 }
 
-// The alert of a test is open for as long as a phone needs, and ends also when the test is stopped.
+// TestRing checks that a test alert stays open so that a phone can ring, and is resolved even if the test is
+// cancelled.
 func TestRing(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		ctx, stop := context.WithCancel(t.Context())
@@ -96,7 +97,7 @@ func TestRing(t *testing.T) {
 		go func() {
 			result <- notify.Test(ctx, notify.Settings{Ring: patience}, &parse(t, channel).Notifications[0])
 		}()
-		await(t, "it rings", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "the test alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		stop()
 		if err := <-result; err != nil {
 			t.Error(err)
@@ -105,13 +106,14 @@ func TestRing(t *testing.T) {
 	})
 }
 
-// An alert ends also when its channel is removed before the service has said that it has it.
+// TestRemovedWhileItIsSent checks that an alert is resolved if its channel is removed before the service has
+// acknowledged the alert.
 func TestRemovedWhileItIsSent(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		p.behave(silently)
 		b := start(t, channel)
 		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-		await(t, "it is open", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "the alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		p.behave(takes)
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
 		b.Reload()
@@ -119,7 +121,8 @@ func TestRemovedWhileItIsSent(t *testing.T) {
 	})
 }
 
-// nodeDeleted closes a case whose Node was deleted while its machine ran: the last word is a warning.
+// nodeDeleted returns a decision that closes the case with a warning, because the Node was deleted while its machine
+// was running.
 func nodeDeleted(dec fencing.Decision, at time.Time) fencing.Decision {
 	next := over(dec, at)
 	alert := fencing.Entry{At: at, Severity: fencing.Warning, Reason: fencing.ReasonClosedNodeDeleted, Message: "the Node object was deleted while its machine was not off"}
@@ -129,7 +132,8 @@ func nodeDeleted(dec fencing.Decision, at time.Time) fencing.Decision {
 	return next
 }
 
-// The next leader pages nobody for what is over, and ends what the last one could not.
+// TestNextLeader checks that the next leader does not page for closed cases, and resolves the alerts that its
+// predecessor left open.
 func TestNextLeader(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		first := start(t, channel)
@@ -137,9 +141,9 @@ func TestNextLeader(t *testing.T) {
 		told, untold := held("node-1", now.Add(-20*time.Second)), held("node-2", now.Add(-20*time.Second))
 		first.Tell(message.OfDecision(told)...)
 		first.Tell(message.OfDecision(untold)...)
-		await(t, "both are open", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		first.Tell(message.OfDecision(over(told, now))...)
-		await(t, "one has ended", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
 		first.end()
 		second := start(t, channel)
 		refused := fencing.Entry{At: now, Severity: fencing.Warning, Reason: fencing.ReasonPowerOffRefused, Message: "attempt 1"}
@@ -152,7 +156,7 @@ func TestNextLeader(t *testing.T) {
 	})
 }
 
-// Good news opens no alert: neither of a machine, nor of a storm, nor that a node is fenced.
+// TestGoodNewsPagesNobody checks that a successful fence, a machine's recovery and the end of a storm open no alert.
 func TestGoodNewsPagesNobody(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		b := start(t, channel)
@@ -162,13 +166,13 @@ func TestGoodNewsPagesNobody(t *testing.T) {
 		b.Tell(message.OfDecision(dec)...)
 		b.Tell(message.OfDecision(over(dec, time.Now()))...)
 		b.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{}, time.Now()), message.OfStorm(storm(fencing.ReasonStormOver)))
-		await(t, "the ends are told", func() bool { return len(p.all()) == 3 })
+		await(t, "the resolutions arrive", func() bool { return len(p.all()) == 3 })
 		p.ended(t, 0)
 	})
 }
 
-// Who was away is not paged for what began and ended meanwhile, unless it was critical, and hears
-// of the gravest first.
+// TestAfterAnOutageOfThePager checks that a pager that recovers gets the most severe notice first. A problem that
+// began and ended during the outage pages only if it was critical.
 func TestAfterAnOutageOfThePager(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		p.behave(breaks)
@@ -182,44 +186,44 @@ func TestAfterAnOutageOfThePager(t *testing.T) {
 		grave.Actions[0].Alert.Severity = fencing.Critical
 		b.Tell(message.OfDecision(grave)...)
 		b.Tell(message.OfDecision(over(grave, now))...)
-		await(t, "it fails", func() bool { return b.count(t, "it", "failed") > 0 })
+		await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
 		p.behave(takes)
-		await(t, "all is told", func() bool { return len(p.all()) == 4 })
+		await(t, "all messages arrive", func() bool { return len(p.all()) == 4 })
 		if open, opened := p.open(); opened != 2 || len(open) != 1 || !strings.Contains(p.all()[0].text, "node-3") {
-			t.Errorf("%d alerts were opened, and %v are open: %v", opened, open, p.all())
+			t.Errorf("got %d alerts opened and %v still open, want 2 and one, with node-3 first: %v", opened, open, p.all())
 		}
 	})
 }
 
-// Two clusters that share a key do not end each other's alerts, and names as long as Kubernetes
-// allows make no key that is too long.
+// TestKeys checks that two clusters that share a pager do not resolve each other's alerts, and that a very long node
+// name does not make the alert key too long.
 func TestKeys(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		east, west := start(t, strings.Replace(channel, "prod", "east", 1)), start(t, strings.Replace(channel, "prod", "west", 1))
 		for _, b := range []*bench{east, west} {
 			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
 		}
-		await(t, "both storms are told", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "both storm alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		east.Tell(message.OfStorm(storm(fencing.ReasonStormOver)))
-		await(t, "one has ended", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
 		long := held(strings.Repeat("n23456789.", 25), time.Now())
 		west.Tell(message.OfDecision(long)...)
-		await(t, "the long name is told", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "the alert with the long name is open", func() bool { open, _ := p.open(); return len(open) == 2 })
 	})
 }
 
-// TestNamelessClusters: where nobody has named the clusters, their installations keep them apart.
+// TestNamelessClusters checks that the installation ID distinguishes the alerts of clusters that have no name.
 func TestNamelessClusters(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		for _, installation := range []string{"5f1e", "ee70"} {
 			b := start(t, strings.Replace(channel, "cluster: prod, ", "", 1), func(s *notify.Settings) { s.Installation = installation })
 			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
 		}
-		await(t, "both storms are told", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "both storm alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 	})
 }
 
-// A chat that was away is not warned of what is over by then.
+// TestAfterAnOutageOfTheChat checks that a chat that recovers gets no warning about a case that has since closed.
 func TestAfterAnOutageOfTheChat(t *testing.T) {
 	x := newWorld(t)
 	s := slackWebhook()
@@ -228,17 +232,17 @@ func TestAfterAnOutageOfTheChat(t *testing.T) {
 	b := start(t, channelTo(t, x, s, "CHATAWAY1"))
 	dec := held("node-1", time.Now())
 	b.Tell(message.OfDecision(dec)...)
-	await(t, "it fails", func() bool { return b.count(t, "it", "failed") > 0 })
+	await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
 	b.Tell(message.OfDecision(over(dec, time.Now()))...)
 	p.behave(takes)
-	await(t, "the end is told", func() bool { return len(p.all()) > 0 })
+	await(t, "the resolution arrives", func() bool { return len(p.all()) > 0 })
 	if all := p.all(); len(all) != 1 || !strings.Contains(all[0].text, "is back") {
-		t.Errorf("people were told %v", all)
+		t.Errorf("got %v, want only the resolution", all)
 	}
 }
 
-// Chats, too, are told nothing of a case that is over but its end, whoever leads, and nothing of one
-// that somebody has deleted.
+// TestChatsAndTheNextLeader checks that a new leader sends chats only the resolution of a closed case, and nothing
+// about a deleted case.
 func TestChatsAndTheNextLeader(t *testing.T) {
 	x := newWorld(t)
 	for i, s := range stations() {
@@ -255,16 +259,16 @@ func TestChatsAndTheNextLeader(t *testing.T) {
 			b.Tell(message.OfResumed(over(dec, time.Now()).Case, time.Now())...)
 			b.Tell(message.OfDeleted(held("node-2", time.Now()).Case, time.Now()))
 			b.Tell(message.OfDecision(held("node-3", time.Now()))...)
-			await(t, "what is so is told", func() bool { return p.about("node-3") == 1 })
+			await(t, "the open case is reported", func() bool { return p.about("node-3") == 1 })
 			if all := p.all(); len(all) != 2 || !strings.Contains(all[0].text, "node-1: The node is back.") {
-				t.Errorf("people were told %v", all)
+				t.Errorf("got %v, want the resolution of node-1 and the warning about node-3", all)
 			}
 		})
 	}
 }
 
-// TestLeaderChanges: what one leader has told, the next one does not tell again; and what was deleted while nobody
-// led has no open alert for long.
+// TestLeaderChanges checks that the next leader repeats no notification, and resolves the alert of a case that was
+// deleted while there was no leader.
 func TestLeaderChanges(t *testing.T) {
 	eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
 		p, first := v.player, v.lead(t, "")
@@ -273,7 +277,7 @@ func TestLeaderChanges(t *testing.T) {
 		for _, dec := range []fencing.Decision{stays, goes} {
 			first.Tell(message.OfDecision(dec)...)
 		}
-		await(t, "two are told", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
+		await(t, "two cases are reported", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
 		pass(time.Second)
 		record := first.Record()
 		first.end()
@@ -284,9 +288,9 @@ func TestLeaderChanges(t *testing.T) {
 			second.Tell(message.OfResumed(kase, time.Now())...)
 		}
 		second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
-		await(t, "the third is told", func() bool { return p.about("node-3") == 1 })
+		await(t, "the third case is reported", func() bool { return p.about("node-3") == 1 })
 		if p.station.alerts {
-			await(t, "the alert of the one that is gone has ended", func() bool { open, _ := p.open(); return len(open) == 2 })
+			await(t, "the deleted case's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
 		}
 		pass(time.Minute)
 		messages := 0
@@ -296,7 +300,7 @@ func TestLeaderChanges(t *testing.T) {
 			}
 		}
 		if messages != 3 {
-			t.Errorf("%d messages of three cases: %v", messages, p.all())
+			t.Errorf("got %d messages for 3 cases, want 3: %v", messages, p.all())
 		}
 	})
 }

@@ -84,7 +84,7 @@ func TestFiftyNodesFail(t *testing.T) {
 					}
 				}
 				if b.count(t, "it", "dropped") > 0 {
-					t.Error(b.said())
+					t.Errorf("messages were dropped:\n%s", b.said())
 				}
 			})
 		})
@@ -100,7 +100,7 @@ func TestDigestOfWarningsArrivesWhole(t *testing.T) {
 		}
 		pass(time.Minute)
 		if got := v.requests(); len(v.all()) != 1 || !strings.Contains(got, "50 notifications about 50 nodes") || !strings.Contains(got, "and 40 more") {
-			t.Errorf("%d messages: %s", len(v.all()), got)
+			t.Errorf("got %d messages, want one complete digest: %s", len(v.all()), got)
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestRateLimitIsReported(t *testing.T) {
 		b.decided(held("node-1", time.Now()))
 		pass(time.Minute)
 		if !strings.Contains(b.said(), "status 429") {
-			t.Error(b.said())
+			t.Errorf("want status 429 reported, got:\n%s", b.said())
 		}
 	})
 }

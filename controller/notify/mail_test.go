@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// letter is a mail that a server has taken.
+// letter is a message that the mail server has accepted.
 type letter struct{ to, text, helo string }
 
 // mailbox is a mail server that follows RFC 5321: a second MAIL within a transaction is 503, and a line has at most
@@ -28,14 +28,14 @@ type letter struct{ to, text, helo string }
 type mailbox struct {
 	mu      sync.Mutex
 	letters []letter
-	// codes are the answers to some recipients, or to the text of any mail under "".
+	// codes maps recipients to SMTP replies. The key "" sets the reply to the text of every email.
 	codes map[string]string
-	// scan is how long it looks through the next mail before it says that it has it.
+	// scan delays the reply to the text of the next email.
 	scan time.Duration
-	// silent is how many of the next connections get no greeting, chatty how many one without an end.
+	// silent is the number of upcoming connections that get no greeting, and chatty the number that get an endless one.
 	silent, chatty int
 	asked          int
-	// login is the only AUTH command that is taken; empty where nobody has to log in.
+	// login is the only AUTH command that is accepted. If it is empty, no login is required.
 	login string
 	// submit, if set, returns the reply to the text of each email. It may block.
 	submit func() string
@@ -56,7 +56,7 @@ func (m *mailbox) code(of string) string {
 	return "250 yes"
 }
 
-// greet opens a connection, and tells whether there is more to say.
+// greet applies a pending greeting fault to a new connection, and reports whether the session can continue.
 func (m *mailbox) greet(c net.Conn) bool {
 	m.mu.Lock()
 	m.asked++
@@ -166,7 +166,7 @@ func (m *mailbox) take(in *bufio.Reader, to, helo string, say func(string)) bool
 	return true
 }
 
-// serveMail runs a mailbox, and gives the settings of a channel to it.
+// serveMail serves a mailbox without TLS, and returns the configuration of a channel to it.
 func serveMail(t *testing.T, m *mailbox, to string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -176,7 +176,7 @@ func serveMail(t *testing.T, m *mailbox, to string) string {
 	return mailTo(t, m, l, "", to+"&starttls=no&auth=none")
 }
 
-// mailTo serves a mailbox on a listener, and gives the settings of a channel to it.
+// mailTo serves a mailbox on a listener, and returns the configuration of a channel to it.
 func mailTo(t *testing.T, m *mailbox, l net.Listener, user, to string) string {
 	t.Helper()
 	var serving sync.WaitGroup
@@ -194,25 +194,26 @@ func mailTo(t *testing.T, m *mailbox, l net.Listener, user, to string) string {
 	return fmt.Sprintf("- {name: mail, kind: Shoutrrr, groupWait: 1s, credentials: {file: %s}}\n", file(t, url+"\n"))
 }
 
-// Many notices at once are one mail; a few are one each, with what matters as the subject.
+// TestMail checks that a single notice is an email with the headline as its subject, and that a burst becomes one
+// digest.
 func TestMail(t *testing.T) {
 	m := &mailbox{}
 	b := start(t, serveMail(t, m, "oncall@example.com"))
 	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-	await(t, "a mail has come", func() bool { return len(m.all()) == 1 })
+	await(t, "an email arrives", func() bool { return len(m.all()) == 1 })
 	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The node is unresponsive, but its machine is powered on. Repair the machine") || !strings.Contains(mail, "nodefence fence node-1") {
-		t.Errorf("the mail is\n%s", mail)
+		t.Errorf("want the headline as the subject, and the fence command; got:\n%s", mail)
 	}
 	for i := range 20 {
 		b.Tell(message.OfDecision(held(fmt.Sprintf("node-%d", i+2), time.Now()))...)
 	}
-	await(t, "all are told", func() bool { return len(m.all()) == 2 })
+	await(t, "the digest arrives", func() bool { return len(m.all()) == 2 })
 	if mail := m.all()[1].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
-		t.Errorf("the mail is\n%s", mail)
+		t.Errorf("want a digest of 20 notifications, got:\n%s", mail)
 	}
 }
 
-// The password goes by TLS, and is in nothing that is said when the server does not take it.
+// TestMailLogin checks the login over TLS, and that the error does not contain a rejected password.
 func TestMailLogin(t *testing.T) {
 	certified := httptest.NewTLSServer(nil)
 	defer certified.Close()
@@ -225,30 +226,30 @@ func TestMailLogin(t *testing.T) {
 		c := parse(t, mailTo(t, m, l, "me:"+password+"@", "oncall@example.com&encryption=ImplicitTLS&skiptlsverify=yes"))
 		err = notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0])
 		if (err == nil) != (want == "") || err != nil && (!strings.Contains(err.Error(), want) || strings.Contains(err.Error(), "CANARY")) || (len(m.all()) == 1) != (want == "") {
-			t.Errorf("%v, want %q; %d mails", err, want, len(m.all()))
+			t.Errorf("got error %v, want %q without the password; %d emails arrived", err, want, len(m.all()))
 		}
 	}
 }
 
-// TestMailServers: however a server behaves, each recipient that it knows has the mail in the end, once.
+// TestMailServers checks that each valid recipient eventually gets the email exactly once, however the server fails.
 func TestMailServers(t *testing.T) {
 	const a, gone, b = "a@example.com", "gone@example.com", "b@example.com"
 	timeout := providertest.Patient(time.Second).Round(time.Second)
 	for name, tt := range map[string]struct {
 		server *mailbox
-		// heals is set when the server takes all from its first refusal on.
+		// heals makes the server accept everything after the first failed delivery.
 		heals bool
 		want  string
 		said  string
 	}{
-		"takes it":                       {server: &mailbox{}, want: a + " " + gone + " " + b},
-		"does not know one address":      {server: &mailbox{codes: map[string]string{gone: "550 5.1.1 user unknown"}}, want: a + " " + b, said: "notifications to channel \"mail\" are not reaching every recipient: the mail server rejected the message with code 550"},
-		"puts one address off":           {server: &mailbox{codes: map[string]string{gone: "450 4.2.1 try again later"}}, heals: true, want: a + " " + b + " " + gone, said: "rejected the message with code 450"},
-		"does not take the text yet":     {server: &mailbox{codes: map[string]string{"": "451 4.3.0 local error"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 451"},
-		"looks through it for long":      {server: &mailbox{scan: 4 * timeout}, want: a + " " + gone + " " + b},
-		"hangs":                          {server: &mailbox{silent: 1}, want: a + " " + gone + " " + b, said: "timed out waiting"},
-		"never ends what it says":        {server: &mailbox{chatty: 1}, want: a + " " + gone + " " + b, said: `notifications to channel "mail" are failing`},
-		"knows none of them for a while": {server: &mailbox{codes: map[string]string{a: "550 no", gone: "550 no", b: "550 no"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 550"},
+		"accepts":                         {server: &mailbox{}, want: a + " " + gone + " " + b},
+		"rejects one recipient":           {server: &mailbox{codes: map[string]string{gone: "550 5.1.1 user unknown"}}, want: a + " " + b, said: "notifications to channel \"mail\" are not reaching every recipient: the mail server rejected the message with code 550"},
+		"defers one recipient":            {server: &mailbox{codes: map[string]string{gone: "450 4.2.1 try again later"}}, heals: true, want: a + " " + b + " " + gone, said: "rejected the message with code 450"},
+		"defers the text":                 {server: &mailbox{codes: map[string]string{"": "451 4.3.0 local error"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 451"},
+		"scans slowly":                    {server: &mailbox{scan: 4 * timeout}, want: a + " " + gone + " " + b},
+		"hangs":                           {server: &mailbox{silent: 1}, want: a + " " + gone + " " + b, said: "timed out waiting"},
+		"sends an endless greeting":       {server: &mailbox{chatty: 1}, want: a + " " + gone + " " + b, said: `notifications to channel "mail" are failing`},
+		"rejects all recipients at first": {server: &mailbox{codes: map[string]string{a: "550 no", gone: "550 no", b: "550 no"}}, heals: true, want: a + " " + gone + " " + b, said: "rejected the message with code 550"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -256,7 +257,7 @@ func TestMailServers(t *testing.T) {
 			bench := start(t, serveMail(t, m, a+","+gone+","+b+"&timeout="+timeout.String()), func(s *notify.Settings) { s.Patience = timeout })
 			bench.Tell(message.OfDecision(held("node-1", time.Now()))...)
 			if tt.heals {
-				await(t, "it is refused", func() bool { return bench.count(t, "mail", "failed") > 0 })
+				await(t, "a delivery fails", func() bool { return bench.count(t, "mail", "failed") > 0 })
 				m.mu.Lock()
 				m.codes = nil
 				m.mu.Unlock()
@@ -267,11 +268,11 @@ func TestMailServers(t *testing.T) {
 				to = append(to, l.to)
 			}
 			if got := strings.Join(slices.Sorted(slices.Values(to)), " "); got != strings.Join(slices.Sorted(slices.Values(strings.Fields(tt.want))), " ") {
-				t.Errorf("the mail has come to %s, want %s", got, tt.want)
+				t.Errorf("the email reached %s, want %s", got, tt.want)
 			}
-			await(t, "it is said: "+tt.said, func() bool { return strings.Contains(bench.said(), tt.said) })
+			await(t, "the notifier reports: "+tt.said, func() bool { return strings.Contains(bench.said(), tt.said) })
 			if said := bench.said(); strings.Contains(said, "example.com") {
-				t.Errorf("an address is in what is said:\n%s", said)
+				t.Errorf("the diagnostics contain an address:\n%s", said)
 			}
 		})
 	}

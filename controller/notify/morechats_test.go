@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// bot is a chat that takes a JSON message, and says in the body of a 200 whether it took it.
+// bot returns a chat service that accepts JSON messages, and reports success or failure in the body of a 200 response.
 func bot(name, url, taken, dressed string, text func(body []byte) string) *station {
 	return &station{
 		name: name, channel: shoutrrrURL(url),

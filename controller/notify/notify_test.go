@@ -27,7 +27,7 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for what must come.
+// patience is how long a test waits for an expected event.
 const patience = 2 * time.Minute
 
 const head = `apiVersion: nodefence.io/v1alpha1
@@ -56,7 +56,7 @@ func parse(t *testing.T, notifications string) *config.Configuration {
 	return c
 }
 
-// file writes a secret and gives its path.
+// file writes a secret to a temporary file and returns its path.
 func file(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "secret")
@@ -66,7 +66,7 @@ func file(t *testing.T, text string) string {
 	return path
 }
 
-// bench is a notifier that leads, and what it says of itself.
+// bench is a leader's running Notifier, with its metrics, logs and reports of channel failures.
 type bench struct {
 	*notify.Notifier
 	store   *config.Store
@@ -114,7 +114,7 @@ func (b *bench) said() string {
 	return text
 }
 
-// count gives a counter of a channel; the result is empty for the counter of failures.
+// count returns a channel's counter for a result. An empty result selects nodefence_notifications_failed_total.
 func (b *bench) count(t *testing.T, channel, result string) float64 {
 	t.Helper()
 	all, err := b.reg.Gather()
@@ -144,12 +144,12 @@ func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
 	for end := time.Now().Add(patience); !done(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
-			t.Fatalf("not so in time: %s", what)
+			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// held gives a case of a node that is held since a while, and people are told of it now.
+// held returns a decision that raises the alert for a node's held case.
 func held(node string, now time.Time) fencing.Decision {
 	kase := message.SampleCase(now)
 	kase.Name, kase.Node = node+"-1", node
@@ -160,7 +160,7 @@ func held(node string, now time.Time) fencing.Decision {
 	return fencing.Decision{Case: kase, Entries: []fencing.Entry{entry}, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: e}}}
 }
 
-// over gives the end of that case.
+// over returns the decision that closes the case because the node has recovered.
 func over(dec fencing.Decision, now time.Time) fencing.Decision {
 	e := fencing.Entry{At: now, Reason: fencing.ReasonClosedRecovered, Message: "the node is back"}
 	dec.Case = dec.Case.Clone()
@@ -169,8 +169,8 @@ func over(dec fencing.Decision, now time.Time) fencing.Decision {
 	return fencing.Decision{Case: dec.Case, Entries: []fencing.Entry{e}}
 }
 
-// A channel that hangs keeps nobody waiting: neither who has something to say, nor the other
-// channels, nor the end of the term.
+// TestHangingChannel checks that a hanging channel blocks neither Tell, nor the other channels, nor the end of
+// leadership.
 func TestHangingChannel(t *testing.T) {
 	release := make(chan struct{})
 	hangs := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
@@ -190,28 +190,28 @@ func TestHangingChannel(t *testing.T) {
 	for i := range 3000 {
 		b.Tell(message.OfDecision(held(fmt.Sprintf("node-%d", i), time.Now()))...)
 	}
-	// Nothing is sent on this way: a minute is a thousand times what it takes.
+	// Tell only queues notices, so a minute is about a thousand times what it needs.
 	if took := time.Since(begin); took > time.Minute {
-		t.Errorf("telling took %s", took)
+		t.Errorf("queueing took %s, want at most 1m", took)
 	}
 	await(t, "the other channel works", func() bool { _, ok := got.Load("application/cloudevents+json"); return ok })
 	if n := b.count(t, "bad", "dropped"); n < 1900 || b.count(t, "bad", "") < n {
-		t.Errorf("%v are counted as given up", n)
+		t.Errorf("got %v dropped notifications, want at least 1900, all counted as failures", n)
 	}
 	if !strings.Contains(b.said(), "dropped notifications") {
-		t.Error("nobody is told that notifications were given up")
+		t.Error("the dropped notifications were not reported")
 	}
 	ended := make(chan struct{})
 	go func() { b.end(); close(ended) }()
 	select {
 	case <-ended:
 	case <-time.After(patience):
-		t.Fatal("the term does not end")
+		t.Fatal("the notifier did not stop")
 	}
 }
 
-// A webhook that fails, dies half-way and comes back gets each event in the end, signed and in
-// order; people hear of the trouble once.
+// TestWebhookComesBack checks that a webhook gets every event, signed and in order, after an error and a truncated
+// response. The failure is reported once.
 func TestWebhookComesBack(t *testing.T) {
 	const key = "CANARY-hmac-key"
 	var mu sync.Mutex
@@ -243,24 +243,24 @@ func TestWebhookComesBack(t *testing.T) {
 	b.Tell(message.OfDecision(dec)...)
 	b.Tell(message.OfDecision(over(dec, now.Add(time.Second)))...)
 	await(t, "both events have arrived", func() bool { mu.Lock(); defer mu.Unlock(); return len(ids) == 2 })
-	await(t, "both are counted", func() bool { return b.count(t, "hook", "sent") == 2 })
+	await(t, "both events are counted", func() bool { return b.count(t, "hook", "sent") == 2 })
 	b.end()
 	if len(problems) > 0 || !strings.Contains(ids[0], "PoweredOn") || !strings.Contains(ids[1], "NodeRecovered") {
-		t.Errorf("%q, %q", ids, problems)
+		t.Errorf("got events %q and problems %q, want PoweredOn, then NodeRecovered, and no problems", ids, problems)
 	}
 	if b.count(t, "hook", "sent") != 2 || b.count(t, "hook", "failed") != 2 || b.count(t, "hook", "") != 2 {
-		t.Error("what was sent and what failed is not counted")
+		t.Error("the metrics do not show 2 sent and 2 failed notifications")
 	}
 	said := b.said()
 	if strings.Count(said, `notifications to channel "hook" are failing: the service returned status 503`) != 1 || !strings.Contains(said, `true notifications to channel "hook" are working again`) {
-		t.Errorf("of the trouble is said:\n%s", said)
+		t.Errorf("want one report of the failure and one of the recovery, got:\n%s", said)
 	}
 	if strings.Contains(said, "CANARY") {
-		t.Errorf("the key is in what is said:\n%s", said)
+		t.Errorf("the diagnostics contain the key:\n%s", said)
 	}
 }
 
-// One message that a service does not want does not keep the others for an hour.
+// TestRefusedMessage checks that a rejected message is dropped and reported, and does not delay the others.
 func TestRefusedMessage(t *testing.T) {
 	var mu sync.Mutex
 	var got []string
@@ -282,16 +282,16 @@ func TestRefusedMessage(t *testing.T) {
 	for _, node := range []string{"node-1", "node-2", "node-3"} {
 		b.Tell(message.OfDecision(held(node, time.Now()))...)
 	}
-	await(t, "the others arrive", func() bool { mu.Lock(); defer mu.Unlock(); return len(got) == 2 })
+	await(t, "the other messages arrive", func() bool { mu.Lock(); defer mu.Unlock(); return len(got) == 2 })
 	if strings.Join(got, " ") != "node-2 node-3" || b.count(t, "hook", "dropped") != 1 {
-		t.Errorf("%v have arrived, %v are counted as given up", got, b.count(t, "hook", "dropped"))
+		t.Errorf("got %v and %v dropped, want [node-2 node-3] and 1", got, b.count(t, "hook", "dropped"))
 	}
 	if !strings.Contains(b.said(), `channel "hook" rejected a message (the service returned status 413`) {
-		t.Errorf("nobody learns of it:\n%s", b.said())
+		t.Errorf("the rejection was not reported:\n%s", b.said())
 	}
 }
 
-// What waits for a channel outlives a change of its settings.
+// TestReload checks that queued notices survive a change to their channel's settings.
 func TestReload(t *testing.T) {
 	var mu sync.Mutex
 	got := 0
@@ -299,8 +299,8 @@ func TestReload(t *testing.T) {
 	defer server.Close()
 	b := start(t, "- {name: hook, kind: Webhook, url: 'http://127.0.0.1:1/'}\n")
 	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-	await(t, "it fails", func() bool { return b.count(t, "hook", "failed") > 0 })
+	await(t, "a delivery fails", func() bool { return b.count(t, "hook", "failed") > 0 })
 	b.store.Set(parse(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s'}\n", server.URL)))
 	b.Reload()
-	await(t, "it arrives", func() bool { mu.Lock(); defer mu.Unlock(); return got == 1 })
+	await(t, "the message arrives", func() bool { mu.Lock(); defer mu.Unlock(); return got == 1 })
 }

@@ -157,7 +157,7 @@ func TestOAuthFailures(t *testing.T) {
 		m := &microsoft365{}
 		err := notify.Test(t.Context(), notify.Settings{}, &parse(t, m.start(t, 3599, tt.secret, tt.encrypted)).Notifications[0])
 		if err == nil || !strings.Contains(err.Error(), tt.want) || strings.Contains(err.Error(), "CANARY") || len(m.mail.all()) > 0 {
-			t.Errorf("%v, want %q; %d emails", err, tt.want, len(m.mail.all()))
+			t.Errorf("got error %v, want %q without the secret; %d emails arrived, want 0", err, tt.want, len(m.mail.all()))
 		}
 	}
 }
@@ -193,7 +193,7 @@ func TestMicrosoft365RateLimit(t *testing.T) {
 				return true
 			})
 			if minutes == 0 || b.count(t, "mail", "dropped") > 0 || strings.Contains(b.said(), "not reaching every recipient") {
-				t.Errorf("the limit was reached %d times: %s", minutes, b.said())
+				t.Errorf("the limit was reached %d times, want at least once and no lost email: %s", minutes, b.said())
 			}
 		})
 	}

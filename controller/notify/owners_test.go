@@ -10,14 +10,14 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// lossOf is an outage of a workload whose node has the case of the decision.
+// lossOf returns the outage of a workload on the decision's node.
 func lossOf(namespace string, dec fencing.Decision, now time.Time) message.Loss {
 	pods := fencing.Names{Total: 1, First: []string{namespace + "-0"}}
 	return message.Loss{Case: dec.Case, Outage: fencing.Outage{Namespace: namespace, Kind: "StatefulSet", Name: namespace, DownSince: now.Add(-time.Minute), Pods: pods}}
 }
 
-// TestOwnersByEachService: each service brings the owners of a workload its outage, step by step, and ends it; and
-// nothing of machines, nor of anybody else's workloads.
+// TestOwnersByEachService checks that each service delivers every stage of an outage to the workload's owners, and
+// nothing about machines or other namespaces.
 func TestOwnersByEachService(t *testing.T) {
 	x := newWorld(t)
 	for i, s := range stations() {
@@ -40,33 +40,33 @@ func tellOwners(t *testing.T, x *world, s *station, id string) {
 		t.Helper()
 		n, ok := message.OfWorkload([]message.Loss{l}, time.Now())
 		if !ok {
-			t.Fatal("there is nothing to say")
+			t.Fatal("OfWorkload returned no notice")
 		}
 		b.Tell(n)
 	}
 	b.Tell(message.OfDecision(dec)...)
 	tell(lossOf("blog", dec, now))
 	tell(loss)
-	await(t, "it waits for a person", func() bool { return p.said("Failover needs") })
+	await(t, "the need for manual action is reported", func() bool { return p.said("Failover needs") })
 	loss.ReleasedAt = now
 	loss.Case.Verdict = fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonProvedOff}
 	tell(loss)
-	await(t, "it moves", func() bool { return p.said("the machine is off") })
+	await(t, "the failover is reported", func() bool { return p.said("the machine is off") })
 	loss.RunsSince, loss.RunsOn = now.Add(time.Second), fencing.Names{Total: 1, First: []string{"node-2"}}
 	tell(loss)
 	if s.alerts {
-		await(t, "the alert ends", func() bool { open, opened := p.open(); return len(open) == 0 && opened == 1 })
+		await(t, "the alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened == 1 })
 	} else {
-		await(t, "it runs again", func() bool { return p.said("on node-2") })
+		await(t, "the recovery is reported", func() bool { return p.said("on node-2") })
 	}
 	for _, g := range p.all() {
 		if strings.Contains(g.text, "blog") || strings.Contains(g.text, "https://") || !g.ends && !strings.Contains(g.text, "shop") {
-			t.Errorf("the owners of shop were told: %s", g.text)
+			t.Errorf("the owners of shop got a message that is not meant for them: %s", g.text)
 		}
 	}
 }
 
-// said tells whether the service has taken words.
+// said reports whether the service has accepted a message that contains words.
 func (p *player) said(words string) bool {
 	for _, g := range p.all() {
 		if strings.Contains(g.text, words) {

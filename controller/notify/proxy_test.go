@@ -49,7 +49,7 @@ func TestProxy(t *testing.T) {
 		child := exec.Command(os.Args[0], "-test.run=^TestProxy$")
 		child.Env = append(os.Environ(), "NODEFENCE_TEST_PROXY=1")
 		if out, err := child.CombinedOutput(); err != nil {
-			t.Fatalf("%v\n%s", err, out)
+			t.Fatalf("the child process failed: %v\n%s", err, out)
 		}
 		return
 	}

@@ -24,7 +24,7 @@ func TestRunbookLinks(t *testing.T) {
 		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
 		pass(time.Second)
 		if n := strings.Count(v.requests(), link); n == 0 || n > 1 && notAlertmanager(v.station) { // Alertmanager gets each alert repeatedly.
-			t.Errorf("%d links in %s", n, v.requests())
+			t.Errorf("got %d runbook links, want one per message: %s", n, v.requests())
 		}
 		b.decided(over(dec, time.Now()))
 		pass(time.Second)
@@ -49,7 +49,7 @@ func TestSizeLimits(t *testing.T) {
 			b.decided(held("node-1", time.Now()))
 			pass(time.Second)
 			if v.about("node-1") != 1 || b.count(t, "it", "failed") != 0 {
-				t.Errorf("%.3q: %s", text, b.said())
+				t.Errorf("text %.3q: want one delivery and no failure, got: %s", text, b.said())
 			}
 		})
 	}
@@ -75,7 +75,7 @@ func TestServiceURLs(t *testing.T) {
 		tt.s.channel = shoutrrrURL(address)
 		tt.s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
 			if r.URL.String() != tt.url || !bytes.Contains(body, []byte(tt.has)) {
-				t.Errorf("%s leads to %s with %s", address, r.URL, body)
+				t.Errorf("%s: got a request to %s with %s, want %s with %s", address, r.URL, body, tt.url, tt.has)
 			}
 			return take(w, r, body)
 		}
@@ -83,7 +83,7 @@ func TestServiceURLs(t *testing.T) {
 			v.lead(t, "").decided(held("node-1", time.Now()))
 			pass(time.Hour)
 			if len(v.all()) != 1 || len(v.times()) != 1 {
-				t.Errorf("%s: %d messages in %d requests", address, len(v.all()), len(v.times()))
+				t.Errorf("%s: got %d messages in %d requests, want 1 in 1", address, len(v.all()), len(v.times()))
 			}
 		})
 	}
@@ -132,7 +132,7 @@ func TestMatrixKeepsItsLogin(t *testing.T) {
 	}
 	inVirtualTime(t, s, func(t *testing.T, v virtual) {
 		if err := notify.Check(t.Context(), &parse(t, v.channel).Notifications[0], nil); err != nil || len(v.times()) > 0 {
-			t.Errorf("Check returned %v after %d requests", err, len(v.times()))
+			t.Errorf("Check returned %v after %d requests, want no error and no request", err, len(v.times()))
 		}
 		b := v.lead(t, "")
 		for i := range 12 {
@@ -141,7 +141,7 @@ func TestMatrixKeepsItsLogin(t *testing.T) {
 			pass(time.Minute)
 		}
 		if logins != 2 || len(v.all()) != 12 || b.count(t, "it", "failed") != 0 {
-			t.Errorf("%d logins for %d messages: %s", logins, len(v.all()), b.said())
+			t.Errorf("got %d logins for %d messages, want 2 for 12 and no failure: %s", logins, len(v.all()), b.said())
 		}
 	})
 }
@@ -174,7 +174,7 @@ func TestPushPriority(t *testing.T) {
 			b.decided(escalate(dec, fencing.ReasonContradiction))
 			pass(time.Second)
 			if all := v.all(); len(all) != 2 || !strings.Contains(all[0].text, tt.warning) || !strings.Contains(all[1].text, tt.critical) {
-				t.Errorf("%s: %v", tt.s.name, all)
+				t.Errorf("%s: got %v, want two messages with %q and %q", tt.s.name, all, tt.warning, tt.critical)
 			}
 		})
 	}
@@ -189,7 +189,7 @@ func TestDiscordRetriesEndWithTheAttempt(t *testing.T) {
 		v.behave(takes)
 		pass(10 * time.Minute)
 		if n := len(v.all()); n != 1 {
-			t.Errorf("%d messages", n)
+			t.Errorf("got %d messages, want 1", n)
 		}
 	})
 }
@@ -213,7 +213,7 @@ func TestDiscordOptions(t *testing.T) {
 		s.channel = shoutrrrURL("discord://token@123" + tt.options)
 		s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
 			if r.URL.String() != "https://discord.com/api/webhooks/123/token?"+tt.query+"wait=true" {
-				t.Errorf("%q leads to %s", tt.options, r.URL)
+				t.Errorf("%q: got a request to %s, want the webhook with the query %swait=true", tt.options, r.URL, tt.query)
 			}
 			return take(w, r, body)
 		}
@@ -221,7 +221,7 @@ func TestDiscordOptions(t *testing.T) {
 			v.lead(t, tt.settings).decided(held("node-1", time.Now()))
 			pass(time.Second)
 			if got := v.requests(); len(v.all()) != 1 || !strings.Contains(got, tt.has) {
-				t.Errorf("%q: %s, want %s", tt.options, got, tt.has)
+				t.Errorf("%q: got %s, want one message with %s", tt.options, got, tt.has)
 			}
 		})
 	}

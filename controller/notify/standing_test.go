@@ -15,7 +15,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// ahead is a clock that can be put forward.
+// ahead is a clock that runs ahead of real time by an adjustable offset.
 type ahead struct {
 	mu sync.Mutex
 	by time.Duration
@@ -31,15 +31,15 @@ func (a *ahead) use(s *notify.Settings) {
 	s.Now = func() time.Time { a.mu.Lock(); defer a.mu.Unlock(); return time.Now().Add(a.by) }
 }
 
-// outage gives the only one that there is.
+// outage waits until exactly one channel outage is recorded, and returns it.
 func outage(t *testing.T, b *bench) message.Outage {
 	t.Helper()
 	await(t, "an outage is recorded", func() bool { return len(notify.Outages(b.Record())) == 1 })
 	return notify.Outages(b.Record())[0]
 }
 
-// TestOutage: who looks learns which channel fails, since when, what it answers, and what to do; also when another
-// controller leads, until it works again.
+// TestOutage checks that a failing channel is recorded with the start time, the response and a remedy. The record
+// survives a change of leader, and ends when the channel recovers.
 func TestOutage(t *testing.T) {
 	with(t, func(s *station) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
 		t.Parallel()
@@ -49,22 +49,22 @@ func TestOutage(t *testing.T) {
 		first.Tell(message.OfDecision(held("node-1", begin))...)
 		seen := outage(t, first)
 		if seen.Channel != "it" || seen.Partly || seen.Since.Before(begin) || seen.Tried.Before(seen.Since) || !strings.Contains(seen.Answer, "500") || seen.Remedy == "" {
-			t.Errorf("the outage is %+v", seen)
+			t.Errorf("got %+v, want a total outage with its times, status 500 and a remedy", seen)
 		}
 		record := first.Record()
 		first.end()
 		second := start(t, channel)
 		second.Resume(record)
 		if again := outage(t, second); !again.Since.Equal(seen.Since) {
-			t.Errorf("the next leader calls it %+v, and it began at %s", again, seen.Since)
+			t.Errorf("the next leader recorded %+v, want the original start time %s", again, seen.Since)
 		}
 		p.behave(takes)
 		second.Tell(message.OfDecision(held("node-1", begin))...)
-		await(t, "it is over", func() bool { return len(notify.Outages(second.Record())) == 0 })
+		await(t, "the outage ends", func() bool { return len(notify.Outages(second.Record())) == 0 })
 	})
 }
 
-// TestRemedies: what to do follows from what went wrong, and names the place.
+// TestRemedies checks that the remedy matches the failure, and names the setting or file to fix.
 func TestRemedies(t *testing.T) {
 	x := newWorld(t)
 	p := x.play("REMEDIES1", &station{refuse: answer(http.StatusUnauthorized, "")})
@@ -72,7 +72,7 @@ func TestRemedies(t *testing.T) {
 	missing := t.TempDir() + "/missing"
 	strange := httptest.NewTLSServer(http.NotFoundHandler())
 	defer strange.Close()
-	strange.Config.ErrorLog = log.New(io.Discard, "", 0) // it says that we hang up
+	strange.Config.ErrorLog = log.New(io.Discard, "", 0) // It would log the aborted handshakes.
 	for channel, want := range map[string][]string{
 		"kind: Webhook, url: 'http://127.0.0.1:1/'":                                             {"cannot connect", "NetworkPolicy"},
 		"kind: Webhook, url: '" + x.plain.URL + "/REMEDIES1'":                                   {"401 (Unauthorized)", "the URL and the credentials in the configuration"},
@@ -83,29 +83,30 @@ func TestRemedies(t *testing.T) {
 		b := start(t, "- {name: it, "+channel+"}\n")
 		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
 		if o := outage(t, b); !strings.Contains(o.Answer, want[0]) || !strings.Contains(o.Remedy, want[1]) {
-			t.Errorf("%s: %+v, want %q", channel, o, want)
+			t.Errorf("%s: got %+v, want %q", channel, o, want)
 		}
 		b.end()
 	}
 }
 
-// TestPartlyReached: an addressee who gets nothing is an outage, too, and one that ends.
+// TestPartlyReached checks that a rejected recipient is recorded as a partial outage, which ends with the next full
+// delivery.
 func TestPartlyReached(t *testing.T) {
 	m := &mailbox{codes: map[string]string{"gone@example.com": "550 5.1.1 user unknown"}}
 	b := start(t, serveMail(t, m, "gone@example.com,a@example.com"))
 	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
 	if o := outage(t, b); !o.Partly || !strings.Contains(o.Answer, "550") {
-		t.Errorf("%+v", o)
+		t.Errorf("got %+v, want a partial outage with code 550", o)
 	}
 	m.mu.Lock()
 	m.codes = nil
 	m.mu.Unlock()
 	b.Tell(message.OfDecision(held("node-2", time.Now()))...)
-	await(t, "it is over", func() bool { return len(notify.Outages(b.Record())) == 0 })
+	await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
 }
 
-// TestChannelProvesItself: a channel that was away for so long that nothing waits for it any more is known to work again as
-// soon as it does. Chats are told what they have missed; a pager pages nobody for it.
+// TestChannelProvesItself checks that a channel's recovery is detected even if all of its queued messages have
+// expired. A chat is notified of the recovery; a pager opens no alert.
 func TestChannelProvesItself(t *testing.T) {
 	with(t, func(s *station) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
 		t.Parallel()
@@ -116,50 +117,51 @@ func TestChannelProvesItself(t *testing.T) {
 		outage(t, b)
 		if p.station.name != "Alertmanager" {
 			clock.forward(2 * time.Hour)
-			await(t, "the message is given up", func() bool { return b.count(t, "it", "dropped") == 1 })
+			await(t, "the message is dropped", func() bool { return b.count(t, "it", "dropped") == 1 })
 		}
 		p.behave(takes)
-		await(t, "it is known to work", func() bool { return len(notify.Outages(b.Record())) == 0 })
-		await(t, "people are told that it works again", func() bool {
+		await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
+		await(t, "the recovery is reported", func() bool {
 			return strings.Contains(b.said(), `true notifications to channel "it" are working again`)
 		})
 		if _, opened := p.open(); p.station.alerts && p.station.name != "Alertmanager" && opened > 0 {
-			t.Errorf("somebody is paged: %v", p.all())
+			t.Errorf("got %v, want no alert opened", p.all())
 		}
 		if all := fmt.Sprint(p.all()); !p.station.alerts && !strings.Contains(all, `Notifications to channel "it" are working again.`) {
-			t.Errorf("people are told %s", all)
+			t.Errorf("got %s, want a message about the recovery", all)
 		}
 	})
 }
 
-// TestRemovedChannelIsNoAlert: what the others tell of a channel that fails ends when the configuration has it no more.
+// TestRemovedChannelIsNoAlert checks that the alert about a failing channel is resolved when that channel is removed
+// from the configuration.
 func TestRemovedChannelIsNoAlert(t *testing.T) {
 	eachPager(t, func(t *testing.T, p *player, channel string) {
 		const bad = "- {name: bad, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"
 		clock := &ahead{}
 		b := start(t, channel+bad, clock.use)
 		b.Tell(message.OfMachine("node-1", "workers", unreachable, time.Now()))
-		await(t, "it fails", func() bool { return b.count(t, "bad", "failed") > 0 })
+		await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
 		clock.forward(time.Minute)
-		await(t, "the pager tells of it", func() bool { open, _ := p.open(); return len(open) == 2 })
+		await(t, "the pager reports the failing channel", func() bool { open, _ := p.open(); return len(open) == 2 })
 		record := b.Record()
 		b.store.Set(parse(t, channel))
 		b.Reload()
-		await(t, "only the machine is left", func() bool { open, _ := p.open(); return len(open) == 1 })
+		await(t, "only the machine's alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		b.end()
 
 		before := len(p.all())
-		next := start(t, channel) // as if it had been removed while nobody led
+		next := start(t, channel) // as if the channel was removed while there was no leader
 		next.Resume(record)
-		await(t, "the next leader ends it", func() bool { return len(p.all()) > before })
+		await(t, "the next leader resolves the alert", func() bool { return len(p.all()) > before })
 		if last := p.all()[len(p.all())-1]; !last.ends {
-			t.Errorf("the next leader says %v", last)
+			t.Errorf("the next leader sent %v, want a resolution", last)
 		}
 	})
 }
 
-// TestNextLeaderAndMachines: the next leader tells nobody again of machines that were told of, and ends the alerts of those
-// whose Nodes are gone.
+// TestNextLeaderAndMachines checks that the next leader repeats no notification about a machine, and resolves the
+// alerts of machines whose Nodes were deleted.
 func TestNextLeaderAndMachines(t *testing.T) {
 	with(t, func(s *station) bool { return s.name != "Alertmanager" && s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
 		first := start(t, channel)
@@ -167,8 +169,8 @@ func TestNextLeaderAndMachines(t *testing.T) {
 		for _, node := range []string{"node-1", "node-2"} {
 			first.Tell(message.OfMachine(node, "workers", unreachable, now))
 		}
-		await(t, "both are told", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
-		await(t, "both are recorded", func() bool { return first.count(t, "it", "sent") == 2 })
+		await(t, "both machines are reported", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
+		await(t, "both messages are counted", func() bool { return first.count(t, "it", "sent") == 2 })
 		record := first.Record()
 		first.end()
 		before := len(p.all())
@@ -178,18 +180,19 @@ func TestNextLeaderAndMachines(t *testing.T) {
 		second.Settle(func(string) bool { return true }, func(node string) bool { return node != "node-2" })
 		second.Tell(message.OfMachine("node-1", "workers", unreachable, now.Add(time.Minute)))
 		second.Tell(message.OfMachine("node-3", "workers", unreachable, now.Add(time.Minute)))
-		await(t, "the new one is told", func() bool { return p.about("node-3") == 1 })
+		await(t, "the third machine is reported", func() bool { return p.about("node-3") == 1 })
 		if p.station.alerts {
-			await(t, "the one that is gone has ended", func() bool { open, _ := p.open(); return len(open) == 2 })
+			await(t, "the deleted Node's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
 			before++
 		}
 		if all := p.all(); len(all) != before+1 {
-			t.Errorf("the next leader says %v", all[before:])
+			t.Errorf("the next leader sent %v, want only one new warning", all[before:])
 		}
 	})
 }
 
-// TestRecordFits: a record of any number of alerts fits into an annotation, and those that are in it can be read.
+// TestRecordFits checks that the record of 1,500 alerts fits into an annotation, and that the next leader can resolve
+// them all. A corrupt record is read as having no outages.
 func TestRecordFits(t *testing.T) {
 	x := newWorld(t)
 	s := pagerDuty()
@@ -199,21 +202,21 @@ func TestRecordFits(t *testing.T) {
 	for i := range most {
 		b.Tell(message.OfDecision(held(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
 		if i%500 == 499 {
-			await(t, "they are told", func() bool { _, opened := p.open(); return opened == i+1 })
+			await(t, "the alerts are open", func() bool { _, opened := p.open(); return opened == i+1 })
 		}
 	}
 	if size := len(b.Record()); size > 200<<10 || size < 5<<10 {
-		t.Errorf("the record has %d bytes", size)
+		t.Errorf("the record has %d bytes, want 5 to 200 KiB", size)
 	}
 	record := b.Record()
 	b.end()
 	next := start(t, channelTo(t, x, s, "RECORDFIT"))
 	next.Resume(record)
 	next.Settle(func(string) bool { return false }, func(string) bool { return true })
-	await(t, "all end", func() bool { open, _ := p.open(); return len(open) == 0 })
+	await(t, "all alerts are resolved", func() bool { open, _ := p.open(); return len(open) == 0 })
 	for _, broken := range []string{"", "{}", "H4sIAAAA", string(record[:len(record)/2]), strings.Repeat("A", 1<<20)} {
 		if got := notify.Outages([]byte(broken)); len(got) > 0 {
-			t.Errorf("%.20q is read as %v", broken, got)
+			t.Errorf("corrupt record %.20q: got outages %v, want none", broken, got)
 		}
 	}
 }

@@ -10,16 +10,18 @@ import (
 	"time"
 )
 
-// station is a fake service. The comment of each constructor names its source.
+// station describes the protocol and limits of a notification service. The comment of each constructor names its
+// source.
 type station struct {
 	name string
-	// channel gives the settings of a channel, and its secret, which lead to the player of this ID.
+	// channel returns the settings and secret of a channel that sends to the fake with this ID.
 	channel func(x *world, id string) (settings, secret string)
-	// take answers with success, and tells what it took.
+	// take handles a request as the working service would, and returns the messages that it accepted.
 	take func(w http.ResponseWriter, r *http.Request, body []byte) []taking
-	// refuse, limit and dress answer as the ways are called; nil where a service does not do so.
+	// These write a permanent rejection, a rate limit response, and an error with a success status. Each is nil if the
+	// service has no such response.
 	refuse, limit, dress func(http.ResponseWriter)
-	// alerts is set where alerts are kept.
+	// alerts is set if the service tracks open alerts.
 	alerts bool
 	// The rate limit admits burst requests, and then one for each interval of every. Zero is no limit.
 	burst int
@@ -216,7 +218,7 @@ func telegram() *station {
 // matrix follows Synapse 1.157.1: it accepts each transaction once, events of up to 64 KiB, and messages at
 // the default rc_message. Joining a room again does not count.
 func matrix() *station {
-	sent := map[string]bool{} // by the player's path, under its lock
+	sent := map[string]bool{} // by request path; guarded by the fake's mutex
 	return &station{
 		name: "Matrix", burst: 10, every: 5 * time.Second, channel: shoutrrrURL("matrix://:token@ID.example.com/?rooms=oncall:example.com"),
 		take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {

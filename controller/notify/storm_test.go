@@ -17,7 +17,7 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// hook is a webhook without a network, so that hours pass at once.
+// hook is an in-memory webhook for tests in virtual time.
 type hook struct {
 	mu    sync.Mutex
 	types []string
@@ -47,17 +47,17 @@ func (h *hook) said() string {
 	return strings.Join(h.types, ", ")
 }
 
-// TestStormAndTheNextLeader: a storm of which people were told is not told again by the next leader, which also says that it is
-// over: when it sees that, or when there is none any more.
+// TestStormAndTheNextLeader checks that the next leader does not report a storm again. It reports the end when it sees
+// the storm end, or finds that there is no storm.
 func TestStormAndTheNextLeader(t *testing.T) {
 	for name, tt := range map[string]struct {
 		next []fencing.Reason
 		want string
 	}{
-		"it was over by then": {nil, "storm, storm over"},
-		"it goes on":          {[]fencing.Reason{fencing.ReasonStorm}, "storm"},
-		"it ends at once":     {[]fencing.Reason{fencing.ReasonStormOver}, "storm, storm over"},
-		"it ends soon":        {[]fencing.Reason{fencing.ReasonStorm, fencing.ReasonStormOver}, "storm, storm over"},
+		"ended before the takeover": {nil, "storm, storm over"},
+		"continues":                 {[]fencing.Reason{fencing.ReasonStorm}, "storm"},
+		"ends immediately":          {[]fencing.Reason{fencing.ReasonStormOver}, "storm, storm over"},
+		"ends later":                {[]fencing.Reason{fencing.ReasonStorm, fencing.ReasonStormOver}, "storm, storm over"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -83,7 +83,7 @@ func TestStormAndTheNextLeader(t *testing.T) {
 				time.Sleep(10 * time.Minute)
 				synctest.Wait()
 				if said := h.said(); said != tt.want {
-					t.Errorf("people are told: %s; want %s", said, tt.want)
+					t.Errorf("got the events %s; want %s", said, tt.want)
 				}
 				second.end()
 			})

@@ -104,8 +104,8 @@ func pass(d time.Duration) {
 	synctest.Wait()
 }
 
-// notifications returns what a person was notified of. A service that keeps alerts notifies only
-// when an alert opens.
+// notifications returns the texts that would notify a user. A service that tracks alerts notifies only when an alert
+// opens.
 func (p *player) notifications() (texts []string) {
 	open := map[string]bool{}
 	for _, g := range p.all() {

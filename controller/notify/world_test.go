@@ -15,41 +15,40 @@ import (
 	"time"
 )
 
-// The ways in which a service may answer.
+// The behaviours of a fake service. The values appear in subtest names.
 const (
-	takes      = "takes it"
-	refuses    = "refuses it for good"
-	limits     = "answers 429 with a time"
-	limitsBare = "answers 429 without a time"
-	breaks     = "answers 500"
-	endless    = "never ends its answer"
+	takes      = "accepts"
+	refuses    = "rejects permanently"
+	limits     = "returns 429 with a delay"
+	limitsBare = "returns 429 without a delay"
+	breaks     = "returns 500"
+	endless    = "sends an endless response"
 	hangs      = "hangs"
-	dressed    = "dresses an error as success"
-	// silently is for what takes it, and does not come to say so.
-	silently = "takes it and hangs"
+	dressed    = "returns an error with status 200"
+	silently   = "accepts and hangs"
 )
 
-// pause is what a service that limits asks for.
+// pause is the delay that a rate-limited service requests.
 const pause = 2 * time.Second
 
-// taking is what a service has taken: a message, or the begin or the end of an alert.
+// taking is something that a service has accepted: a message, or the opening or resolution of an alert.
 type taking struct {
 	key, text string
 	ends      bool
 }
 
-// player plays one service towards one channel.
+// player is a running fake of one service for one channel.
 type player struct {
 	station *station
 	mu      sync.Mutex
 	how     string
 	asked   []time.Time
 	got     []taking
-	// written is how much of an endless answer was taken, in bytes.
+	// written is the number of bytes of an endless response that were sent before the client disconnected.
 	written int
-	// bodies are those of the requests that were accepted.
+	// bodies has the body of each accepted request.
 	bodies []string
-	// limiters enforce the station's rate limits. They are set only in virtual time.
+	// limiters enforce the service's rate limits. They are set only in virtual time.
 	limiters []limiter
 }
 
@@ -73,7 +72,7 @@ func (p *player) all() []taking {
 	return append([]taking(nil), p.got...)
 }
 
-// open gives the alerts that nobody has ended, and how many were opened.
+// open returns the unresolved alerts, and the total number of alerts that were opened.
 func (p *player) open() (open map[string]bool, opened int) {
 	open = map[string]bool{}
 	for _, g := range p.all() {
@@ -134,13 +133,13 @@ func (p *player) serve(w http.ResponseWriter, r *http.Request) {
 func readable(r *http.Request, body []byte) string {
 	text := string(body)
 	if r.Header.Get("Content-Type") == "application/x-www-form-urlencoded" {
-		text, _ = url.QueryUnescape(text) // The station has accepted it.
+		text, _ = url.QueryUnescape(text) // The service has already accepted it.
 	}
 	return r.Header.Get("Title") + text
 }
 
-// world is where all connections of the process end that Go's default transport makes: a
-// loopback server, which finds out by host and path who is meant.
+// world is a loopback server that receives every connection from http.DefaultTransport. It routes each request to the
+// fake whose ID appears in the host or URL.
 type world struct {
 	mu      sync.Mutex
 	players map[string]*player
@@ -158,7 +157,7 @@ func (x *world) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	x.mu.Unlock()
 	if meant == nil {
-		http.Error(w, "nobody is here", http.StatusTeapot)
+		http.Error(w, "no fake service has this address", http.StatusTeapot)
 		return
 	}
 	meant.serve(w, r)
@@ -182,7 +181,7 @@ func newWorld(t *testing.T) *world {
 		DialContext: func(ctx context.Context, _, _ string) (net.Conn, error) {
 			return (&net.Dialer{}).DialContext(ctx, "tcp", secure.Listener.Addr().String())
 		},
-		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // the server on loopback has no name
+		TLSClientConfig: &tls.Config{InsecureSkipVerify: true}, // The certificate does not match the services' names.
 	}
 	http.DefaultTransport = here
 	t.Cleanup(func() {

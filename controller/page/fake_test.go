@@ -27,12 +27,12 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// apiServer answers with the two tables and with cases, as the real one does; test/page
-// looks at the pages beside that one. misbehave, when set, answers instead.
+// apiServer is a fake API server that serves individual cases and the tables of cases and machines. If misbehave is
+// set, it handles every request instead. test/page tests the pages against a real API server.
 type apiServer struct {
 	cases     []*v1alpha1.FencingCase
-	broken    string            // the name of a case that nobody can read
-	machines  map[string]string // why each cannot be fenced; empty for one that can
+	broken    string            // the name of a case that cannot be decoded
+	machines  map[string]string // why each machine is not fenceable; empty if it is
 	watchdogs map[string]string
 	misbehave http.HandlerFunc
 	asked     atomic.Int32
@@ -62,7 +62,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		answer(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:
 		t := newTable("Fenceable", "Reason", "Why", "Watchdog")
-		for _, node := range slices.Sorted(maps.Keys(a.machines)) { // the same for each part of the list
+		for _, node := range slices.Sorted(maps.Keys(a.machines)) { // Pagination needs a stable order.
 			why := a.machines[node]
 			status, reason := "True", "Ready"
 			if why != "" {
@@ -85,7 +85,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusNotFound)
 		answer(w, metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonNotFound, Code: http.StatusNotFound})
 	default:
-		http.Error(w, "nobody should ask for "+r.URL.Path, http.StatusBadRequest)
+		http.Error(w, "unexpected request for "+r.URL.Path, http.StatusBadRequest)
 	}
 }
 
@@ -106,7 +106,7 @@ func (t *table) add(meta metav1.ObjectMeta, cells ...any) {
 	t.Rows = append(t.Rows, metav1.TableRow{Cells: append([]any{meta.Name}, cells...), Object: runtime.RawExtension{Raw: object}})
 }
 
-// page gives the part that is asked for.
+// page returns the page of the table that the request selects.
 func (t *table) page(r *http.Request) *metav1.Table {
 	var limit, from int
 	_, _ = fmt.Sscan(r.URL.Query().Get("limit"), &limit)
@@ -124,7 +124,7 @@ func (t *table) page(r *http.Request) *metav1.Table {
 	return &out
 }
 
-// site is the pages over a fake API server.
+// site serves the pages from a fake API server.
 type site struct {
 	http.Handler
 	api  *apiServer
@@ -157,7 +157,7 @@ func wellNode(name, domain string) Node {
 	return Node{Name: name, Domain: domain, Ready: fencing.ReadyTrue}
 }
 
-// openCase is the case of a node whose BMC does not answer.
+// openCase returns the case of a node whose BMC is unreachable.
 func openCase(node string) *v1alpha1.FencingCase {
 	at := metav1.NewMicroTime(time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC))
 	return &v1alpha1.FencingCase{

@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// hit adds a workload to a case. It ran again after a while, unless that is zero.
+// hit adds an affected workload to a case. The workload recovers after the given time, or stays down if that is zero.
 func hit(fc *v1alpha1.FencingCase, namespace, name string, after time.Duration) {
 	w := v1alpha1.WorkloadOutage{Kind: "StatefulSet", Namespace: namespace, Name: name, Pods: v1alpha1.Names{Total: 1, Names: []string{name + "-0"}}, DownSince: fc.Status.OpenedAt}
 	if after > 0 {
@@ -26,7 +26,8 @@ func hit(fc *v1alpha1.FencingCase, namespace, name string, after time.Duration) 
 	fc.Status.Namespaces = v1alpha1.NamespacesOf(fc.Status.Workloads)
 }
 
-// TestNamespace: the owners of workloads see theirs, and of the rest of the cluster a node's name.
+// TestNamespace checks that a namespace's page shows its workloads, and nothing about the rest of the cluster except
+// node names.
 func TestNamespace(t *testing.T) {
 	fc := openCase("node-1")
 	const secret = "https://192.0.2.7"
@@ -39,30 +40,31 @@ func TestNamespace(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	status, body := s.get(t, "/namespaces/shop")
 	if status != http.StatusOK {
-		t.Errorf("status %d", status)
+		t.Errorf("got status %d, want 200", status)
 	}
 	contains(t, body, "<title>shop: 1 workload down", "statefulset/db", "node-1", "statefulset/web", "90s", `href="/namespaces/shop/style.css"`, `aria-label="Outages in shop. node-1: unresponsive at`)
 	_, data := s.get(t, "/namespaces/shop/outages")
 	for where, text := range map[string]string{"page": body, "JSON": data} {
 		for _, others := range []string{"bank", "ledger", secret, "bmc", "/fleet", "Unreachable", "no route"} {
 			if strings.Contains(text, others) {
-				t.Errorf("the %s tells of %q:\n%s", where, others, text)
+				t.Errorf("the %s reveals %q:\n%s", where, others, text)
 			}
 		}
 	}
 	var o inspect.Outages
 	if err := json.Unmarshal([]byte(data), &o); err != nil || len(o.Down) != 1 || len(o.Over) != 1 || o.Over[0].RunsOn[0] != "node-9" {
-		t.Errorf("%v: %s", err, data)
+		t.Errorf("got error %v and %s, want one workload down and one running on node-9", err, data)
 	}
 	if status, _ := s.get(t, "/namespaces/shop/style.css"); status != http.StatusOK {
-		t.Errorf("the style sheet has status %d", status)
+		t.Errorf("style sheet: got status %d, want 200", status)
 	}
 	if _, body := s.get(t, "/namespaces/quiet"); !strings.Contains(body, "No workload in quiet is down") {
-		t.Error(body)
+		t.Errorf("want no workload shown as down, got:\n%s", body)
 	}
 }
 
-// TestOnlyTheNamespaceThatWasReviewed: whatever the path is made of, the page is about what NamespaceOf says.
+// TestOnlyTheNamespaceThatWasReviewed checks that a page shows only the namespace that NamespaceOf returns for
+// authorization, however the path is encoded.
 func TestOnlyTheNamespaceThatWasReviewed(t *testing.T) {
 	fc := openCase("node-1")
 	hit(fc, "bank", "ledger", 0)
@@ -81,7 +83,8 @@ func TestOnlyTheNamespaceThatWasReviewed(t *testing.T) {
 	}
 }
 
-// TestNamespaceAmongManyCases: only those are read whole that hit it, and no case twice.
+// TestNamespaceAmongManyCases checks that only the cases that affect the namespace are read in full, and each only
+// once.
 func TestNamespaceAmongManyCases(t *testing.T) {
 	api := &apiServer{}
 	for i := range 5000 {
@@ -93,15 +96,16 @@ func TestNamespaceAmongManyCases(t *testing.T) {
 	s := newSite(t, api)
 	for range 3 {
 		if status, body := s.get(t, "/namespaces/team-7"); status != http.StatusOK || strings.Count(body, `<th scope="row">`) != 10 {
-			t.Fatalf("status %d: %s", status, body)
+			t.Fatalf("got status %d, want 200 and 10 rows: %s", status, body)
 		}
 	}
 	if asked := api.asked.Load(); asked != 10+10 {
-		t.Errorf("the API server was asked %d times: ten parts of the list and ten cases are right", asked)
+		t.Errorf("got %d API requests, want 10 for the list and 10 for the cases", asked)
 	}
 }
 
-// TestEarlierCases name the first workloads that were hit, and not in a column.
+// TestEarlierCases covers cases from earlier versions, which list workloads in Disruption and have no Namespaces
+// column.
 func TestEarlierCases(t *testing.T) {
 	fc := openCase("node-1")
 	fc.Status.Disruption = &v1alpha1.Disruption{Controllers: []v1alpha1.PodController{{Kind: "StatefulSet", Name: "shop/db", Pods: 2}, {Kind: "Job", Name: "bank/rates", Pods: 1}}}

@@ -17,8 +17,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// nightSite is the pages after a bad night. Each node had a database, that of node-6 finds no place elsewhere, and the
-// others are down until their machines are proved off.
+// nightSite serves the pages for the night fixture. Each node ran a database, which is down until its node is
+// evacuated. The database of node-6 cannot be scheduled elsewhere.
 func nightSite(t *testing.T) *site {
 	t.Helper()
 	c := night.Cluster(t)
@@ -42,20 +42,21 @@ func nightSite(t *testing.T) *site {
 	return newSite(t, api, append(nodes, wellNode("node-8", ""), wellNode("node-9", ""))...)
 }
 
-// inOrder wants that a page says all of this, one after the other.
+// inOrder checks that a page contains the texts in the given order.
 func inOrder(t *testing.T, body string, wanted ...string) {
 	t.Helper()
 	rest := joined.Replace(body)
 	for _, want := range wanted {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
-			t.Fatalf("the page does not say %q there:\n%s", want, body)
+			t.Fatalf("%q is missing or out of order:\n%s", want, body)
 		}
 		rest = after
 	}
 }
 
-// TestNight: first comes what needs a person, with its command and the workloads that are down for it, then what can wait.
+// TestNight checks that the overview starts with the nodes that need an operator, each with its command and affected
+// workloads, and then lists what can wait.
 func TestNight(t *testing.T) {
 	_, body := nightSite(t).get(t, "/fleet")
 	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
@@ -64,20 +65,21 @@ func TestNight(t *testing.T) {
 		"Workloads that have not restarted", "shop statefulset/db-of-node-6", "node-6", "waiting for a place on a node", `<code class="command">kubectl -n shop describe statefulset/db-of-node-6</code>`,
 		"Can wait until working hours", "repair the machine", "node-2", "If these nodes failed now", "node-9", "Node health", "Recently closed cases", "node-1")
 	if strings.Contains(body, "db-of-node-2") {
-		t.Error("a workload that runs again is said to be down")
+		t.Error("a recovered workload is shown as down")
 	}
 }
 
-// TestFreed: workloads that may start elsewhere are nobody's business for a moment, and then a person's.
+// TestFreed checks that an evacuated workload is first shown as in progress, and needs attention if it does not
+// restart.
 func TestFreed(t *testing.T) {
 	for name, tt := range map[string]struct {
 		after  time.Duration
 		closed bool
 		want   []string
 	}{
-		"at once":                  {time.Minute, false, []string{"In progress", "node-1", "its workloads are starting", "Down: <strong>shop statefulset/db"}},
-		"not for long":             {time.Hour, false, []string{"<h1>1 workload has not restarted", "shop statefulset/db", "Can wait", "node-1"}},
-		"the node is back at once": {time.Minute, true, []string{"In progress", "node-1", "Down: <strong>shop statefulset/db"}},
+		"just evacuated":                 {time.Minute, false, []string{"In progress", "node-1", "its workloads are starting", "Down: <strong>shop statefulset/db"}},
+		"not restarted after an hour":    {time.Hour, false, []string{"<h1>1 workload has not restarted", "shop statefulset/db", "Can wait", "node-1"}},
+		"the node has already recovered": {time.Minute, true, []string{"In progress", "node-1", "Down: <strong>shop statefulset/db"}},
 	} {
 		fc := night.Play(t, "node-1", "machine loses-power\nrun 2m")
 		left := fc.Status.Taint.EvacuatedAt
@@ -101,7 +103,7 @@ func TestFreed(t *testing.T) {
 	}
 }
 
-// TestHeadline: the title, which a tab shows too, says the most important thing.
+// TestHeadline checks that the page title states the most important problem.
 func TestHeadline(t *testing.T) {
 	works := triage{Works: []caseSummary{{}, {}}}
 	for want, f := range map[string]fleetPage{
@@ -114,7 +116,7 @@ func TestHeadline(t *testing.T) {
 		"Storm: many nodes are unresponsive":    {Storm: true, MoreNeeds: links{Names: []string{"a"}}},
 	} {
 		if got := f.headline(); got != want {
-			t.Errorf("%q, and not %q", got, want)
+			t.Errorf("got %q, want %q", got, want)
 		}
 	}
 }
@@ -124,7 +126,7 @@ var (
 	stops = regexp.MustCompile(`[.:]\s|\n`)
 )
 
-// TestNothingTwice: who reads a page at night reads no sentence twice.
+// TestNothingTwice checks that the overview repeats no sentence.
 func TestNothingTwice(t *testing.T) {
 	s := nightSite(t)
 	_, body := s.get(t, "/fleet")
@@ -132,13 +134,14 @@ func TestNothingTwice(t *testing.T) {
 	for _, sentence := range stops.Split(html.UnescapeString(tags.ReplaceAllString(body, "")), -1) {
 		sentence = strings.TrimSpace(sentence)
 		if len(strings.Fields(sentence)) > 4 && seen[sentence] {
-			t.Errorf("the page says twice: %s", sentence)
+			t.Errorf("the page repeats: %s", sentence)
 		}
 		seen[sentence] = true
 	}
 }
 
-// TestCasePicture: a case is a picture first, for each width of a screen, and what a machine says does not become a part of it.
+// TestCasePicture checks that a case's page starts with its picture, in one version for each screen width, and that
+// text in the picture is escaped.
 func TestCasePicture(t *testing.T) {
 	c := openCase("node-1")
 	c.Status.Witnesses[0].Provider = `<script>"`
@@ -146,11 +149,11 @@ func TestCasePicture(t *testing.T) {
 	_, body := s.get(t, "/fleet/cases/"+c.Name)
 	inOrder(t, body, "<h1>Case of node-1</h1>", "<figure", `<svg `, `role="img"`, "no response", "</figure>", "What to do", "Timeline (newest first)")
 	if strings.Count(body, `class="picture"`) != len(widths) || strings.Contains(body, "<script") || !strings.Contains(body, "&lt;script&gt;&#34; reports") {
-		t.Errorf("the picture is not as it should be:\n%s", body)
+		t.Errorf("want one picture per width, with the provider's name escaped; got:\n%s", body)
 	}
 }
 
-// TestNext: who looks at a case that goes on by itself learns what comes, and when.
+// TestNext checks that the pages show the next step of a case in progress, and when it is due.
 func TestNext(t *testing.T) {
 	fc := night.Play(t, "node-1", "machine loses-power\nrun 20s")
 	fc.ResourceVersion = "1"
@@ -161,7 +164,7 @@ func TestNext(t *testing.T) {
 	}
 }
 
-// TestTrust: the command that ends a distrust names the provider that was wrong.
+// TestTrust checks that the trust command for a distrusted case names the provider.
 func TestTrust(t *testing.T) {
 	fc := night.Play(t, "node-1", "kubelet stops\nbmc fails=TimedOut\nrun 2m\nask ConfirmOff\nrun 30s\nkubelet starts\nrun 1m")
 	fc.ResourceVersion = "1"
@@ -172,7 +175,7 @@ func TestTrust(t *testing.T) {
 	}
 }
 
-// TestOneCommand: of each reason there is one command to copy, or none, and it is whole.
+// TestOneCommand checks that each reason offers at most one command to copy, and that the command is complete.
 func TestOneCommand(t *testing.T) {
 	whole := regexp.MustCompile(`^(nodefence (confirm-off (node-3|-l LABEL=VALUE)( --force)? --reason WHY|fence node-3( --despite-heartbeats)? --reason WHY|trust (PROVIDER/)?node-3 --reason WHY|resume node-3)` +
 		`|kubectl (uncordon node-3|taint node node-3 node\.kubernetes\.io/out-of-service(-|=nodeshutdown:NoExecute)|annotate node node-3 nodefence\.io/paused-until-))$`)
@@ -184,14 +187,14 @@ func TestOneCommand(t *testing.T) {
 		}
 		with++
 		if !whole.MatchString(r.Command) || !strings.HasSuffix(r.Before, ":") {
-			t.Errorf("%s: %q, then %q", why, r.Before, r.Command)
+			t.Errorf("%s: got %q followed by %q, want a colon followed by a complete command", why, r.Before, r.Command)
 		}
 	}
 	if with < 20 {
 		t.Errorf("only %d reasons have a command", with)
 	}
 	if r := remedyOf("Napping", "node-3", "Wake it: nodefence wake node-3"); r.Command != "" || r.Before == "" {
-		t.Errorf("what a later version has stored is taken for a command of this one: %+v", r)
+		t.Errorf("unknown reason: got %+v, want the stored remedy as text and no command", r)
 	}
 }
 

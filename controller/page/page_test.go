@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// joined takes out that the words of a command are kept whole.
+// joined removes the spans that prevent line breaks within the words of a command.
 var joined = strings.NewReplacer("<span>", "", "</span>", "")
 
 func contains(t *testing.T, body string, wanted ...string) {
@@ -36,32 +36,32 @@ func TestFleet(t *testing.T) {
 		wellNode("node-1", "zone-a"), wellNode("node-2", "zone-a"), silent, late, wellNode("node-5", ""), wellNode("node-6", ""))
 	status, body := s.get(t, "/fleet")
 	if status != http.StatusOK {
-		t.Errorf("status %d", status)
+		t.Errorf("got status %d, want 200", status)
 	}
 	contains(t, body, "<title>1 node needs attention", "2 nodes are unresponsive, and no case is open for them", "3 of 6 nodes healthy: 1 not fenceable, 1 not checked, 1 fenceable.",
 		`<a href="/fleet/cases/node-1-0123456789">node-1</a>`, `<code class="command">nodefence confirm-off node-1 --reason WHY</code>`, "Failure domains", "No failure domain", "If these nodes failed now",
 		`<meta http-equiv="refresh"`, `href="/fleet?still=1"`)
 	if _, body := s.get(t, "/fleet?still"); strings.Contains(body, "http-equiv") {
-		t.Error("a page that is to be still renews itself")
+		t.Error("the page refreshes itself despite ?still")
 	}
 }
 
-// TestBrokenCase: one that cannot be read hides no other.
+// TestBrokenCase checks that an unreadable case does not hide the others.
 func TestBrokenCase(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1"), openCase("node-2")}, broken: "node-2-0123456789"}, wellNode("node-1", ""), wellNode("node-2", ""))
 	status, body := s.get(t, "/fleet")
 	if status != http.StatusOK {
-		t.Errorf("status %d", status)
+		t.Errorf("got status %d, want 200", status)
 	}
 	contains(t, body, "<title>2 nodes need attention", "Check that the BMC or provider has power", "More nodes need attention", "node-2-0123456789")
 }
 
-// TestOutages: a channel that fails is on the first page, with what to do, and nothing that a service says becomes markup.
+// TestOutages checks that the overview shows a failing channel with its remedy, and escapes the service's response.
 func TestOutages(t *testing.T) {
 	at := time.Date(2026, 1, 1, 2, 10, 0, 0, time.UTC)
 	api := &apiServer{}
 	if _, body := newSite(t, api).get(t, "/fleet"); strings.Contains(body, "Notifications") || !strings.Contains(body, "No action needed now") {
-		t.Error("the page speaks of notifications that arrive")
+		t.Error("the page reports a problem, although all channels work")
 	}
 	api.outages = []message.Outage{
 		{Channel: "oncall", Since: at, Tried: at.Add(time.Hour), Answer: "status 403 <script>", Remedy: "Look at the Secret.", Waiting: 3},
@@ -72,7 +72,7 @@ func TestOutages(t *testing.T) {
 		"nodefence notify test oncall", "Some notifications are not being delivered")
 }
 
-// TestNobodyLeads: silent nodes without a case are no good news.
+// TestNobodyLeads checks that the overview warns about unresponsive nodes that have no case.
 func TestNobodyLeads(t *testing.T) {
 	silent := wellNode("node-1", "")
 	silent.Ready = fencing.ReadyUnknown
@@ -113,20 +113,20 @@ func TestCase(t *testing.T) {
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{c}})
 	status, body := s.get(t, "/fleet/cases/"+c.Name)
 	if status != http.StatusOK || strings.Contains(body, "<script") {
-		t.Errorf("status %d, and what a BMC says is taken for a part of the page: %s", status, body)
+		t.Errorf("got status %d, want 200 and the BMC's message escaped: %s", status, body)
 	}
 	contains(t, body, "Case of node-1", "The machine&#39;s provider is unreachable.", "Warning: ", "no route", "nodefence report "+c.Name)
 	for _, path := range []string{"/fleet/cases/none", "/fleet/cases/..%2f..%2fsecrets", "/fleet/none"} {
 		if status, _ := s.get(t, path); status != http.StatusNotFound {
-			t.Errorf("%s: status %d", path, status)
+			t.Errorf("%s: got status %d, want 404", path, status)
 		}
 		if status, _ := s.get(t, "/fleet/cases/"+c.Name); status != http.StatusOK {
-			t.Errorf("after %s the case's status is %d", path, status)
+			t.Errorf("after %s: got status %d for the case, want 200", path, status)
 		}
 	}
 }
 
-// TestManyCases: a long record costs a table, and not each of its cases.
+// TestManyCases checks that a long history is read as a table, without a request for each case.
 func TestManyCases(t *testing.T) {
 	api := &apiServer{}
 	for i := range 700 {
@@ -139,19 +139,19 @@ func TestManyCases(t *testing.T) {
 	s := newSite(t, api)
 	for range 5 {
 		if status, _ := s.get(t, "/fleet"); status != http.StatusOK {
-			t.Fatalf("status %d", status)
+			t.Fatalf("got status %d, want 200", status)
 		}
 	}
-	// A list of machines, two of cases, and the cases that are shown in full, all of it once.
+	// Expect one page of machines, two pages of cases, and one request for each case that is shown in full.
 	if asked := api.asked.Load(); asked > 3+maxOpenInFull+maxClosedInFull {
-		t.Errorf("the API server was asked %d times", asked)
+		t.Errorf("got %d API requests, want at most %d", asked, 3+maxOpenInFull+maxClosedInFull)
 	}
 	if status, body := s.get(t, "/fleet/cases/"+api.cases[650].Name); status != http.StatusOK || !strings.Contains(body, "node-650") {
-		t.Errorf("status %d for a case that is only in the table", status)
+		t.Errorf("got status %d for a case that is only in the table, want 200 and its page", status)
 	}
 }
 
-// TestLargeOutage: the first page stays one that can be read, and loaded, when every node of a large cluster is lost.
+// TestLargeOutage checks that the overview stays small and loads in time when 5,000 nodes fail.
 func TestLargeOutage(t *testing.T) {
 	const lost = 5000
 	api := &apiServer{machines: map[string]string{}}
@@ -164,18 +164,18 @@ func TestLargeOutage(t *testing.T) {
 	begin := time.Now()
 	status, body := newSite(t, api, nodes...).get(t, "/fleet")
 	if took := time.Since(begin); status != http.StatusOK || len(body) > 64<<10 || took > readTimeout {
-		t.Errorf("status %d, %d bytes after %s", status, len(body), took)
+		t.Errorf("got status %d and %d bytes after %s, want 200 and at most 64 KiB within %s", status, len(body), took, readTimeout)
 	}
 	contains(t, body, "5000 nodes need attention", "More nodes need attention", "and 4880 others")
 }
 
-// TestAPIServerFails: whoever looks is told that there is nothing to show, and no more.
+// TestAPIServerFails checks that an API server failure results in status 502, and that only the log has the details.
 func TestAPIServerFails(t *testing.T) {
 	const inside = "what only the log may say"
 	for name, misbehave := range map[string]http.HandlerFunc{
-		"forbids":  func(w http.ResponseWriter, _ *http.Request) { http.Error(w, inside, http.StatusForbidden) },
-		"babbles":  func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, inside) },
-		"no table": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"List","items":[]}`) },
+		"forbids":      func(w http.ResponseWriter, _ *http.Request) { http.Error(w, inside, http.StatusForbidden) },
+		"invalid JSON": func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, inside) },
+		"no table":     func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, `{"kind":"List","items":[]}`) },
 		"half a table": func(w http.ResponseWriter, _ *http.Request) {
 			fmt.Fprint(w, `{"kind":"Table","rows":[{"cells":["a",null,7]},{}]}`) // no columns, no objects
 		},
@@ -193,17 +193,16 @@ func TestAPIServerFails(t *testing.T) {
 				return
 			}
 			if status != http.StatusBadGateway || strings.Contains(body, inside) {
-				t.Errorf("status %d: %s", status, body)
+				t.Errorf("got status %d, want 502 without details: %s", status, body)
 			}
 			if s.logs.FilterMessage("cannot read the data for a page").Len() != 1 {
-				t.Errorf("the log says %v", s.logs.All())
+				t.Errorf("got the log %v, want one entry for the failure", s.logs.All())
 			}
 		})
 	}
 }
 
-// TestReaderHangsUp: nobody waits for an API server that does not answer, once the reader
-// has gone.
+// TestReaderHangsUp checks that a hanging API request is cancelled when the client disconnects.
 func TestReaderHangsUp(t *testing.T) {
 	var first sync.Once
 	gone := make(chan struct{})
@@ -217,7 +216,7 @@ func TestReaderHangsUp(t *testing.T) {
 	}
 	if res, err := client.Do(r); err == nil {
 		_ = res.Body.Close()
-		t.Error("the page came")
+		t.Error("got a response, want a timeout")
 	}
 	<-gone
 }
@@ -238,11 +237,11 @@ func TestBar(t *testing.T) {
 	end := 0
 	for _, s := range d.Bar() {
 		if s.From != end || s.Width < 12 {
-			t.Errorf("%+v begins at %d", s, end)
+			t.Errorf("got segment %+v, want it to start at %d and be at least 12 wide", s, end)
 		}
 		end = s.From + s.Width
 	}
 	if end != 1000 {
-		t.Errorf("the bar ends at %d", end)
+		t.Errorf("the bar ends at %d, want 1000", end)
 	}
 }

@@ -18,7 +18,7 @@ func at(seconds float64) time.Time {
 	return noon.Add(time.Duration(seconds * float64(time.Second)))
 }
 
-// outage is a node that was down until a time, in seconds.
+// outage returns the picture of a node that was down for the given number of seconds.
 func outage(until float64) Picture {
 	return Picture{Title: "What happened", Lanes: []Lane{
 		{Title: "node-1", Spans: []Span{{at(0), at(50), "silent", Lost}, {at(50), at(until), "not Ready", Lost}, {at(until), at(until + 30), "Ready", Well}}},
@@ -27,7 +27,7 @@ func outage(until float64) Picture {
 	}}
 }
 
-// TestLetters: an outage of minutes and one of a night can both be read.
+// TestLetters checks the text rendering of a 3-minute outage and a 9-hour outage.
 func TestLetters(t *testing.T) {
 	for name, tt := range map[string]struct {
 		until float64
@@ -50,24 +50,24 @@ shop/db    ├ down ━━━━━━━━━━━━━━━━━━━━
 	} {
 		got := strings.Join(outage(tt.until).Letters(100, false), "\n") + "\n"
 		if got != tt.want[1:] {
-			t.Errorf("%s:\n%s\nand not\n%s", name, got, tt.want)
+			t.Errorf("%s: got\n%s\nwant\n%s", name, got, tt.want)
 		}
 	}
 }
 
-// TestEmpty: of what is not known there is no picture.
+// TestEmpty checks that a picture without a time range draws nothing.
 func TestEmpty(t *testing.T) {
 	for name, p := range map[string]Picture{
-		"nothing": {}, "now alone": {Now: noon}, "a lane without anything": {Lanes: []Lane{{Title: "node-1"}}, Now: noon},
+		"nothing": {}, "only the current time": {Now: noon}, "an empty lane": {Lanes: []Lane{{Title: "node-1"}}, Now: noon},
 		"one moment": {Lanes: []Lane{{Marks: []Mark{{At: noon}}}}, Now: noon},
 	} {
 		if !p.Empty() || len(p.Letters(100, true)) > 0 || p.SVG(1000) != "" || strings.TrimSpace(p.Document(1000)) != "" {
-			t.Errorf("%s: something is drawn", name)
+			t.Errorf("%s: got a drawing, want none", name)
 		}
 	}
 }
 
-// TestAnything: whatever is drawn stays within its width, no words cover others, and what others wrote is text.
+// TestAnything checks that random pictures stay within their width, have no overlapping labels, and escape their text.
 func TestAnything(t *testing.T) {
 	const trap = "</text><script>\x1b[2J\u202e&\n\xff"
 	label := []string{"silent", "", "a name that is so long that it has no room beside anything else, wherever it stands, and goes on", trap, "…", "é漢"}
@@ -98,7 +98,7 @@ func TestAnything(t *testing.T) {
 		for _, width := range []int{40, 60, 100, 160} {
 			for _, line := range p.Letters(width, false) {
 				if length(line) > width || strings.ContainsAny(line, "\x1b\u202e\n") {
-					t.Fatalf("seed %d: %d columns: %q", seed, width, line)
+					t.Fatalf("seed %d: want at most %d columns and no control characters, got %q", seed, width, line)
 				}
 			}
 		}
@@ -116,7 +116,7 @@ func TestAnything(t *testing.T) {
 	}
 }
 
-// wellFormed reads a drawing as browsers do, and finds nothing in it that does something.
+// wellFormed returns an error if the SVG is not valid XML, or has an element that is not a known static one.
 func wellFormed(svg string) error {
 	known := []string{"svg", "g", "text", "title", "rect", "circle", "path", "style"}
 	d := xml.NewDecoder(strings.NewReader(svg))
@@ -129,12 +129,12 @@ func wellFormed(svg string) error {
 			return err
 		}
 		if e, is := token.(xml.StartElement); is && !slices.Contains(known, e.Name.Local) {
-			return fmt.Errorf("there is an element %s", e.Name.Local)
+			return fmt.Errorf("unexpected element %s", e.Name.Local)
 		}
 	}
 }
 
-// apart finds words that cover others or leave the drawing.
+// apart returns an error if a row's labels overlap or extend beyond the canvas.
 func apart(c canvas, r row) error {
 	type label struct {
 		from, to float64
@@ -147,11 +147,11 @@ func apart(c canvas, r row) error {
 			w = label{f.at - c.sign - c.textWidth(f.label), f.at, f.label}
 		}
 		if w.from < -0.01 || w.to > c.width+0.01 {
-			return fmt.Errorf("%+v is outside", w)
+			return fmt.Errorf("label %+v is outside the canvas", w)
 		}
 		for _, o := range lines[f.row] {
 			if w.from < o.to && o.from < w.to {
-				return fmt.Errorf("%+v covers %+v", w, o)
+				return fmt.Errorf("label %+v overlaps %+v", w, o)
 			}
 		}
 		lines[f.row] = append(lines[f.row], w)

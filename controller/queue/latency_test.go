@@ -8,8 +8,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestOwnShare: what is measured of a taint begins when the turn was due in which it was permitted, goes on
-// through all further turns, and leaves out the API server's answers.
+// TestOwnShare checks the measurement of nodefence's own share of a taint's latency. It starts when the reconcile that
+// permits the taint is due, includes later reconciles, and excludes waiting for the API server.
 func TestOwnShare(t *testing.T) {
 	now := time.Unix(1000, 0)
 	var noted []time.Duration
@@ -44,6 +44,6 @@ func TestOwnShare(t *testing.T) {
 		t.Errorf("measured %v, want %v", noted, want)
 	}
 	if len(p.due)+len(p.active) != 0 {
-		t.Errorf("left over: %v, %v", p.due, p.active)
+		t.Errorf("got leftover entries %v and %v, want none", p.due, p.active)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// laneByName has nodes called off- released, and those called on- are under way.
+// laneByName returns Releases for the prefix "off-", UnderWay for the prefix "on-", and otherwise Others.
 func laneByName(node string) Lane {
 	switch {
 	case strings.HasPrefix(node, "off-"):
@@ -20,18 +20,19 @@ func laneByName(node string) Lane {
 	return Others
 }
 
-// TestMostUrgentFirst: whose workloads wait for nothing but us has its place first; each fourth is one of the others.
+// TestMostUrgentFirst checks that nodes that are ready to be tainted get a slot first, but that every fourth slot goes
+// to the lowest lane.
 func TestMostUrgentFirst(t *testing.T) {
 	var woken []string
 	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
 	for range 2 {
 		if !p.Enter("z", Others) {
-			t.Fatal("no place for the first one, or not for long")
+			t.Fatal("the first node did not get or keep the slot")
 		}
 	}
 	for _, node := range []string{"a", "on-1", "b", "off-1", "off-2", "off-3", "off-4", "off-5"} {
 		if p.Enter(node, laneByName(node)) {
-			t.Fatalf("%s has a place that is another's", node)
+			t.Fatalf("%s got a slot, although none is free", node)
 		}
 	}
 	for node := "z"; ; node = woken[len(woken)-1] {
@@ -41,27 +42,27 @@ func TestMostUrgentFirst(t *testing.T) {
 		}
 	}
 	if want := []string{"off-1", "off-2", "off-3", "a", "off-4", "off-5", "on-1", "b"}; !slices.Equal(woken, want) {
-		t.Errorf("%v, want %v", woken, want)
+		t.Errorf("woke %v, want %v", woken, want)
 	}
 }
 
-// TestOthersLeaveRoom: however many wait for the API server, whoever is urgent has a place; and the others go
-// on as soon as one of them is done.
+// TestOthersLeaveRoom checks that low-priority nodes cannot take the slots that urgent nodes need, and that a waiting
+// low-priority node proceeds when another one finishes.
 func TestOthersLeaveRoom(t *testing.T) {
 	var woken []string
 	p := NewPlaces(2, func(node string) { woken = append(woken, node) })
 	if !p.Enter("a", Others) || !p.Enter("b", Others) || p.Enter("c", Others) || !p.Enter("off-1", Releases) {
-		t.Fatal("two of the others and each that is urgent are to have a place")
+		t.Fatal("want slots for exactly two low-priority nodes and the urgent node")
 	}
 	if p.Leave("off-1"); len(woken) > 0 {
-		t.Errorf("%v: a third one of the others has a place", woken)
+		t.Errorf("woke %v, want no third low-priority node", woken)
 	}
 	if p.Leave("a"); !slices.Equal(woken, []string{"c"}) {
-		t.Errorf("%v has the place that is free", woken)
+		t.Errorf("woke %v, want [c]", woken)
 	}
 }
 
-// TestWaitsInOrder: a node that is decided about again while it waits does not begin to wait anew.
+// TestWaitsInOrder checks that a waiting node keeps its position when it is reconciled again.
 func TestWaitsInOrder(t *testing.T) {
 	var woken []string
 	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
@@ -71,12 +72,11 @@ func TestWaitsInOrder(t *testing.T) {
 	p.Leave("z")
 	p.Leave("a")
 	if want := []string{"a", "b"}; !slices.Equal(woken, want) {
-		t.Errorf("%v, want %v", woken, want)
+		t.Errorf("woke %v, want %v", woken, want)
 	}
 }
 
-// TestUrgentMeanwhile: a node that waits for a place, and is more urgent when it is decided about again, waits among the
-// urgent ones, once.
+// TestUrgentMeanwhile checks that a waiting node that becomes urgent moves to the urgent lane, and is woken only once.
 func TestUrgentMeanwhile(t *testing.T) {
 	var woken []string
 	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
@@ -88,12 +88,12 @@ func TestUrgentMeanwhile(t *testing.T) {
 	p.Leave("a")
 	p.Leave("on-1")
 	if want := []string{"a", "on-1"}; !slices.Equal(woken, want) {
-		t.Errorf("%v, want %v", woken, want)
+		t.Errorf("woke %v, want %v", woken, want)
 	}
 }
 
-// TestSlowServerHasFewer: an API server that gets slow has fewer turns to serve, and those that wait go on when it is
-// quick again.
+// TestSlowServerHasFewer checks that a slow API server reduces the number of concurrent reconciles, and that waiting
+// nodes proceed when it recovers.
 func TestSlowServerHasFewer(t *testing.T) { synctest.Test(t, slowServerHasFewer) }
 
 func slowServerHasFewer(t *testing.T) {
@@ -110,18 +110,18 @@ func slowServerHasFewer(t *testing.T) {
 		}
 	}
 	if has != minSlots {
-		t.Errorf("%d have a place while it hardly answers", has)
+		t.Errorf("%d nodes got a slot while the server was slow, want %d", has, minSlots)
 	}
 	for range 1000 {
 		p.Answered(time.Millisecond)
 	}
 	if p.Leave("off-1"); woken != 2 {
-		t.Errorf("%d go on when it is quick again", woken)
+		t.Errorf("woke %d nodes after the server recovered, want 2", woken)
 	}
 }
 
-// TestReleasesWaitForNobodyElse: not for those that have taken all other places, nor because answers were slow that
-// would not have failed a taint. Meanwhile few of the rest go on, and never none.
+// TestReleasesWaitForNobodyElse checks that a taint waits neither for other nodes' slots, nor because of responses
+// that are slow but would not fail it. During the taints, only a few other nodes proceed.
 func TestReleasesWaitForNobodyElse(t *testing.T) {
 	woken := 0
 	p := NewPlaces(32, func(string) { woken++ })
@@ -134,7 +134,7 @@ func TestReleasesWaitForNobodyElse(t *testing.T) {
 	for i := range 100 {
 		p.Answered(2 * time.Second)
 		if !p.Enter(fmt.Sprint("off-", i), Releases) {
-			t.Fatalf("release %d waits", i)
+			t.Fatalf("taint %d got no slot", i)
 		}
 	}
 	for _, node := range rest {
@@ -142,17 +142,17 @@ func TestReleasesWaitForNobodyElse(t *testing.T) {
 		p.Leave(node)
 	}
 	if woken != maxDuringTaints {
-		t.Errorf("%d of the rest go on beside the releases", woken)
+		t.Errorf("woke %d other nodes during the taints, want %d", woken, maxDuringTaints)
 	}
 	for i := range 100 {
 		p.Leave(fmt.Sprint("off-", i))
 	}
 	if woken != len(rest) {
-		t.Errorf("%d of the rest go on after them, and %d did before", woken, len(rest))
+		t.Errorf("woke %d other nodes after the taints, want %d", woken, len(rest))
 	}
 }
 
-// TestStallTakesFewPlaces: many late answers that come together are one sign.
+// TestStallTakesFewPlaces checks that many slow responses that arrive together count as one signal.
 func TestStallTakesFewPlaces(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPlaces(32, func(string) {})
@@ -161,7 +161,7 @@ func TestStallTakesFewPlaces(t *testing.T) {
 		}
 		for i := range 100 {
 			if !p.Enter(fmt.Sprint("off-", i), Releases) {
-				t.Fatalf("release %d waits", i)
+				t.Fatalf("taint %d got no slot", i)
 			}
 		}
 	})

@@ -5,31 +5,31 @@ import (
 	"time"
 )
 
-// TestThrottle: an API server that gets slow has fewer turns to serve soon, some however slow it is, and all again
-// once it is quick.
+// TestThrottle checks that slow responses quickly reduce the number of slots, but never below minSlots, and that fast
+// responses restore it.
 func TestThrottle(t *testing.T) {
 	th := newThrottle(128, slowResponse, 0)
 	for range 20 {
 		th.answered(2 * time.Second)
 	}
 	if n := th.allowed(); n > 20 {
-		t.Errorf("%d turns after 20 slow answers", n)
+		t.Errorf("got %d slots after 20 slow responses, want at most 20", n)
 	}
 	for range 1000 {
 		th.answered(time.Minute)
 	}
 	if n := th.allowed(); n != minSlots {
-		t.Errorf("%d turns while it hardly answers", n)
+		t.Errorf("got %d slots while the server was very slow, want %d", n, minSlots)
 	}
 	for range 128 {
 		th.answered(20 * time.Millisecond)
 	}
 	if n := th.allowed(); n != 128 {
-		t.Errorf("%d turns when it is well again", n)
+		t.Errorf("got %d slots after the server recovered, want 128", n)
 	}
 	if single := newThrottle(1, slowResponse, 0); single.allowed() != 1 {
-		t.Error("a single worker has no turn")
+		t.Error("a single worker has no slot")
 	} else if single.answered(time.Minute); single.allowed() != 1 {
-		t.Error("a single worker has no turn when the API server is slow")
+		t.Error("a single worker has no slot when the API server is slow")
 	}
 }

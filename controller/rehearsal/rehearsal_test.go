@@ -16,7 +16,7 @@ var noon = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 const uuid = "4c4c4544-0035-3410-8050-c6c04f314733"
 
-// reading is an answer at a second, with the latency of a BMC.
+// reading returns a reading at the given second, with a typical BMC latency.
 func reading(provider string, second int, power fencing.PowerState) fencing.Reading {
 	asked := noon.Add(time.Duration(second) * time.Second)
 	return fencing.Reading{
@@ -25,7 +25,7 @@ func reading(provider string, second int, power fencing.PowerState) fencing.Read
 	}
 }
 
-// way is a provider that has answered three times.
+// way returns a management path with three readings.
 func way(provider string, power fencing.PowerState) Way {
 	w := Way{Source: fencing.Source{Provider: provider, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}}}}
 	for _, second := range []int{0, 5, 10} {
@@ -34,7 +34,7 @@ func way(provider string, power fencing.PowerState) Way {
 	return w
 }
 
-// seen is a node with a database, whose machine is asked in these ways.
+// seen returns the observations of a node that runs a database and has the given management paths.
 func seen(p fencing.Policy, ways ...Way) Seen {
 	p.Group = "workers"
 	s := Seen{Policy: p, Ways: ways, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
@@ -74,7 +74,8 @@ func TestPage(t *testing.T) {
 	golden.File(t, path, got)
 }
 
-// TestOf: what is known of the ways to a machine decides how its failure ends, and each scenario is played to the same end.
+// TestOf checks the predicted outcomes of a power loss and a hang for various policies and management paths. It also
+// checks that the exported scenario reproduces them.
 func TestOf(t *testing.T) {
 	flaky := way("bmcs", fencing.On)
 	flaky.Readings[1].Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "no answer in time"}
@@ -93,21 +94,21 @@ func TestOf(t *testing.T) {
 	only.LeaderAlone = true
 	for name, k := range map[string]struct {
 		seen Seen
-		// power and hang are after how many seconds the workloads are released, or why they are not.
+		// power and hang are the seconds until failover, or the reason for which the case is held.
 		power, hang any
 	}{
-		"as installed":            {seen(with(func(*fencing.Policy) {}), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
-		"observed":                {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Observe }), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
+		"defaults":                {seen(with(func(*fencing.Policy) {}), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
+		"Observe mode":            {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Observe }), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
 		"the fast lane":           {seen(with(func(p *fencing.Policy) { p.Fast = true }), way("bmcs", fencing.On)), 60, fencing.ReasonPoweredOn},
-		"fenced":                  {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), way("bmcs", fencing.On)), 75, 361},
+		"Fence mode":              {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), way("bmcs", fencing.On)), 75, 361},
 		"a BMC that often fails":  {seen(with(func(*fencing.Policy) {}), flaky), 75, fencing.ReasonPoweredOn},
 		"a chassis always on":     {seen(with(func(*fencing.Policy) {}), chassis), fencing.ReasonWitnessConflict, fencing.ReasonPoweredOn},
 		"may not power off":       {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), forbidden), 75, fencing.ReasonPowerOffFailed},
-		"where nodefence leads":   {leads, 75, fencing.ReasonPoweredOn},
-		"the only nodefence":      {only, 440, fencing.ReasonPoweredOn},
+		"the leader's node":       {leads, 75, fencing.ReasonPoweredOn},
+		"the only replica's node": {only, 440, fencing.ReasonPoweredOn},
 		"the only control plane":  {alone, 75, fencing.ReasonQuorum},
 		"an outlet that is on":    {seen(with(func(p *fencing.Policy) { p.Combine = fencing.CombineAll }), way("bmcs", fencing.On), outlet), fencing.ReasonSupplied, fencing.ReasonPoweredOn},
-		"only deleted pods leave": {seen(with(func(p *fencing.Policy) { p.TaintEffect = fencing.NoSchedule }), way("bmcs", fencing.On)), 375, fencing.ReasonPoweredOn},
+		"a NoSchedule taint":      {seen(with(func(p *fencing.Policy) { p.TaintEffect = fencing.NoSchedule }), way("bmcs", fencing.On)), 375, fencing.ReasonPoweredOn},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := Of(k.seen)
@@ -134,10 +135,10 @@ func TestOf(t *testing.T) {
 			var again strings.Builder
 			same, err := scenario.Run(strings.NewReader(text), &again)
 			if err != nil || !same {
-				t.Errorf("played again it is another story: %v\n%s", err, again.String())
+				t.Errorf("the exported scenario does not reproduce its transcript: %v\n%s", err, again.String())
 			}
 			if strings.Count(text, "WorkloadsGone") != released {
-				t.Errorf("the scenario does not release the workloads %d times:\n%s", released, text)
+				t.Errorf("want %d failovers in the scenario, got:\n%s", released, text)
 			}
 		})
 	}

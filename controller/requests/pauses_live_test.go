@@ -14,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
-// TestLivePauses: last looks share what was asked for after they had begun, and nothing older: somebody may have paused
-// the node since (S4).
+// TestLivePauses checks that final safety checks share a request only if it started after they did. An older response
+// could miss a new pause (S4).
 func TestLivePauses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client := dynamicfake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), map[schema.GroupVersionResource]string{v1alpha1.FencingRequests: "FencingRequestList"})
@@ -33,16 +33,16 @@ func TestLivePauses(t *testing.T) {
 		}
 		go look()
 		time.Sleep(time.Millisecond)
-		for range 20 { // these begin while the first is asked, whose answer is too old for them
+		for range 20 { // These start during the first request, so its response is too old for them.
 			go look()
 		}
 		time.Sleep(time.Minute)
 		if asked != 2 {
-			t.Errorf("the API server was asked %d times, not twice", asked)
+			t.Errorf("got %d API requests, want 2", asked)
 		}
 		look()
 		if asked != 3 {
-			t.Error("a later look was content with what was known")
+			t.Error("a later check reused an old response")
 		}
 	})
 }

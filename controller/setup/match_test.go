@@ -10,7 +10,8 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestHostsOfOneCluster: a machine of which two hosts tell is one, and its copy is another.
+// TestHostsOfOneCluster checks that a virtual machine that two hosts report counts once, but that its clone makes the
+// match ambiguous.
 func TestHostsOfOneCluster(t *testing.T) {
 	id := fencing.Identity{UUID: "5b0b39c7-aca1-4644-a10c-3e161030fe11"}
 	nodes := []Node{{NodeView: config.NodeView{Name: "node-1", SystemUUID: id.UUID}}}
@@ -21,7 +22,7 @@ func TestHostsOfOneCluster(t *testing.T) {
 			{Endpoint: &Endpoint{Fingerprint: "b"}, By: "proxmox", Identity: id, Raw: second},
 		})
 		if len(pairs) != want {
-			t.Errorf("%s: %d pairs", second, len(pairs))
+			t.Errorf("%s: got %d pairs, want %d", second, len(pairs), want)
 		}
 	}
 }

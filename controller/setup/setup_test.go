@@ -14,7 +14,7 @@ import (
 
 func uuid(i int) string { return fmt.Sprintf("4c4c4544-0039-5910-804a-b9c04f4c%04x", i) }
 
-// node makes one with labels, as key=value.
+// node returns a node with the given key=value labels.
 func node(i int, labels ...string) setup.Node {
 	name := fmt.Sprintf("node-%d", i)
 	n := setup.Node{NodeView: config.NodeView{Name: name, SystemUUID: uuid(i), Labels: map[string]string{"kubernetes.io/hostname": name, "kubernetes.io/os": "linux"}}}
@@ -30,24 +30,24 @@ func machine(i int, by string) setup.Machine {
 	return setup.Machine{Endpoint: e, By: by, Identity: fencing.Identity{UUID: uuid(i)}}
 }
 
-// TestGroups: by what nodes behind different kinds of machines are told apart. Whatever it is, the file is valid, and each
-// node is in the group of its machine and in no other.
+// TestGroups checks which selector separates nodes that need different drivers. The configuration must be valid, and
+// each node must be only in the group for its machine.
 func TestGroups(t *testing.T) {
 	for name, c := range map[string]struct {
 		nodes []setup.Node
-		// ipmi are the nodes whose machines speak that; the others speak Redfish.
+		// The first ipmi nodes use IPMI, and the others use Redfish.
 		ipmi int
 		want string
 	}{
 		"one kind needs no label":                 {[]setup.Node{node(0), node(1)}, 0, "selector: {}"},
 		"a pool":                                  {[]setup.Node{node(0, "pool=old", "zone=a"), node(1, "pool=new", "zone=b"), node(2, "pool=new", "zone=b")}, 1, "{pool: old}"},
 		"a label that a kubelet may not write":    {[]setup.Node{node(0, "pool=old", "node-restriction.kubernetes.io/bmc=a"), node(1, "pool=new", "node-restriction.kubernetes.io/bmc=b")}, 1, "node-restriction.kubernetes.io/bmc: a"},
-		"values that YAML takes for others":       {[]setup.Node{node(0, "pool=0123"), node(1, "pool=1e3"), node(2, "pool=1e3")}, 1, `{pool: "0123"}`},
+		"values that look like numbers":           {[]setup.Node{node(0, "pool=0123"), node(1, "pool=1e3"), node(2, "pool=1e3")}, 1, `{pool: "0123"}`},
 		"several values for one kind":             {[]setup.Node{node(0, "rack=a"), node(1, "rack=b"), node(2, "rack=b"), node(3, "rack=c"), node(4, "rack=c")}, 1, "operator: In"},
 		"a label that only some have":             {[]setup.Node{node(0, "pool=old"), node(1), node(2)}, 1, "key: kubernetes.io/hostname"},
 		"a label that both have":                  {[]setup.Node{node(0, "pool=a"), node(1, "pool=a"), node(2, "pool=b")}, 1, "key: kubernetes.io/hostname"},
 		"a label that is different for each node": {[]setup.Node{node(0, "id=a"), node(1, "id=b"), node(2, "id=c"), node(3, "id=d")}, 2, "key: kubernetes.io/hostname"},
-		"another hostname than the node's name":   {[]setup.Node{node(0, "kubernetes.io/hostname=a"), node(1, "kubernetes.io/hostname=b"), node(2, "kubernetes.io/hostname=c")}, 1, "- b\n"},
+		"hostname differs from node name":         {[]setup.Node{node(0, "kubernetes.io/hostname=a"), node(1, "kubernetes.io/hostname=b"), node(2, "kubernetes.io/hostname=c")}, 1, "- b\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			var machines []setup.Machine
@@ -62,7 +62,7 @@ func TestGroups(t *testing.T) {
 			text := setup.NewPlan(c.nodes, pairs, nil).Draft(setup.Names{Namespace: "nodefence", File: "nodefence.yaml", Accounts: map[string]string{"bmc": "my file"}})
 			cfg, err := config.Parse([]byte(text), all.Registry())
 			if err != nil {
-				t.Fatalf("%v\n%s", err, text)
+				t.Fatalf("invalid configuration: %v\n%s", err, text)
 			}
 			if !strings.Contains(text, c.want) || !strings.Contains(text, "--account bmc='my file'") {
 				t.Errorf("no %q in\n%s", c.want, text)
@@ -70,14 +70,14 @@ func TestGroups(t *testing.T) {
 			for i, n := range c.nodes {
 				g, err := cfg.Group(n.NodeView)
 				if err != nil || g == nil || (g.Name == "ipmi") != (i < c.ipmi) {
-					t.Errorf("%s: %v %v", n.Name, g, err)
+					t.Errorf("%s: got group %v and error %v, want the group for its driver", n.Name, g, err)
 				}
 			}
 		})
 	}
 }
 
-// TestMatch: the machine's own word decides, and a name never.
+// TestMatch checks that a machine is matched by the identity that it reports, and never by name alone.
 func TestMatch(t *testing.T) {
 	swapped := "44454c4c-3900-1059-804a-b9c04f4c0001"
 	listed := func(m setup.Machine, node, serial string) setup.Machine {
@@ -107,21 +107,22 @@ func TestMatch(t *testing.T) {
 		"a name, and the serial number":          {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "CZ2D1507XK"}), "NODE-1.example.com", "cz2d1507xk"), "node-1"},
 		"a serial number that the cluster knows": {[]setup.Node{known}, told(fencing.Identity{Serial: "CZ2D1507XK"}), "node-1"},
 		"the serial number, but another UUID":    {[]setup.Node{node(1)}, listed(told(fencing.Identity{UUID: uuid(9), Serial: "CZ2D1507XK"}), "node-1", "CZ2D1507XK"), ""},
-		"a vendor's filler":                      {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "To be filled by O.E.M."}), "node-1", "To be filled by O.E.M."), ""},
+		"a vendor's placeholder":                 {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "To be filled by O.E.M."}), "node-1", "To be filled by O.E.M."), ""},
 		"a UUID that two nodes have":             {[]setup.Node{node(1), twin}, told(fencing.Identity{UUID: uuid(1)}), ""},
-		"nothing":                                {[]setup.Node{node(1)}, told(fencing.Identity{}), ""},
+		"no identity":                            {[]setup.Node{node(1)}, told(fencing.Identity{}), ""},
 	} {
 		got := ""
 		for _, p := range setup.Match(c.nodes, []setup.Machine{c.m}) {
 			got += p.Node.Name
 		}
 		if got != c.want {
-			t.Errorf("%s: %q, want %q", name, got, c.want)
+			t.Errorf("%s: got %q, want %q", name, got, c.want)
 		}
 	}
 }
 
-// TestGather: two spellings of one address are one endpoint, and a list of the whole company is cut to the cluster.
+// TestGather checks that two spellings of an address are one endpoint, and that machines outside the cluster are
+// omitted if the inventory names every node.
 func TestGather(t *testing.T) {
 	rows := []inventory.Machine{
 		{Node: "node-0", Address: "10.0.0.10"}, {Node: "NODE-1.example.com", Address: "bmc-1.example.com:443"}, {Address: "https://BMC-1.example.com/"},
@@ -129,9 +130,9 @@ func TestGather(t *testing.T) {
 	}
 	all, left := setup.Gather(rows, []setup.Node{node(0), node(1)})
 	if len(all) != 2 || left != 1 || len(all[1].Rows) != 2 {
-		t.Errorf("%d endpoints, %d left out", len(all), left)
+		t.Errorf("got %d endpoints and %d omitted, want 2 (the second with two rows) and 1", len(all), left)
 	}
 	if all, left = setup.Gather(rows, []setup.Node{node(0), node(1), node(2)}); len(all) != 3 || left != 0 {
-		t.Errorf("with a node that no list names: %d endpoints, %d left out", len(all), left)
+		t.Errorf("with an unlisted node: got %d endpoints and %d omitted, want 3 and 0", len(all), left)
 	}
 }

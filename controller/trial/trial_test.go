@@ -21,7 +21,8 @@ import (
 	"github.com/nodefence/nodefence/providers/watchdog/protocol"
 )
 
-// world is a control plane of three, of which n1 is tested. Its agent never answers: test/watchdog has one that does.
+// world has three control plane nodes, of which n1 is tested. Its agent never responds; test/watchdog covers a working
+// agent.
 type world struct {
 	nodes  [3]corev1.Node
 	leases [3]coordinationv1.Lease
@@ -45,7 +46,8 @@ func newWorld() *world {
 	return w
 }
 
-// TestRefusals: a refusal leaves no order and no cordon, and an order whose outcome is not known leaves the cordon.
+// TestRefusals checks that a refused test leaves neither an order nor a cordon, and that the node stays cordoned if
+// the outcome of an order is unknown.
 func TestRefusals(t *testing.T) {
 	const ordered = "stays cordoned"
 	mounts := func(w *world) {
@@ -84,7 +86,7 @@ func TestRefusals(t *testing.T) {
 			l, _ := client.CoordinationV1().Leases(protocol.Namespace).Get(t.Context(), w.leases[0].Name, metav1.GetOptions{})
 			goes := c.says == ordered
 			if err == nil || !strings.Contains(err.Error(), c.says) || errors.Is(err, ErrRefused) == goes || n.Spec.Unschedulable != goes || (l.Annotations[protocol.OrderKey] != "") != goes {
-				t.Errorf("want %q, got %v; cordoned: %t; %v", c.says, err, n.Spec.Unschedulable, l.Annotations)
+				t.Errorf("want %q, got %v; cordoned: %t; Lease annotations: %v", c.says, err, n.Spec.Unschedulable, l.Annotations)
 			}
 		})
 	}

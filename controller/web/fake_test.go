@@ -23,18 +23,18 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// The tokens that the fake API server knows, and what their owners may do.
+// The test tokens, and their permissions in the fake API server.
 const (
 	readerToken = "token-of-a-reader"   // may get /metrics
 	ownerToken  = "token-of-an-owner"   // may list pods in the namespace shop
 	otherToken  = "token-of-another"    // may do nothing
-	strange     = "token-of-a-stranger" // belongs to nobody
+	strange     = "token-of-a-stranger" // fails authentication
 )
 
-// apiServer answers reviews over HTTP, as the real one does unless misbehave is set.
+// apiServer is a fake API server for TokenReviews and SubjectAccessReviews.
 type apiServer struct {
 	*httptest.Server
-	// misbehave answers instead and tells that it has.
+	// misbehave can replace the response. It reports whether it did.
 	misbehave func(w http.ResponseWriter, r *http.Request, kind, token string) bool
 	asked     atomic.Int32
 	token     atomic.Value
@@ -73,7 +73,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			review.Spec.User == "owner" && pods != nil && *pods == authorizationv1.ResourceAttributes{Verb: "list", Version: "v1", Resource: "pods", Namespace: "shop"}
 		answer = review
 	default:
-		err = errors.New("nobody should ask for " + r.URL.Path)
+		err = errors.New("unexpected request for " + r.URL.Path)
 	}
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusBadRequest)
@@ -88,7 +88,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 
 func writeJSON(w http.ResponseWriter, answer any) {
 	w.Header().Set("Content-Type", "application/json")
-	_ = json.NewEncoder(w).Encode(answer) // who has hung up needs no answer
+	_ = json.NewEncoder(w).Encode(answer) // The client may have disconnected.
 }
 
 // served is a site under test.
@@ -134,7 +134,7 @@ func serve(t *testing.T, o Options) *served {
 	return s
 }
 
-// at is the site's port on the loopback interface, whatever it listens on.
+// at returns the site's address on the loopback interface, whichever address it listens on.
 func (s *served) at() string {
 	_, port, _ := net.SplitHostPort(s.Addr().String())
 	return "127.0.0.1:" + port
@@ -147,7 +147,7 @@ func (s *served) url(path string) string {
 	return "http://" + s.at() + path
 }
 
-// ask sends a request and gives the status and the body.
+// ask sends a request and returns the status and the body.
 func (s *served) ask(t *testing.T, method, path, token string, body io.Reader) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.url(path), body)
@@ -169,7 +169,7 @@ func (s *served) ask(t *testing.T, method, path, token string, body io.Reader) (
 	return res.StatusCode, string(text)
 }
 
-// log is everything that was logged, at any level.
+// log returns everything that was logged, at any level.
 func (s *served) log() string {
 	var b strings.Builder
 	for _, e := range s.logs.All() {

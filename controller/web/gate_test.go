@@ -52,12 +52,12 @@ func TestWhoSeesWhat(t *testing.T) {
 			s := serve(t, Options{Address: c.address, AnonymousMetrics: c.anonymous})
 			if c.address == "[::1]:0" {
 				if s.Encrypted() {
-					t.Error("the loopback address of IPv6 is not taken for one")
+					t.Error("got TLS on the IPv6 loopback address, want plain HTTP")
 				}
 				return
 			}
 			if s.Encrypted() != (c.address == anywhere) {
-				t.Errorf("encrypted: %t", s.Encrypted())
+				t.Errorf("got encrypted %t, want %t", s.Encrypted(), c.address == anywhere)
 			}
 			if got, body := s.ask(t, http.MethodGet, c.path, c.token, nil); got != c.want {
 				t.Errorf("status %d, want %d: %s", got, c.want, body)
@@ -66,13 +66,13 @@ func TestWhoSeesWhat(t *testing.T) {
 	}
 }
 
-// misbehaviour is what an API server, or something in its place, may do.
+// misbehaviour lists faulty responses from an API server or a proxy in front of it.
 var misbehaviour = map[string]func(w http.ResponseWriter, r *http.Request, kind, token string) bool{
 	"hangs": func(_ http.ResponseWriter, r *http.Request, _, _ string) bool {
 		<-r.Context().Done()
 		return true
 	},
-	"hangs after the first answer": func(_ http.ResponseWriter, r *http.Request, kind, _ string) bool {
+	"hangs after the first response": func(_ http.ResponseWriter, r *http.Request, kind, _ string) bool {
 		if kind == "subjectaccessreviews" {
 			<-r.Context().Done()
 		}
@@ -83,17 +83,17 @@ var misbehaviour = map[string]func(w http.ResponseWriter, r *http.Request, kind,
 		writeJSON(w, metav1.Status{TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: "Failure", Message: "cannot review " + token, Reason: metav1.StatusReason(token), Code: 500})
 		return true
 	},
-	"answers half": func(w http.ResponseWriter, _ *http.Request, _, token string) bool {
+	"truncates the response": func(w http.ResponseWriter, _ *http.Request, _, token string) bool {
 		w.Header().Set("Content-Length", "1000")
 		fmt.Fprintf(w, `{"kind":"TokenReview","spec":{"token":%q},"status":{"authenticated":true`, token)
 		return true
 	},
-	"answers nonsense with the token": func(w http.ResponseWriter, _ *http.Request, _, token string) bool {
+	"returns garbage with the token": func(w http.ResponseWriter, _ *http.Request, _, token string) bool {
 		w.Header().Set("Content-Type", "application/json")
 		fmt.Fprintf(w, `{"kind":%q,"apiVersion":%q}`, token, token)
 		return true
 	},
-	"knows the token but no name": func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
+	"authenticates without a user name": func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
 		writeJSON(w, authenticationv1.TokenReview{Status: authenticationv1.TokenReviewStatus{Authenticated: true}})
 		return true
 	},
@@ -115,21 +115,21 @@ var misbehaviour = map[string]func(w http.ResponseWriter, r *http.Request, kind,
 		}
 		return kind == "subjectaccessreviews"
 	},
-	"does not let nodefence ask": func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
+	"forbids the review": func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
 		w.WriteHeader(http.StatusForbidden)
 		writeJSON(w, metav1.Status{TypeMeta: metav1.TypeMeta{Kind: "Status", APIVersion: "v1"}, Status: "Failure", Reason: metav1.StatusReasonForbidden, Code: 403})
 		return true
 	},
 }
 
-// clientMetrics are those of client-go, which takes them once in a process.
+// clientMetrics returns a registry with client-go's metrics, which can be registered only once per process.
 var clientMetrics = sync.OnceValues(func() (*prometheus.Registry, error) {
 	reg := prometheus.NewRegistry()
 	return reg, metrics.RegisterClientMetrics(reg)
 })
 
-// Whatever the API server does, a doubt lets nobody in, and the token is in no log, no
-// answer and no metric.
+// TestDoubtLetsNobodyIn checks that access is denied if a review fails or is inconclusive, and that the token appears
+// in no log, response or metric.
 func TestDoubtLetsNobodyIn(t *testing.T) {
 	reg, err := clientMetrics()
 	if err != nil {
@@ -144,20 +144,20 @@ func TestDoubtLetsNobodyIn(t *testing.T) {
 			s.api.misbehave = misbehave
 			status, body := s.ask(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusServiceUnavailable || s.api.asked.Load() == 0 {
-				t.Errorf("status %d after %d questions: %s", status, s.api.asked.Load(), body)
+				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.asked.Load(), body)
 			}
 			s.api.misbehave = nil
 			reviewer(t, s).deadline = reviewDeadline
 			status, metrics := s.ask(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusOK || !strings.Contains(metrics, "rest_client_requests_total") {
-				t.Errorf("once it behaves: status %d: %s", status, metrics)
+				t.Errorf("after recovery: got status %d, want 200 with the client metrics: %s", status, metrics)
 			}
-			for where, text := range map[string]string{"the log": s.log(), "the answer": body, "a metric": metrics} {
+			for where, text := range map[string]string{"the log": s.log(), "the response": body, "a metric": metrics} {
 				if strings.Contains(text, readerToken) || text == "" {
-					t.Errorf("%s holds the token, or nothing: %q", where, text)
+					t.Errorf("%s is empty or contains the token: %q", where, text)
 				}
 			}
-			if name == "does not let nodefence ask" && !strings.Contains(s.log(), "config/rbac/rbac.yaml") {
+			if name == "forbids the review" && !strings.Contains(s.log(), "config/rbac/rbac.yaml") {
 				t.Errorf("the log does not say what to do: %s", s.log())
 			}
 		})
@@ -168,7 +168,7 @@ func reviewer(t *testing.T, s *served) *Reviewer {
 	t.Helper()
 	g, ok := s.handler.(*Gate)
 	if !ok {
-		t.Fatalf("before the pages stands a %T", s.handler)
+		t.Fatalf("the handler is a %T, want a *Gate", s.handler)
 	}
 	return g.Reviewer
 }
@@ -177,14 +177,14 @@ func TestNoAPIServer(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	s.api.Close()
 	if status, body := s.ask(t, http.MethodGet, "/metrics", readerToken, nil); status != http.StatusServiceUnavailable || !strings.Contains(s.log(), "refused") {
-		t.Errorf("status %d: %s%s", status, body, s.log())
+		t.Errorf("got status %d, want 503 and the refusal logged: %s%s", status, body, s.log())
 	}
 	if status, _ := s.ask(t, http.MethodGet, "/healthz", "", nil); status != http.StatusOK {
-		t.Errorf("/healthz: status %d", status)
+		t.Errorf("/healthz: got status %d, want 200", status)
 	}
 }
 
-// Who was let in is not asked about again for a minute; a refusal lasts for one request.
+// TestPermitLasts checks that a successful review is cached for permitTTL, and that a denial is not cached.
 func TestPermitLasts(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	clock := clocktesting.NewFakeClock(time.Now())
@@ -196,7 +196,7 @@ func TestPermitLasts(t *testing.T) {
 			t.Errorf("%s: status %d, want %d", what, got, status)
 		}
 		if asked := s.api.asked.Load() - before; asked != questions {
-			t.Errorf("%s: %d questions, want %d", what, asked, questions)
+			t.Errorf("%s: got %d reviews, want %d", what, asked, questions)
 		}
 	}
 	no := func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
@@ -204,17 +204,17 @@ func TestPermitLasts(t *testing.T) {
 		return true
 	}
 	s.api.misbehave = no
-	expect("not known yet", 401, 1)
+	expect("unknown token", 401, 1)
 	s.api.misbehave = nil
-	expect("known now", 200, 2)
+	expect("valid token", 200, 2)
 	s.api.misbehave = no
 	clock.Step(permitTTL - time.Second)
-	expect("withdrawn lately", 200, 0)
+	expect("revoked, but still cached", 200, 0)
 	clock.Step(2 * time.Second)
-	expect("withdrawn", 401, 1)
+	expect("revoked", 401, 1)
 }
 
-// However many strangers come, the API server is asked a few times, and nobody waits.
+// TestStormOfStrangers checks that many unknown tokens cause few reviews. The excess requests fail instead of waiting.
 func TestStormOfStrangers(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	begin := time.Now()
@@ -225,10 +225,10 @@ func TestStormOfStrangers(t *testing.T) {
 	}
 	most := reviewBurst + int(time.Since(begin).Seconds()*reviewsPerSecond) + 1
 	if asked := int(s.api.asked.Load()); asked > most || statuses[401] != asked || statuses[503] != 100-asked {
-		t.Errorf("%d questions, at most %d are right; %v", asked, most, statuses)
+		t.Errorf("got %d reviews, want at most %d; got statuses %v, want 401 if reviewed and otherwise 503", asked, most, statuses)
 	}
 	if complaints := s.logs.FilterMessageSnippet("refused").Len(); complaints != 1 {
-		t.Errorf("the log complains %d times", complaints)
+		t.Errorf("got %d log entries, want 1", complaints)
 	}
 }
 
@@ -236,13 +236,13 @@ func TestOnlyReading(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0"})
 	for _, path := range []string{"/healthz", "/metrics", "/later"} {
 		if status, _ := s.ask(t, http.MethodDelete, path, readerToken, nil); status != http.StatusMethodNotAllowed {
-			t.Errorf("DELETE %s: status %d", path, status)
+			t.Errorf("DELETE %s: got status %d, want 405", path, status)
 		}
 		if status, _ := s.ask(t, http.MethodGet, path, readerToken, strings.NewReader("x")); status != http.StatusRequestEntityTooLarge {
-			t.Errorf("GET %s with a body: status %d", path, status)
+			t.Errorf("GET %s with a body: got status %d, want 413", path, status)
 		}
 		if status, _ := s.ask(t, http.MethodGet, path, readerToken, io.MultiReader(strings.NewReader("x"))); status != http.StatusRequestEntityTooLarge {
-			t.Errorf("GET %s with a body of unknown length: status %d", path, status)
+			t.Errorf("GET %s with a body of unknown length: got status %d, want 413", path, status)
 		}
 	}
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, s.url("/healthz"), nil)
@@ -250,19 +250,19 @@ func TestOnlyReading(t *testing.T) {
 		t.Fatal(err)
 	}
 	req.Header.Set("X", strings.Repeat("x", 32<<10))
-	// It may hang up before the client has sent all and reads the answer.
+	// The server may close the connection before the client has finished sending.
 	if res, err := s.client.Do(req); err == nil {
 		_ = res.Body.Close()
 		if res.StatusCode != http.StatusRequestHeaderFieldsTooLarge {
-			t.Errorf("a header of 32 kB: status %d", res.StatusCode)
+			t.Errorf("a header of 32 KiB: got status %d, want 431", res.StatusCode)
 		}
 	}
 	if s.api.asked.Load() != 0 {
-		t.Error("the API server was asked")
+		t.Error("an invalid request caused a review")
 	}
 }
 
-// TestBrowsers send the token as a password, once they were asked for one.
+// TestBrowsers checks that the site offers Basic authentication, and accepts the token as the password.
 func TestBrowsers(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	get := func(password string) (status int, asked string) {
@@ -281,7 +281,7 @@ func TestBrowsers(t *testing.T) {
 		return res.StatusCode, strings.Join(res.Header.Values("WWW-Authenticate"), "; ")
 	}
 	if status, asked := get(""); status != http.StatusUnauthorized || !strings.Contains(asked, "Bearer; Basic realm=") {
-		t.Errorf("without a password: status %d, asked for %s", status, asked)
+		t.Errorf("without a password: got status %d and the challenges %s, want 401 with Bearer and Basic", status, asked)
 	}
 	for password, want := range map[string]int{readerToken: http.StatusOK, otherToken: http.StatusForbidden, strange: http.StatusUnauthorized} {
 		if status, _ := get(password); status != want {
@@ -290,7 +290,8 @@ func TestBrowsers(t *testing.T) {
 	}
 }
 
-// TestLocalPages are open below their path, and nowhere else.
+// TestLocalPages checks that only the paths in Options.Local are exempt from authentication, and only on a loopback
+// address.
 func TestLocalPages(t *testing.T) {
 	for address, open := range map[string]int{"127.0.0.1:0": http.StatusOK, ":0": http.StatusUnauthorized} {
 		s := serve(t, Options{Address: address, Local: []string{"/fleet", "/fleet/"}})
@@ -302,8 +303,8 @@ func TestLocalPages(t *testing.T) {
 	}
 }
 
-// TestNamesOfStrangers: whose page a browser shows can have it ask for a name of theirs that
-// leads to this machine. The answer would be theirs to read.
+// TestNamesOfStrangers checks that anonymous access requires a loopback Host header. Otherwise a website could resolve
+// its own name to this machine, and read the pages through the user's browser.
 func TestNamesOfStrangers(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0", Local: []string{"/fleet"}})
 	for host, want := range map[string]int{

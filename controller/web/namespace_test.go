@@ -8,7 +8,7 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 )
 
-// ofOwners is a site with a page for each namespace.
+// ofOwners serves a site with a page for each namespace.
 func ofOwners(t *testing.T) *served {
 	t.Helper()
 	return serve(t, Options{Address: ":0", Namespace: func(path string) string {
@@ -18,8 +18,8 @@ func ofOwners(t *testing.T) *served {
 	}})
 }
 
-// TestOwners see the page of a namespace in which they may list pods, and nobody else does: not even who may see other pages.
-// A namespace that is not there is refused in the same words.
+// TestOwners checks that a namespace's page requires permission to list its pods; access to other pages is not enough.
+// The denial does not reveal whether the namespace exists.
 func TestOwners(t *testing.T) {
 	s := ofOwners(t)
 	refusals := map[string]bool{}
@@ -28,7 +28,7 @@ func TestOwners(t *testing.T) {
 		want        int
 	}{
 		{"/namespaces/shop", ownerToken, 200}, {"/namespaces/shop/outages", ownerToken, 200}, {"/namespaces/bank", ownerToken, 403}, {"/namespaces/none", ownerToken, 403},
-		{"/namespaces/shop/../bank", ownerToken, 200}, // asked for as a part of shop's: the pages take it for that, too
+		{"/namespaces/shop/../bank", ownerToken, 200}, // Both the review and the pages treat this path as shop's.
 		{"/metrics", ownerToken, 403}, {"/namespaces/shop", readerToken, 403}, {"/namespaces/shop", strange, 401}, {"/namespaces/shop", "", 401},
 	} {
 		status, body := s.ask(t, http.MethodGet, c.path, c.token, nil)
@@ -40,11 +40,12 @@ func TestOwners(t *testing.T) {
 		}
 	}
 	if len(refusals) != 1 {
-		t.Errorf("the refusals tell something: %v", refusals)
+		t.Errorf("got the denials %v, want them identical", refusals)
 	}
 }
 
-// TestAnswersToOtherQuestions: an API server that permits something else permits nothing.
+// TestAnswersToOtherQuestions checks that a review is rejected if its response permits something other than what was
+// requested.
 func TestAnswersToOtherQuestions(t *testing.T) {
 	for name, spec := range map[string]authorizationv1.SubjectAccessReviewSpec{
 		"another namespace": {User: "owner", ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "list", Version: "v1", Resource: "pods", Namespace: "bank"}},
@@ -61,12 +62,12 @@ func TestAnswersToOtherQuestions(t *testing.T) {
 			return kind == "subjectaccessreviews"
 		}
 		if status, _ := s.ask(t, http.MethodGet, "/namespaces/shop", ownerToken, nil); status != http.StatusServiceUnavailable {
-			t.Errorf("%s: status %d", name, status)
+			t.Errorf("%s: got status %d, want 503", name, status)
 		}
 	}
 }
 
-// TestPermitIsForOneNamespace: who was let in to one is asked about anew for the next.
+// TestPermitIsForOneNamespace checks that a cached permit for one namespace does not apply to another.
 func TestPermitIsForOneNamespace(t *testing.T) {
 	s := ofOwners(t)
 	for _, c := range []struct {
@@ -76,7 +77,7 @@ func TestPermitIsForOneNamespace(t *testing.T) {
 		before := s.api.asked.Load()
 		s.ask(t, http.MethodGet, c.path, ownerToken, nil)
 		if asked := s.api.asked.Load() - before; asked != c.questions {
-			t.Errorf("%s: %d questions, want %d", c.path, asked, c.questions)
+			t.Errorf("%s: got %d reviews, want %d", c.path, asked, c.questions)
 		}
 	}
 }

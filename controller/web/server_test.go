@@ -21,7 +21,7 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
-// pair writes a certificate for a name and its key.
+// pair writes a self-signed certificate for name, and its key.
 func pair(t *testing.T, crtFile, keyFile, name string) {
 	t.Helper()
 	crt, key, err := cert.GenerateSelfSignedCertKey(name, nil, nil)
@@ -44,12 +44,13 @@ func nameOf(t *testing.T, c *tls.Certificate) string {
 	return leaf.DNSNames[0]
 }
 
-// A renewed certificate is used soon; a broken one never, and that is said once.
+// TestCertificateIsReadAgain checks that a renewed certificate is used after rereadEvery, and that an invalid key pair
+// is ignored and logged once.
 func TestCertificateIsReadAgain(t *testing.T) {
 	crt, key := filepath.Join(t.TempDir(), "tls.crt"), filepath.Join(t.TempDir(), "tls.key")
 	core, logs := observer.New(zap.InfoLevel)
 	if _, err := FromFiles(crt, key, zap.New(core)); err == nil {
-		t.Error("files that are not there are accepted")
+		t.Error("got no error for missing files")
 	}
 	pair(t, crt, key, "first")
 	now := time.Now()
@@ -59,29 +60,29 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	}
 	pair(t, crt, key, "second")
 	if name := nameOf(t, f.current(now.Add(rereadEvery-time.Second))); name != "first" {
-		t.Errorf("%s is read again at once", name)
+		t.Errorf("before rereadEvery: got certificate %s, want first", name)
 	}
 	now = now.Add(rereadEvery)
 	if name := nameOf(t, f.current(now)); name != "second" {
-		t.Errorf("%s is in use after a renewal", name)
+		t.Errorf("after the renewal: got certificate %s, want second", name)
 	}
 	pair(t, crt, filepath.Join(t.TempDir(), "other.key"), "third")
 	for range 3 {
 		now = now.Add(rereadEvery)
 		if name := nameOf(t, f.current(now)); name != "second" {
-			t.Errorf("%s is in use with another one's key", name)
+			t.Errorf("with a mismatched key: got certificate %s, want second", name)
 		}
 	}
 	if logs.Len() != 1 {
-		t.Errorf("the log says %d things", logs.Len())
+		t.Errorf("got %d log entries, want 1", logs.Len())
 	}
 	pair(t, crt, key, "fourth")
 	if name := nameOf(t, f.current(now.Add(rereadEvery))); name != "fourth" {
-		t.Errorf("%s is in use after the files were mended", name)
+		t.Errorf("after the files were fixed: got certificate %s, want fourth", name)
 	}
 }
 
-// Files are used wherever the site is, and old versions of TLS nowhere.
+// TestTLS checks that certificate files are used even on a loopback address, and that TLS 1.2 is the minimum version.
 func TestTLS(t *testing.T) {
 	crt, key := filepath.Join(t.TempDir(), "tls.crt"), filepath.Join(t.TempDir(), "tls.key")
 	pair(t, crt, key, "nodefence.example")
@@ -89,13 +90,13 @@ func TestTLS(t *testing.T) {
 	for version, want := range map[uint16]bool{tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true} {
 		c, err := tls.Dial("tcp", s.at(), &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: version}) //nolint:gosec // that is the test
 		if (err == nil) != want {
-			t.Errorf("%s: %v", tls.VersionName(version), err)
+			t.Errorf("%s: got error %v, want accepted: %t", tls.VersionName(version), err, want)
 		}
 		if err != nil {
 			continue
 		}
 		if name := c.ConnectionState().PeerCertificates[0].DNSNames[0]; name != "nodefence.example" {
-			t.Errorf("the certificate is for %s", name)
+			t.Errorf("the certificate is for %s, want nodefence.example", name)
 		}
 		_ = c.Close()
 	}
@@ -115,7 +116,7 @@ func TestListenRefuses(t *testing.T) {
 	} {
 		o.Cluster, o.Log = &rest.Config{Host: "http://127.0.0.1:1"}, zap.NewNop()
 		if _, err := Listen(t.Context(), o); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%+v: %v, want %q", o.Address, err, want)
+			t.Errorf("%+v: got error %v, want %q", o.Address, err, want)
 		}
 	}
 }
@@ -123,7 +124,7 @@ func TestListenRefuses(t *testing.T) {
 func TestProfilesStayLocal(t *testing.T) {
 	for _, address := range []string{":0", "0.0.0.0:0", "[::]:0", "192.0.2.1:0"} {
 		if _, err := ListenProfiles(t.Context(), address, zap.NewNop()); err == nil || !strings.Contains(err.Error(), "not a loopback address") {
-			t.Errorf("%s: %v", address, err)
+			t.Errorf("%s: got error %v, want it refused as not a loopback address", address, err)
 		}
 	}
 	profiles, err := ListenProfiles(t.Context(), "127.0.0.1:0", zap.NewNop())
@@ -140,7 +141,8 @@ func TestProfilesStayLocal(t *testing.T) {
 	}
 }
 
-// Whoever holds many connections keeps nobody else out, and loses the oldest of its own.
+// TestNobodyTakesAllConnections checks that a client with many connections does not lock others out, and loses its own
+// oldest connections.
 func TestNobodyTakesAllConnections(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0"})
 	from := func(address string) *net.Dialer {
@@ -156,7 +158,7 @@ func TestNobodyTakesAllConnections(t *testing.T) {
 		_, _ = io.Copy(io.Discard, res.Body)
 		_ = res.Body.Close()
 		if res.StatusCode != http.StatusOK {
-			t.Errorf("status %d", res.StatusCode)
+			t.Errorf("probe: got status %d, want 200", res.StatusCode)
 		}
 	}
 	probe()
@@ -174,12 +176,12 @@ func TestNobodyTakesAllConnections(t *testing.T) {
 		_ = held[i].SetReadDeadline(time.Now().Add(300 * time.Millisecond))
 		_, err := held[i].Read(make([]byte, 1))
 		if timedOut := errors.Is(err, os.ErrDeadlineExceeded); timedOut != open {
-			t.Errorf("connection %d: %v; is it to be open: %t", i, err, open)
+			t.Errorf("connection %d: got read error %v, want open: %t", i, err, open)
 		}
 	}
 }
 
-// The end comes soon, whoever is still being answered, and leaves nothing behind.
+// TestServeEnds checks that shutdown finishes promptly despite requests in flight, and leaks no goroutine.
 func TestServeEnds(t *testing.T) {
 	before := goleak.IgnoreCurrent()
 	t.Cleanup(func() { goleak.VerifyNone(t, before) })
@@ -213,7 +215,7 @@ func TestServeEnds(t *testing.T) {
 			t.Error(err)
 		}
 		if took := time.Since(begin); took > most {
-			t.Errorf("%s: it took %s", name, took)
+			t.Errorf("%s: shutdown took %s, want at most %s", name, took, most)
 		}
 		<-answered
 		close(release)

@@ -37,7 +37,7 @@ func TestWithTwice(t *testing.T) {
 		"a replacement took its volume": {tookVolume, distrusted, true, false, true},
 	} {
 		if got := withTwice(tt.w, tt.kase, tt.unresponsive, tt.removed, now).MayRunTwice(); got != tt.want {
-			t.Errorf("%s: may run twice is %t", name, got)
+			t.Errorf("%s: MayRunTwice() = %t, want %t", name, got, tt.want)
 		}
 	}
 }

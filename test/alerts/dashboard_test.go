@@ -14,7 +14,7 @@ import (
 
 const dashboardFile = "../../config/dashboards/nodefence.json"
 
-// panel is what the tests look at of a Grafana panel.
+// panel has the fields of a Grafana panel that the tests use.
 type panel struct {
 	ID      int
 	Type    string
@@ -39,17 +39,17 @@ func dashboard(t *testing.T) (panels []panel) {
 		}
 	}
 	if len(panels) < 10 {
-		t.Fatalf("%d panels", len(panels))
+		t.Fatalf("got %d panels, want at least 10", len(panels))
 	}
 	return panels
 }
 
-// TestDashboardFitsTheProgram: its panels look at metrics that there are.
+// TestDashboardFitsTheProgram checks that the panels use only metrics and labels that nodefence exports.
 func TestDashboardFitsTheProgram(t *testing.T) {
 	series := labels(t)
 	for _, p := range dashboard(t) {
 		if len(p.Targets) == 0 {
-			t.Errorf("%s shows nothing", p.Title)
+			t.Errorf("%s has no query", p.Title)
 		}
 		for _, target := range p.Targets {
 			for _, problem := range wrongWith(target.Expr, series) {
@@ -57,15 +57,15 @@ func TestDashboardFitsTheProgram(t *testing.T) {
 			}
 			for _, l := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(target.LegendFormat, -1) {
 				if !regexp.MustCompile(`by \([^)]*\b` + l[1] + `\b`).MatchString(target.Expr) {
-					t.Errorf("%s names its lines by %s, which the query does not keep", p.Title, l[1])
+					t.Errorf("%s uses the label %s in its legend, but the query drops it", p.Title, l[1])
 				}
 			}
 		}
 	}
 }
 
-// fleet is an hour of a cluster: 12 machines in two zones, of which 3 could not be fenced; one
-// node was fenced half an hour ago, and one is held.
+// fleet is one hour of metrics from 12 machines in two zones, of which 3 are not fenceable. One node was fenced 30
+// minutes ago, and one case is held.
 var fleet = map[string]string{
 	`nodefence_leading{pod="a"}`:                                                                   "1x60",
 	`nodefence_leading{pod="b"}`:                                                                   "0x60",
@@ -93,14 +93,14 @@ var fleet = map[string]string{
 	`nodefence_failure_to_recovery_seconds_bucket{le="+Inf",pod="a"}`:                              "0x50 1x9",
 }
 
-// shown are what single panels show of that: the sum of their first query's results.
+// shown has, for some panels, the expected sum of the first query's results on fleet.
 var shown = map[string]float64{
 	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.75,
 	"Fenceable nodes by failure domain": 1.5, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
 }
 
-// TestDashboardShowsTheFleet has Prometheus evaluate each query: every panel has something to
-// show, and the right thing where that is known.
+// TestDashboardShowsTheFleet evaluates each query with promtool. Every query must have a result, and the expected
+// value if one is listed.
 func TestDashboardShowsTheFleet(t *testing.T) {
 	type sample struct {
 		Labels string  `json:"labels"`
@@ -123,7 +123,7 @@ func TestDashboardShowsTheFleet(t *testing.T) {
 	for _, p := range dashboard(t) {
 		for i, target := range p.Targets {
 			expr := grafana.Replace(target.Expr)
-			// Not a number is no result: it is neither above nor below.
+			// The comparison filters out NaN, which does not count as a result.
 			all = append(all, expect{fmt.Sprintf("count((%s) > -1) > bool 0", expr), "1h", []sample{{"{}", 1}}})
 			if want, known := shown[p.Title]; known && i == 0 {
 				all = append(all, expect{fmt.Sprintf("round(sum(%s), 0.01)", expr), "1h", []sample{{"{}", want}}})
@@ -132,7 +132,7 @@ func TestDashboardShowsTheFleet(t *testing.T) {
 		}
 	}
 	if found != len(shown) {
-		t.Errorf("%d panels of %d are there: %v", found, len(shown), shown)
+		t.Errorf("found %d of the %d expected panels: %v", found, len(shown), shown)
 	}
 	body, err := yaml.Marshal(map[string]any{"tests": []any{map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": all}}})
 	if err != nil {

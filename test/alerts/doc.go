@@ -1,8 +1,5 @@
-// Package alerts holds what people watch nodefence with against the program: the table of
-// metrics in docs/metrics.md, the alerts in config/alerts, the dashboard in
-// config/dashboards, and docs/runbook.md, which says what to do about each alert.
+// Package alerts checks that the monitoring files match the code: the table in docs/metrics.md, the rules in
+// config/alerts, the dashboard in config/dashboards, and docs/runbook.md.
 //
-// Rules and queries are evaluated by Prometheus' own promtool, on the series in testdata.
-//
-// What must not live here: code. It has tests alone.
+// Prometheus' promtool evaluates the rules and queries on the series in testdata. The package contains only tests.
 package alerts

@@ -13,13 +13,13 @@ import (
 	"github.com/nodefence/nodefence/test/golden"
 )
 
-// metric is one that the program has.
+// metric describes a metric that nodefence exports.
 type metric struct {
 	name, kind, help string
 	labels           []string
 }
 
-// catalogue collects what is registered, in its order.
+// catalogue records metrics in the order of their registration.
 type catalogue struct {
 	prometheus.Registerer
 	metrics []metric
@@ -27,7 +27,7 @@ type catalogue struct {
 
 var described = regexp.MustCompile(`fqName: "([^"]+)", help: "([^"]+)".* variableLabels: {([^}]*)}`)
 
-// Register notes what the collector describes.
+// Register records the metrics that the collector describes.
 func (c *catalogue) Register(from prometheus.Collector) error {
 	descs := make(chan *prometheus.Desc, 100)
 	from.Describe(descs)
@@ -56,10 +56,10 @@ func kindOf(c prometheus.Collector) string {
 	case prometheus.Counter:
 		return "counter"
 	}
-	return "gauge" // counted at the scrape; the stories compare it with what is served
+	return "gauge" // A custom collector. The end-to-end tests compare this with the served type.
 }
 
-// known gives all metrics of the program.
+// known returns all metrics that nodefence exports.
 func known(t *testing.T) []metric {
 	t.Helper()
 	var c catalogue
@@ -98,7 +98,7 @@ func TestMetricsPage(t *testing.T) {
 	golden.Section(t, metricsPage, metricsBegin, metricsEnd, want.String())
 }
 
-// unit is what the name says by Prometheus' conventions.
+// unit returns the unit that the name implies by Prometheus' conventions.
 func (m metric) unit() string {
 	switch name := strings.TrimSuffix(m.name, "_total"); {
 	case strings.HasSuffix(name, "_timestamp_seconds"):

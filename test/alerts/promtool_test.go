@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// stories are files for `promtool test rules`.
+// stories is the content of a file for `promtool test rules`.
 type stories struct {
 	Tests []struct {
 		Name        string
@@ -29,7 +29,7 @@ func storyFiles(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.yaml")
 	if err != nil || len(files) == 0 {
-		t.Fatalf("no stories: %v", err)
+		t.Fatalf("found no rule tests: %v", err)
 	}
 	return files
 }
@@ -42,17 +42,17 @@ func promtool(t *testing.T, args ...string) {
 	}
 }
 
-// TestRules has Prometheus itself read the rules, and play the stories by them.
+// TestRules checks the rules and runs their unit tests with promtool.
 func TestRules(t *testing.T) {
-	for _, file := range append(storyFiles(t), rulesFile) { // it is read here so that a change repeats the test
+	for _, file := range append(storyFiles(t), rulesFile) { // Reading the files makes a change invalidate the test cache.
 		read(t, file)
 	}
 	promtool(t, "check", "rules", rulesFile)
 	promtool(t, append([]string{"test", "rules"}, storyFiles(t)...)...)
 }
 
-// TestEachAlertHasItsStory: one in which it fires and one moment in which it does not, on
-// series that the program can have.
+// TestEachAlertHasItsStory checks that the rule tests cover each alert both firing and not firing, and use only series
+// that nodefence can export.
 func TestEachAlertHasItsStory(t *testing.T) {
 	fires, quiet, series := map[string]bool{}, map[string]bool{}, labels(t)
 	for _, file := range storyFiles(t) {
@@ -74,13 +74,13 @@ func TestEachAlertHasItsStory(t *testing.T) {
 	}
 	for _, a := range alerts(t) {
 		if !fires[a.Alert+" "+a.Labels["severity"]] || !quiet[a.Alert] {
-			t.Errorf("%s (%s): fires in a story: %v, and does not: %v", a.Alert, a.Labels["severity"], fires[a.Alert+" "+a.Labels["severity"]], quiet[a.Alert])
+			t.Errorf("%s (%s): tested firing: %v, tested not firing: %v; want both", a.Alert, a.Labels["severity"], fires[a.Alert+" "+a.Labels["severity"]], quiet[a.Alert])
 		}
 	}
 }
 
-// checkSample sees that a series has all labels that the program gives it, and beside them
-// only the pod's, which Prometheus adds.
+// checkSample checks that a series has exactly the labels that nodefence exports, apart from pod, which Prometheus
+// adds.
 func checkSample(t *testing.T, where, sample string, series map[string][]string) {
 	t.Helper()
 	for _, problem := range wrongWith(strings.Replace(sample, `pod="`, `="`, 1), series) {

@@ -11,7 +11,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// labels gives what a query may use: the names of all series, with their labels.
+// labels returns the label names of every series that a query may use.
 func labels(t *testing.T) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}
@@ -31,8 +31,7 @@ var (
 	grouping = regexp.MustCompile(`\b(?:by|on|ignoring|without)\s*\(([^)]*)\)`)
 )
 
-// wrongWith tells where a query uses what the program does not have: a metric, a label of
-// it, or a value of that.
+// wrongWith reports the metrics, labels and label values in a query that nodefence does not export.
 func wrongWith(query string, series map[string][]string) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	var all []string
@@ -68,7 +67,7 @@ func wrongWith(query string, series map[string][]string) (problems []string) {
 	return problems
 }
 
-// values gives those that a label may have, or nil where there is no end of them.
+// values returns the possible values of a label, or nil if they are not enumerated.
 func values(metric, label string) (all []string) {
 	switch {
 	case label == "reason":
@@ -97,7 +96,7 @@ func values(metric, label string) (all []string) {
 	return all
 }
 
-// TestQueriesAreChecked: what is wrong with a query is found.
+// TestQueriesAreChecked checks that wrongWith detects each kind of mistake.
 func TestQueriesAreChecked(t *testing.T) {
 	series := labels(t)
 	for query, want := range map[string]string{
@@ -115,7 +114,7 @@ func TestQueriesAreChecked(t *testing.T) {
 	} {
 		got := strings.Join(wrongWith(query, series), "; ")
 		if got != "" && want == "" || !strings.Contains(got, want) {
-			t.Errorf("%s: %q, want %q", query, got, want)
+			t.Errorf("%s: got %q, want %q", query, got, want)
 		}
 	}
 }

@@ -17,7 +17,7 @@ const (
 	runbookURL   = "https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#"
 )
 
-// alert is a rule of the file.
+// alert is an alerting rule in rulesFile.
 type alert struct {
 	Alert, Expr, For    string
 	Labels, Annotations map[string]string
@@ -47,13 +47,13 @@ func alerts(t *testing.T) (all []alert) {
 		all = append(all, g.Rules...)
 	}
 	if len(all) < 10 {
-		t.Fatalf("%d alerts", len(all))
+		t.Fatalf("got %d alerts, want at least 10", len(all))
 	}
 	return all
 }
 
-// TestAlerts: each alert is about something that the program tells, says it in words that fit
-// a phone, and leads to its section of the runbook.
+// TestAlerts checks that each alert uses existing metrics, has a valid severity, has texts short enough for a phone,
+// and links to its section of the runbook.
 func TestAlerts(t *testing.T) {
 	series, runbook := labels(t), runbookSections(t)
 	for _, a := range alerts(t) {
@@ -61,15 +61,15 @@ func TestAlerts(t *testing.T) {
 			t.Errorf("%s: %s", a.Alert, problem)
 		}
 		if !slices.Contains([]string{"critical", "warning", "info"}, a.Labels["severity"]) {
-			t.Errorf("%s has the severity %q", a.Alert, a.Labels["severity"])
+			t.Errorf("%s has the severity %q, want critical, warning or info", a.Alert, a.Labels["severity"])
 		}
 		for what, most := range map[string]int{"summary": 70, "description": 180} {
 			if n := len(a.Annotations[what]); n == 0 || n > most {
-				t.Errorf("%s: the %s has %d characters, and may have %d", a.Alert, what, n, most)
+				t.Errorf("%s: the %s has %d characters, want 1 to %d", a.Alert, what, n, most)
 			}
 		}
 		if a.Annotations["runbook_url"] != runbookURL+strings.ToLower(a.Alert) {
-			t.Errorf("%s leads to %s", a.Alert, a.Annotations["runbook_url"])
+			t.Errorf("%s links to %s, want its own runbook section", a.Alert, a.Annotations["runbook_url"])
 		}
 		if runbook[a.Alert] == "" {
 			t.Errorf("%s has no section in %s", a.Alert, runbookPage)
@@ -89,7 +89,7 @@ metadata:
 spec:
 `
 
-// TestPrometheusRule: the operator's object has the same rules.
+// TestPrometheusRule checks that the PrometheusRule object has the same rules as rulesFile.
 func TestPrometheusRule(t *testing.T) {
 	_, groups, found := strings.Cut(read(t, rulesFile), "\ngroups:\n")
 	if !found {

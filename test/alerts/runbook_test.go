@@ -20,7 +20,7 @@ const (
 	holdsEnd   = "<!-- End of generated text. -->\n"
 )
 
-// runbookSections gives the page's text about each alert.
+// runbookSections returns the runbook's section for each alert.
 func runbookSections(t *testing.T) map[string]string {
 	t.Helper()
 	sections := map[string]string{}
@@ -32,17 +32,17 @@ func runbookSections(t *testing.T) map[string]string {
 	return sections
 }
 
-// TestRunbook: each section is about an alert, and answers the same questions in the same order.
+// TestRunbook checks that each section belongs to an alert, and has the standard items in the standard order.
 func TestRunbook(t *testing.T) {
 	all := alerts(t)
 	for name, text := range runbookSections(t) {
 		if !slices.ContainsFunc(all, func(a alert) bool { return a.Alert == name }) {
-			t.Errorf("%s is no alert", name)
+			t.Errorf("the runbook section %s matches no alert", name)
 		}
 		for _, question := range []string{"Means", "How bad", "Look", "Do", "Do not"} {
 			_, rest, found := strings.Cut(text, "\n* **"+question+"**")
 			if !found {
-				t.Fatalf("%s: %q is missing, or not in its place", name, question)
+				t.Fatalf("%s: %q is missing or out of order", name, question)
 			}
 			text = "\n" + rest
 		}

@@ -23,8 +23,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 )
 
-// admit starts the part of the API server that evaluates admission policies, with those that
-// are installed, and gives what judges a request.
+// admit starts the API server's admission plugin with the installed policies, and returns a function that validates a
+// request.
 func admit(t *testing.T, all objects) func(admission.Attributes) error {
 	t.Helper()
 	stored := []runtime.Object{&corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceDefault}}}
@@ -56,16 +56,16 @@ func admit(t *testing.T, all objects) func(admission.Attributes) error {
 	}
 	factory.Start(t.Context().Done())
 	if !plugin.WaitForReady() {
-		t.Fatal("the policies are not read")
+		t.Fatal("the admission plugin did not load the policies")
 	}
 	interfaces := admission.NewObjectInterfacesFromScheme(scheme.Scheme)
 	return func(a admission.Attributes) error { return plugin.Validate(t.Context(), a, interfaces) }
 }
 
-// roles answers what the policies ask about somebody's rights, by the installed roles.
+// roles is an authorizer for the policies' permission checks, backed by the installed ClusterRoles.
 type roles map[string][]rbacv1.PolicyRule
 
-// bound says who has which role here.
+// bound maps each test user to a ClusterRole.
 var bound = map[string]string{nodefence: "nodefence", operator: "nodefence-operator", maintainer: "nodefence-maintainer"}
 
 func rolesOf(t *testing.T, all objects) roles {
@@ -79,7 +79,7 @@ func rolesOf(t *testing.T, all objects) roles {
 	return r
 }
 
-// Authorize looks for a rule that permits it.
+// Authorize allows the request if a rule of the user's role permits it.
 func (r roles) Authorize(_ context.Context, a authorizer.Attributes) (authorizer.Decision, string, error) {
 	for _, rule := range r[bound[a.GetUser().GetName()]] {
 		if slices.Contains(rule.APIGroups, a.GetAPIGroup()) && slices.Contains(rule.Resources, a.GetResource()) && slices.Contains(rule.Verbs, a.GetVerb()) {
@@ -89,12 +89,12 @@ func (r roles) Authorize(_ context.Context, a authorizer.Attributes) (authorizer
 	return authorizer.DecisionNoOpinion, "", nil
 }
 
-// ConditionsAwareAuthorize knows no conditions.
+// ConditionsAwareAuthorize returns the decision of Authorize, without conditions.
 func (r roles) ConditionsAwareAuthorize(ctx context.Context, a authorizer.Attributes) authorizer.ConditionsAwareDecision {
 	return authorizer.ConditionsAwareDecisionFromParts(r.Authorize(ctx, a))
 }
 
-// EvaluateConditions is never asked.
+// EvaluateConditions is never called.
 func (roles) EvaluateConditions(context.Context, authorizer.ConditionsAwareDecision, authorizer.ConditionsData) (authorizer.Decision, string, error) {
 	return authorizer.DecisionDeny, "", authorizer.ErrorConditionEvaluationNotSupported
 }

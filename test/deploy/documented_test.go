@@ -16,8 +16,8 @@ import (
 
 var yamlBlock = regexp.MustCompile("(?s)\n```yaml\n(.*?\n)```\n")
 
-// TestDocumented builds what docs/install.md prints: an operator's own kustomization, and
-// objects that some clusters need besides.
+// TestDocumented builds the examples in docs/install.md: a custom kustomization, and additional objects that some
+// clusters need.
 func TestDocumented(t *testing.T) {
 	page, err := os.ReadFile("testdata/install.md")
 	if err != nil {
@@ -25,7 +25,7 @@ func TestDocumented(t *testing.T) {
 	}
 	blocks := yamlBlock.FindAllStringSubmatch(string(page), -1)
 	if len(blocks) != 4 {
-		t.Fatalf("%d YAML blocks", len(blocks))
+		t.Fatalf("got %d YAML blocks, want 4", len(blocks))
 	}
 	find[corev1.ResourceQuota](t, parse(t, blocks[3][1]))
 
@@ -43,23 +43,23 @@ func TestDocumented(t *testing.T) {
 		}
 	}
 	write("nodefence.yaml", "# mine\n")
-	// As it is printed it gives no right that somebody has not chosen.
+	// Unmodified, the example must grant no optional permission.
 	write("kustomization.yaml", blocks[0][1])
 	if d := cmp.Diff(kustomized(t, kustomization).names(), kustomized(t, own).names()); d != "" {
-		t.Errorf("config/deploy -, as printed +:\n%s", d)
+		t.Errorf("objects differ (-config/deploy +documented):\n%s", d)
 	}
 	write("kustomization.yaml", regexp.MustCompile(`(?m)^#(components|patches|- |  )`).ReplaceAllString(blocks[0][1], "$1"))
 	all := kustomized(t, own)
 	if c := find[corev1.ConfigMap](t, all); c.Name != "nodefence" || c.Data["config.yaml"] != "# mine\n" {
-		t.Errorf("the ConfigMap %s holds %q", c.Name, c.Data)
+		t.Errorf("got the ConfigMap %s with %q, want nodefence with the custom configuration", c.Name, c.Data)
 	}
 	d := find[appsv1.Deployment](t, all)
 	if c := d.Spec.Template.Spec.Containers[0]; c.Image != "registry.example.com/nodefence:mine" || !strings.Contains(strings.Join(c.Args, " "), "--kdump-listen") {
-		t.Errorf("the container has the image %s and the arguments %q", c.Image, c.Args)
+		t.Errorf("got the image %s and the arguments %q, want the custom image and --kdump-listen", c.Image, c.Args)
 	}
 	for _, id := range []string{"ClusterRole//nodefence-retire", "ClusterRole//nodefence-fast", "Role/medik8s-leases/nodefence-medik8s", "PrometheusRule/nodefence/nodefence"} {
 		if all[id] == nil {
-			t.Errorf("%s is missing, which a component is to bring", id)
+			t.Errorf("%s is missing, although its component is enabled", id)
 		}
 	}
 	role, ok := decode(t, all["Role/nodefence/nodefence"]).(*rbacv1.Role)

@@ -2,7 +2,7 @@ module github.com/nodefence/nodefence/test/deploy
 
 go 1.26.8
 
-// What client-go depends on has the versions of the main module: else all of it is compiled a second time.
+// Keep client-go's dependencies at the main module's versions, or they are all compiled twice.
 require (
 	github.com/google/go-cmp v0.7.0
 	github.com/prometheus-operator/prometheus-operator/pkg/apis/monitoring v0.91.0

@@ -8,8 +8,8 @@ import (
 	"testing"
 )
 
-// config is a link to the tree's folder of that name. go test repeats a test when a file
-// below its own module has changed, and only then: so everything is looked at by this way.
+// config is a symlink to the repository's config directory. The test cache tracks only files inside this module, so
+// the tests must read everything through the link.
 const config = "testdata/config"
 
 func TestMain(m *testing.M) {

@@ -14,7 +14,7 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// TestNamesFit: what refers to another object names one that is there.
+// TestNamesFit checks that the bindings and the Deployment refer only to objects that exist.
 func TestNamesFit(t *testing.T) {
 	all := kustomized(t, "testdata/everything")
 	for id, u := range all {
@@ -33,11 +33,11 @@ func TestNamesFit(t *testing.T) {
 			place = u.GetNamespace()
 		}
 		if all[role.Kind+"/"+place+"/"+role.Name] == nil {
-			t.Errorf("%s binds the %s %s, which is not there", id, role.Kind, role.Name)
+			t.Errorf("%s binds the %s %s, which does not exist", id, role.Kind, role.Name)
 		}
 		for _, s := range subjects {
 			if s.Kind == rbacv1.ServiceAccountKind && all[s.Kind+"/"+s.Namespace+"/"+s.Name] == nil {
-				t.Errorf("%s is for the service account %s/%s, which is not there", id, s.Namespace, s.Name)
+				t.Errorf("%s is for the service account %s/%s, which does not exist", id, s.Namespace, s.Name)
 			}
 		}
 	}
@@ -50,12 +50,12 @@ func TestNamesFit(t *testing.T) {
 		"Role/" + d.Namespace + "/nodefence",
 	} {
 		if all[id] == nil {
-			t.Errorf("the Deployment needs %s, which is not there", id)
+			t.Errorf("the Deployment needs %s, which does not exist", id)
 		}
 	}
 }
 
-// TestOperatorsMayLook: who may act may also see, by the same commands as a viewer.
+// TestOperatorsMayLook checks that the operator role has every permission of the viewer role.
 func TestOperatorsMayLook(t *testing.T) {
 	all := kustomized(t, kustomization)
 	rights := func(role string) map[string]bool {
@@ -75,7 +75,7 @@ func TestOperatorsMayLook(t *testing.T) {
 	}
 	operator, viewer := rights("nodefence-operator"), rights("nodefence-viewer")
 	if len(viewer) < 10 {
-		t.Errorf("a viewer may only %v", viewer)
+		t.Errorf("the viewer role has only %v, want at least 10 permissions", viewer)
 	}
 	for right := range viewer {
 		if !operator[right] {
@@ -84,17 +84,17 @@ func TestOperatorsMayLook(t *testing.T) {
 	}
 }
 
-// TestSelectors: everything that means the pods finds them.
+// TestSelectors checks that every selector matches the controller's pods, and that all references to their port agree.
 func TestSelectors(t *testing.T) {
 	all := kustomized(t, kustomization)
 	d := find[appsv1.Deployment](t, all)
 	pod, service := d.Spec.Template, find[corev1.Service](t, all)
 	for what, selector := range map[string]*metav1.LabelSelector{
-		"the Deployment":            d.Spec.Selector,
-		"the PodDisruptionBudget":   find[policyv1.PodDisruptionBudget](t, all).Spec.Selector,
-		"the Service":               {MatchLabels: service.Spec.Selector},
-		"the anti-affinity":         pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].LabelSelector,
-		"the spreading among zones": pod.Spec.TopologySpreadConstraints[0].LabelSelector,
+		"the Deployment":          d.Spec.Selector,
+		"the PodDisruptionBudget": find[policyv1.PodDisruptionBudget](t, all).Spec.Selector,
+		"the Service":             {MatchLabels: service.Spec.Selector},
+		"the anti-affinity":       pod.Spec.Affinity.PodAntiAffinity.RequiredDuringSchedulingIgnoredDuringExecution[0].LabelSelector,
+		"the topology spread":     pod.Spec.TopologySpreadConstraints[0].LabelSelector,
 	} {
 		s, err := metav1.LabelSelectorAsSelector(selector)
 		if err != nil || s.Empty() || !s.Matches(labels.Set(pod.Labels)) {
@@ -109,19 +109,19 @@ func TestSelectors(t *testing.T) {
 		"the readiness probe": c.ReadinessProbe.HTTPGet.Port.StrVal,
 	} {
 		if name != port.Name {
-			t.Errorf("%s means the port %q, the container has %q", what, name, port.Name)
+			t.Errorf("%s uses the port %q, but the container has %q", what, name, port.Name)
 		}
 	}
 	if !slices.Contains(c.Args, "--listen=:9469") || port.ContainerPort != 9469 {
-		t.Errorf("the container listens with %q, and says that it has %d", c.Args, port.ContainerPort)
+		t.Errorf("got the arguments %q and container port %d, want 9469 in both", c.Args, port.ContainerPort)
 	}
 }
 
-// TestWhileNodesFail: a replica leaves a dead node soon, and whatever marks one as out of
-// service removes it at once.
+// TestWhileNodesFail checks that a replica is evicted from a failed node within a minute, and does not tolerate the
+// out-of-service taint.
 func TestWhileNodesFail(t *testing.T) {
 	pod := find[appsv1.Deployment](t, kustomized(t, kustomization)).Spec.Template.Spec
-	// How long the pod stays on a node with a taint; nil for ever, 0 for not at all.
+	// stays returns how many seconds the pod tolerates a taint, or nil if there is no limit.
 	stays := func(taint corev1.Taint) *int64 {
 		for i := range pod.Tolerations {
 			if tol := pod.Tolerations[i]; (tol.Key == taint.Key || tol.Key == "") && (tol.Effect == taint.Effect || tol.Effect == "") {
@@ -132,7 +132,7 @@ func TestWhileNodesFail(t *testing.T) {
 	}
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		if s := stays(corev1.Taint{Key: key, Effect: corev1.TaintEffectNoExecute}); s == nil || *s == 0 || *s > 60 {
-			t.Errorf("%s is tolerated for %v seconds", key, s)
+			t.Errorf("%s: got the tolerations %v, want a limit of 1 to 60 seconds", key, pod.Tolerations)
 		}
 	}
 	for _, effect := range []corev1.TaintEffect{corev1.TaintEffectNoExecute, corev1.TaintEffectNoSchedule} {
@@ -158,7 +158,7 @@ func TestSlowStartIsTolerated(t *testing.T) {
 	for _, c := range find[appsv1.Deployment](t, kustomized(t, kustomization)).Spec.Template.Spec.Containers {
 		p := c.StartupProbe
 		if p == nil || p.PeriodSeconds*p.FailureThreshold < 300 {
-			t.Fatalf("%s has the startup probe %v", c.Name, p)
+			t.Fatalf("%s has the startup probe %v, want one that allows 300 seconds", c.Name, p)
 		}
 		// Readiness depends on the API server, whose outage must not restart the pod.
 		if p.HTTPGet.String() != c.LivenessProbe.HTTPGet.String() {
@@ -167,8 +167,8 @@ func TestSlowStartIsTolerated(t *testing.T) {
 	}
 }
 
-// TestOtherNamespace: a release in another namespace has nothing in ours. Events about Nodes
-// and the Leases of others are where they are, wherever it is.
+// TestOtherNamespace checks that a release in another namespace does not use the namespace nodefence. The namespaces
+// for Node Events and for other components' Leases are fixed.
 func TestOtherNamespace(t *testing.T) {
 	all, notes, err := helmed(t, "fencing", "{retire: true, fast: true, alerts: true, medik8s: true}")
 	if err != nil {
@@ -181,7 +181,7 @@ func TestOtherNamespace(t *testing.T) {
 			t.Fatal(err)
 		}
 		if !slices.Contains(here, u.GetNamespace()) || strings.Contains(string(body), `"namespace":"nodefence"`) || strings.Contains(string(body), "serviceaccount:nodefence:") || strings.Contains(string(body), "-n nodefence ") {
-			t.Errorf("%s is, or refers to, elsewhere", id)
+			t.Errorf("%s is in, or refers to, the wrong namespace", id)
 		}
 	}
 	config := find[corev1.ConfigMap](t, all).Data["config.yaml"]

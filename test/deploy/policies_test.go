@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Those who ask.
+// The users who make the requests.
 const (
 	nodefence  = "system:serviceaccount:nodefence:nodefence"
 	kubelet    = "system:node:node-1"
@@ -30,13 +30,13 @@ const (
 	caseMark     = "nodefence.io/out-of-service-case"
 )
 
-// request is what somebody asks of the API server.
+// request is an API request with its expected admission result.
 type request struct {
 	what, who             string
 	operation             admission.Operation
 	resource, subresource string
 	old, object           runtime.Object
-	// refused is what the API server says against it; empty where it may be done.
+	// refused is part of the expected denial, or empty if the request is allowed.
 	refused string
 }
 
@@ -55,8 +55,8 @@ func (r request) attributes() admission.Attributes {
 		r.operation, nil, false, info)
 }
 
-// TestPolicies: every expression of the admission policies is compiled and evaluated as the
-// API server does it, on what is to pass and on what is not.
+// TestPolicies evaluates the admission policies with the API server's own code, on requests that must be allowed and
+// requests that must be denied.
 func TestPolicies(t *testing.T) {
 	all := kustomized(t, "testdata/everything")
 	judge := admit(t, all)
@@ -65,17 +65,17 @@ func TestPolicies(t *testing.T) {
 			t.Run(r.who+" "+r.what, func(t *testing.T) {
 				err := judge(r.attributes())
 				if r.refused == "" && err != nil {
-					t.Errorf("refused: %v", err)
+					t.Errorf("got %v, want the request allowed", err)
 				}
 				if r.refused != "" && (err == nil || !strings.Contains(err.Error(), r.refused)) {
-					t.Errorf("%v; want a refusal with %q", err, r.refused)
+					t.Errorf("got %v, want a denial with %q", err, r.refused)
 				}
 			})
 		}
 	}
 }
 
-// aNode is a Node with a Ready condition, changed.
+// aNode returns a Node with the given Ready status and changes.
 func aNode(ready corev1.ConditionStatus, changes ...func(*corev1.Node)) *corev1.Node {
 	n := &corev1.Node{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
@@ -119,27 +119,27 @@ func onNodes() []request {
 		return request{what: what, who: nodefence, operation: admission.Delete, resource: "nodes", old: n, refused: refused}
 	}
 	return []request{
-		updateOf(nodefence, "taints a silent node", silent, ours, ""),
+		updateOf(nodefence, "taints a NotReady node", silent, ours, ""),
 		updateOf(nodefence, "taints a Ready node", well, aNode(corev1.ConditionTrue, tainted, marked), "only a node that is not Ready"),
 		updateOf(nodefence, "removes its taint", aNode(corev1.ConditionTrue, tainted, marked), well, ""),
-		updateOf(nodefence, "removes somebody's taint", aNode(corev1.ConditionUnknown, tainted), silent, "may remove only its own out-of-service taint"),
-		updateOf(nodefence, "makes somebody's taint its own", aNode(corev1.ConditionUnknown, tainted), ours, "only when it applies the taint"),
+		updateOf(nodefence, "removes a foreign taint", aNode(corev1.ConditionUnknown, tainted), silent, "may remove only its own out-of-service taint"),
+		updateOf(nodefence, "adopts a foreign taint", aNode(corev1.ConditionUnknown, tainted), ours, "only when it applies the taint"),
 		updateOf(nodefence, "sets another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: "mine", Effect: corev1.TaintEffectNoExecute})
 		}), "may change only the taint node.kubernetes.io"),
 		updateOf(nodefence, "removes another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Spec.Taints = nil }), "may change only the taint node.kubernetes.io"),
-		updateOf(nodefence, "sends itself to another BMC", silent, aNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "may change only the annotations"),
+		updateOf(nodefence, "changes the BMC address", silent, aNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "may change only the annotations"),
 		updateOf(nodefence, "removes an annotation", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Annotations = nil }), "may change only the annotations"),
 		updateOf(nodefence, "changes a label", silent, aNode(corev1.ConditionUnknown, labelled("pool", "mine")), "may not change the labels"),
 		updateOf(nodefence, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), "only the taints and its own cordon in a Node's spec"),
 		updateOf(operator, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), ""),
-		status(updateOf(nodefence, "calls a node silent", well, silent, "")),
-		status(updateOf(nodefence, "calls a silent node Ready", silent, well, "to Unknown")),
+		status(updateOf(nodefence, "marks a node NotReady", well, silent, "")),
+		status(updateOf(nodefence, "marks a NotReady node Ready", silent, well, "to Unknown")),
 		status(updateOf(nodefence, "changes an address", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "192.0.2.1"}}
 		}), "only the Ready condition in a Node's status")),
 		deletion("deletes a node that is off", ours, ""),
-		deletion("deletes a silent node", silent, "may delete a Node only if it is not Ready and has"),
+		deletion("deletes an untainted NotReady node", silent, "may delete a Node only if it is not Ready and has"),
 		deletion("deletes a Ready node", aNode(corev1.ConditionTrue, tainted, marked), "may delete a Node only if it is not Ready and has"),
 		{what: "registers a node", who: nodefence, operation: admission.Create, resource: "nodes", object: silent, refused: "may only update or delete Nodes"},
 	}
@@ -151,7 +151,7 @@ func onPods() []request {
 	}
 	return []request{
 		{what: "deletes a pod", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(nil), refused: "only pods that are already terminating"},
-		{what: "ends a pod that is being deleted", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(&metav1.Time{Time: time.Unix(1, 0)})},
+		{what: "deletes a terminating pod", who: nodefence, operation: admission.Delete, resource: "pods", old: pod(&metav1.Time{Time: time.Unix(1, 0)})},
 		{what: "deletes a pod", who: operator, operation: admission.Delete, resource: "pods", old: pod(nil)},
 	}
 }
@@ -161,7 +161,7 @@ func byKubelets() []request {
 	elsewhere := aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"))
 	return []request{
 		updateOf(kubelet, "points at another machine", well, elsewhere, "may not change nodefence.io annotations"),
-		updateOf(kubelet, "forgets its machine", elsewhere, well, "may not change nodefence.io annotations"),
+		updateOf(kubelet, "removes its BMC address", elsewhere, well, "may not change nodefence.io annotations"),
 		updateOf(kubelet, "changes its group", well, aNode(corev1.ConditionTrue, labelled("nodefence.io/group", "x")), "may not change nodefence.io labels"),
 		updateOf(kubelet, "writes another annotation", elsewhere, aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"), annotated("example.com/a", "c")), ""),
 		{what: "registers with a machine", who: kubelet, operation: admission.Create, resource: "nodes", object: elsewhere, refused: "may not change nodefence.io annotations"},
@@ -169,7 +169,7 @@ func byKubelets() []request {
 	}
 }
 
-// custom is an object of ours.
+// custom returns a nodefence custom resource with the given YAML fields.
 func custom(t *testing.T, kind, fields string) *unstructured.Unstructured {
 	t.Helper()
 	u := &unstructured.Unstructured{}
@@ -185,14 +185,14 @@ func onRecords(t *testing.T) (all []request) {
 	for resource, kind := range map[string]string{"fencingcases": "FencingCase", "fencingmachines": "FencingMachine"} {
 		o := custom(t, kind, "spec: {nodeName: node-1}")
 		all = append(all,
-			request{what: "makes one of the " + resource, who: nodefence, operation: admission.Create, resource: resource, object: o},
+			request{what: "creates one of the " + resource, who: nodefence, operation: admission.Create, resource: resource, object: o},
 			request{what: "forges one of the " + resource, who: operator, operation: admission.Create, resource: resource, object: o, refused: "jane needs the verb record on " + resource},
 			request{what: "forges the status of " + resource, who: stranger, operation: admission.Update, resource: resource, subresource: "status", old: o, object: o, refused: "mallory needs the verb record"})
 	}
 	r := custom(t, "FencingRequest", "spec: {action: Release, requestedBy: mallory}")
 	return append(all,
-		request{what: "answers", who: nodefence, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r},
-		request{what: "answers itself", who: stranger, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r, refused: "mallory needs the verb record"})
+		request{what: "answers a request", who: nodefence, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r},
+		request{what: "answers its own request", who: stranger, operation: admission.Update, resource: "fencingrequests", subresource: "status", old: r, object: r, refused: "mallory needs the verb record"})
 }
 
 // onDeletedRecords checks the exception for the garbage collector: it allows removing finalizers and
@@ -256,11 +256,11 @@ func onRequests(t *testing.T) []request {
 	}
 	const answered = "status: {answer: Granted}"
 	return []request{
-		ask("vouches", operator, "ConfirmOff", operator, ""),
-		ask("vouches in another's name", operator, "ConfirmOff", maintainer, "must be jane"),
-		ask("vouches", maintainer, "ConfirmOff", maintainer, "otto needs the verb confirm-off"),
+		ask("requests confirm-off", operator, "ConfirmOff", operator, ""),
+		ask("requests confirm-off as another user", operator, "ConfirmOff", maintainer, "must be jane"),
+		ask("requests confirm-off", maintainer, "ConfirmOff", maintainer, "otto needs the verb confirm-off"),
 		ask("pauses", maintainer, "Pause", maintainer, ""),
-		ask("has a machine powered off", nodefence, "PowerOff", nodefence, "needs the verb power-off"),
+		ask("requests a power-off", nodefence, "PowerOff", nodefence, "needs the verb power-off"),
 		remove("ends its own pause", maintainer, of("Pause", maintainer, ""), ""),
 		remove("ends another's pause", maintainer, of("Pause", operator, answered), "otto needs the verb resume"),
 		remove("ends another's pause", operator, of("Pause", maintainer, answered), ""),

@@ -1,7 +1,6 @@
-// Package deploy holds both ways to install nodefence against each other and against the
-// types of Kubernetes, and has the API server's own code judge requests by the admission
-// policies. It is a module of its own, because the libraries of Helm, kustomize and the API
-// server are of no use to the program.
+// Package deploy compares the Helm and kustomize installations, validates their objects against the Kubernetes types,
+// and tests the admission policies with the API server's own code. It is a separate module, so that nodefence does not
+// depend on the libraries of Helm, kustomize and the API server.
 package deploy
 
 import (
@@ -32,13 +31,12 @@ const (
 	notes    = "nodefence/templates/NOTES.txt"
 )
 
-// objects are what an operator applies, by kind, namespace and name.
+// objects holds rendered manifests, keyed by "kind/namespace/name".
 type objects map[string]*unstructured.Unstructured
 
 func (o objects) names() []string { return slices.Sorted(maps.Keys(o)) }
 
-// parse takes rendered YAML apart. Two objects of one name are an error: one of them
-// would be lost.
+// parse splits rendered YAML into objects. A duplicate fails the test, because one object would overwrite the other.
 func parse(t *testing.T, text string) objects {
 	t.Helper()
 	out := objects{}
@@ -48,18 +46,18 @@ func parse(t *testing.T, text string) objects {
 			t.Fatalf("%v in\n%s", err, doc)
 		}
 		if len(u.Object) == 0 {
-			continue // comments alone
+			continue // only comments
 		}
 		id := strings.Join([]string{u.GetKind(), u.GetNamespace(), u.GetName()}, "/")
 		if out[id] != nil {
-			t.Fatalf("%s is there twice", id)
+			t.Fatalf("%s is defined twice", id)
 		}
 		out[id] = u
 	}
 	return out
 }
 
-// kustomized gives what `kubectl apply -k` applies.
+// kustomized returns the objects that `kubectl apply -k` applies.
 func kustomized(t *testing.T, dir string) objects {
 	t.Helper()
 	built, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), dir)
@@ -73,7 +71,7 @@ func kustomized(t *testing.T, dir string) objects {
 	return parse(t, string(text))
 }
 
-// helmed gives what `helm install` applies, and the notes that it prints.
+// helmed returns the objects that `helm install` applies, and the notes that it prints.
 func helmed(t *testing.T, namespace, values string) (out objects, printed string, err error) {
 	t.Helper()
 	chart, err := loader.LoadDir(chartDir)
@@ -123,7 +121,7 @@ var strict = func() runtime.Decoder {
 	return serializer.NewCodecFactory(scheme.Scheme, serializer.EnableStrict).UniversalDeserializer()
 }()
 
-// find gives the only object of a type.
+// find returns the only object of type T.
 func find[T any](t *testing.T, all objects) *T {
 	t.Helper()
 	var found []*T
@@ -133,7 +131,7 @@ func find[T any](t *testing.T, all objects) *T {
 		}
 	}
 	if len(found) != 1 {
-		t.Fatalf("%d objects of type %T", len(found), *new(T))
+		t.Fatalf("got %d objects of type %T, want 1", len(found), *new(T))
 	}
 	return found[0]
 }

@@ -11,12 +11,11 @@ import (
 
 const kustomization = config + "/deploy"
 
-// namespaceObject is all that only kustomize makes: with Helm it is --create-namespace
-// that does, and an object of the chart would be in its way.
+// namespaceObject is the only object that kustomize creates and the chart does not. With Helm, --create-namespace
+// creates the namespace, and an object in the chart would conflict with it.
 const namespaceObject = "Namespace//nodefence"
 
-// TestSameObjects: whoever installs with Helm gets what others get with kustomize, apart from
-// the chart's labels.
+// TestSameObjects checks that Helm and kustomize install the same objects, apart from the chart's labels.
 func TestSameObjects(t *testing.T) {
 	for name, c := range map[string]struct{ dir, values string }{
 		"by default":      {kustomization, ""},
@@ -25,7 +24,7 @@ func TestSameObjects(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			want := kustomized(t, c.dir)
 			if want[namespaceObject] == nil {
-				t.Errorf("kustomize makes no namespace")
+				t.Errorf("kustomize creates no namespace")
 			}
 			delete(want, namespaceObject)
 			got, _, err := helmed(t, "nodefence", c.values)
@@ -33,22 +32,22 @@ func TestSameObjects(t *testing.T) {
 				t.Fatal(err)
 			}
 			if d := cmp.Diff(want.names(), got.names()); d != "" {
-				t.Fatalf("kustomize -, Helm +:\n%s", d)
+				t.Fatalf("objects differ (-kustomize +Helm):\n%s", d)
 			}
 			dropChartLabels(got, want)
 			for id, w := range want {
 				if d := cmp.Diff(w.Object, got[id].Object); d != "" {
-					t.Errorf("%s: kustomize -, Helm +:\n%s", id, d)
+					t.Errorf("%s differs (-kustomize +Helm):\n%s", id, d)
 				}
 			}
 		})
 	}
 }
 
-// TestManifestsAll: the program alone prints what kustomize makes of the checkout.
+// TestManifestsAll checks that `nodefence manifests --all` prints the same objects as kustomize.
 func TestManifestsAll(t *testing.T) {
 	cmd := exec.CommandContext(t.Context(), "go", "run", "./cmd/nodefence", "manifests", "--all")
-	if built := os.Getenv("NODEFENCE_TEST_BUILT"); built != "" { // by make test
+	if built := os.Getenv("NODEFENCE_TEST_BUILT"); built != "" { // set by make test
 		cmd = exec.CommandContext(t.Context(), built, "manifests", "--all")
 	}
 	cmd.Env = append(os.Environ(), "KUBECONFIG="+os.DevNull)
@@ -61,17 +60,17 @@ func TestManifestsAll(t *testing.T) {
 	want := kustomized(t, kustomization)
 	got := parse(t, string(out))
 	if d := cmp.Diff(want.names(), got.names()); d != "" {
-		t.Fatalf("kustomize -, nodefence +:\n%s", d)
+		t.Fatalf("objects differ (-kustomize +nodefence):\n%s", d)
 	}
 	for id, w := range want {
 		if d := cmp.Diff(w.Object, got[id].Object); d != "" {
-			t.Errorf("%s: kustomize -, nodefence +:\n%s", id, d)
+			t.Errorf("%s differs (-kustomize +nodefence):\n%s", id, d)
 		}
 	}
 }
 
-// TestConfigurationIsTheSample: what is installed is what README, docs and the tests of the
-// program speak of. It has a name that does not change with it.
+// TestConfigurationIsTheSample checks that the installed configuration is the sample that the documentation and other
+// tests use, and that the ConfigMap's name has no content hash.
 func TestConfigurationIsTheSample(t *testing.T) {
 	sample, err := os.ReadFile(config + "/samples/observe.yaml")
 	if err != nil {
@@ -79,12 +78,12 @@ func TestConfigurationIsTheSample(t *testing.T) {
 	}
 	m := find[corev1.ConfigMap](t, kustomized(t, kustomization))
 	if m.Name != "nodefence" || len(m.Data) != 1 || m.Data["config.yaml"] != string(sample) {
-		t.Errorf("the ConfigMap %s holds %q", m.Name, m.Data)
+		t.Errorf("got the ConfigMap %s with %q, want nodefence with only the sample", m.Name, m.Data)
 	}
 }
 
-// TestKeptResources: `helm uninstall` deletes what a chart has made; with the CRDs all cases
-// would go, and with them the memory of what is tainted and why.
+// TestKeptResources checks that `helm uninstall` keeps the CRDs. Deleting them would delete all cases, which record
+// which nodes are tainted and why.
 func TestKeptResources(t *testing.T) {
 	all, _, err := helmed(t, "nodefence", "")
 	if err != nil {
@@ -97,10 +96,10 @@ func TestKeptResources(t *testing.T) {
 		}
 		kept++
 		if u.GetAnnotations()["helm.sh/resource-policy"] != "keep" {
-			t.Errorf("%s would be deleted: put the marker of the other types on its Go type", id)
+			t.Errorf("%s would be deleted: add the helm.sh/resource-policy marker to its Go type", id)
 		}
 	}
 	if kept < 3 {
-		t.Errorf("%d CustomResourceDefinitions", kept)
+		t.Errorf("got %d CustomResourceDefinitions, want at least 3", kept)
 	}
 }

@@ -9,7 +9,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// TestValues: each value arrives where it is meant to.
+// TestValues checks that each chart value sets the intended field.
 func TestValues(t *testing.T) {
 	all, notes, err := helmed(t, "nodefence", asString("# mine\n"+minimal)+`
 files: {bmc-ca.pem: "-----BEGIN CERTIFICATE-----\n"}
@@ -33,10 +33,10 @@ tolerations: [{key: pool, operator: Equal, value: infra}]
 	}
 	data := find[corev1.ConfigMap](t, all).Data
 	if d := cmp.Diff(map[string]string{"config.yaml": "# mine\n" + minimal, "bmc-ca.pem": "-----BEGIN CERTIFICATE-----\n"}, data); d != "" {
-		t.Errorf("files:\n%s", d)
+		t.Errorf("files differ (-want +got):\n%s", d)
 	}
 	if strings.Contains(notes, "sample configuration") {
-		t.Errorf("the notes speak of the sample, which is not installed:\n%s", notes)
+		t.Errorf("the notes mention the sample, which is not installed:\n%s", notes)
 	}
 	d := find[appsv1.Deployment](t, all)
 	pod := d.Spec.Template.Spec
@@ -53,11 +53,11 @@ tolerations: [{key: pool, operator: Equal, value: infra}]
 		"eu-west-1", "bmc", "/etc/bmc", "true", "arn:aws:iam::1:role/nodefence",
 	}
 	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("values that do not arrive:\n%s", d)
+		t.Errorf("rendered values differ (-want +got):\n%s", d)
 	}
 }
 
-// TestValuesAreRefused: a misspelt or dangerous value is told, and not passed over.
+// TestValuesAreRefused checks that a misspelt or dangerous value fails the installation.
 func TestValuesAreRefused(t *testing.T) {
 	for values, want := range map[string]string{
 		"replica: 3":                         "replica",
@@ -87,7 +87,7 @@ func TestValuesAreRefused(t *testing.T) {
 		"tolerations: [{key: a, effect: noexecute}]":                                "/tolerations/0/effect",
 	} {
 		if _, _, err := helmed(t, "nodefence", values); err == nil || !strings.Contains(err.Error(), want) {
-			t.Errorf("%s: %v; want a refusal that names %s", values, err, want)
+			t.Errorf("%s: got error %v, want one that names %s", values, err, want)
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestUnpublishedImage(t *testing.T) {
 		"image: {tag: v1.2.3}": false, "image: {repository: registry.example.com/nodefence}": false,
 	} {
 		if _, notes, err := helmed(t, "nodefence", values); err != nil || strings.Contains(notes, "is not published") != warns {
-			t.Errorf("%s: %v\n%s", values, err, notes)
+			t.Errorf("%s: got error %v, want none and a warning: %t; notes:\n%s", values, err, warns, notes)
 		}
 	}
 }
@@ -117,7 +117,7 @@ func TestSizeLimits(t *testing.T) {
 		"config: H4sI" + text(459_997):                                   "nodefence manifests",
 	} {
 		if _, _, err := helmed(t, "nodefence", values); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
-			t.Errorf("%d bytes of values: %v, want %q", len(values), err, want)
+			t.Errorf("%d bytes of values: got error %v, want %q", len(values), err, want)
 		}
 	}
 }

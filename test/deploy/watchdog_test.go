@@ -23,7 +23,7 @@ func TestWatchdogObjects(t *testing.T) {
 	want := kustomized(t, config+"/watchdog")
 	dropChartLabels(got, want)
 	if d := cmp.Diff(want, got); d != "" {
-		t.Errorf("kustomize -, Helm +:\n%s", d)
+		t.Errorf("objects differ (-kustomize +Helm):\n%s", d)
 	}
 	// An agent needs these to disarm, and helm uninstall does not wait for it.
 	for _, id := range []string{
@@ -49,6 +49,6 @@ watchdog: {enabled: true, extraArgs: [--timeout=20s]}
 	got := []any{pod.Containers[0].Image, pod.Containers[0].Args, pod.ImagePullSecrets[0].Name, *pod.TerminationGracePeriodSeconds}
 	want := []any{"registry.example.com/nodefence:v1.2.3", []string{"--node=$(NODE_NAME)", "--address=$(NODE_IP)", "--timeout=20s"}, "registry", int64(365 * 86400)}
 	if d := cmp.Diff(want, got); d != "" {
-		t.Error(d)
+		t.Errorf("rendered values differ (-want +got):\n%s", d)
 	}
 }

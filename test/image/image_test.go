@@ -30,7 +30,7 @@ func TestLint(t *testing.T) {
 	}
 }
 
-// TestBuild takes the steps that build the program, twice and in different places.
+// TestBuild checks that builds in two directories produce the same static binary, with the given version.
 func TestBuild(t *testing.T) {
 	args := map[string]string{"VERSION": "v1.2.3", "COMMIT": "0123abc", "COMMIT_DATE": "2026-12-01T00:00:00Z"}
 	here := ocispecs.Platform{OS: runtime.GOOS, Architecture: runtime.GOARCH}
@@ -45,7 +45,7 @@ func TestBuild(t *testing.T) {
 			t.Fatal(err)
 		}
 		if bytes.Contains(body, []byte(dir)) {
-			t.Errorf("the program has the path of its build in it")
+			t.Errorf("the binary contains its build path")
 		}
 		return program, body
 	}
@@ -59,7 +59,7 @@ func TestBuild(t *testing.T) {
 	}
 	var got struct{ Version, Commit, CommitDate string }
 	if err := json.Unmarshal(out, &got); err != nil || got.Version != args["VERSION"] || got.Commit != args["COMMIT"] || got.CommitDate != args["COMMIT_DATE"] {
-		t.Errorf("built from %v, the program says %s (%v)", args, out, err)
+		t.Errorf("built with %v, but the binary reports %s (error %v)", args, out, err)
 	}
 	if runtime.GOOS == "linux" {
 		checkStatic(t, first)
@@ -79,7 +79,7 @@ func checkStatic(t *testing.T, program []byte) {
 	}
 }
 
-// TestPlatforms: the compiler runs on the builder's platform and builds for the target's.
+// TestPlatforms checks that the compiler runs on the builder's platform and cross-compiles for the target.
 func TestPlatforms(t *testing.T) {
 	tools := t.TempDir()
 	script(t, tools, "make", `echo "$GOOS/$GOARCH $*"`)
@@ -87,7 +87,7 @@ func TestPlatforms(t *testing.T) {
 		steps, _ := convert(t, "build", p, nil)
 		for _, s := range steps {
 			if s.GetSource() != nil && strings.HasPrefix(s.GetSource().Identifier, "docker-image:") && s.Platform.Architecture != amd64.Architecture {
-				t.Errorf("for %s: the compiler's image is one for %s, and the builder's platform is amd64", p.Architecture, s.Platform.Architecture)
+				t.Errorf("target %s: got a compiler image for %s, want the builder's amd64", p.Architecture, s.Platform.Architecture)
 			}
 		}
 		got := take(t, steps, buildContext(t), t.TempDir(), "PATH="+tools+":"+os.Getenv("PATH"))
@@ -109,22 +109,22 @@ func TestFlavours(t *testing.T) {
 	for _, target := range []string{"slim", "tools"} {
 		_, config := convert(t, target, amd64, map[string]string{"VERSION": "v1.2.3", "COMMIT": "0123abc"})
 		if !regexp.MustCompile(`^[1-9]\d*:[1-9]\d*$`).MatchString(config.User) {
-			t.Errorf("%s: the user is %q: Kubernetes can tell only of a number that it is not root", target, config.User)
+			t.Errorf("%s: got the user %q, want numeric IDs, so that Kubernetes can verify runAsNonRoot", target, config.User)
 		}
 		if !slices.Equal(config.Entrypoint, []string{"/nodefence"}) || len(config.Cmd) > 0 {
-			t.Errorf("%s: runs %q %q", target, config.Entrypoint, config.Cmd)
+			t.Errorf("%s: got the entrypoint %q and command %q, want only /nodefence", target, config.Entrypoint, config.Cmd)
 		}
 		if _, ok := config.ExposedPorts["9469/tcp"]; !ok {
-			t.Errorf("%s: exposes %v", target, config.ExposedPorts)
+			t.Errorf("%s: exposes %v, want 9469/tcp", target, config.ExposedPorts)
 		}
 		const label = "org.opencontainers.image."
 		if config.Labels[label+"version"] != "v1.2.3" || config.Labels[label+"revision"] != "0123abc" || config.Labels[label+"licenses"] != "Apache-2.0" {
-			t.Errorf("%s: labels %v", target, config.Labels)
+			t.Errorf("%s: got the labels %v, want the version, revision and licence", target, config.Labels)
 		}
 	}
 }
 
-// TestBases: the compiler is the one of go.mod, and each base can be pinned by its digest.
+// TestBases checks that the Go image has the version in go.mod, and that each base image can be pinned by digest.
 func TestBases(t *testing.T) {
 	mod, err := os.ReadFile(root + "/go.mod")
 	if err != nil {
@@ -133,7 +133,7 @@ func TestBases(t *testing.T) {
 	version := regexp.MustCompile(`(?m)^go (\S+)$`).FindSubmatch(mod)[1]
 	steps, _ := convert(t, "tools", amd64, nil)
 	if got := strings.Join(bases(steps), " "); !strings.Contains(got, "/golang:"+string(version)+"-") || strings.Contains(got, "@") {
-		t.Errorf("the images are %s; go.mod asks for Go %s", got, version)
+		t.Errorf("got the images %s, want Go %s as in go.mod, and no digest", got, version)
 	}
 	pinned := "sha256:" + strings.Repeat("0a", 32)
 	steps, _ = convert(t, "tools", amd64, map[string]string{"GO_DIGEST": pinned, "DEBIAN_DIGEST": pinned})
@@ -162,7 +162,7 @@ func TestBasesAreQualified(t *testing.T) {
 	}
 }
 
-// TestMakeImage: `make image` uses the first engine that works, and says so when none does.
+// TestMakeImage checks that `make image` uses the first container engine that works, and reports if none does.
 func TestMakeImage(t *testing.T) {
 	makeImage := func(tools string) (string, error) {
 		for _, name := range []string{"sh", "make", "grep"} {
@@ -182,7 +182,7 @@ func TestMakeImage(t *testing.T) {
 	tools := t.TempDir()
 	script(t, tools, "docker", "exit 1") // a client without its daemon
 	if out, err := makeImage(tools); err == nil || !strings.Contains(out, "neither docker (with its daemon running) nor podman nor buildah is available") {
-		t.Errorf("without an engine: %v\n%s", err, out)
+		t.Errorf("without an engine: got error %v, want a failure that names the engines:\n%s", err, out)
 	}
 	tools = t.TempDir()
 	script(t, tools, "docker", "exit 1")
@@ -200,8 +200,8 @@ func script(t *testing.T, dir, name, body string) {
 	}
 }
 
-// TestParts: the image has the licences of what is linked, Go's own among them, and
-// `make sbom` lists the same parts.
+// TestParts checks that the image has the licences of Go and of linked modules, and that `make sbom` lists the
+// modules.
 func TestParts(t *testing.T) {
 	dir := t.TempDir()
 	steps, _ := convert(t, "licenses", amd64, map[string]string{"VERSION": "v1.2.3"})
@@ -209,11 +209,11 @@ func TestParts(t *testing.T) {
 	src := filepath.Join(dir, "src")
 	for _, name := range []string{"go.LICENSE", "github.com/nodefence/nodefence/LICENSE", "k8s.io/client-go/LICENSE"} {
 		if body, err := os.ReadFile(filepath.Join(src, "bin", "licenses", name)); err != nil || len(body) < 500 {
-			t.Errorf("%s has %d bytes (%v)", name, len(body), err)
+			t.Errorf("%s has %d bytes (error %v), want at least 500", name, len(body), err)
 		}
 	}
 	if out, err := exec.CommandContext(t.Context(), "make", "-C", src, "sbom", "VERSION=v1.2.3").CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("make sbom: %v\n%s", err, out)
 	}
 	body, err := os.ReadFile(filepath.Join(src, "bin", "nodefence.cdx.json"))
 	if err != nil {
@@ -230,6 +230,6 @@ func TestParts(t *testing.T) {
 	if bom.BOMFormat != "CycloneDX" || bom.Metadata.Component.Version != "v1.2.3" || !slices.ContainsFunc(bom.Components, func(c struct{ Name, Version string }) bool {
 		return c.Name == "k8s.io/client-go" && c.Version != ""
 	}) {
-		t.Errorf("a list of %d parts, as %s of %s, or without client-go", len(bom.Components), bom.BOMFormat, bom.Metadata.Component.Version)
+		t.Errorf("got %d components in format %s for version %s, want client-go in CycloneDX for v1.2.3", len(bom.Components), bom.BOMFormat, bom.Metadata.Component.Version)
 	}
 }

@@ -33,18 +33,18 @@ func dockerfile(t *testing.T) []byte {
 	return body
 }
 
-// registry stands in for the registries: each image is there, with a shell's PATH.
+// registry is a fake registry in which every image exists and has a standard PATH.
 type registry struct{}
 
 func (registry) ResolveImageConfig(_ context.Context, ref string, opt sourceresolver.Opt) (string, digest.Digest, []byte, error) {
 	image := ocispecs.Image{Platform: *opt.ImageOpt.Platform}
 	image.Config.Env = []string{"PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"}
-	image.RootFS.DiffIDs = []digest.Digest{digest.FromString("a layer")} // without any, it counts as scratch
+	image.RootFS.DiffIDs = []digest.Digest{digest.FromString("a layer")} // An image without layers counts as scratch.
 	config, err := json.Marshal(image)
 	return ref, "", config, err
 }
 
-// options are those of a builder on amd64.
+// options returns the options of a builder on amd64.
 func options(target string, platform ocispecs.Platform, args map[string]string) dockerfile2llb.ConvertOpt {
 	return dockerfile2llb.ConvertOpt{
 		Config:         dockerui.Config{Target: target, BuildArgs: args, BuildPlatforms: []ocispecs.Platform{amd64}},
@@ -65,8 +65,7 @@ func lintResults(t *testing.T, dt []byte) *lint.LintResults {
 	return results
 }
 
-// convert gives what a builder makes of a target: its steps, each after those that it
-// needs, and the image's configuration.
+// convert returns a target's build steps in dependency order, and its image configuration.
 func convert(t *testing.T, target string, platform ocispecs.Platform, args map[string]string) ([]*pb.Op, ocispecs.ImageConfig) {
 	t.Helper()
 	dt := dockerfile(t)
@@ -89,7 +88,7 @@ func convert(t *testing.T, target string, platform ocispecs.Platform, args map[s
 	return steps, result.Image.Config.ImageConfig
 }
 
-// bases are the images that the steps begin with.
+// bases returns the base images of the steps.
 func bases(steps []*pb.Op) []string {
 	var out []string
 	for _, s := range steps {

@@ -17,7 +17,7 @@ import (
 	fscopy "github.com/tonistiigi/fsutil/copy"
 )
 
-// buildContext copies what a builder is given of the tree: all that .dockerignore lets by.
+// buildContext copies the files that .dockerignore does not exclude to a temporary directory, and returns its path.
 func buildContext(t *testing.T) string {
 	t.Helper()
 	f, err := os.Open(root + "/.dockerignore")
@@ -50,8 +50,8 @@ func buildContext(t *testing.T) string {
 	return dir
 }
 
-// take takes the steps in dir as if it were the container's root: directories are made,
-// files copied from the build context, and commands run with this machine's tools.
+// take executes the steps with dir as the container's root. It creates directories, copies files from the build
+// context, and runs commands with the host's tools.
 func take(t *testing.T, steps []*pb.Op, from, dir string, env ...string) (output string) {
 	t.Helper()
 	for _, s := range steps {
@@ -77,7 +77,7 @@ func act(ctx context.Context, a *pb.FileAction, from, dir string) error {
 	}
 	c := a.GetCopy()
 	if c == nil {
-		return fmt.Errorf("this test cannot do %v yet", a)
+		return fmt.Errorf("unsupported file action %v", a)
 	}
 	return fscopy.Copy(ctx, from, c.Src, dir, c.Dest, func(i *fscopy.CopyInfo) { i.CopyDirContents = c.DirCopyContents })
 }
@@ -89,7 +89,7 @@ func run(ctx context.Context, m *pb.Meta, dir string, env []string) (string, err
 	cmd.Dir = filepath.Join(dir, m.Cwd)
 	cmd.Env = os.Environ()
 	for _, e := range m.Env {
-		if !strings.HasPrefix(e, "PATH=") { // the tools are this machine's
+		if !strings.HasPrefix(e, "PATH=") { // Use the host's tools.
 			cmd.Env = append(cmd.Env, e)
 		}
 	}

@@ -24,11 +24,11 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// The accounts that the conformance suite uses, by their tokens. Their rights are those that
-// the drivers' pages ask for.
+// users maps the test tokens to accounts. The accounts of the conformance suite have the roles from the drivers'
+// documentation.
 var users = map[string]string{"cAnArY-op": "fencer", "cAnArY-rd": "watcher", "cAnArY-half": "halfway"}
 
-// halfway has what a reading of a virtual machine that runs needs, and no more.
+// halfway is a role with only the permissions that are needed to read a running virtual machine.
 const halfway = `apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: halfway}
@@ -36,7 +36,7 @@ rules:
 - {apiGroups: [kubevirt.io], resources: [virtualmachines, virtualmachineinstances], verbs: [get]}
 - {apiGroups: [""], resources: [nodes], verbs: [get]}`
 
-// cluster is the one API server of this package, from the first test that needs it.
+// cluster is the API server that all tests share. The first test that needs it starts it.
 var cluster struct {
 	once    sync.Once
 	err     error
@@ -52,7 +52,7 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-// server gives the administrator's way to the API server, with all definitions and roles.
+// server returns an administrator's client for the API server, which has all CRDs and roles installed.
 func server(t *testing.T) *dynamic.DynamicClient {
 	t.Helper()
 	if testing.Short() {
@@ -119,7 +119,7 @@ func (w writer) Write(b []byte) (int, error) {
 
 var yamlBlock = regexp.MustCompile("(?ms)^( *)```yaml\n(.*?)\n *```$")
 
-// roles gives the documented roles of a page.
+// roles returns the ClusterRoles in a documentation page.
 func roles(page string) string {
 	var found []string
 	for _, m := range yamlBlock.FindAllStringSubmatch(page, -1) {
@@ -130,7 +130,7 @@ func roles(page string) string {
 	return strings.Join(found, "\n---\n")
 }
 
-// apply creates the objects of a text.
+// apply creates the objects in a YAML text.
 func apply(ctx context.Context, text string) error {
 	for _, document := range strings.Split(text, "\n---\n") {
 		var o unstructured.Unstructured
@@ -164,7 +164,7 @@ func subjects(names []string) (out []any) {
 	return out
 }
 
-// served waits until the API server serves what was defined.
+// served waits until the API server serves the CRDs.
 func served(ctx context.Context, c *controlplane.Cluster) error {
 	d, err := discovery.NewDiscoveryClientForConfig(c.RESTConfig())
 	if err != nil {
@@ -196,7 +196,7 @@ func served(ctx context.Context, c *controlplane.Cluster) error {
 // object is a shorthand for the fields of objects.
 type object = map[string]any
 
-// thing is one object of the API server, as an operator or a person handles it.
+// thing refers to one object in the API server.
 type thing struct {
 	t    *testing.T
 	in   dynamic.ResourceInterface
@@ -216,7 +216,7 @@ func create(t *testing.T, admin dynamic.Interface, kind schema.GroupVersionResou
 	return thing{t, in, u.GetName()}
 }
 
-// patch changes fields; null takes one away. Who has gone is no error.
+// patch applies a merge patch, in which nil removes a field.
 func (x thing) patch(fields object, subresources ...string) {
 	body, err := json.Marshal(fields)
 	if err == nil {
@@ -236,7 +236,7 @@ func (x thing) get() *unstructured.Unstructured {
 	return o
 }
 
-// field gives a nested field as text, or nothing.
+// field returns a nested field as text. A value that is not a string is encoded as JSON, so a missing field is "null".
 func field(o *unstructured.Unstructured, path ...string) string {
 	v, _, _ := unstructured.NestedFieldNoCopy(o.Object, path...)
 	if s, ok := v.(string); ok {

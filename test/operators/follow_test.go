@@ -20,10 +20,10 @@ import (
 
 var namespaces = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
 
-// made counts machines: a test may run more than once.
+// made counts machines, so that namespaces stay unique if a test runs more than once.
 var made atomic.Int32
 
-// newMachine makes a machine of the lab that runs, with a namespace of its own for its objects.
+// newMachine creates a running lab machine, and a namespace for its objects.
 func newMachine(t *testing.T, spec providertest.Spec) (admin *dynamic.DynamicClient, m *lab.Machine, namespace string) {
 	t.Helper()
 	admin = server(t)

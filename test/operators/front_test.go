@@ -25,15 +25,15 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// front stands between a driver and the API server: it counts, and it misbehaves.
+// front is a proxy between a driver and the API server. It counts requests and injects faults.
 type front struct {
 	*httptest.Server
 	api *httputil.ReverseProxy
-	// strip takes the power state out of an object.
+	// strip removes the power state from an object.
 	strip func(object)
-	// isCommand tells requests that change a machine's power.
+	// isCommand reports whether a request changes a machine's power.
 	isCommand func(*http.Request) bool
-	// extra answers what the API server hands on to others, or not.
+	// extra can intercept a request, such as one for an aggregated API. It reports whether it handled the request.
 	extra func(http.ResponseWriter, *http.Request) bool
 
 	mu                sync.Mutex
@@ -58,7 +58,7 @@ func newFront(t *testing.T) *front {
 	f := &front{api: &httputil.ReverseProxy{
 		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
 		Transport:    transport,
-		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}, // the driver has left
+		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}, // The driver has disconnected.
 	}}
 	f.api.ModifyResponse = f.answered
 	f.Server = httptest.NewTLSServer(f)
@@ -79,7 +79,7 @@ func (f *front) close() {
 	}
 }
 
-// play makes it misbehave.
+// play injects a fault.
 func (f *front) play(c providertest.Capability) {
 	if c == providertest.Closed {
 		f.close()
@@ -90,7 +90,7 @@ func (f *front) play(c providertest.Capability) {
 	f.fault = c
 }
 
-// ServeHTTP hands a request on.
+// ServeHTTP forwards a request, unless a fault replaces the response.
 func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	fault, delay := f.fault, f.delay
@@ -123,7 +123,7 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// answered sees what the API server answers.
+// answered counts failed logins, and applies the faults that modify the API server's response.
 func (f *front) answered(resp *http.Response) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -155,7 +155,7 @@ func (f *front) answered(resp *http.Response) error {
 	return nil
 }
 
-// kubeconfig is one for an account of this API server.
+// kubeconfig returns a kubeconfig that connects through the proxy with the given token.
 func (f *front) kubeconfig(token string) string {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: f.Certificate().Raw})
 	return fmt.Sprintf(`apiVersion: v1
@@ -167,7 +167,7 @@ users: [{name: u, user: {token: %q}}]
 `, f.URL, base64.StdEncoding.EncodeToString(ca), token)
 }
 
-// loggedIn gives a driver the kubeconfig in which an account's password is the token.
+// loggedIn wraps a driver, and converts each machine's password to a kubeconfig with that token.
 type loggedIn struct {
 	providers.Driver
 	f *front
@@ -194,7 +194,7 @@ func (d loggedIn) Survey(ctx context.Context, m providers.Machine, powerOff bool
 	return d.Driver.(providers.Surveyor).Survey(ctx, d.with(m), powerOff)
 }
 
-// endpoint is the part of the suite's endpoints that is the same for all drivers.
+// endpoint returns a conformance endpoint with the fields that all drivers share.
 func (f *front) endpoint(t *testing.T, factory providers.Factory, options, address string) *providertest.Endpoint {
 	t.Helper()
 	d, err := factory(providers.Settings{Name: "lab", Now: time.Now, Options: []byte(options)})
@@ -220,7 +220,7 @@ func (f *front) endpoint(t *testing.T, factory providers.Factory, options, addre
 	}
 }
 
-// writes tells whether a request changes a resource.
+// writes reports whether a request changes a resource.
 func writes(r *http.Request, resource string) bool {
 	return r.Method != http.MethodGet && strings.Contains(r.URL.Path, "/"+resource)
 }

@@ -35,8 +35,7 @@ var (
 	accounts        = schema.GroupVersionResource{Version: "v1", Resource: "serviceaccounts"}
 )
 
-// virt plays KubeVirt for one virtual machine: its controller, its part on the node, and the
-// API that stops and starts.
+// virt simulates KubeVirt for one virtual machine: its controller, virt-handler, and the start and stop API.
 type virt struct {
 	t       *testing.T
 	mu      sync.Mutex
@@ -58,7 +57,7 @@ func (v *virt) instance() *unstructured.Unstructured {
 	return o
 }
 
-// reconcile brings the machine and its instance to what the run strategy asks for.
+// reconcile makes the machine and its instance match the run strategy.
 func (v *virt) reconcile() {
 	want := field(v.vm.get(), "spec", "runStrategy") == "Always"
 	i := v.instance()
@@ -121,8 +120,8 @@ func (v *virt) set(p fencing.PowerState) {
 	}
 }
 
-// command answers the API that stops and starts (pkg/virt-api/rest/lifecycle.go in KubeVirt's
-// source). It asks the API server whether the account may, as the real one does.
+// command serves the start and stop API (pkg/virt-api/rest/lifecycle.go in KubeVirt's source). Like virt-api, it
+// delegates authorization to the API server.
 func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
 	if !strings.HasPrefix(r.URL.Path, "/apis/subresources.kubevirt.io/") {
 		return false
@@ -149,7 +148,7 @@ func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
 	}
 	var options struct{ GracePeriod *int64 }
 	body, _ := io.ReadAll(r.Body)
-	_ = json.Unmarshal(body, &options) // without options the guest is asked
+	_ = json.Unmarshal(body, &options) // Without options, the stop is graceful.
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	i, halted := v.instance(), field(v.vm.get(), "spec", "runStrategy") == "Halted"
@@ -176,7 +175,7 @@ func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
 
 var infraOnce sync.Once
 
-// infra makes a node that runs virtual machines.
+// infra creates a Node that hosts virtual machines.
 func infra(t *testing.T, name string) thing {
 	n := create(t, server(t), nodes, object{"apiVersion": "v1", "kind": "Node", "metadata": object{
 		"name": name, "labels": object{"kubevirt.io/schedulable": "true"},
@@ -230,13 +229,13 @@ func newVM(t *testing.T, spec providertest.Spec) (*virt, *providertest.Endpoint)
 func TestKubeVirt(t *testing.T) {
 	server(t)
 	providertest.Run(t, providertest.Harness{Start: startKubeVirt, Lacks: map[providertest.Capability]string{
-		providertest.NoIdentity:     "TestKubeVirtNames has the machines whose UUID identifies nothing",
+		providertest.NoIdentity:     "TestKubeVirtNames covers machines whose UUID does not identify them",
 		providertest.CountsSessions: "the API has no sessions",
 	}})
 }
 
-// TestKubeVirtSilentNode: the machine still runs on a node that nobody hears, and somebody
-// deletes its pod by force. Then KubeVirt believes that it is gone.
+// TestKubeVirtSilentNode covers a machine that keeps running on an unresponsive host node while a user force-deletes
+// its pod. KubeVirt then reports the machine as stopped.
 func TestKubeVirtSilentNode(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90002", Serial: "SILENT-1", Operator: credentials("cAnArY-op")}
 	v, end := newVM(t, spec)
@@ -246,35 +245,35 @@ func TestKubeVirtSilentNode(t *testing.T) {
 		t.Helper()
 		r := end.Driver.Read(t.Context(), m)
 		if r.Power != p || !strings.Contains(r.Failure.Message, words) {
-			t.Errorf("%s: %s: %s", what, r.Power, r.Failure.Message)
+			t.Errorf("%s: got %s (%s), want %s with %q", what, r.Power, r.Failure.Message, p, words)
 		}
 	}
 	node := thing{t, server(t).Resource(nodes), "infra-1"}
 	setNode(node, "Unknown", time.Now().Add(-time.Minute))
-	want("a silent node", fencing.Unknown, "infra-1 is unresponsive")
+	want("unresponsive host", fencing.Unknown, "infra-1 is unresponsive")
 	if err := end.Driver.PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "nothing was sent") {
-		t.Errorf("power off on a silent node: %v", err)
+		t.Errorf("power-off on an unresponsive host: got error %v, want a refusal to send it", err)
 	}
-	// Deleted by force: the instance is called Failed, and soon it is gone.
+	// After a forced deletion, the instance is marked Failed and then removed.
 	v.mu.Lock()
 	thing{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
 	v.vm.patch(object{"spec": object{"runStrategy": "Manual"}})
 	v.called("Stopped")
-	want("failed on a silent node", fencing.Unknown, "may still be running on host node infra-1")
+	want("instance failed on an unresponsive host", fencing.Unknown, "may still be running on host node infra-1")
 	thing{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
 	_ = v.runs.Delete(t.Context(), "worker", metav1.DeleteOptions{})
-	want("forgotten on a silent node", fencing.Unknown, "may still be running on host node infra-1")
+	want("instance deleted on an unresponsive host", fencing.Unknown, "may still be running on host node infra-1")
 	setNode(node, "True", time.Now().Add(-time.Hour))
 	want("a node without virt-handler", fencing.Unknown, "last virt-handler heartbeat")
 	node.patch(object{"spec": object{"taints": []any{object{"key": "node.kubernetes.io/out-of-service", "value": "nodeshutdown", "effect": "NoExecute"}}}})
 	_ = v.machine.ForceOff("somebody")
-	want("declared off", fencing.Off, "")
+	want("host out of service", fencing.Off, "")
 	v.mu.Unlock()
 	node.patch(object{"spec": object{"taints": nil}})
 }
 
-// TestKubeVirtLauncher: KubeVirt calls an instance failed that it has lost touch with, while QEMU still
-// runs in its pod.
+// TestKubeVirtLauncher covers an instance that KubeVirt marks Failed after losing contact, while QEMU is still running
+// in its pod.
 func TestKubeVirtLauncher(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90003", Serial: "LAUNCHER-1", Operator: credentials("cAnArY-op")}
 	v, end := newVM(t, spec)
@@ -294,7 +293,7 @@ func TestKubeVirtLauncher(t *testing.T) {
 	want := func(what string, p fencing.PowerState) {
 		t.Helper()
 		if r := end.Driver.Read(t.Context(), m); r.Power != p {
-			t.Errorf("%s: %s: %s", what, r.Power, r.Failure.Message)
+			t.Errorf("%s: got %s (%s), want %s", what, r.Power, r.Failure.Message, p)
 		}
 	}
 	v.mu.Lock()
@@ -303,9 +302,9 @@ func TestKubeVirtLauncher(t *testing.T) {
 	v.vm.patch(object{"spec": object{"runStrategy": "Manual"}})
 	v.called("Stopped")
 	say("Running", object{"running": object{}})
-	want("its pod runs", fencing.PoweringOff)
+	want("its pod is running", fencing.PoweringOff)
 	say("Failed", object{"running": object{}})
-	want("its pod was given up", fencing.PoweringOff)
+	want("its pod has failed, but the container is running", fencing.PoweringOff)
 	say("Failed", object{"terminated": object{"exitCode": 137}})
 	want("its pod has ended", fencing.Off)
 	say("Running", object{"running": object{}})
@@ -316,30 +315,30 @@ func TestKubeVirtLauncher(t *testing.T) {
 	want("another machine's pod runs", fencing.Off)
 }
 
-// TestKubeVirtRights: an account that reads all of a machine that runs may lack what proves it off.
+// TestKubeVirtRights covers an account that can read a running machine, but lacks the permissions to prove it off.
 func TestKubeVirtRights(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90004", Serial: "RIGHTS-1", Operator: credentials("cAnArY-half")}
 	_, end := newVM(t, spec)
 	m := end.Machine
 	m.Node, m.Credentials, m.Expected.Identity = "node-1", spec.Operator, end.Identity
 	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.On {
-		t.Errorf("%s: %s", r.Power, r.Failure.Message)
+		t.Errorf("got %s (%s), want On", r.Power, r.Failure.Message)
 	}
 	if r, _ := providers.Survey(t.Context(), end.Driver, m, false); r.Failure.Kind != fencing.Forbidden || !strings.Contains(r.Failure.Message, "list pods") {
-		t.Errorf("%s: %s", r.Failure.Kind, r.Failure.Message)
+		t.Errorf("periodic check: got %s (%s), want Forbidden for listing pods", r.Failure.Kind, r.Failure.Message)
 	}
 	end.Set(fencing.Off)
 	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Forbidden {
-		t.Errorf("neither its pods nor the nodes can be seen: %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("without access to pods and nodes: got %s (%s), want Unknown and Forbidden", r.Power, r.Failure.Message)
 	}
 	trusting := end.Driver.(loggedIn).f.endpoint(t, kubevirt.New, `{"trustNodes": true}`, m.Address).Driver
 	if r := trusting.Read(t.Context(), m); r.Power != fencing.Off {
-		t.Errorf("its nodes are trusted: %s: %s", r.Power, r.Failure.Message)
+		t.Errorf("with trustNodes: got %s (%s), want Off", r.Power, r.Failure.Message)
 	}
 }
 
-// TestKubeVirtNames: a UUID that KubeVirt makes from the name is that of every machine with
-// the name.
+// TestKubeVirtNames checks that a UUID that KubeVirt derives from the name is not an identity, because every machine
+// with that name has it.
 func TestKubeVirtNames(t *testing.T) {
 	fromName := uuid.NewSHA1(uuid.MustParse("6a1a24a1-4061-4607-8bf4-a3963d0c5895"), []byte("worker")).String()
 	spec := providertest.Spec{UUID: fromName, Serial: "NAMES-1", Operator: credentials("cAnArY-op")}
@@ -347,13 +346,13 @@ func TestKubeVirtNames(t *testing.T) {
 	m := end.Machine
 	m.Node, m.Credentials, m.Expected.Identity = "node-1", spec.Operator, end.Identity
 	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.On || r.Identity.UUID != "" || !strings.Contains(r.Raw, "does not identify it") {
-		t.Errorf("%s, %+v: %s", r.Power, r.Identity, r.Raw)
+		t.Errorf("got %s with identity %+v (%s), want On without a UUID, and an explanation", r.Power, r.Identity, r.Raw)
 	}
 	if err := end.Driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Ambiguous {
-		t.Errorf("power off: %v", err)
+		t.Errorf("power-off: got error %v, want Ambiguous", err)
 	}
 	m.AllowUnproved = true
 	if err := end.Driver.PowerOff(t.Context(), m); err != nil {
-		t.Errorf("power off where the policy accepts it: %v", err)
+		t.Errorf("power-off with AllowUnproved: got error %v, want none", err)
 	}
 }

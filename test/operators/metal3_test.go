@@ -25,7 +25,7 @@ var (
 	leases         = schema.GroupVersionResource{Group: "coordination.k8s.io", Version: "v1", Resource: "leases"}
 )
 
-// bareMetalOperator plays the part of the baremetal-operator that manages power, for one
+// bareMetalOperator simulates the part of the baremetal-operator that manages power, for one
 // host (manageHostPower in its internal/controller/metal3.io/baremetalhost_controller.go).
 type bareMetalOperator struct {
 	mu      sync.Mutex
@@ -71,7 +71,7 @@ func (b *bareMetalOperator) reconcile() {
 	}
 }
 
-// set brings the machine into a state, as a person would with the operator's help.
+// set changes the machine's power state and spec.online, as a user would through the operator.
 func (b *bareMetalOperator) set(p fencing.PowerState) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -82,7 +82,7 @@ func (b *bareMetalOperator) set(p fencing.PowerState) {
 
 var leaseOnce sync.Once
 
-// renewLease is the operator's sign of life.
+// renewLease renews the operator's leader election Lease.
 func renewLease(t *testing.T) {
 	admin := server(t)
 	leaseOnce.Do(func() {
@@ -134,14 +134,14 @@ func TestMetal3(t *testing.T) {
 	server(t)
 	providertest.Run(t, providertest.Harness{Start: startMetal3, Lacks: map[providertest.Capability]string{
 		providertest.UUID:           "a BareMetalHost does not have the SMBIOS UUID",
-		providertest.NoIdentity:     "an object is known by its name; one without is no answer",
+		providertest.NoIdentity:     "an object always has a name, which is its identity",
 		providertest.Suspended:      "Metal3 cannot suspend a host",
-		providertest.RefusesWhenOff: "the operator is told how a host shall be, and refuses nothing",
+		providertest.RefusesWhenOff: "the API is declarative, so the operator refuses nothing",
 		providertest.CountsSessions: "the API has no sessions",
 	}})
 }
 
-// TestMetal3StaleStatus: an operator that does not look leaves what it wrote last.
+// TestMetal3StaleStatus checks that a host's status is not trusted while the operator is down or the host is paused.
 func TestMetal3StaleStatus(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90001", Serial: "STALE-1", Operator: credentials("cAnArY-op")}
 	b, end := newHost(t, spec)
@@ -152,20 +152,20 @@ func TestMetal3StaleStatus(t *testing.T) {
 		t.Helper()
 		r := end.Driver.Read(t.Context(), m)
 		if r.Power != p || !strings.Contains(r.Failure.Message, words) {
-			t.Errorf("%s: %s: %s", what, r.Power, r.Failure.Message)
+			t.Errorf("%s: got %s (%s), want %s with %q", what, r.Power, r.Failure.Message, p, words)
 		}
 	}
 	want("off", fencing.Off, "")
 	setLease(t, "operator-1", time.Now().Add(-5*time.Minute))
 	want("a dead operator", fencing.Unknown, "unresponsive")
 	if err := end.Driver.PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "nothing was sent") {
-		t.Errorf("power off with a dead operator: %v", err)
+		t.Errorf("power-off with a dead operator: got error %v, want a refusal to send it", err)
 	}
 	setLease(t, "", time.Now())
-	want("an operator that has left", fencing.Unknown, "is not running")
+	want("an operator that has shut down", fencing.Unknown, "is not running")
 	renewLease(t)
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": ""}}})
-	labend.SetPower(b.machine, fencing.On) // by the button at its front
+	labend.SetPower(b.machine, fencing.On) // as if by its power button
 	want("a paused host", fencing.Unknown, "paused")
 	b.host.patch(object{"metadata": object{"annotations": object{"baremetalhost.metal3.io/paused": nil}}})
 	if err := end.Driver.PowerOff(t.Context(), m); err != nil {
@@ -175,15 +175,15 @@ func TestMetal3StaleStatus(t *testing.T) {
 		time.Sleep(20 * time.Millisecond)
 	}
 	if want("off again", fencing.Off, ""); b.machine.Power() != lab.Off {
-		t.Errorf("the machine is %s", b.machine.Power())
+		t.Errorf("the machine is %s, want Off", b.machine.Power())
 	}
 	b.host.patch(object{"spec": object{"consumerRef": object{"name": "another"}}})
 	if err := end.Driver.PowerOn(t.Context(), m); providertest.KindOf(err) != fencing.WrongMachine {
-		t.Errorf("a host that serves another machine now: %v", err)
+		t.Errorf("host with another consumer: got error %v, want WrongMachine", err)
 	}
 }
 
-// TestOpenShift: its machine API names hosts in a form of its own, and they serve Machines of its own.
+// TestOpenShift covers OpenShift's Machine API, which has its own provider ID format and its own kind of consumer.
 func TestOpenShift(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90006", Serial: "OPENSHIFT-1", Operator: credentials("cAnArY-op")}
 	b, end := newHost(t, spec)
@@ -195,14 +195,14 @@ func TestOpenShift(t *testing.T) {
 	m.Expected.InstanceID = end.Driver.(loggedIn).Driver.(providers.Namer).InstanceID(m.Address)
 	r := end.Driver.Read(t.Context(), m)
 	if match, why := m.Expected.Match(r.Identity); r.Power != fencing.On || match != fencing.IdentityProved {
-		t.Errorf("%s, %s (%s): %s", r.Power, match, why, r.Failure.Message)
+		t.Errorf("got %s with identity %s (%s) and failure %s, want On with a proved identity", r.Power, match, why, r.Failure.Message)
 	}
 	if err := end.Driver.PowerOff(t.Context(), m); err != nil {
 		t.Error(err)
 	}
 }
 
-// TestWithoutCredentials: the cluster itself is asked, as kubectl would.
+// TestWithoutCredentials checks that a driver without credentials uses KUBECONFIG, as kubectl does.
 func TestWithoutCredentials(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90005", Serial: "AMBIENT-1"}
 	_, end := newHost(t, spec)
@@ -212,7 +212,7 @@ func TestWithoutCredentials(t *testing.T) {
 	}
 	t.Setenv("KUBECONFIG", file)
 	if r := end.Driver.(loggedIn).Driver.Read(t.Context(), end.Machine); r.Power != fencing.On {
-		t.Errorf("%s: %s", r.Power, r.Failure.Message)
+		t.Errorf("got %s (%s), want On", r.Power, r.Failure.Message)
 	}
 }
 

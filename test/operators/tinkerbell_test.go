@@ -25,16 +25,15 @@ var (
 	jobs     = schema.GroupVersionResource{Group: "bmc.tinkerbell.org", Version: "v1alpha1", Resource: "jobs"}
 )
 
-// rufio plays Tinkerbell's part that speaks to BMCs, for one of them (rufio/controller in its
-// source): it asks the BMC when the Machine changes, and writes only what differs from what
-// it has just read there.
+// rufio simulates Tinkerbell's BMC controller for one BMC (rufio/controller in its source). It queries the BMC when
+// the Machine changes, and writes only the status fields that differ.
 type rufio struct {
 	bmc     thing
 	machine *lab.Machine
 	down    atomic.Bool
-	// idle: it takes up no Jobs.
+	// idle is set if Rufio accepts no Jobs.
 	idle atomic.Bool
-	// dead: the BMC does not answer.
+	// dead is set if the BMC is unreachable.
 	dead atomic.Bool
 	// rejects is set if the BMC rejects power commands.
 	rejects atomic.Bool
@@ -48,7 +47,7 @@ func (r *rufio) look(o *unstructured.Unstructured) {
 	}
 	state, contactable, message := "on", "True", ""
 	switch r.machine.Power() {
-	case lab.Off, lab.PoweringOff: // so do the versions that look for "off" in "PoweringOff"
+	case lab.Off, lab.PoweringOff: // Some versions match "off" in "PoweringOff".
 		state = "off"
 	}
 	if r.dead.Load() {
@@ -92,7 +91,7 @@ func jobConditions(o *unstructured.Unstructured) []any {
 	return conditions
 }
 
-// work is the Task controller. A running Job stands for its Task, which Kubernetes deletes with it.
+// work is the Task controller. A running Job represents its Task, which Kubernetes deletes with it.
 func (r *rufio) work(job thing, o *unstructured.Unstructured) {
 	if len(jobConditions(o)) != 1 {
 		return
@@ -108,7 +107,7 @@ func (r *rufio) work(job thing, o *unstructured.Unstructured) {
 	case "off":
 		_ = r.machine.ForceOff("rufio")
 	default:
-		r.bmc.t.Errorf("a Job with %v", tasks)
+		r.bmc.t.Errorf("got a Job with the tasks %v, want the power action on or off", tasks)
 	}
 	job.patch(object{"status": object{"conditions": []any{running, object{"type": "Completed", "status": "True"}}}}, "status")
 }
@@ -145,16 +144,16 @@ func newBMC(t *testing.T, spec providertest.Spec, options string) (*rufio, *prov
 func TestTinkerbell(t *testing.T) {
 	server(t)
 	providertest.Run(t, providertest.Harness{Start: startTinkerbell, Impatient: 600 * time.Millisecond, Lacks: map[providertest.Capability]string{
-		providertest.UUID:           "Tinkerbell does not tell the SMBIOS UUID",
-		providertest.NoIdentity:     "an object is known by its name; one without is no answer",
-		providertest.PoweringOff:    "Tinkerbell has no word for it; TestTinkerbellShutdown has what it says",
-		providertest.Suspended:      "a BMC does not tell",
-		providertest.RefusesWhenOff: "Rufio takes every Job",
+		providertest.UUID:           "Tinkerbell does not report the SMBIOS UUID",
+		providertest.NoIdentity:     "an object always has a name, which is its identity",
+		providertest.PoweringOff:    "Tinkerbell has no such state; see TestTinkerbellShutdown",
+		providertest.Suspended:      "a BMC does not report suspension",
+		providertest.RefusesWhenOff: "Rufio accepts every Job",
 		providertest.CountsSessions: "the API has no sessions",
 	}})
 }
 
-// TestTinkerbellShutdown: many versions call a machine off that still shuts down.
+// TestTinkerbellShutdown covers the many versions that report a machine as off while it is still shutting down.
 func TestTinkerbellShutdown(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90003", Serial: "SHUTDOWN-1", Operator: credentials("cAnArY-op")}
 	r, end := newBMC(t, spec, "")
@@ -164,7 +163,7 @@ func TestTinkerbellShutdown(t *testing.T) {
 		t.Helper()
 		got := end.Driver.Read(t.Context(), m)
 		if got.Power != p || !strings.Contains(got.Raw+got.Failure.Message, words) {
-			t.Errorf("%s: %s: %s %s", what, got.Power, got.Raw, got.Failure.Message)
+			t.Errorf("%s: got %s (%s %s), want %s with %q", what, got.Power, got.Raw, got.Failure.Message, p, words)
 		}
 	}
 	want("running", fencing.On, "")
@@ -187,8 +186,8 @@ func TestTinkerbellShutdown(t *testing.T) {
 	want("a dead BMC", fencing.Unknown, "no route to host")
 }
 
-// TestTinkerbellIsDown: what it wrote last is no answer, and what it would do later is
-// withdrawn.
+// TestTinkerbellIsDown checks that a stale status does not count as a reading, and that a Job that Rufio does not
+// accept is deleted, so that it cannot run later.
 func TestTinkerbellIsDown(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90004", Serial: "DOWN-1", Operator: credentials("cAnArY-op")}
 	r, end := newBMC(t, spec, `{"tellsShutdown": true}`)
@@ -196,23 +195,23 @@ func TestTinkerbellIsDown(t *testing.T) {
 	m.Node, m.Credentials, m.Expected.Identity = "node-1", spec.Operator, end.Identity
 	end.Set(fencing.Off)
 	if got := end.Driver.Read(t.Context(), m); !got.SaysOff() {
-		t.Fatalf("%s: %s", got.Power, got.Failure.Message)
+		t.Fatalf("got %s (%s), want Off", got.Power, got.Failure.Message)
 	}
 	end.Set(fencing.On)
 	r.idle.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)
 	defer cancel()
 	if err := end.Driver.PowerOff(ctx, m); err == nil || !strings.Contains(err.Error(), "so nodefence deleted it") {
-		t.Errorf("power off that nobody takes up: %v", err)
+		t.Errorf("unaccepted power-off: got error %v, want one saying that the Job was deleted", err)
 	}
 	left, err := server(t).Resource(jobs).Namespace(r.bmc.get().GetNamespace()).List(t.Context(), metav1.ListOptions{})
 	if err != nil || len(left.Items) > 0 {
-		t.Errorf("%d Jobs are left, %v", len(left.Items), err)
+		t.Errorf("got %d remaining Jobs and error %v, want neither", len(left.Items), err)
 	}
 	r.down.Store(true)
 	ctx, cancel = context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if got := end.Driver.Read(ctx, m); got.Failure.Kind != fencing.TimedOut || !strings.Contains(got.Failure.Message, "Rufio") {
-		t.Errorf("%s: %s", got.Power, got.Failure.Message)
+		t.Errorf("got %s (%s), want a timeout that names Rufio", got.Power, got.Failure.Message)
 	}
 }

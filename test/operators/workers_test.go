@@ -44,10 +44,10 @@ func TestQueuedPowerOff(t *testing.T) {
 				// KubeVirt rejects a second stop. That is an error as long as the first has not begun.
 				rejected := name == "kubevirt" && attempt > 0
 				if err := end.Driver.PowerOff(t.Context(), m); (err != nil) != rejected {
-					t.Errorf("attempt %d: %v", attempt+1, err)
+					t.Errorf("attempt %d: got error %v, want rejected: %t", attempt+1, err, rejected)
 				}
 				if r := end.Driver.Read(t.Context(), m); r.SaysOff() || end.Get() != fencing.On {
-					t.Errorf("the machine is %s and reads %s", end.Get(), r.Power)
+					t.Errorf("the machine is %s and reads %s, want it on and no Off reading", end.Get(), r.Power)
 				}
 			}
 			release()
@@ -68,18 +68,18 @@ func TestRufioQueriesAnotherBMC(t *testing.T) {
 	m := busyMachine(end)
 	end.Set(fencing.Off)
 	if got := end.Driver.Read(t.Context(), m); !got.SaysOff() {
-		t.Fatalf("%s: %s", got.Power, got.Failure.Message)
+		t.Fatalf("got %s (%s), want Off", got.Power, got.Failure.Message)
 	}
 	release := r.machineWorkers.occupy(1)
 	end.Set(fencing.On)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 	defer cancel()
 	if got := end.Driver.Read(ctx, m); got.Failure.Kind != fencing.TimedOut {
-		t.Errorf("while the worker is busy: %s: %s", got.Power, got.Failure.Message)
+		t.Errorf("while the worker is busy: got %s (%s), want a timeout", got.Power, got.Failure.Message)
 	}
 	release()
 	if got := end.Driver.Read(t.Context(), m); got.Power != fencing.On {
-		t.Errorf("afterwards: %s: %s", got.Power, got.Failure.Message)
+		t.Errorf("with a free worker: got %s (%s), want On", got.Power, got.Failure.Message)
 	}
 }
 
@@ -94,7 +94,7 @@ func TestRufioQueuesTheTask(t *testing.T) {
 			defer r.taskWorkers.occupy(1)()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 			defer cancel()
-			// The driver's time ends when it polls the Job again after it has seen Running.
+			// Cancel the driver's context when it polls the Job again after it has seen Running.
 			var seen atomic.Int32
 			ownJobs := server(t).Resource(jobs).Namespace(r.bmc.get().GetNamespace())
 			end.Driver.(loggedIn).f.extra = func(_ http.ResponseWriter, req *http.Request) bool {
@@ -105,11 +105,11 @@ func TestRufioQueuesTheTask(t *testing.T) {
 				return false
 			}
 			if err := command(ctx, busyMachine(end)); err == nil || !strings.Contains(err.Error(), "so nodefence deleted it") {
-				t.Errorf("a queued command: %v", err)
+				t.Errorf("queued command: got error %v, want one saying that the Job was deleted", err)
 			}
 			left, err := ownJobs.List(t.Context(), metav1.ListOptions{})
 			if err != nil || len(left.Items) > 0 || end.Get() != power {
-				t.Errorf("the machine is %s, and these Jobs are left: %v, %v", end.Get(), left, err)
+				t.Errorf("got power %s, Jobs %v and error %v; want %s and no Jobs", end.Get(), left, err, power)
 			}
 		})
 	}
@@ -121,10 +121,10 @@ func TestRufioTaskFails(t *testing.T) {
 	m := busyMachine(end)
 	r.rejects.Store(true)
 	if err := end.Driver.PowerOff(t.Context(), m); providertest.KindOf(err) != fencing.Failed || r.machine.Power() == lab.Off {
-		t.Errorf("the machine is %s: %v", r.machine.Power(), err)
+		t.Errorf("got power %s and error %v, want a running machine and Failed", r.machine.Power(), err)
 	}
 	end.Set(fencing.PoweringOff)
 	if got := end.Driver.Read(t.Context(), m); got.Power != fencing.PoweringOff {
-		t.Errorf("%s: %s", got.Power, got.Failure.Message)
+		t.Errorf("got %s (%s), want PoweringOff", got.Power, got.Failure.Message)
 	}
 }

@@ -11,13 +11,13 @@ import (
 )
 
 // TestNoAccidentalExports fails for an exported name outside internal that is neither in a
-// baseline nor in testdata/added.txt. Each such name has to be supported for good.
+// baseline nor in testdata/added.txt. Each such name has to be supported permanently.
 func TestNoAccidentalExports(t *testing.T) {
 	dir := t.TempDir()
 	cmd := exec.CommandContext(t.Context(), "go", "run", "test/promises/gen.go", dir, "./cmd/...", "./config/...", "./controller/...", "./fencing/...", "./providers/...")
 	cmd.Dir = "../.."
 	if out, err := cmd.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, out)
+		t.Fatalf("gen.go: %v\n%s", err, out)
 	}
 	generated, err := filepath.Glob(filepath.Join(dir, "*.go.txt"))
 	if err != nil || len(generated) == 0 {

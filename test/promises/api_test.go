@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/providers/all"
 )
 
-// TestExportedNames: a program that uses all that the packages exported compiles. Each line of it is one function,
+// TestExportedNames compiles programs that use every name that the baselines exported. Each line uses one function,
 // method, field or constant.
 func TestExportedNames(t *testing.T) {
 	root, err := filepath.Abs("../..")
@@ -30,7 +30,7 @@ func TestExportedNames(t *testing.T) {
 			continue
 		}
 		name := "api" + strconv.Itoa(i)
-		// The files only seem to be in the module, which they have to be to import it.
+		// The overlay places the files inside the module, so that they can import its packages.
 		overlay[filepath.Join(root, "test/promises/uses", name, "api.go")] = absolute(t, file)
 		packages = append(packages, "./test/promises/uses/"+name)
 	}
@@ -51,11 +51,12 @@ func TestExportedNames(t *testing.T) {
 		t.Errorf("%s: %s", about, m[3])
 	}
 	if err != nil && !t.Failed() {
-		t.Errorf("%v\n%s", err, out)
+		t.Errorf("go build: %v\n%s", err, out)
 	}
 }
 
-// TestMeaning: a configuration means what it meant, its defaults included.
+// TestMeaning checks that the baselines' configurations keep their meaning, including their defaults, and that every
+// reason still exists.
 func TestMeaning(t *testing.T) {
 	node := config.NodeView{
 		Name: "node-1", Labels: map[string]string{"pool": "workers", "example.com/rack": "R1"}, ProviderID: "aws:///eu-central-1a/i-0123456789abcdef0",
@@ -86,7 +87,7 @@ func TestMeaning(t *testing.T) {
 	stillPresent(t, "reasons.txt", reasons)
 }
 
-// told gives the fields of a value that say something, one a line.
+// told returns one "path = value" line for each non-zero field in a value's JSON form.
 func told(t *testing.T, about string, v any) (facts []string) {
 	t.Helper()
 	text, err := json.Marshal(v)

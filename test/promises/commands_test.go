@@ -6,8 +6,8 @@ import (
 	"testing"
 )
 
-// TestCommands: each command and flag is taken. --help ends a command after its flags were read, so that hidden ones
-// count, too.
+// TestCommands checks that each baseline command and flag is still accepted. --help exits after the flags are parsed,
+// so hidden flags count too.
 func TestCommands(t *testing.T) {
 	flags := map[string][][]string{}
 	var recorded []string
@@ -26,7 +26,7 @@ func TestCommands(t *testing.T) {
 			path := strings.Fields(command)[1:]
 			_, help, _ := nodefence(t, append(slices.Clone(path), "--help")...)
 			if len(path) > 0 {
-				// A command that is not known shows the help of the one above.
+				// An unknown command prints its parent's help.
 				if _, above, _ := nodefence(t, append(slices.Clone(path[:len(path)-1]), "--help")...); help == above {
 					t.Fatal("the command is gone")
 				}
@@ -47,7 +47,7 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// given makes the words by which a user gives a flag, from "NAME KIND [-SHORT]".
+// given returns the arguments that set a flag, given its description "NAME KIND [-SHORT]".
 func given(flag string) []string {
 	f := strings.Fields(flag)
 	value, words := map[string]string{"int": "1", "uint": "1", "float32": "1", "duration": "1s", "string": "x", "stringArray": "x"}[f[1]], []string{"--" + f[0]}

@@ -15,11 +15,13 @@ var (
 	changedRule  = regexp.MustCompile(`^(S\d+): \S`)
 	changedStory = regexp.MustCompile(`^  ([0-9a-f]{8}) (\S+)$`)
 	storyTitle   = regexp.MustCompile(`(?m)^# (\S+)\.txt$`)
-	// decision is a line of a transcript about the case. Alerts and answers are words, which may become better.
+	// decision matches a transcript line about the case. Alerts and answers are excluded, because their wording may
+	// change.
 	decision = regexp.MustCompile(`(?m)^ *\d+:[\d:]+ +case +.*$`)
 )
 
-// TestDecisions: each story of that time is decided as it was, or testdata/changed.txt names the rule that has changed.
+// TestDecisions checks that each baseline scenario leads to the recorded decisions, unless testdata/changed.txt lists
+// it under the rule that changed.
 func TestDecisions(t *testing.T) {
 	changed := changes(t)
 	all := stories(t)
@@ -29,20 +31,20 @@ func TestDecisions(t *testing.T) {
 		excused, listed := changed[name]
 		switch difference := firstDifference(was, is); {
 		case difference == "" && listed:
-			t.Errorf("%s goes as it did: take its line out of testdata/changed.txt", name)
+			t.Errorf("%s matches the baseline: remove its line from testdata/changed.txt", name)
 		case difference != "" && excused != digest:
-			t.Errorf("%s goes another way:\n%s\nIf a wrong result is corrected, say so in CHANGELOG.md, and below its rule in testdata/changed.txt:\n  %s %s",
+			t.Errorf("%s differs from the baseline:\n%s\nIf this corrects a wrong result, describe it in CHANGELOG.md, and add this line below its rule in testdata/changed.txt:\n  %s %s",
 				name, difference, digest, name)
 		}
 	}
 	for name := range changed {
 		if all[name] == nil {
-			t.Errorf("testdata/changed.txt has %s, and there is no such story", name)
+			t.Errorf("testdata/changed.txt lists %s, but there is no such scenario", name)
 		}
 	}
 }
 
-// changes gives the digest of each story that goes another way on purpose, by its name.
+// changes returns the digest of each scenario that intentionally differs from the baseline, by name.
 func changes(t *testing.T) map[string]string {
 	t.Helper()
 	rules, err := os.ReadFile("../../docs/safety.md")
@@ -62,13 +64,13 @@ func changes(t *testing.T) map[string]string {
 		case story != nil && named:
 			digests[story[2]] = story[1]
 		default:
-			t.Fatalf("testdata/changed.txt: %q is neither a rule of docs/safety.md with what has changed, nor a story below one", line)
+			t.Fatalf("testdata/changed.txt: got %q, want a rule of docs/safety.md with a description of the change, or a scenario below one", line)
 		}
 	}
 	return digests
 }
 
-// stories gives the steps of each scenario file of that time, by its name.
+// stories returns the steps of each baseline scenario, by name.
 func stories(t *testing.T) map[string][]scenario.Step {
 	t.Helper()
 	steps, err := scenario.Parse(strings.NewReader(strings.Join(lines(t, "testdata/scenarios/all.txt"), "\n")))
@@ -84,12 +86,12 @@ func stories(t *testing.T) map[string][]scenario.Step {
 		all[name] = append(all[name], s)
 	}
 	if len(all) < 150 {
-		t.Fatalf("only %d stories", len(all))
+		t.Fatalf("got %d scenarios, want at least 150", len(all))
 	}
 	return all
 }
 
-// play gives the decisions that a story has recorded, and those that are made now.
+// play runs a scenario, and returns its recorded and its current decisions.
 func play(t *testing.T, name string, steps []scenario.Step) (was, is []string) {
 	t.Helper()
 	w := scenario.New()
@@ -119,11 +121,12 @@ func firstDifference(was, is []string) string {
 	return ""
 }
 
-// TestJournals: each decision that was recorded then is the same when it is made again. replay names the rule of one that is not.
+// TestJournals checks that replaying each baseline journal reproduces its decisions. For a difference, replay names
+// the rule.
 func TestJournals(t *testing.T) {
 	for _, file := range files(t, "journals/*.yaml") {
 		if code, out, errs := nodefence(t, "replay", absolute(t, file)); code != 0 {
-			t.Errorf("%s:\n%s%s", file, out, errs)
+			t.Errorf("replay %s failed:\n%s%s", file, out, errs)
 		}
 	}
 }

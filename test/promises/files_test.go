@@ -8,16 +8,17 @@ import (
 	"testing"
 )
 
-// TestConfigurations: each key, each driver with its options, and the samples of that time.
+// TestConfigurations checks that the baselines' configurations are still valid. They cover each key, each driver's
+// options, and the samples.
 func TestConfigurations(t *testing.T) {
 	for _, file := range files(t, "configs/*.yaml") {
 		if code, _, errs := nodefence(t, "check", "--file-only", "--config", placed(t, file)); code != 0 {
-			t.Errorf("%s: %s", filepath.Base(file), errs)
+			t.Errorf("%s is rejected: %s", filepath.Base(file), errs)
 		}
 	}
 }
 
-// placed gives a copy of a configuration with credentials that are there.
+// placed copies a configuration to a temporary directory with its credential files, and returns the copy's path.
 func placed(t *testing.T, file string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -38,11 +39,11 @@ func placed(t *testing.T, file string) string {
 	return filepath.Join(dir, filepath.Base(file))
 }
 
-// TestSavedFiles: scenarios that somebody has kept are played.
+// TestSavedFiles checks that the baselines' scenario files still run.
 func TestSavedFiles(t *testing.T) {
 	for _, file := range files(t, "scenarios/*.txt") {
 		if code, out, errs := nodefence(t, "simulate", absolute(t, file)); code != 0 || !strings.Contains(out, "----") {
-			t.Errorf("%s: %s", file, errs)
+			t.Errorf("simulate %s failed or printed no transcript: %s", file, errs)
 		}
 	}
 }
@@ -58,7 +59,8 @@ func absolute(t *testing.T, file string) string {
 
 var object = regexp.MustCompile(`(?m)^kind: (\w+)\nmetadata:\n(?:  .*\n)*?  name: (\S+)`)
 
-// TestManifests: whoever applies one by its name, or binds a role to somebody, goes on to find it.
+// TestManifests checks that the baselines' manifests and objects keep their names, on which users' scripts and role
+// bindings depend.
 func TestManifests(t *testing.T) {
 	_, out, _ := nodefence(t, "manifests")
 	names := strings.Fields(out)

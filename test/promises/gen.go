@@ -122,7 +122,7 @@ func (w *writer) qualifier(p *types.Package) string {
 
 func (w *writer) name(t types.Type) string { return types.TypeString(t, w.qualifier) }
 
-// line is one promise: a piece of Go, and what it is about.
+// line adds a function that uses one name, with a comment that identifies the name.
 func (w *writer) line(about, params, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if strings.Contains(text, "\n") {
@@ -133,18 +133,18 @@ func (w *writer) line(about, params, format string, args ...any) {
 
 func (w *writer) constant(full string, o *types.Const) {
 	w.line(full, "", "const c %s = %s", w.name(types.Default(o.Type())), full)
-	// Words are stored and compared; sentences may be improved.
+	// Single-word values are stored and compared, so they must not change. Sentences may be reworded.
 	if o.Val().Kind() == constant.String && regexp.MustCompile(`^\S+$`).MatchString(constant.StringVal(o.Val())) {
 		w.line(full+" is "+o.Val().ExactString(), "", "_ = map[bool]int{false: 0, %s == %s: 1}", full, o.Val().ExactString())
 	}
 }
 
-// hidden tells whether a type cannot be written by users.
+// hidden reports whether a type refers to an unexported name, so that users cannot write it.
 func (w *writer) hidden(t types.Type) bool {
 	return regexp.MustCompile(`(^|[^\w])\w+\.[a-z]\w*`).MatchString(w.name(t))
 }
 
-// call uses a function as callers do: an argument of each type, the results to variables of theirs.
+// call adds a call with an argument of each parameter type, and assigns the results to typed variables.
 func (w *writer) call(about, params, full string, s *types.Signature) {
 	if w.hidden(s) {
 		w.line(about, params, "_ = %s", full)
@@ -179,7 +179,7 @@ func (w *writer) named(full string, o *types.TypeName) {
 		}
 		made, err := types.Instantiate(nil, n, words, true)
 		if err != nil {
-			return // not of text: it is used by the names of those that are made from it
+			return // It cannot be instantiated with string. Its named instantiations cover it.
 		}
 		t = made
 	}

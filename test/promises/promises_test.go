@@ -16,7 +16,7 @@ import (
 	"github.com/nodefence/nodefence/test/controlplane"
 )
 
-// binary is the program as users start it.
+// binary is the path of the built nodefence binary.
 var binary string
 
 func TestMain(m *testing.M) { os.Exit(run(m)) }
@@ -36,7 +36,7 @@ func run(m *testing.M) int {
 	return m.Run()
 }
 
-// nodefence runs the program with an environment that has nothing of ours.
+// nodefence runs the binary in a clean environment.
 func nodefence(t *testing.T, args ...string) (code int, stdout, stderr string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
@@ -79,7 +79,7 @@ func files(t *testing.T, pattern string) (all []string) {
 		all = append(all, found...)
 	}
 	if len(all) == 0 {
-		t.Fatalf("no files %s", pattern)
+		t.Fatalf("no files match %s", pattern)
 	}
 	return all
 }

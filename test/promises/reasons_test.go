@@ -12,9 +12,11 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// TestStoredReasons: the earlier version refuses a case with a reason that it does not know. So none of those that all
-// scenarios come to has one, and this version reads the exact one all the same. A case whose storage fence stands is
-// the exception, and must be refused: the earlier version would remove the taint and never lift the fence.
+// TestStoredReasons checks that no scenario stores a reason that the oldest baseline does not know, because that
+// version would refuse the case. The current version must still read back the exact reason.
+//
+// A case with an active storage fence is the exception, and must be refused: the earlier version would remove the
+// taint and never lift the fence.
 func TestStoredReasons(t *testing.T) {
 	known := lines(t, "testdata/reasons.txt")
 	for _, file := range files(t, "../../../fencing/testdata/scenarios/*.txt") {
@@ -41,11 +43,11 @@ func TestStoredReasons(t *testing.T) {
 			}
 			refused := slices.DeleteFunc(reasons, func(r string) bool { return r == "" || slices.Contains(known, r) })
 			if stands := d.Case.Storage.Stands(); stands != (len(refused) > 0) {
-				t.Errorf("%s: the earlier version refuses the reasons %q, and a storage fence stands: %t; see config/v1alpha1/reason.go", file, refused, stands)
+				t.Errorf("%s: the earlier version refuses the reasons %q, and a storage fence is active: %t; see config/v1alpha1/reason.go", file, refused, stands)
 			}
 			o := v1alpha1.FencingCase{Spec: spec, Status: s}
 			if again, err := o.ToCase(); err != nil || again.Hold.Reason != d.Case.Hold.Reason || !reflect.DeepEqual(again.Storage, d.Case.Storage) {
-				t.Errorf("held for %s with %+v, and read as %s with %+v: %v", d.Case.Hold.Reason, d.Case.Storage, again.Hold.Reason, again.Storage, err)
+				t.Errorf("stored hold %s with storage %+v, but read back %s with %+v (error %v)", d.Case.Hold.Reason, d.Case.Storage, again.Hold.Reason, again.Storage, err)
 			}
 		})
 		for _, step := range steps {

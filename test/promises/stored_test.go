@@ -15,7 +15,8 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// TestSchemas: what the API server has stored it goes on to take, and what is stored now an older version can read.
+// TestSchemas checks that the CRDs still accept what a baseline stored, and that a baseline can read what is stored
+// now.
 func TestSchemas(t *testing.T) {
 	for _, file := range files(t, "crd/*.yaml") {
 		now := filepath.Join("..", "..", "config", "crd", "nodefence.io_"+filepath.Base(file))
@@ -53,8 +54,8 @@ func schema(t *testing.T, file string) map[string]any {
 	return nil
 }
 
-// narrowed says where a schema refuses what another one took. An enumeration must not grow, either: the older
-// version would refuse the new value when somebody goes back to it.
+// narrowed reports where the new schema rejects something that the old one accepted. An enum must not grow either,
+// because the older version would reject the new value after a rollback.
 func narrowed(was, now map[string]any, path string) (wrong []string) {
 	add := func(format string, args ...any) { wrong = append(wrong, path+": "+fmt.Sprintf(format, args...)) }
 	for _, key := range []string{"type", "format", "pattern", "enum", "x-kubernetes-preserve-unknown-fields"} {
@@ -94,11 +95,11 @@ func narrowed(was, now map[string]any, path string) (wrong []string) {
 	return wrong
 }
 
-// outsideCase matches the status fields that the controller keeps beside the fencing.Case. The strict
+// outsideCase matches the status fields that the controller keeps outside the fencing.Case. The strict
 // decoding in stored covers them.
 var outsideCase = regexp.MustCompile(`^\.(zippedJournal|conditions|namespaces|workloads)`)
 
-// TestStoredCases: each case that was stored is read, and means what it meant.
+// TestStoredCases checks that each case that a baseline stored can be read, and written back without loss.
 func TestStoredCases(t *testing.T) {
 	for _, o := range stored[v1alpha1.FencingCase](t, "fencingcases.json") {
 		kase, err := o.ToCase()
@@ -139,7 +140,7 @@ func stored[T any](t *testing.T, name string) (all []T) {
 	return all
 }
 
-// TestNarrowed: what would keep an object from being read, by this version or by the one before it, is found.
+// TestNarrowed checks that narrowed detects each kind of incompatible schema change, and allows compatible changes.
 func TestNarrowed(t *testing.T) {
 	text := func(more map[string]any) map[string]any {
 		s := map[string]any{"type": "string", "enum": []any{"On", "Off"}, "maxLength": 10.0}
@@ -147,19 +148,19 @@ func TestNarrowed(t *testing.T) {
 		return map[string]any{"type": "object", "properties": map[string]any{"power": s}}
 	}
 	for name, now := range map[string]map[string]any{
-		"a type":               text(map[string]any{"type": "integer"}),
-		"a value that is gone": text(map[string]any{"enum": []any{"On"}}),
-		"a new value":          text(map[string]any{"enum": []any{"On", "Off", "Asleep"}}),
-		"a shorter text":       text(map[string]any{"maxLength": 9.0}),
-		"a new least length":   text(map[string]any{"minLength": 1.0}),
-		"a field":              {"type": "object", "properties": map[string]any{}},
+		"a changed type":       text(map[string]any{"type": "integer"}),
+		"a removed enum value": text(map[string]any{"enum": []any{"On"}}),
+		"a new enum value":     text(map[string]any{"enum": []any{"On", "Off", "Asleep"}}),
+		"a lower maxLength":    text(map[string]any{"maxLength": 9.0}),
+		"a new minLength":      text(map[string]any{"minLength": 1.0}),
+		"a removed field":      {"type": "object", "properties": map[string]any{}},
 		"a required field":     {"type": "object", "properties": text(nil)["properties"], "required": []any{"power"}},
 	} {
 		if len(narrowed(text(nil), now, "")) != 1 {
-			t.Errorf("%s: %v", name, narrowed(text(nil), now, ""))
+			t.Errorf("%s: got %v, want one incompatibility", name, narrowed(text(nil), now, ""))
 		}
 	}
 	if wrong := narrowed(text(nil), text(map[string]any{"maxLength": 11.0, "description": "new"}), ""); len(wrong) > 0 {
-		t.Errorf("no break: %v", wrong)
+		t.Errorf("compatible change: got %v, want no incompatibility", wrong)
 	}
 }

@@ -39,7 +39,7 @@ func TestCauses(t *testing.T) {
 		}
 	}
 	if rows < 12 {
-		t.Errorf("only %d rows", rows)
+		t.Errorf("got %d rows, want at least 12", rows)
 	}
 }
 

@@ -31,7 +31,7 @@ func pages(t *testing.T) map[string]string {
 		}
 	}
 	if len(out) < 5 {
-		t.Fatalf("only %d pages", len(out))
+		t.Fatalf("got %d pages, want at least 5", len(out))
 	}
 	return out
 }
@@ -58,7 +58,7 @@ func TestNamedPages(t *testing.T) {
 	for _, top := range []string{"cmd", "config", "controller", "fencing", "providers", "test"} {
 		err := filepath.WalkDir(top, func(path string, d fs.DirEntry, err error) error {
 			if path == "test/promises/testdata" {
-				return filepath.SkipDir // as an earlier version wrote it
+				return filepath.SkipDir // The baselines refer to the pages of earlier versions.
 			}
 			if err != nil || !d.Type().IsRegular() {
 				return err
@@ -78,7 +78,7 @@ func TestNamedPages(t *testing.T) {
 		}
 	}
 	if found < 100 {
-		t.Errorf("only %d pages are named", found)
+		t.Errorf("got %d references to pages, want at least 100", found)
 	}
 }
 

@@ -27,8 +27,8 @@ func required(t *testing.T, dir string) map[string]string {
 	return versions
 }
 
-// TestModulesAgree: with another version of one small module, all that depends on it is compiled again. For client-go
-// that takes minutes.
+// TestModulesAgree checks that the nested modules use the main module's dependency versions. One different version
+// recompiles everything that depends on it, which takes minutes for client-go.
 func TestModulesAgree(t *testing.T) {
 	ours := required(t, ".")
 	for _, dir := range []string{"test/controlplane/binaries", "test/deploy"} {

@@ -7,8 +7,7 @@ import (
 	"testing"
 )
 
-// TestReleaseNotes: `make release-notes` prints the section of the version that is
-// asked for, and nothing else.
+// TestReleaseNotes checks that `make release-notes` prints only the requested version's section.
 func TestReleaseNotes(t *testing.T) {
 	changelog := filepath.Join(t.TempDir(), "CHANGELOG.md")
 	text := `# Changelog
@@ -38,7 +37,7 @@ func TestReleaseNotes(t *testing.T) {
 	} {
 		out, err := exec.CommandContext(t.Context(), "make", "--silent", "release-notes", "CHANGELOG="+changelog, "VERSION="+version).Output()
 		if string(out) != want || (err == nil) != (want != "") {
-			t.Errorf("%s: %q (%v), want %q", version, out, err, want)
+			t.Errorf("%s: got %q and error %v, want %q", version, out, err, want)
 		}
 	}
 }

@@ -33,7 +33,7 @@ func TestHostThatAnswersIsNotSilent(t *testing.T) {
 		}
 	}()
 	if err := handshake(ctx, netip.MustParseAddrPort(frozen.Addr().String())); err == nil || silent(err) {
-		t.Errorf("frozen kubelet: got %v, want an error that is not silence", err)
+		t.Errorf("frozen kubelet: got %v, want an error showing that the host responded", err)
 	}
 }
 

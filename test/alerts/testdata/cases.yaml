@@ -1,5 +1,5 @@
-# Stories of what happens to nodes, for: promtool test rules
-# Of two replicas a leads.
+# Unit tests of the alerts about cases, for: promtool test rules
+# There are two replicas, and pod a is the leader.
 rule_files: [../../../config/alerts/nodefence.rules]
 evaluation_interval: 1m
 tests:
@@ -20,7 +20,7 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecontradiction
   - {eval_time: 7m, alertname: NodefenceContradiction, exp_alerts: []}
 
-- name: Kubernetes' own deadline comes nearer, and the machine is proved off in time
+- name: the forced detach approaches, and the machine is proved off in time
   interval: 1m
   input_series:
   - {series: 'nodefence_next_detach_timestamp_seconds{pod="a"}', values: '_ _ 660x5 stale'}
@@ -36,7 +36,7 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachnear
   - {eval_time: 8m, alertname: NodefenceDetachNear, exp_alerts: []}
 
-- name: a volume was detached, and a controller that has just started tells it; another alert is no such
+- name: a newly started controller reports a detached volume, and other reasons do not count
   interval: 1m
   input_series:
   - {series: 'nodefence_alerts_total{reason="DetachedUnproved",severity="Critical",pod="a"}', values: '_x4 1x70'}
@@ -77,7 +77,7 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencedetachedunproved
   - {eval_time: 135m, alertname: NodefenceDetachedUnproved, exp_alerts: []}
 
-- name: cases are held, each told by how bad it is, and once
+- name: each held case alerts once, at its own severity
   interval: 1m
   input_series:
   - {series: 'nodefence_held_cases{reason="WordDoubted",severity="Critical",pod="a"}', values: '0 1x40'}
@@ -128,7 +128,7 @@ tests:
         description: "nodefence is deliberately not acting on 3 node(s), so workloads on them do not fail over. This is usually expected. For details, run: nodefence status"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecaseheld
 
-- name: a BMC that answers again at once is no news
+- name: a BMC that recovers quickly causes no alert
   interval: 1m
   input_series:
   - {series: 'nodefence_held_cases{reason="Unreachable",severity="Warning",pod="a"}', values: '0 1 stale'}
@@ -136,7 +136,7 @@ tests:
   - {eval_time: 1m, alertname: NodefenceCaseHeld, exp_alerts: []}
   - {eval_time: 3m, alertname: NodefenceCaseHeld, exp_alerts: []}
 
-- name: a node that somebody has paused is silent for long
+- name: a paused node is unresponsive for a long time
   interval: 1m
   input_series:
   - {series: 'nodefence_oldest_hold_timestamp_seconds{reason="Paused",severity="Warning",pod="a"}', values: '60x40'}
@@ -179,7 +179,7 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenodefenced
   - {eval_time: 7m, alertname: NodefenceNodeFenced, exp_alerts: []}
 
-- name: somebody has edited a case, and deletes it
+- name: a user edits a case, and then deletes it
   interval: 1m
   input_series:
   - {series: 'nodefence_unusable_cases{pod="a"}', values: '0 1 1 0'}

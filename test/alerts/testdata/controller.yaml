@@ -1,9 +1,9 @@
-# Stories of nodefence itself, for: promtool test rules
-# Of two replicas a leads.
+# Unit tests of the alerts about nodefence itself, for: promtool test rules
+# There are two replicas, and pod a is the leader.
 rule_files: [../../../config/alerts/nodefence.rules]
 evaluation_interval: 1m
 tests:
-- name: one replica ends, then the other one
+- name: one replica stops, then the other
   interval: 1m
   input_series:
   - {series: 'nodefence_build_info{version="v1",commit="c",go_version="go",pod="a"}', values: '1x3 stale'}
@@ -20,7 +20,7 @@ tests:
         description: "No metrics for 5 minutes. If nodefence is down, failed nodes are not fenced and their workloads stay stuck. Check its pods: kubectl -n nodefence get pods"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceabsent
 
-- name: the lead goes over in time, and later does not
+- name: the standby takes over in time, and later fails to
   interval: 1m
   input_series:
   - {series: 'nodefence_leading{pod="a"}', values: '1 1 0x20'}
@@ -72,7 +72,7 @@ tests:
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencestorm
   - {eval_time: 3m, alertname: NodefenceStorm, exp_alerts: []}
 
-- name: one channel fails for a while; the other one does once
+- name: one channel fails for a while, and the other fails once
   interval: 1m
   input_series:
   - {series: 'nodefence_notifications_failed_total{channel="pager",pod="a"}', values: '0x10 1+1x10 11x40'}

@@ -1,9 +1,9 @@
-# Stories of the machines of healthy nodes, for: promtool test rules
-# Of two replicas a leads.
+# Unit tests of the alerts about the machines of healthy nodes, for: promtool test rules
+# There are two replicas, and pod a is the leader.
 rule_files: [../../../config/alerts/nodefence.rules]
 evaluation_interval: 1m
 tests:
-- name: the network of two zones' BMCs fails; one BMC is away for a moment
+- name: the BMC network fails in two zones, and one BMC is briefly unreachable
   interval: 1m
   input_series:
   - {series: 'nodefence_unfenceable_machines{group="workers",domain="zone-1",reason="Unreachable",pod="a"}', values: '_x5 2x30'}
@@ -21,7 +21,7 @@ tests:
         description: "Nothing is down yet. If these nodes fail, their workloads will not fail over automatically. Fix the cause shown by: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencenotfenceable
 
-- name: certificates end soon
+- name: certificates expire soon
   interval: 1m
   input_series:
   - {series: 'nodefence_machine_warnings{group="workers",domain="",reason="CertificateExpires",pod="a"}', values: '0x5 4x100'}
@@ -36,7 +36,7 @@ tests:
         description: "Once they expire, nodefence cannot fence these nodes if they fail. Renew the certificates. For the dates, run: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefencecertificateexpires
 
-- name: one provider's account is locked; of the other one a single machine does not answer
+- name: one provider's account is locked, and the other provider has one unreachable machine
   interval: 1m
   input_series:
   - {series: 'nodefence_readings_total{provider="bmcs",outcome="On",pod="a"}', values: '0+1x30 30x90'}
@@ -54,7 +54,7 @@ tests:
         description: "All readings failed for 35 minutes, so this provider cannot fence its nodes. Check its credentials and network access. Run: kubectl get fencingmachines -o wide"
         runbook_url: https://github.com/nodefence/nodefence/blob/main/docs/runbook.md#nodefenceproviderfailing
 
-- name: a provider that is not asked does not fail
+- name: a provider that is not queried is not reported as failing
   interval: 1m
   input_series:
   - {series: 'nodefence_readings_total{provider="bmcs",outcome="Unauthorized",pod="a"}', values: '7x120'}

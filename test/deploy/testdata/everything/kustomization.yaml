@@ -1,4 +1,4 @@
-# All that is optional.
+# An installation with every optional component.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:
