@@ -10,7 +10,7 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-func TestSummarySaysWhatTheTaintRestedOn(t *testing.T) {
+func TestSummaryKeepsTheProof(t *testing.T) {
 	for provider, want := range map[string]string{"bmc": "proved off", "dog": "proved ended", "": "confirmed off"} {
 		s := v1alpha1.FencingCaseStatus{
 			State: "Closed", Taint: &v1alpha1.Taint{Provider: provider, IntendedAt: new(metav1.NowMicro())}, Workloads: []v1alpha1.WorkloadOutage{{Name: "db"}},

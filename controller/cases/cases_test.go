@@ -13,8 +13,8 @@ import (
 	"github.com/nodefence/nodefence/config/v1alpha1"
 )
 
-// readerAt starts a fake API server, and returns a Reader and a client configuration for it.
-func readerAt(t *testing.T, answer http.HandlerFunc) (*Reader, *rest.Config) {
+// newTestReader starts a fake API server, and returns a Reader and a client configuration for it.
+func newTestReader(t *testing.T, answer http.HandlerFunc) (*Reader, *rest.Config) {
 	t.Helper()
 	server := httptest.NewServer(answer)
 	t.Cleanup(server.Close)
@@ -28,7 +28,7 @@ func readerAt(t *testing.T, answer http.HandlerFunc) (*Reader, *rest.Config) {
 
 // TestList checks that an unreadable item hides neither the other items nor the next page.
 func TestList(t *testing.T) {
-	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
+	r, _ := newTestReader(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		if r.URL.Query().Get("continue") == "" {
 			fmt.Fprint(w, `{"items":[{"metadata":{"name":"a"}},{"kind":"FencingCase","metadata":{"name":"b"},"status":{"openedAt":"yesterday"}},null],"metadata":{"continue":"x"}}`)
@@ -40,7 +40,7 @@ func TestList(t *testing.T) {
 	if err != nil || len(all) != 3 || all[0].Name != "a" || all[2].Name != "c" || len(unreadable) != 1 || !strings.Contains(unreadable[0].Error(), "FencingCase b") {
 		t.Errorf("got %v, unreadable %v, error %v; want 3 items and only FencingCase b unreadable", all, unreadable, err)
 	}
-	r, _ = readerAt(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
+	r, _ = newTestReader(t, func(w http.ResponseWriter, _ *http.Request) { fmt.Fprint(w, "hello") })
 	if _, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource); err == nil || !strings.Contains(err.Error(), "not a list") {
 		t.Errorf("got error %v, want one saying that the response is not a list", err)
 	}
@@ -75,7 +75,7 @@ func TestHitting(t *testing.T) {
 // the API server lists by name. It also checks that an endless list is truncated.
 func TestOpenCaseBehindTheLongestRecord(t *testing.T) {
 	const kept = 20_000 // the maximum of records.keep plus records.summaries
-	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
+	r, _ := newTestReader(t, func(w http.ResponseWriter, r *http.Request) {
 		from, _ := strconv.Atoi(r.URL.Query().Get("continue"))
 		state := "Closed"
 		if from == kept {

@@ -9,11 +9,11 @@ import (
 	"time"
 )
 
-// TestNextPartIsAskedForMeanwhile checks that the next page is requested while the current page is processed. A label
+// TestNextPageIsPrefetched checks that the next page is requested while the current page is processed. A label
 // named "continue" must neither replace the continue token nor block the list.
-func TestNextPartIsAskedForMeanwhile(t *testing.T) {
+func TestNextPageIsPrefetched(t *testing.T) {
 	second := make(chan struct{})
-	r, _ := readerAt(t, func(w http.ResponseWriter, r *http.Request) {
+	r, _ := newTestReader(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Query().Get("continue") {
 		case "":
 			fmt.Fprint(w, `{"items":[1],"metadata":{"continue":"second"}}`)

@@ -43,19 +43,19 @@ func TestSpeed(t *testing.T) {
 		}
 		fmt.Fprintf(w, `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingCaseList","items":%s,"metadata":{"continue":%q}}`, list, next)
 	}
-	r, cfg := readerAt(t, answer)
+	r, cfg := newTestReader(t, answer)
 	client, err := dynamic.NewForConfig(cfg)
 	if err != nil {
 		t.Fatal(err)
 	}
-	ours := best(t, func() int {
+	ours := fastestRead(t, func() int {
 		all, _, err := List[v1alpha1.FencingCase](t.Context(), r, v1alpha1.FencingCases.Resource)
 		if err != nil {
 			t.Fatal(err)
 		}
 		return len(all)
 	})
-	theirs := best(t, func() (read int) {
+	theirs := fastestRead(t, func() (read int) {
 		opts := metav1.ListOptions{Limit: pageSize}
 		for {
 			page, err := client.Resource(v1alpha1.FencingCases).List(t.Context(), opts)
@@ -80,8 +80,8 @@ func TestSpeed(t *testing.T) {
 	}
 }
 
-// best returns the shortest of four times to read 5,000 cases, which filters out noise from other processes.
-func best(t *testing.T, read func() int) time.Duration {
+// fastestRead returns the shortest of four times to read 5,000 cases, which filters out noise from other processes.
+func fastestRead(t *testing.T, read func() int) time.Duration {
 	t.Helper()
 	least := time.Hour
 	for range 4 {

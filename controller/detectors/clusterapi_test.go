@@ -13,7 +13,7 @@ import (
 	"github.com/nodefence/nodefence/controller/clock"
 )
 
-func TestManagementThatMisbehaves(t *testing.T) {
+func TestBadResponsesFromManagementCluster(t *testing.T) {
 	const begin = `{"apiVersion":"nodefence.io/v1alpha1","kind":"FencingRemediationList","items":[`
 	for want, serve := range map[string]http.HandlerFunc{
 		"deadline exceeded": func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done() },

@@ -19,7 +19,7 @@ func tolerates(key string, seconds *int64) func(*corev1.Pod) {
 }
 
 // networkVolume adds a bound volume that every node can access.
-func (w *world) networkVolume(claim string, source corev1.PersistentVolumeSource, modes ...corev1.PersistentVolumeAccessMode) {
+func (w *testCluster) networkVolume(claim string, source corev1.PersistentVolumeSource, modes ...corev1.PersistentVolumeAccessMode) {
 	v := diskOf("pv-"+claim, "", claim, corev1.VolumeBound)
 	v.Spec.NodeAffinity, v.Spec.AccessModes, v.Spec.PersistentVolumeSource = nil, modes, source
 	w.volumes = append(w.volumes, v)
@@ -78,7 +78,7 @@ func TestDowntime(t *testing.T) {
 		"our taint for a while":   {pod: changes{tolerates(away, nil), tolerates(fence, ptr.To[int64](600)), tolerates("", nil)}, unfenced: person, fenced: after(670)},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(2)
+			w := newTestCluster(2)
 			if c.modes != nil {
 				c.pod = changes{claims("data")}
 				w.networkVolume("data", c.source, c.modes...)
@@ -99,7 +99,7 @@ func TestDowntime(t *testing.T) {
 // Zone 2 has the nodes c to g. Kubernetes evicts nothing there if at least three fail, but not all.
 func TestEvictionsPauseInADisruptedZone(t *testing.T) {
 	for lost, want := range map[string]Basis{"cd": Kubernetes, "acd": Kubernetes, "cde": Person, "cdef": Person, "cdefg": Kubernetes} {
-		w := newWorld(7)
+		w := newTestCluster(7)
 		w.run("Deployment", "x", "c")
 		if got := workloadNamed(t, w.snapshot(), "x", strings.Split(lost, "")...).Down; got.Basis != want {
 			t.Errorf("without %s: %+v, want %s", lost, got, want)
@@ -109,21 +109,21 @@ func TestEvictionsPauseInADisruptedZone(t *testing.T) {
 
 func TestOnlyBoundVolumesCount(t *testing.T) {
 	for _, phase := range []corev1.PersistentVolumePhase{corev1.VolumeReleased, corev1.VolumeFailed, corev1.VolumeAvailable, corev1.VolumePending} {
-		w := newWorld(2)
+		w := newTestCluster(2)
 		w.run("StatefulSet", "db", "a", claims("d"))
 		w.volumes = append(w.volumes, diskOf("pv-0", "b", "d", phase), diskOf("pv-1", "a", "d", corev1.VolumeBound), diskOf("pv-2", "b", "d", phase))
-		if got := told(t, w, "db", "a"); got != "Gone LocalDisk" {
+		if got := outcomeOf(t, w, "db", "a"); got != "Gone LocalDisk" {
 			t.Errorf("%s: got %q, want Gone LocalDisk", phase, got)
 		}
 	}
 }
 
 func TestPortOfAnInitContainerIsFree(t *testing.T) {
-	w := newWorld(2)
+	w := newTestCluster(2)
 	w.run("Deployment", "x", "ab", func(p *corev1.Pod) {
 		p.Spec.InitContainers = []corev1.Container{{Ports: []corev1.ContainerPort{{HostPort: 443}}}}
 	})
-	if got := told(t, w, "x", "a"); got != "Moves" {
+	if got := outcomeOf(t, w, "x", "a"); got != "Moves" {
 		t.Errorf("got %q, want Moves", got)
 	}
 }
@@ -133,18 +133,18 @@ func TestAttachLimits(t *testing.T) {
 	const driver = "ebs.csi.aws.com"
 	for name, c := range map[string]struct {
 		limit *int32
-		build func(*world)
+		build func(*testCluster)
 		stuck bool
 	}{
-		"no limit":       {nil, func(w *world) { w.run("StatefulSet", "y", "b", claims("e")) }, false},
-		"a free slot":    {ptr.To[int32](2), func(w *world) { w.run("StatefulSet", "y", "b", claims("e")) }, false},
-		"no free slot":   {ptr.To[int32](1), func(w *world) { w.run("StatefulSet", "y", "b", claims("e")) }, true},
-		"in-tree volume": {ptr.To[int32](1), func(w *world) { w.run("StatefulSet", "y", "b", claims("old")) }, true},
-		"another driver": {ptr.To[int32](1), func(w *world) { w.run("StatefulSet", "y", "b", claims("other")) }, false},
-		"same volume":    {ptr.To[int32](1), func(w *world) { w.run("StatefulSet", "y", "b", claims("d")) }, false},
-		"counted once":   {ptr.To[int32](2), func(w *world) { w.run("StatefulSet", "y", "bb", claims("e")) }, false},
-		"slot is taken":  {ptr.To[int32](1), func(w *world) { w.run("StatefulSet", "first", "a", claims("e")) }, true},
-		"ephemeral volume": {ptr.To[int32](1), func(w *world) {
+		"no limit":       {nil, func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("e")) }, false},
+		"a free slot":    {ptr.To[int32](2), func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("e")) }, false},
+		"no free slot":   {ptr.To[int32](1), func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("e")) }, true},
+		"in-tree volume": {ptr.To[int32](1), func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("old")) }, true},
+		"another driver": {ptr.To[int32](1), func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("other")) }, false},
+		"same volume":    {ptr.To[int32](1), func(w *testCluster) { w.run("StatefulSet", "y", "b", claims("d")) }, false},
+		"counted once":   {ptr.To[int32](2), func(w *testCluster) { w.run("StatefulSet", "y", "bb", claims("e")) }, false},
+		"slot is taken":  {ptr.To[int32](1), func(w *testCluster) { w.run("StatefulSet", "first", "a", claims("e")) }, true},
+		"ephemeral volume": {ptr.To[int32](1), func(w *testCluster) {
 			w.networkVolume("y-0-v", csi(driver))
 			w.run("Deployment", "y", "b", func(p *corev1.Pod) {
 				p.Spec.Volumes = []corev1.Volume{{Name: "v", VolumeSource: corev1.VolumeSource{Ephemeral: &corev1.EphemeralVolumeSource{}}}}
@@ -152,7 +152,7 @@ func TestAttachLimits(t *testing.T) {
 		}, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(2)
+			w := newTestCluster(2)
 			w.networkVolume("d", csi(driver))
 			w.networkVolume("e", csi(driver))
 			w.networkVolume("old", ebs)
@@ -182,8 +182,8 @@ func TestUnjudged(t *testing.T) {
 		"another scheduler": {"Deployment", func(p *corev1.Pod) { p.Spec.SchedulerName = "stork" }, "Moves UnknownScheduler?"},
 		"a gang":            {"Deployment", func(p *corev1.Pod) { p.Spec.SchedulingGroup = &corev1.PodSchedulingGroup{} }, "Moves UnknownScheduler?"},
 		"no CSINodes":       {"Deployment", claims("d"), "Moves UnknownAttachLimit?"},
-		"a Job":             {"Job", asks("1"), "Moves UnknownController?"},
-		"an operator":       {"Cluster", asks("1"), "Moves UnknownController?"},
+		"a Job":             {"Job", requestsCPU("1"), "Moves UnknownController?"},
+		"an operator":       {"Cluster", requestsCPU("1"), "Moves UnknownController?"},
 		"a named claim": {"Deployment", func(p *corev1.Pod) {
 			p.Spec.ResourceClaims = []corev1.PodResourceClaim{{ResourceClaimName: ptr.To("gpu")}}
 		}, "Moves UnknownDevices?"},
@@ -194,10 +194,10 @@ func TestUnjudged(t *testing.T) {
 		"stuck for certain": {"Job", hostPortOf(80), "Fewer HostPort"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(2)
+			w := newTestCluster(2)
 			w.networkVolume("d", csi("d"))
 			w.run(c.kind, "x", "ab", c.pod)
-			if got := told(t, w, "x", "a"); got != c.want {
+			if got := outcomeOf(t, w, "x", "a"); got != c.want {
 				t.Errorf("got %q, want %q", got, c.want)
 			}
 			if got := workloadNamed(t, w.snapshot(), "x", "a").Unjudged; got != strings.Count(c.want, "?") {
@@ -221,7 +221,7 @@ func TestVirtualMachines(t *testing.T) {
 		{kindInstanceSet, "", "VirtualMachineInstance Interrupted AllTogether"},
 		{"Other", "Always", "VirtualMachineInstance Interrupted UnknownRunStrategy"},
 	} {
-		w := newWorld(3)
+		w := newTestCluster(3)
 		w.run(kindInstance, "vm", "ba") // it is migrating from a to b
 		w.run("Pod", "hp-volume", "a", func(p *corev1.Pod) {
 			p.OwnerReferences = []metav1.OwnerReference{{Kind: "Pod", Name: "vm-1", Controller: ptr.To(true)}}
@@ -245,9 +245,9 @@ func TestVirtualMachines(t *testing.T) {
 			t.Errorf("%+v: losing the migration's target affects %+v", c, target.Workloads)
 		}
 	}
-	w := newWorld(2)
+	w := newTestCluster(2)
 	w.run(kindInstance, "vm", "a")
-	if got := told(t, w, "vm", "a"); got != "Interrupted UnknownRunStrategy? AllTogether" {
+	if got := outcomeOf(t, w, "vm", "a"); got != "Interrupted UnknownRunStrategy? AllTogether" {
 		t.Errorf("without permission to read instances: got %q, want an unknown run strategy", got)
 	}
 }

@@ -14,9 +14,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// large returns a cluster with three zones and five pods per workload. A third of the workloads use anti-affinity, a
+// largeCluster returns a cluster with three zones and five pods per workload. A third of the workloads use anti-affinity, a
 // third use topology spread, and a tenth have local disks. filled is the percentage of CPU that is requested.
-func large(nodes, pods, filled int) *Snapshot {
+func largeCluster(nodes, pods, filled int) *Snapshot {
 	s := NewSnapshot()
 	for i := range nodes {
 		name := fmt.Sprintf("node-%d", i)
@@ -41,12 +41,12 @@ func large(nodes, pods, filled int) *Snapshot {
 		}
 		switch {
 		case app%3 == 0:
-			apartFrom(name, corev1.LabelHostname)(p)
+			antiAffinityTo(name, corev1.LabelHostname)(p)
 		case app%3 == 1:
-			evenly(corev1.LabelTopologyZone)(p)
+			spreadBy(corev1.LabelTopologyZone)(p)
 		}
 		if app%10 == 0 {
-			w := &world{}
+			w := &testCluster{}
 			w.disk(p.Name, corev1.LabelHostname, p.Spec.NodeName)
 			w.volumes[0].Spec.ClaimRef.Namespace = p.Namespace
 			s.AddVolume(w.volumes[0])
@@ -57,8 +57,8 @@ func large(nodes, pods, filled int) *Snapshot {
 	return s
 }
 
-// worked returns the CPU time of this process, which does not depend on other load on the host.
-func worked(t *testing.T) time.Duration {
+// cpuTime returns the CPU time of this process, which does not depend on other load on the host.
+func cpuTime(t *testing.T) time.Duration {
 	t.Helper()
 	var used syscall.Rusage
 	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &used); err != nil {
@@ -75,20 +75,20 @@ func TestScale(t *testing.T) {
 	}
 	for _, filled := range []int{60, 100} {
 		t.Run(fmt.Sprintf("%d %% requested", filled), func(t *testing.T) {
-			begin := worked(t)
-			s := large(5000, 100_000, filled)
+			begin := cpuTime(t)
+			s := largeCluster(5000, 100_000, filled)
 			var m runtime.MemStats
 			runtime.GC()
 			runtime.ReadMemStats(&m)
-			t.Logf("built in %s, %d MB", (worked(t) - begin).Round(time.Millisecond), m.HeapAlloc>>20)
-			begin = worked(t)
+			t.Logf("built in %s, %d MB", (cpuTime(t) - begin).Round(time.Millisecond), m.HeapAlloc>>20)
+			begin = cpuTime(t)
 			workloads := 0
 			gone := 0
 			for loss := range s.Each() {
 				workloads += len(loss.Workloads)
 				gone += loss.Count(Fewer)
 			}
-			took := worked(t) - begin
+			took := cpuTime(t) - begin
 			t.Logf("%d workloads affected, %d permanently, in %s", workloads, gone, took.Round(time.Millisecond))
 			if workloads != 100_000 || gone < 10_000 {
 				t.Errorf("got %d affected workloads, %d permanently; want 100000 and at least 10000", workloads, gone)

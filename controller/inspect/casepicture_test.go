@@ -17,8 +17,8 @@ import (
 	"github.com/nodefence/nodefence/fencing/scenario"
 )
 
-// pictured lists scenarios that are hard to draw, each with its caption.
-var pictured = []struct{ what, story string }{
+// pictureScenarios lists scenarios that are hard to draw, each with its caption.
+var pictureScenarios = []struct{ what, script string }{
 	{"The machine was off for a night.", "machine loses-power\nrun 9h\nmachine on\nrun until=Closed"},
 	{"The node has just stopped sending heartbeats, and is still Ready.", "machine loses-power\nrun 20s"},
 	{"The machine hangs and is powered off.", "policy mode=Fence\nkubelet stops\nrun until=Tainted\nrun 1m"},
@@ -29,9 +29,9 @@ var pictured = []struct{ what, story string }{
 	{"The node came back and failed again before the taint was removed.", "machine loses-power\nworkloads stuck\nrun until=Tainted\nmachine on\nrun 2m\nmachine loses-power\nrun 4m"},
 }
 
-// quick returns a case that lasts 4 seconds.
-func quick() *v1alpha1.FencingCase {
-	fc := lost()
+// shortCase returns a case that lasts 4 seconds.
+func shortCase() *v1alpha1.FencingCase {
+	fc := taintedCase()
 	fc.Status.LeaseRenewedAt, fc.Status.OpenedAt, fc.Status.NotReadySince = after(0), after(1), after(2)
 	fc.Status.Taint = &v1alpha1.Taint{Provider: "ec2", IntendedAt: after(2), AppliedAt: after(2), EvacuatedAt: after(3)}
 	fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "ec2", Readings: []v1alpha1.Reading{{AskedAt: *after(1), Power: "Off", Identity: "Proved"}, {AskedAt: *after(4), Power: "Off", Identity: "Proved"}}}}
@@ -41,8 +41,8 @@ func quick() *v1alpha1.FencingCase {
 	return fc
 }
 
-// newestOf returns the time of the case's latest timeline entry or reading.
-func newestOf(fc *v1alpha1.FencingCase) time.Time {
+// lastRecordedAt returns the time of the case's latest timeline entry or reading.
+func lastRecordedAt(fc *v1alpha1.FencingCase) time.Time {
 	newest := fc.Status.Timeline[len(fc.Status.Timeline)-1].At.Time
 	for _, w := range fc.Status.Witnesses {
 		for _, r := range w.Readings {
@@ -60,22 +60,22 @@ func TestPictures(t *testing.T) {
 	add := func(what string, fc *v1alpha1.FencingCase, now time.Time) {
 		fmt.Fprintf(&b, "%s\n\n%s\n\n\n", what, strings.Join(inspect.Picture(fc, now).Letters(width, false), "\n"))
 	}
-	for _, p := range pictured {
-		fc := night.Play(t, "node-1", p.story)
-		add(p.what, fc, newestOf(fc))
+	for _, p := range pictureScenarios {
+		fc := night.Play(t, "node-1", p.script)
+		add(p.what, fc, lastRecordedAt(fc))
 	}
-	fc := quick()
-	add("A cloud immediately reports the machine as off.", fc, newestOf(fc))
-	fc = lost()
-	add("Some workloads run elsewhere, and others wait.", fc, silent.Add(5*time.Minute))
+	fc := shortCase()
+	add("A cloud immediately reports the machine as off.", fc, lastRecordedAt(fc))
+	fc = taintedCase()
+	add("Some workloads run elsewhere, and others wait.", fc, lastHeartbeat.Add(5*time.Minute))
 	for i := range 12 {
 		w := fc.Status.Workloads[i%4]
 		w.Name = fmt.Sprintf("%s-of-a-customer-with-a-long-name-%d", w.Name, i)
 		fc.Status.Workloads = append(fc.Status.Workloads, w)
 	}
-	add("There are more workloads than lanes.", fc, silent.Add(5*time.Minute))
-	earlier(fc)
-	add("An earlier version stored the case.", fc, silent.Add(5*time.Minute))
+	add("There are more workloads than lanes.", fc, lastHeartbeat.Add(5*time.Minute))
+	toOldFormat(fc)
+	add("An earlier version stored the case.", fc, lastHeartbeat.Add(5*time.Minute))
 	fc = night.Play(t, "node-1", night.Stories["node-1"])
 	fc.Status.ZippedJournal = nil
 	fc.Status.Witnesses = nil
@@ -93,20 +93,20 @@ func TestPictureInDocs(t *testing.T) {
 	wantGolden(t, "../../../docs/images/case.svg", inspect.ReportOf(fc).Page().Illustrated(inspect.Picture(fc, night.Now)).SVG())
 }
 
-// TestPictureOfEveryStory draws every decision of every scenario. Spans must be in order, nothing may be in the
+// TestPictureOfEveryScenario draws every decision of every scenario. Spans must be in order, nothing may be in the
 // future, and a machine is drawn as off only while its provider reported Off.
-func TestPictureOfEveryStory(t *testing.T) {
+func TestPictureOfEveryScenario(t *testing.T) {
 	files, err := filepath.Glob("../../fencing/testdata/scenarios/*.txt")
 	if err != nil || len(files) < 100 {
 		t.Fatalf("got %d scenarios and error %v, want at least 100", len(files), err)
 	}
 	drawn := 0
 	for _, file := range files {
-		story, err := os.ReadFile(file)
+		script, err := os.ReadFile(file)
 		if err != nil {
 			t.Fatal(err)
 		}
-		steps, err := scenario.Parse(strings.NewReader(string(story)))
+		steps, err := scenario.Parse(strings.NewReader(string(script)))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -126,29 +126,29 @@ func TestPictureOfEveryStory(t *testing.T) {
 	}
 }
 
-func checkPicture(t *testing.T, story string, fc *v1alpha1.FencingCase, now time.Time) {
+func checkPicture(t *testing.T, script string, fc *v1alpha1.FencingCase, now time.Time) {
 	t.Helper()
 	for _, l := range inspect.Picture(fc, now).Lanes {
 		last := time.Time{}
 		for _, s := range l.Spans {
 			if s.From.Before(last) || s.To.Before(s.From) || s.To.After(now) {
-				t.Errorf("%s at %s: lane %s: got span %+v, want it between %s and now", story, now, l.Title, s, last)
+				t.Errorf("%s at %s: lane %s: got span %+v, want it between %s and now", script, now, l.Title, s, last)
 			}
 			last = s.To
 			if s.Says == "Off" {
-				checkOff(t, story, fc, l.Title, s)
+				checkOff(t, script, fc, l.Title, s)
 			}
 		}
 		for _, m := range l.Marks {
 			if m.At.After(now) {
-				t.Errorf("%s at %s: lane %s: mark %+v is in the future", story, now, l.Title, m)
+				t.Errorf("%s at %s: lane %s: mark %+v is in the future", script, now, l.Title, m)
 			}
 		}
 	}
 }
 
 // checkOff checks that every reading within the span is a conclusive Off.
-func checkOff(t *testing.T, story string, fc *v1alpha1.FencingCase, lane string, s picture.Span) {
+func checkOff(t *testing.T, script string, fc *v1alpha1.FencingCase, lane string, s picture.Span) {
 	t.Helper()
 	for _, w := range fc.Status.Witnesses {
 		if w.Provider+" reports" != lane {
@@ -156,7 +156,7 @@ func checkOff(t *testing.T, story string, fc *v1alpha1.FencingCase, lane string,
 		}
 		for _, r := range w.Readings {
 			if !r.AskedAt.Time.Before(s.From) && !r.AskedAt.After(s.To) && (r.Power != "Off" || r.Failure != nil || r.Conflict != "" || r.Identity != "Proved") {
-				t.Errorf("%s: %s Off from %s to %s, but the reading at %s (%s) is not a conclusive Off", story, lane, s.From, s.To, r.AskedAt, r.Power)
+				t.Errorf("%s: %s Off from %s to %s, but the reading at %s (%s) is not a conclusive Off", script, lane, s.From, s.To, r.AskedAt, r.Power)
 			}
 		}
 	}

@@ -19,9 +19,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// shop returns a cluster of three nodes. It runs a database with a local disk, a queue with two of its three replicas
+// shopCluster returns a cluster of three nodes. It runs a database with a local disk, a queue with two of its three replicas
 // on one node, web and mail servers, a bare pod, and a batch workload that fits on no other node.
-func shop() *impact.Snapshot {
+func shopCluster() *impact.Snapshot {
 	s := impact.NewSnapshot()
 	for _, name := range []string{"node-1", "node-2", "node-3"} {
 		s.AddNode(&corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{corev1.LabelHostname: name}}, Status: corev1.NodeStatus{
@@ -55,7 +55,7 @@ func shop() *impact.Snapshot {
 
 // TestImpactPages compares the output of the impact analysis with golden files.
 func TestImpactPages(t *testing.T) {
-	s := shop()
+	s := shopCluster()
 	loss, err := s.Lose("node-3")
 	if err != nil {
 		t.Fatal(err)

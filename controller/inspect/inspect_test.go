@@ -96,8 +96,8 @@ func TestColours(t *testing.T) {
 	}
 }
 
-// TestNothing checks that an empty cluster produces neither an error nor a blank page.
-func TestNothing(t *testing.T) {
+// TestEmptyCluster checks that an empty cluster produces neither an error nor a blank page.
+func TestEmptyCluster(t *testing.T) {
 	c := inspect.Cluster{Now: night.Now}
 	wantGolden(t, "empty-status.txt", c.Status().Page(night.Now).Text(inspect.Style{Width: width}))
 	wantGolden(t, "empty-history.txt", inspect.HistoryPage(c.History(inspect.Filter{})).Text(inspect.Style{Width: width}))
@@ -121,17 +121,17 @@ func TestChannelsUnknown(t *testing.T) {
 	}
 }
 
-// TestNobodyWatches checks that the status page warns about a NotReady node that has no case.
-func TestNobodyWatches(t *testing.T) {
+// TestNotReadyNodeWithoutCase checks that the status page warns about a NotReady node that has no case.
+func TestNotReadyNodeWithoutCase(t *testing.T) {
 	c := inspect.Cluster{Now: night.Now, Nodes: []inspect.Node{{Name: "node-1", Ready: "Unknown"}, {Name: "node-2", Ready: "True"}}}
 	if out := c.Status().Page(night.Now).Text(inspect.Style{Width: width}); !strings.Contains(out, "None, although 1 node is NotReady. Check that nodefence is running") {
 		t.Errorf("want a warning about the NotReady node, got:\n%s", out)
 	}
 }
 
-// TestSilentBeforeSurvey checks that a node that failed before its first periodic check is counted in the group of its
+// TestFailureBeforeFirstPeriodicCheck checks that a node that failed before its first periodic check is counted in the group of its
 // case.
-func TestSilentBeforeSurvey(t *testing.T) {
+func TestFailureBeforeFirstPeriodicCheck(t *testing.T) {
 	fc := &v1alpha1.FencingCase{Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1"}}
 	fc.Status = v1alpha1.FencingCaseStatus{State: "Suspected", Group: "workers", Verdict: &v1alpha1.Verdict{Kind: "Off"}}
 	s := inspect.Cluster{Nodes: []inspect.Node{{Name: "node-1"}}, Cases: []*v1alpha1.FencingCase{fc}}.Status()

@@ -7,9 +7,9 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// TestMarkdownHasNoLinksOfStrangers checks that a backslash in the input does not cancel the backslash that escapes a
+// TestMarkdownEscapesLinks checks that a backslash in the input does not cancel the backslash that escapes a
 // link.
-func TestMarkdownHasNoLinksOfStrangers(t *testing.T) {
+func TestMarkdownEscapesLinks(t *testing.T) {
 	const wrote = `\[look here](https://example.com)`
 	page := inspect.Page{{Title: wrote, Text: []string{wrote}, Head: []string{"why"}, Rows: []inspect.Row{{Cells: []string{wrote}}}}}
 	if out := page.Markdown(); strings.Count(out, `\\\[look here]`) != 3 {

@@ -11,18 +11,18 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// silent is the time of the node's last heartbeat in these tests.
-var silent = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
+// lastHeartbeat is the time of the node's last heartbeat in these tests.
+var lastHeartbeat = time.Date(2026, 1, 1, 12, 0, 0, 0, time.UTC)
 
 func after(seconds int) *metav1.MicroTime {
-	t := metav1.NewMicroTime(silent.Add(time.Duration(seconds) * time.Second))
+	t := metav1.NewMicroTime(lastHeartbeat.Add(time.Duration(seconds) * time.Second))
 	return &t
 }
 
 func names(all ...string) v1alpha1.Names { return v1alpha1.Names{Total: int32(len(all)), Names: all} }
 
-// lost returns the case of a node that was tainted after 50 s, with workloads in two namespaces.
-func lost() *v1alpha1.FencingCase {
+// taintedCase returns the case of a node that was tainted after 50 s, with workloads in two namespaces.
+func taintedCase() *v1alpha1.FencingCase {
 	elsewhere := names("node-2")
 	return &v1alpha1.FencingCase{
 		ObjectMeta: metav1.ObjectMeta{Name: "node-1-0edef49e62"}, Spec: v1alpha1.FencingCaseSpec{NodeName: "node-1"},
@@ -40,9 +40,9 @@ func lost() *v1alpha1.FencingCase {
 
 // TestOutages checks the pages that a namespace's owners see after a node failure.
 func TestOutages(t *testing.T) {
-	fc := lost()
+	fc := taintedCase()
 	fc.Status.Taint.Provider = "bmc"
-	o := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(fc))
+	o := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(fc))
 	o.Unread = 2
 	style := inspect.Style{Width: 120}
 	wantGolden(t, "outages.txt", o.StatusPage().Text(style)+"\n---\n"+o.HistoryPage().Text(style)+"\n---\n"+o.Only(inspect.OutageFilter{Case: fc.Name}).ReportPage().Text(style))
@@ -66,11 +66,11 @@ func TestOutageIsOver(t *testing.T) {
 		"open":                    {func(*v1alpha1.FencingCase) {}, 86400, 1, 2},
 		"just closed":             {closed, 660, 1, 2},
 		"closed long ago":         {closed, 3600, 0, 3},
-		"old format, not tainted": {func(fc *v1alpha1.FencingCase) { earlier(fc); fc.Status.Taint = nil }, 660, 1, 0},
-		"old format, evacuated":   {earlier, 660, 0, 1},
-		"old format, closed":      {func(fc *v1alpha1.FencingCase) { earlier(fc); closed(fc) }, 660, 0, 1},
+		"old format, not tainted": {func(fc *v1alpha1.FencingCase) { toOldFormat(fc); fc.Status.Taint = nil }, 660, 1, 0},
+		"old format, evacuated":   {toOldFormat, 660, 0, 1},
+		"old format, closed":      {func(fc *v1alpha1.FencingCase) { toOldFormat(fc); closed(fc) }, 660, 0, 1},
 	} {
-		fc := lost()
+		fc := taintedCase()
 		tt.change(fc)
 		o := inspect.OutagesIn("shop", after(tt.at).Time, inspect.OutagesOf(fc))
 		if len(o.Down) != tt.down || len(o.Over) != tt.over {
@@ -79,22 +79,22 @@ func TestOutageIsOver(t *testing.T) {
 	}
 }
 
-// earlier converts a case to the form that earlier versions stored.
-func earlier(fc *v1alpha1.FencingCase) {
+// toOldFormat converts a case to the form that earlier versions stored.
+func toOldFormat(fc *v1alpha1.FencingCase) {
 	fc.Status.Workloads = nil
 	fc.Status.Disruption = &v1alpha1.Disruption{Controllers: []v1alpha1.PodController{{Kind: "StatefulSet", Name: "shop/db", Pods: 1}}}
 }
 
 // TestOutageFilter checks the filters by workload, time and node. Workloads are named as in kubectl.
 func TestOutageFilter(t *testing.T) {
-	o := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(lost()))
+	o := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(taintedCase()))
 	for workload, want := range map[string]int{"": 3, "db": 1, "statefulset/db": 1, "StatefulSets/db": 1, "sts/db": 1, "deploy/web": 1, "deploy/db": 0, "sts/": 2, "ledger": 0} {
 		got := o.Only(inspect.OutageFilter{Workload: workload})
 		if n := len(got.Down) + len(got.Over); n != want {
 			t.Errorf("%q: got %d outages, want %d", workload, n, want)
 		}
 	}
-	if got := o.Only(inspect.OutageFilter{Since: silent.Add(time.Minute)}); len(got.Over) != 1 || got.Over[0].Name != "db" || len(got.Down) != 1 {
+	if got := o.Only(inspect.OutageFilter{Since: lastHeartbeat.Add(time.Minute)}); len(got.Over) != 1 || got.Over[0].Name != "db" || len(got.Down) != 1 {
 		t.Errorf("filtered by time: got %+v, want db over and one workload down", got)
 	}
 	if got := o.Only(inspect.OutageFilter{Node: "node-2"}); len(got.Down)+len(got.Over) != 0 {
@@ -104,12 +104,12 @@ func TestOutageFilter(t *testing.T) {
 
 // Neither a watchdog reset nor a manual confirmation may be shown as "proved off". A machine that was reset may be
 // running again.
-func TestOwnersAreToldWhatTheTaintRestsOn(t *testing.T) {
+func TestOutageReportNamesTheProof(t *testing.T) {
 	for provider, want := range map[string]string{"bmc": "proved off", "dog": "stopped by its watchdog", "": "manually confirmed off"} {
-		fc := lost()
+		fc := taintedCase()
 		fc.Status.Taint.Provider = provider
 		fc.Status.Witnesses = []v1alpha1.Witness{{Provider: "dog", Readings: []v1alpha1.Reading{{Watchdog: &v1alpha1.Watchdog{}}}}}
-		got := inspect.OutagesIn("shop", silent.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportPage().Text(inspect.Style{Width: 120})
+		got := inspect.OutagesIn("shop", lastHeartbeat.Add(5*time.Minute), inspect.OutagesOf(fc)).ReportPage().Text(inspect.Style{Width: 120})
 		if !strings.Contains(got, "node-1 was "+want) || provider != "bmc" && strings.Contains(got, "proved off") {
 			t.Errorf("provider %q: want the node described as %s, got:\n%s", provider, want, got)
 		}
@@ -130,7 +130,7 @@ func TestOutageFollowsTheWorkload(t *testing.T) {
 		"tolerating":             {func(w *v1alpha1.WorkloadOutage) { w.Stays = true }, false, true, "tolerates"},
 		"running twice":          {func(w *v1alpha1.WorkloadOutage) { w.TwiceSince = after(70) }, false, true, "twice"},
 	} {
-		fc := lost()
+		fc := taintedCase()
 		fc.Status.Workloads = fc.Status.Workloads[3:]
 		c.change(&fc.Status.Workloads[0])
 		if c.closed {

@@ -14,7 +14,7 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-func usualPod(name string) *corev1.Pod {
+func typicalPod(name string) *corev1.Pod {
 	p := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: name, UID: "of-the-pod"}, Spec: corev1.PodSpec{NodeName: "node-1"}}
 	for _, key := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		p.Spec.Tolerations = append(p.Spec.Tolerations, corev1.Toleration{Key: key, Operator: corev1.TolerationOpExists, TolerationSeconds: ptr.To[int64](300)})
@@ -22,9 +22,9 @@ func usualPod(name string) *corev1.Pod {
 	return p
 }
 
-// TestCachedPodIsJudgedAsTheWholeOne checks that a cached pod is classified like the full pod, for every combination
+// TestCachedPodMatchesFullPod checks that a cached pod is classified like the full pod, for every combination
 // of the relevant traits (S10, S16).
-func TestCachedPodIsJudgedAsTheWholeOne(t *testing.T) {
+func TestCachedPodMatchesFullPod(t *testing.T) {
 	runBy := func(kind string) func(*corev1.Pod) {
 		return func(p *corev1.Pod) {
 			p.OwnerReferences = []metav1.OwnerReference{{Kind: kind, Controller: ptr.To(true)}}
@@ -54,7 +54,7 @@ func TestCachedPodIsJudgedAsTheWholeOne(t *testing.T) {
 		return []any{p.UID, p.Spec.NodeName, stays(p, fencing.NoExecute), lingers(p), idle(p), podReady(p), pvcNames(p), volumeUser(p, SilenceTaint(fencing.ReadyUnknown))}
 	}
 	for chosen := range 1 << len(traits) {
-		p := usualPod("db-0")
+		p := typicalPod("db-0")
 		for i, give := range traits {
 			if chosen&(1<<i) != 0 {
 				give(p)
@@ -77,7 +77,7 @@ func TestCachedPodIsSmall(t *testing.T) {
 	store := cache.NewIndexer(cache.MetaNamespaceKeyFunc, cache.Indexers{NodeIndex: podNode, roleIndex: podRoles})
 	before := live()
 	for i := range pods {
-		new(Cluster).addToCache(trimPod, store.Add, usualPod(fmt.Sprint("db-", i)))
+		new(Cluster).addToCache(trimPod, store.Add, typicalPod(fmt.Sprint("db-", i)))
 	}
 	each := (live() - before) / pods
 	if kept := len(store.List()); kept != pods || each > most {

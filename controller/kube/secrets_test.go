@@ -104,9 +104,9 @@ func TestSlowSecrets(t *testing.T) {
 	})
 }
 
-// TestSecretsAreReadAnew checks that a caller waits for a slow API server, instead of failing, once the cached copy is
+// TestExpiredSecretIsReadAgain checks that a caller waits for a slow API server, instead of failing, once the cached copy is
 // too old to use.
-func TestSecretsAreReadAnew(t *testing.T) {
+func TestExpiredSecretIsReadAgain(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		from := &slowSecrets{takes: 2 * time.Second}
 		s := NewSharedSecrets(from)

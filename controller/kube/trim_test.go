@@ -8,7 +8,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-func TestCachedNodeKeepsWhatOthersSayOfIt(t *testing.T) {
+func TestCachedNodeKeepsProblemsAndAnnotations(t *testing.T) {
 	since := metav1.Unix(1000, 0)
 	notify := func(kind corev1.NodeConditionType, status corev1.ConditionStatus) corev1.NodeCondition {
 		return corev1.NodeCondition{Type: kind, Status: status, LastTransitionTime: since, LastHeartbeatTime: metav1.Unix(2000, 0), Reason: "Why", Message: "at length"}

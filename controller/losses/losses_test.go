@@ -67,8 +67,8 @@ func TestWatch(t *testing.T) {
 	})
 }
 
-// TestNumber checks that the leader exports the number of fragile workloads, even if the previous leader computed it.
-func TestNumber(t *testing.T) {
+// TestLeaderExportsMetric checks that the leader exports the number of fragile workloads, even if the previous leader computed it.
+func TestLeaderExportsMetric(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		leases := fake.NewClientset().CoordinationV1().Leases("nodefence")
 		for range 2 {

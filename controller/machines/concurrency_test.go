@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// asked queries all addresses concurrently, and returns when the gate admitted each query. Each query lasts for took.
-func asked(g *Gate, took time.Duration, addresses ...string) []time.Duration {
+// admissionTimes queries all addresses concurrently, and returns when the gate admitted each query. Each query lasts for took.
+func admissionTimes(g *Gate, took time.Duration, addresses ...string) []time.Duration {
 	begin, begun := time.Now(), make([]time.Duration, len(addresses))
 	var all sync.WaitGroup
 	for i, address := range addresses {
@@ -49,7 +49,7 @@ func TestGate(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				g := NewGate(c.most, c.perNetwork)
 				last := time.Duration(0)
-				for _, begun := range asked(g, c.took, c.addresses...) {
+				for _, begun := range admissionTimes(g, c.took, c.addresses...) {
 					last = max(last, begun)
 				}
 				if last != c.last {
@@ -63,8 +63,8 @@ func TestGate(t *testing.T) {
 	}
 }
 
-// TestGateEnds checks that a caller whose context ends while it is waiting leaks no slot.
-func TestGateEnds(t *testing.T) {
+// TestGateCancellation checks that a caller whose context ends while it is waiting leaks no slot.
+func TestGateCancellation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		g := NewGate(1, 1)
 		leave := g.Enter(t.Context(), "10.0.0.1")

@@ -29,9 +29,9 @@ type (
 
 func (cloud) ManagedBy() string { return "the API" }
 
-// fleetOf returns a Prober with n nodes, named from "node-0", which have the given addresses and failure domains. The
+// proberWithNodes returns a Prober with n nodes, named from "node-0", which have the given addresses and failure domains. The
 // first down nodes are unresponsive, and their machines are reported as off.
-func fleetOf(n, down int, driver providers.Driver, address, domain func(i int) string) *Prober {
+func proberWithNodes(n, down int, driver providers.Driver, address, domain func(i int) string) *Prober {
 	cluster := &kube.Cluster{Dynamic: dynamic.NewForConfigOrDie(&rest.Config{}), Nodes: cache.NewSharedIndexInformer(&cache.ListWatch{}, &corev1.Node{}, 0, cache.Indexers{})}
 	c := New(Prober{Clock: clock.New(time.Now), Kube: cluster, Memory: memory.New(cluster.UID)}, 4, 4)
 	for i := range n {
@@ -77,7 +77,7 @@ func TestNeighbours(t *testing.T) {
 		"all nodes are healthy":             {6, 0, bmc{}, network(6), none, fencing.Neighbours{}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			ctl := fleetOf(c.n, c.down, c.driver, c.address, c.domain)
+			ctl := proberWithNodes(c.n, c.down, c.driver, c.address, c.domain)
 			if got := ctl.Neighbours.of("node-0", c.domain(0), "p"); got != c.want {
 				t.Errorf("got  %+v\nwant %+v", got, c.want)
 			}
@@ -85,10 +85,10 @@ func TestNeighbours(t *testing.T) {
 	}
 }
 
-// TestAnswersOfNeighbours checks how the readings of reference machines are counted. On confirms the path. Off is a
+// TestReferenceMachineReadings checks how the readings of reference machines are counted. On confirms the path. Off is a
 // false reading once the kubelet has renewed its Lease twice; until then, the machine may just have failed.
-func TestAnswersOfNeighbours(t *testing.T) {
-	c := fleetOf(6, 2, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
+func TestReferenceMachineReadings(t *testing.T) {
+	c := proberWithNodes(6, 2, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
 	begun := time.Now()
 	c.Neighbours.rounds["p https://192.0.2.1"] = &round{begun: begun, over: true, asked: []string{"node-2", "node-3", "node-4", "node-5"}}
 	for node, h := range map[string]fencing.PathRecord{
@@ -111,11 +111,11 @@ func TestAnswersOfNeighbours(t *testing.T) {
 	}
 }
 
-// TestHeardIsKept checks that the next leader restores what providers reported, but only for a Node with the same UID.
-func TestHeardIsKept(t *testing.T) {
+// TestPathRecordIsRestored checks that the next leader restores what providers reported, but only for a Node with the same UID.
+func TestPathRecordIsRestored(t *testing.T) {
 	at := time.Date(2026, 3, 1, 12, 0, 0, 0, time.UTC)
 	before := memory.Statement{Heard: fencing.PathRecord{OffSince: at, Wrong: true}, Starts: fencing.Starts{BootID: "boot-1", Reset: at.Add(-time.Hour), Tells: true, Took: 4 * time.Minute}}
-	c := fleetOf(1, 0, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
+	c := proberWithNodes(1, 0, bmc{}, func(int) string { return "https://192.0.2.1" }, func(int) string { return "" })
 	for uid, want := range map[string]memory.Statement{"": before, "another": {}} {
 		p := v1alpha1.MachineProvider{Provider: "p"}
 		before.Store(&p)
@@ -131,7 +131,7 @@ func TestHeardIsKept(t *testing.T) {
 	}
 }
 
-func TestSomeOf(t *testing.T) {
+func TestSample(t *testing.T) {
 	names := make([]string, 1000)
 	for i := range names {
 		names[i] = fmt.Sprintf("node-%03d", i)

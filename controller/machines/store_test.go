@@ -19,10 +19,10 @@ import (
 	"github.com/nodefence/nodefence/controller/memory"
 )
 
-// TestDeletedBeforeTheAnswer covers a user who deletes a FencingMachine just after a write, so that the watch event
+// TestDeletedBeforeWriteReturns covers a user who deletes a FencingMachine just after a write, so that the watch event
 // arrives before the write's response. If the response were cached, the user would have no object left to delete in
 // order to reset the machine's record.
-func TestDeletedBeforeTheAnswer(t *testing.T) {
+func TestDeletedBeforeWriteReturns(t *testing.T) {
 	for name, groups := range map[string][]string{"the first write": {"deleted"}, "a later write": {"kept", "deleted"}} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestDoubtKeepsThePlace checks that a case keeps its budget slot from the decision to act until the outcome of the
+// TestUnconfirmedWriteKeepsBudgetSlot checks that a case keeps its budget slot from the decision to act until the outcome of the
 // write is known. No other case may see the slot free at any moment in between (S6).
-func TestDoubtKeepsThePlace(t *testing.T) {
+func TestUnconfirmedWriteKeepsBudgetSlot(t *testing.T) {
 	for name, known := range map[string]bool{"stored case": true, "new case": false} {
 		t.Run(name, func(t *testing.T) {
 			for range 15000 {
@@ -48,8 +48,8 @@ func TestDoubtKeepsThePlace(t *testing.T) {
 	}
 }
 
-// TestPlaceOfAnUnknownCase checks that a case can occupy a budget slot before its object is known to exist.
-func TestPlaceOfAnUnknownCase(t *testing.T) {
+// TestBudgetSlotOfUnstoredCase checks that a case can occupy a budget slot before its object is known to exist.
+func TestBudgetSlotOfUnstoredCase(t *testing.T) {
 	b := newCases()
 	decide := func() fencing.Decision {
 		return b.Decide("n", time.Unix(1, 0), func([]string) fencing.Decision {
@@ -67,9 +67,9 @@ func TestPlaceOfAnUnknownCase(t *testing.T) {
 	}
 }
 
-// TestOldDoubtsTakeNoPlace checks that earlier failed writes do not shorten the time for which an unconfirmed intent
+// TestUnconfirmedIntentExpires checks that earlier failed writes do not shorten the time for which an unconfirmed intent
 // occupies a budget slot, and that an intent that is never stored eventually frees it.
-func TestOldDoubtsTakeNoPlace(t *testing.T) {
+func TestUnconfirmedIntentExpires(t *testing.T) {
 	quiet, intent := fencing.Case{Node: "n", State: fencing.Suspected}, fencing.Case{Node: "n", State: fencing.PoweringOffMachine}
 	for name, c := range map[string]struct {
 		failed []fencing.Case // failed writes, 30 seconds apart

@@ -8,17 +8,17 @@ import (
 	"github.com/nodefence/nodefence/fencing"
 )
 
-// TestAllAgreeWithEach checks that the results for all nodes equal the results for each node after random events. The
+// TestBulkAndSingleLookupsAgree checks that the results for all nodes equal the results for each node after random events. The
 // former use a shortcut while all nodes are healthy.
-func TestAllAgreeWithEach(t *testing.T) {
+func TestBulkAndSingleLookupsAgree(t *testing.T) {
 	nodes := []string{"a", "b", "c"}
 	for seed := range uint64(200) {
-		dice := rand.New(rand.NewPCG(seed, 0))
+		rng := rand.New(rand.NewPCG(seed, 0))
 		renewals, health := newRenewals(), newNodeHealth()
 		now := time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC)
 		for range 300 {
-			now = now.Add(time.Duration(dice.IntN(6)) * time.Second)
-			happen(dice, nodes[dice.IntN(len(nodes))], now, renewals, health)
+			now = now.Add(time.Duration(rng.IntN(6)) * time.Second)
+			applyRandomEvent(rng, nodes[rng.IntN(len(nodes))], now, renewals, health)
 			health.Listen(now, renewals)
 			for _, node := range nodes {
 				if all, one := health.late[node], renewals.Late(node, now); all != one {
@@ -32,19 +32,19 @@ func TestAllAgreeWithEach(t *testing.T) {
 	}
 }
 
-func happen(dice *rand.Rand, node string, now time.Time, renewals *Renewals, health *NodeHealth) {
+func applyRandomEvent(rng *rand.Rand, node string, now time.Time, renewals *Renewals, health *NodeHealth) {
 	lease := renewals.Get(node)
-	switch dice.IntN(12) {
+	switch rng.IntN(12) {
 	case 0:
-		renewals.Gone(node, dice.IntN(2) == 0)
+		renewals.Gone(node, rng.IntN(2) == 0)
 	case 1:
 		health.Remove(node)
 	case 2, 3, 4:
 		facts := fencing.NodeFacts{Name: node, Exists: true, Ready: fencing.ReadyTrue}
-		facts.Taint.Present = dice.IntN(5) == 0
+		facts.Taint.Present = rng.IntN(5) == 0
 		health.Set(facts, "", "", now)
 	case 5, 6: // without a renewal
-		lease.Duration = time.Duration(dice.IntN(2)) * time.Hour
+		lease.Duration = time.Duration(rng.IntN(2)) * time.Hour
 		renewals.Observe(node, lease, now)
 	default:
 		lease.Exists, lease.RenewedAt = true, now

@@ -54,7 +54,7 @@ func startAlertmanager(t *testing.T) alertmanager {
 	t.Helper()
 	program := peers.Require(t, "prometheus-alertmanager")
 	address := peers.RequirePort(t).Address()
-	settings := file(t, "route: {receiver: none, group_by: [alertname], group_wait: 1s}\nreceivers: [{name: none}]\n")
+	settings := secretFile(t, "route: {receiver: none, group_by: [alertname], group_wait: 1s}\nreceivers: [{name: none}]\n")
 	cmd := exec.Command(program, "--config.file="+settings, "--web.listen-address="+address, "--cluster.listen-address=", "--storage.path="+t.TempDir())
 	var said strings.Builder
 	cmd.Stderr, cmd.Stdout = &said, &said
@@ -122,7 +122,7 @@ func TestAlertmanager(t *testing.T) {
 	a := startAlertmanager(t)
 	channel := fmt.Sprintf("- {name: am, kind: Alertmanager, url: '%s', cluster: prod}\n", a.url)
 	first := start(t, channel)
-	one, two := held("node-1", time.Now()), held("node-2", time.Now())
+	one, two := heldCase("node-1", time.Now()), heldCase("node-2", time.Now())
 	first.Tell(message.OfDecision(one)...)
 	first.Tell(message.OfDecision(two)...)
 	first.Tell(message.OfStorm(fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonStorm, Message: "7 of 9 nodes are silent"}))
@@ -136,12 +136,12 @@ func TestAlertmanager(t *testing.T) {
 	if !strings.Contains(got.Annotations["description"], "nodefence explain") || !strings.HasSuffix(got.Annotations["runbook_url"], "/runbook.md#nodefencecaseheld") {
 		t.Errorf("got annotations %v, want the explain command and the runbook link", got.Annotations)
 	}
-	first.Tell(message.OfDecision(over(one, time.Now()))...)
+	first.Tell(message.OfDecision(closeCase(one, time.Now()))...)
 	await(t, "one alert is resolved", func() bool { return len(a.active(t)["FencingHeld"]) == 1 })
 	first.end()
 	// The second case closes while there is no leader.
 	second := start(t, channel)
-	second.Tell(message.OfResumed(over(two, time.Now()).Case, time.Now())...)
+	second.Tell(message.OfResumed(closeCase(two, time.Now()).Case, time.Now())...)
 	await(t, "the next leader resolves the other alert", func() bool { return len(a.active(t)["FencingHeld"]) == 0 })
 	if len(a.active(t)["FencingStorm"]) != 1 {
 		t.Error("the storm alert is no longer active")
@@ -181,7 +181,7 @@ func TestNoTokenInFailures(t *testing.T) {
 		"https://" + token + "/%":  "not a valid Shoutrrr URL",
 		"discord://" + token + "@": "not a valid Shoutrrr URL",
 	} {
-		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
+		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", secretFile(t, url)))
 		err := notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0])
 		if err == nil || !strings.Contains(err.Error(), want) || strings.Contains(strings.ToUpper(err.Error()), "CANARY") {
 			t.Errorf("%s: got error %v, want %q without the token", url, err, want)

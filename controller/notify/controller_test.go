@@ -10,7 +10,7 @@ import (
 
 // An impaired leader cannot store its record of notifications, so the next one must resolve its alerts without it.
 func TestNextLeaderResolvesControllerAlerts(t *testing.T) {
-	with(t, func(s *station) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *player, channel string) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *fakeService, channel string) {
 		reasons := []fencing.Reason{fencing.ReasonImpaired, fencing.ReasonConfigurationRefused}
 		first := start(t, channel)
 		for _, r := range reasons {

@@ -31,15 +31,15 @@ func escalate(dec fencing.Decision, reason fencing.Reason) fencing.Decision {
 	return fencing.Decision{Case: kase, Entries: []fencing.Entry{entry}, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: alert}}}
 }
 
-func (b *bench) decided(dec fencing.Decision) fencing.Decision {
+func (b *testNotifier) decided(dec fencing.Decision) fencing.Decision {
 	b.Tell(message.OfDecision(dec)...)
 	return dec
 }
 
 // takeOver starts a leader that finds the record and the cases.
-func (v virtual) takeOver(t *testing.T, record []byte, cases ...fencing.Case) *bench {
+func (v virtual) takeOver(t *testing.T, record []byte, cases ...fencing.Case) *testNotifier {
 	t.Helper()
-	b := v.lead(t, "")
+	b := v.startLeader(t, "")
 	b.Resume(record)
 	for _, kase := range cases {
 		b.Tell(message.OfResumed(kase, time.Now())...)
@@ -51,7 +51,7 @@ func (v virtual) takeOver(t *testing.T, record []byte, cases ...fencing.Case) *b
 }
 
 // pages counts the notifications that lead with the node and the reason.
-func (p *player) pages(node string, reason fencing.Reason) (n int) {
+func (p *fakeService) pages(node string, reason fencing.Reason) (n int) {
 	text, _ := reason.Text()
 	for _, got := range p.notifications() {
 		if strings.Contains(got, node+": "+text.Sentence[:min(50, len(text.Sentence))]) {
@@ -61,16 +61,16 @@ func (p *player) pages(node string, reason fencing.Reason) (n int) {
 	return n
 }
 
-func (p *player) wantPages(t *testing.T, reason fencing.Reason, want int) {
+func (p *fakeService) wantPages(t *testing.T, reason fencing.Reason, want int) {
 	t.Helper()
 	if n := p.pages("node-1", reason); n != want {
 		t.Errorf("%s notified %d times, want %d: %.2000q", reason, n, want, strings.Join(p.notifications(), "\n"))
 	}
 }
 
-func (p *player) wantAllResolved(t *testing.T) {
+func (p *fakeService) wantAllResolved(t *testing.T) {
 	t.Helper()
-	if open, _ := p.open(); p.station.alerts && len(open) > 0 {
+	if open, _ := p.open(); p.spec.alerts && len(open) > 0 {
 		t.Errorf("still open: %v", open)
 	}
 }
@@ -80,16 +80,16 @@ func (p *player) wantAllResolved(t *testing.T) {
 func TestEachCriticalReasonNotifies(t *testing.T) {
 	for _, settings := range []string{"", "severity: Critical,", "repeatEvery: 168h,"} {
 		eachService(t, anyService, func(t *testing.T, v virtual) {
-			b := v.lead(t, settings)
-			dec := b.decided(held("node-1", time.Now()))
+			b := v.startLeader(t, settings)
+			dec := b.decided(heldCase("node-1", time.Now()))
 			for _, reason := range criticalReasons {
-				pass(time.Minute)
+				advance(time.Minute)
 				dec = b.decided(escalate(dec, reason))
-				pass(time.Second)
+				advance(time.Second)
 				v.wantPages(t, reason, 1)
 			}
-			b.decided(over(dec, time.Now()))
-			pass(time.Minute)
+			b.decided(closeCase(dec, time.Now()))
+			advance(time.Minute)
 			v.wantAllResolved(t)
 		})
 	}
@@ -98,11 +98,11 @@ func TestEachCriticalReasonNotifies(t *testing.T) {
 // TestRemindersOpenNoAlert checks that the reminders of a critical hold stay in its alert.
 func TestRemindersOpenNoAlert(t *testing.T) {
 	eachService(t, isPager, func(t *testing.T, v virtual) {
-		b := v.lead(t, "")
-		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
-		pass(2 * time.Hour)
+		b := v.startLeader(t, "")
+		dec := b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonContradiction))
+		advance(2 * time.Hour)
 		b.decided(remind(dec))
-		pass(time.Minute)
+		advance(time.Minute)
 		if _, opened := v.open(); opened != 1 || len(v.all()) != 2 {
 			t.Errorf("got %d alerts for %d events, want 1 for 2", opened, len(v.all()))
 		}
@@ -112,36 +112,38 @@ func TestRemindersOpenNoAlert(t *testing.T) {
 // TestAlertsEndWithoutTheTimeline covers a timeline that has dropped the entries that opened the
 // alerts, and the other ways in which a case's alerts end.
 func TestAlertsEndWithoutTheTimeline(t *testing.T) {
-	for name, end := range map[string]func(*testing.T, virtual, *bench, fencing.Decision){
-		"closed": func(_ *testing.T, _ virtual, b *bench, dec fencing.Decision) { b.decided(over(dec, time.Now())) },
-		"deleted": func(_ *testing.T, _ virtual, b *bench, dec fencing.Decision) {
+	for name, end := range map[string]func(*testing.T, virtual, *testNotifier, fencing.Decision){
+		"closed": func(_ *testing.T, _ virtual, b *testNotifier, dec fencing.Decision) {
+			b.decided(closeCase(dec, time.Now()))
+		},
+		"deleted": func(_ *testing.T, _ virtual, b *testNotifier, dec fencing.Decision) {
 			b.Tell(message.OfDeleted(dec.Case, time.Now()))
 		},
-		"deleted between leaders": func(t *testing.T, v virtual, b *bench, dec fencing.Decision) {
+		"deleted between leaders": func(t *testing.T, v virtual, b *testNotifier, dec fencing.Decision) {
 			b.end()
 			second := v.takeOver(t, b.Record(), dec.Case)
 			second.end()
 			v.takeOver(t, second.Record())
 		},
-		"channel removed": func(t *testing.T, _ virtual, b *bench, _ fencing.Decision) {
+		"channel removed": func(t *testing.T, _ virtual, b *testNotifier, _ fencing.Decision) {
 			b.store.Set(parse(t, "  []\n"))
 			b.Reload()
 		},
-		"cluster renamed": func(t *testing.T, v virtual, b *bench, _ fencing.Decision) {
+		"cluster renamed": func(t *testing.T, v virtual, b *testNotifier, _ fencing.Decision) {
 			b.store.Set(parse(t, strings.Replace(v.channel, "prod", "west", 1)))
 			b.Reload()
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachService(t, isPager, func(t *testing.T, v virtual) {
-				b := v.lead(t, "")
-				dec := b.decided(held("node-1", time.Now()))
+				b := v.startLeader(t, "")
+				dec := b.decided(heldCase("node-1", time.Now()))
 				dec = b.decided(escalate(b.decided(escalate(dec, fencing.ReasonDetachAhead)), fencing.ReasonContradiction))
-				pass(time.Minute)
+				advance(time.Minute)
 				dec.Case.Timeline = nil
 				end(t, v, b, dec)
-				pass(time.Minute)
-				v.ended(t, 3)
+				advance(time.Minute)
+				v.awaitResolved(t, 3)
 			})
 		})
 	}
@@ -151,30 +153,30 @@ func TestAlertsEndWithoutTheTimeline(t *testing.T) {
 // groupWait or behind a backlog, and is not folded into a digest of warnings.
 func TestCriticalOvertakes(t *testing.T) {
 	eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
-		v.behave(breaks) // A webhook has no groupWait.
-		b := v.lead(t, "groupWait: 5m,")
+		v.behave(returns500) // A webhook has no groupWait.
+		b := v.startLeader(t, "groupWait: 5m,")
 		for i := range 1200 {
-			b.decided(held(fmt.Sprint("other-", i), time.Now()))
+			b.decided(heldCase(fmt.Sprint("other-", i), time.Now()))
 		}
-		pass(time.Minute)
-		v.behave(takes)
-		b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
-		pass(2 * time.Second)
+		advance(time.Minute)
+		v.behave(accepts)
+		b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
+		advance(2 * time.Second)
 		v.wantPages(t, fencing.ReasonDetachAhead, 1)
 		if got := v.notifications(); len(got) == 0 || !strings.Contains(got[0], "node-1:") || strings.Contains(got[0], "notifications") {
 			t.Errorf("the first message is not the critical notice by itself: %.300s", fmt.Sprint(got))
 		}
 	})
 	inVirtualTime(t, pagerDuty(), func(t *testing.T, v virtual) {
-		v.behave(breaks)
-		b := v.lead(t, "")
-		b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
+		v.behave(returns500)
+		b := v.startLeader(t, "")
+		b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
 		for i := range 1200 {
-			b.decided(held(fmt.Sprint("other-", i), time.Now()))
+			b.decided(heldCase(fmt.Sprint("other-", i), time.Now()))
 		}
-		pass(time.Second)
-		v.behave(takes)
-		pass(10 * time.Second)
+		advance(time.Second)
+		v.behave(accepts)
+		advance(10 * time.Second)
 		v.wantPages(t, fencing.ReasonDetachAhead, 1)
 	})
 }
@@ -182,12 +184,12 @@ func TestCriticalOvertakes(t *testing.T) {
 // TestManyCriticalNotices checks that each of many is named, within the vendor's rate limit.
 func TestManyCriticalNotices(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
-		b := v.lead(t, "")
+		b := v.startLeader(t, "")
 		const nodes = 250
 		for i := range nodes {
-			b.decided(escalate(held(fmt.Sprint("node-", i), time.Now()), fencing.ReasonDetachAhead))
+			b.decided(escalate(heldCase(fmt.Sprint("node-", i), time.Now()), fencing.ReasonDetachAhead))
 		}
-		pass(10 * time.Minute)
+		advance(10 * time.Minute)
 		got := v.requests()
 		for i := range nodes {
 			if !strings.Contains(got, fmt.Sprintf("node-%d: ", i)) {
@@ -201,15 +203,15 @@ func TestManyCriticalNotices(t *testing.T) {
 // service, even though its case has closed by then.
 func TestCriticalOutlastsAnOutage(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
-		v.behave(breaks)
-		b := v.lead(t, "")
-		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachedUnproved))
-		pass(time.Minute)
-		b.decided(over(dec, time.Now()))
-		pass(3 * time.Hour)
+		v.behave(returns500)
+		b := v.startLeader(t, "")
+		dec := b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachedUnproved))
+		advance(time.Minute)
+		b.decided(closeCase(dec, time.Now()))
+		advance(3 * time.Hour)
 		b.Tell(message.OfForgotten("node-2", time.Now()))
-		v.behave(takes)
-		pass(10 * time.Minute)
+		v.behave(accepts)
+		advance(10 * time.Minute)
 		v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
 		v.wantAllResolved(t)
 	})
@@ -219,11 +221,11 @@ func TestCriticalOutlastsAnOutage(t *testing.T) {
 func TestCriticalAsTheLastEntry(t *testing.T) {
 	for _, settings := range []string{"", "notices: [Held, Step],", "severity: Critical, notices: [Held, Step, Closed],"} {
 		eachService(t, anyService, func(t *testing.T, v virtual) {
-			dec := escalate(held("node-1", time.Now()), fencing.ReasonDetachedUnproved)
-			closed := over(dec, time.Now())
+			dec := escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachedUnproved)
+			closed := closeCase(dec, time.Now())
 			closed.Entries, closed.Actions = append(dec.Entries, closed.Entries...), dec.Actions
-			v.lead(t, settings).decided(closed)
-			pass(5 * time.Minute)
+			v.startLeader(t, settings).decided(closed)
+			advance(5 * time.Minute)
 			v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
 			v.wantAllResolved(t)
 		})
@@ -234,32 +236,32 @@ func TestCriticalAsTheLastEntry(t *testing.T) {
 // the previous leader did not, however long ago they were raised.
 func TestCriticalAndTheNextLeader(t *testing.T) {
 	for _, tt := range []struct{ service, record, kase string }{
-		{takes, "current", "open"}, {takes, "current", "closed"}, {takes, "current", "deleted"},
-		{breaks, "current", "open"}, {breaks, "current", "closed"}, {breaks, "current", "deleted"},
-		{breaks, "stale", "open"}, {breaks, "stale", "closed"}, {breaks, "lost", "open"},
+		{accepts, "current", "open"}, {accepts, "current", "closed"}, {accepts, "current", "deleted"},
+		{returns500, "current", "open"}, {returns500, "current", "closed"}, {returns500, "current", "deleted"},
+		{returns500, "stale", "open"}, {returns500, "stale", "closed"}, {returns500, "lost", "open"},
 	} {
 		t.Run(tt.service+" "+tt.record+" "+tt.kase, func(t *testing.T) {
 			eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
-				first := v.lead(t, "")
-				dec := first.decided(held("node-1", time.Now()))
-				pass(time.Minute)
+				first := v.startLeader(t, "")
+				dec := first.decided(heldCase("node-1", time.Now()))
+				advance(time.Minute)
 				records := map[string][]byte{"stale": first.Record()}
 				v.behave(tt.service)
 				dec = first.decided(escalate(first.decided(escalate(dec, fencing.ReasonDetachedUnproved)), fencing.ReasonContradiction))
-				pass(10 * time.Minute)
+				advance(10 * time.Minute)
 				records["current"] = first.Record()
 				first.end()
-				v.behave(takes)
+				v.behave(accepts)
 
-				cases := map[string][]fencing.Case{"open": {dec.Case}, "closed": {over(dec, time.Now()).Case}}[tt.kase]
+				cases := map[string][]fencing.Case{"open": {dec.Case}, "closed": {closeCase(dec, time.Now()).Case}}[tt.kase]
 				second := v.takeOver(t, records[tt.record], cases...)
-				pass(10 * time.Minute)
+				advance(10 * time.Minute)
 				second.end()
 				third := v.takeOver(t, second.Record(), cases...)
 				if tt.kase == "open" {
-					third.decided(over(dec, time.Now()))
+					third.decided(closeCase(dec, time.Now()))
 				}
-				pass(time.Minute)
+				advance(time.Minute)
 				v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
 				v.wantPages(t, fencing.ReasonContradiction, 1)
 				v.wantAllResolved(t)
@@ -281,18 +283,18 @@ func TestAlertsOfThePreviousVersion(t *testing.T) {
 				keys = keys[:1] // Only the record knows the deleted case.
 			}
 			for _, key := range keys {
-				if v.station.name != "PagerDuty" {
+				if v.spec.name != "PagerDuty" {
 					key = strings.ReplaceAll(key, "/", ":")
 				}
-				v.got = append(v.got, taking{key: key})
+				v.got = append(v.got, delivery{key: key})
 			}
-			dec := escalate(held("node-1", time.Now()), fencing.ReasonContradiction)
-			pass(time.Hour)
+			dec := escalate(heldCase("node-1", time.Now()), fencing.ReasonContradiction)
+			advance(time.Hour)
 			b := v.takeOver(t, record, dec.Case)
-			pass(time.Minute)
+			advance(time.Minute)
 			v.wantPages(t, fencing.ReasonContradiction, 1) // The old alert may have absorbed it.
-			b.decided(over(dec, time.Now()))
-			pass(time.Minute)
+			b.decided(closeCase(dec, time.Now()))
+			advance(time.Minute)
 			v.wantAllResolved(t)
 		})
 	}
@@ -302,24 +304,24 @@ func TestAlertsOfThePreviousVersion(t *testing.T) {
 func TestRejectedMessagesBlockNothing(t *testing.T) {
 	for _, status := range []int{http.StatusBadRequest, http.StatusRequestEntityTooLarge} {
 		s := cloudEvents()
-		take := s.take
-		s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+		handle := s.handle
+		s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 			if bytes.Contains(body, []byte("node-0")) {
 				w.WriteHeader(status)
 				return nil
 			}
-			return take(w, r, body)
+			return handle(w, r, body)
 		}
 		inVirtualTime(t, s, func(t *testing.T, v virtual) {
-			b := v.lead(t, "")
-			b.decided(escalate(held("node-0", time.Now()), fencing.ReasonDetachAhead))
-			pass(30 * time.Minute)
-			b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
-			pass(2 * time.Second)
+			b := v.startLeader(t, "")
+			b.decided(escalate(heldCase("node-0", time.Now()), fencing.ReasonDetachAhead))
+			advance(30 * time.Minute)
+			b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
+			advance(2 * time.Second)
 			v.wantPages(t, fencing.ReasonDetachAhead, 1)
-			b.decided(held("node-2", time.Now()))
-			pass(10 * time.Minute)
-			if v.about("node-2") != 1 {
+			b.decided(heldCase("node-2", time.Now()))
+			advance(10 * time.Minute)
+			if v.countAbout("node-2") != 1 {
 				t.Errorf("status %d: the warning is blocked", status)
 			}
 		})
@@ -328,18 +330,18 @@ func TestRejectedMessagesBlockNothing(t *testing.T) {
 
 // TestRejectedCriticalIsShortened checks that the headline arrives if the full text is rejected.
 func TestRejectedCriticalIsShortened(t *testing.T) {
-	for _, s := range []*station{pagerDuty(), slackWebhook(), telegram(), teams()} {
-		take := s.take
-		s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+	for _, s := range []*serviceSpec{pagerDuty(), slackWebhook(), telegram(), teams()} {
+		handle := s.handle
+		s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 			if bytes.Contains(body, []byte("kubectl describe")) {
 				s.refuse(w)
 				return nil
 			}
-			return take(w, r, body)
+			return handle(w, r, body)
 		}
 		inVirtualTime(t, s, func(t *testing.T, v virtual) {
-			v.lead(t, "").decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
-			pass(time.Minute)
+			v.startLeader(t, "").decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonContradiction))
+			advance(time.Minute)
 			v.wantPages(t, fencing.ReasonContradiction, 1)
 		})
 	}
@@ -349,7 +351,7 @@ func TestRejectedCriticalIsShortened(t *testing.T) {
 func TestStuckRecipientBlocksNobody(t *testing.T) {
 	m := &mailbox{codes: map[string]string{"full@example.com": "452 4.2.2 mailbox full"}}
 	b := start(t, serveMail(t, m, "full@example.com,oncall@example.com"))
-	dec := b.decided(held("node-1", time.Now()))
+	dec := b.decided(heldCase("node-1", time.Now()))
 	for i, reason := range criticalReasons[:3] {
 		await(t, "the other recipient has every email", func() bool { return len(m.all()) == i+1 })
 		dec = b.decided(escalate(dec, reason))
@@ -365,14 +367,14 @@ func TestStuckRecipientBlocksNobody(t *testing.T) {
 func TestRandomCasesPageAndResolve(t *testing.T) {
 	for seed := range uint64(60) {
 		inVirtualTime(t, pagerDuty(), func(t *testing.T, v virtual) {
-			chance := rand.New(rand.NewPCG(seed, 0))
-			b := v.lead(t, "")
+			rng := rand.New(rand.NewPCG(seed, 0))
+			b := v.startLeader(t, "")
 			all := make([]fencing.Decision, 4)
 			for range 40 {
-				i := chance.IntN(len(all))
-				switch step, dec := chance.IntN(8), all[i]; {
+				i := rng.IntN(len(all))
+				switch step, dec := rng.IntN(8), all[i]; {
 				case step == 0:
-					v.behave([]string{takes, breaks, limits}[chance.IntN(3)])
+					v.behave([]string{accepts, returns500, rateLimits}[rng.IntN(3)])
 				case step == 1:
 					b.end()
 					var cases []fencing.Case
@@ -383,22 +385,22 @@ func TestRandomCasesPageAndResolve(t *testing.T) {
 					}
 					b = v.takeOver(t, b.Record(), cases...)
 				case dec.Case.Name == "":
-					all[i] = b.decided(held(fmt.Sprint("node-", i), time.Now()))
+					all[i] = b.decided(heldCase(fmt.Sprint("node-", i), time.Now()))
 				case !dec.Case.Open():
 				case step == 2:
-					all[i] = b.decided(over(dec, time.Now()))
+					all[i] = b.decided(closeCase(dec, time.Now()))
 				default:
-					all[i] = b.decided(escalate(dec, criticalReasons[chance.IntN(len(criticalReasons))]))
+					all[i] = b.decided(escalate(dec, criticalReasons[rng.IntN(len(criticalReasons))]))
 				}
-				pass([]time.Duration{time.Millisecond, time.Second, 5 * time.Minute}[chance.IntN(3)])
+				advance([]time.Duration{time.Millisecond, time.Second, 5 * time.Minute}[rng.IntN(3)])
 			}
-			v.behave(takes)
+			v.behave(accepts)
 			for _, dec := range all {
 				if dec.Case.Open() {
-					b.decided(over(dec, time.Now()))
+					b.decided(closeCase(dec, time.Now()))
 				}
 			}
-			pass(10 * time.Minute)
+			advance(10 * time.Minute)
 			for _, dec := range all {
 				for _, e := range dec.Case.Timeline {
 					if e.Severity == fencing.Critical && v.pages(dec.Case.Node, e.Reason) == 0 {
@@ -413,8 +415,8 @@ func TestRandomCasesPageAndResolve(t *testing.T) {
 	}
 }
 
-// release returns the case's next decision, which ends its hold.
-func release(dec fencing.Decision) fencing.Decision {
+// endHold returns the case's next decision, which ends its hold.
+func endHold(dec fencing.Decision) fencing.Decision {
 	kase := dec.Case.Clone()
 	e := fencing.Entry{At: time.Now(), Reason: fencing.ReasonReleased, Message: "no longer held"}
 	kase.Hold, kase.Timeline = fencing.Hold{}, append(kase.Timeline, e)
@@ -432,41 +434,41 @@ func TestCriticalHoldReturns(t *testing.T) {
 		for name, settings := range map[string]string{"all": "", "filtered": "severity: Critical, notices: [Held], reasons: [" + string(reason) + "],"} {
 			for _, change := range []string{"none", "before", "undelivered", "unrecorded"} {
 				t.Run(string(reason)+" "+name+" "+change, func(t *testing.T) {
-					eachService(t, func(s *station) bool { return change == "none" || notAlertmanager(s) }, func(t *testing.T, v virtual) {
+					eachService(t, func(s *serviceSpec) bool { return change == "none" || notAlertmanager(s) }, func(t *testing.T, v virtual) {
 						v.channel = strings.Replace(v.channel, "name: it,", "name: it, "+settings, 1)
-						b := v.lead(t, "")
-						dec := b.decided(held("node-1", time.Now()))
+						b := v.startLeader(t, "")
+						dec := b.decided(heldCase("node-1", time.Now()))
 						for times := 1; times <= 3; times++ {
-							pass(time.Minute)
+							advance(time.Minute)
 							record := b.Record()
 							switch change {
 							case "before":
 								b.end()
 								b = v.takeOver(t, record, dec.Case)
 							case "undelivered", "unrecorded":
-								v.behave(breaks)
+								v.behave(returns500)
 							}
 							dec = b.decided(escalate(dec, reason))
-							pass(time.Second)
+							advance(time.Second)
 							if change == "undelivered" {
 								record = b.Record()
 							}
 							if change == "undelivered" || change == "unrecorded" {
 								b.end()
-								v.behave(takes)
+								v.behave(accepts)
 								b = v.takeOver(t, record, dec.Case)
 							}
-							pass(5 * time.Minute)
+							advance(5 * time.Minute)
 							b.decided(remind(dec))
-							pass(time.Minute)
+							advance(time.Minute)
 							v.wantPages(t, reason, times)
-							dec = b.decided(release(dec))
+							dec = b.decided(endHold(dec))
 						}
 						if got := strings.Join(v.notifications(), "\n"); strings.Contains(got, "(reminder)") {
 							t.Errorf("a new hold is called a reminder: %.2000s", got)
 						}
 						b.Tell(message.OfDeleted(dec.Case, time.Now()))
-						pass(time.Minute)
+						advance(time.Minute)
 						v.wantAllResolved(t)
 					})
 				})

@@ -30,18 +30,18 @@ func (w *rollingWindow) Allow() bool {
 // TestCriticalAfterTheLimitIsReached checks that a critical notice arrives soon, although the warnings of a large outage
 // have used up the service's rate limit.
 func TestCriticalAfterTheLimitIsReached(t *testing.T) {
-	eachService(t, func(s *station) bool { return s.perMinute > 0 || s.burst > 0 }, func(t *testing.T, v virtual) {
-		b := v.lead(t, "")
+	eachService(t, func(s *serviceSpec) bool { return s.perMinute > 0 || s.burst > 0 }, func(t *testing.T, v virtual) {
+		b := v.startLeader(t, "")
 		for i := range 150 {
-			b.decided(held(fmt.Sprint("other-", i), time.Now()))
-			pass(10 * time.Millisecond)
+			b.decided(heldCase(fmt.Sprint("other-", i), time.Now()))
+			advance(10 * time.Millisecond)
 		}
-		pass(time.Second)
-		if len(v.times()) == len(v.all()) {
+		advance(time.Second)
+		if len(v.requestTimes()) == len(v.all()) {
 			t.Fatal("the service rejected no request")
 		}
-		b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
-		pass(2 * time.Minute)
+		b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
+		advance(2 * time.Minute)
 		v.wantPages(t, fencing.ReasonDetachAhead, 1)
 	})
 }
@@ -65,18 +65,18 @@ func TestFiftyNodesFail(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
-				v.behave(breaks) // All notices are queued before the first is accepted.
-				b := v.lead(t, tt.settings)
+				v.behave(returns500) // All notices are queued before the first is accepted.
+				b := v.startLeader(t, tt.settings)
 				for i := range 50 {
-					dec := held(fmt.Sprintf("node-%02d%s", i, tt.domain), time.Now())
+					dec := heldCase(fmt.Sprintf("node-%02d%s", i, tt.domain), time.Now())
 					if tt.critical {
 						dec = escalate(dec, criticalReasons[i%len(criticalReasons)])
 					}
 					b.decided(dec)
 				}
-				pass(0)
-				v.behave(takes)
-				pass(15 * time.Minute)
+				advance(0)
+				v.behave(accepts)
+				advance(15 * time.Minute)
 				got := v.requests()
 				for i := range 50 {
 					if !strings.Contains(got, fmt.Sprintf("node-%02d", i)) {
@@ -84,7 +84,7 @@ func TestFiftyNodesFail(t *testing.T) {
 					}
 				}
 				if b.count(t, "it", "dropped") > 0 {
-					t.Errorf("messages were dropped:\n%s", b.said())
+					t.Errorf("messages were dropped:\n%s", b.diagnostics())
 				}
 			})
 		})
@@ -93,12 +93,12 @@ func TestFiftyNodesFail(t *testing.T) {
 
 // TestDigestOfWarningsArrivesWhole checks the first and last lines of a digest that only counts most of its notices.
 func TestDigestOfWarningsArrivesWhole(t *testing.T) {
-	eachService(t, func(s *station) bool { return !s.alerts && s.name != "webhook" }, func(t *testing.T, v virtual) {
-		b := v.lead(t, "groupWait: 5s,")
+	eachService(t, func(s *serviceSpec) bool { return !s.alerts && s.name != "webhook" }, func(t *testing.T, v virtual) {
+		b := v.startLeader(t, "groupWait: 5s,")
 		for i := range 50 {
-			b.decided(held(fmt.Sprint("node-", i), time.Now()))
+			b.decided(heldCase(fmt.Sprint("node-", i), time.Now()))
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		if got := v.requests(); len(v.all()) != 1 || !strings.Contains(got, "50 notifications about 50 nodes") || !strings.Contains(got, "and 40 more") {
 			t.Errorf("got %d messages, want one complete digest: %s", len(v.all()), got)
 		}
@@ -108,12 +108,12 @@ func TestDigestOfWarningsArrivesWhole(t *testing.T) {
 // TestRateLimitIsReported checks that a channel's failure names the status, so that an operator can raise the limit.
 func TestRateLimitIsReported(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
-		v.behave(limitsBare)
-		b := v.lead(t, "")
-		b.decided(held("node-1", time.Now()))
-		pass(time.Minute)
-		if !strings.Contains(b.said(), "status 429") {
-			t.Errorf("want status 429 reported, got:\n%s", b.said())
+		v.behave(rateLimitsWithoutDelay)
+		b := v.startLeader(t, "")
+		b.decided(heldCase("node-1", time.Now()))
+		advance(time.Minute)
+		if !strings.Contains(b.diagnostics(), "status 429") {
+			t.Errorf("want status 429 reported, got:\n%s", b.diagnostics())
 		}
 	})
 }
@@ -121,15 +121,15 @@ func TestRateLimitIsReported(t *testing.T) {
 // TestCriticalOutlastsADailyQuota checks that a critical notice arrives when ntfy.sh accepts messages again.
 func TestCriticalOutlastsADailyQuota(t *testing.T) {
 	inVirtualTime(t, ntfy(), func(t *testing.T, v virtual) {
-		b := v.lead(t, "")
-		for i := range v.station.quota {
-			b.decided(held(fmt.Sprint("other-", i), time.Now()))
-			pass(time.Minute)
+		b := v.startLeader(t, "")
+		for i := range v.spec.quota {
+			b.decided(heldCase(fmt.Sprint("other-", i), time.Now()))
+			advance(time.Minute)
 		}
-		b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
-		pass(time.Hour)
+		b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
+		advance(time.Hour)
 		v.wantPages(t, fencing.ReasonDetachAhead, 0)
-		pass(20 * time.Hour)
+		advance(20 * time.Hour)
 		v.wantPages(t, fencing.ReasonDetachAhead, 1)
 	})
 }
@@ -139,7 +139,7 @@ func TestMailLineLimit(t *testing.T) {
 	for _, text := range longTexts {
 		m := &mailbox{}
 		b := start(t, strings.Replace(serveMail(t, m, "a@example.com"), "name: mail,", "name: mail, "+withText(text), 1))
-		b.decided(held("node-1", time.Now()))
+		b.decided(heldCase("node-1", time.Now()))
 		await(t, "the message arrives", func() bool { return len(m.all()) == 1 })
 		if got := m.all()[0].text; !strings.Contains(got, text[:1]) || len(got) < 2000 {
 			t.Errorf("the template was not applied: %s", got)

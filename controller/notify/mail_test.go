@@ -20,14 +20,14 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// letter is a message that the mail server has accepted.
-type letter struct{ to, text, helo string }
+// email is a message that the mail server has accepted.
+type email struct{ to, text, helo string }
 
 // mailbox is a mail server that follows RFC 5321: a second MAIL within a transaction is 503, and a line has at most
 // 1000 bytes.
 type mailbox struct {
-	mu      sync.Mutex
-	letters []letter
+	mu     sync.Mutex
+	emails []email
 	// codes maps recipients to SMTP replies. The key "" sets the reply to the text of every email.
 	codes map[string]string
 	// scan delays the reply to the text of the next email.
@@ -41,10 +41,10 @@ type mailbox struct {
 	submit func() string
 }
 
-func (m *mailbox) all() []letter {
+func (m *mailbox) all() []email {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return append([]letter(nil), m.letters...)
+	return append([]email(nil), m.emails...)
 }
 
 func (m *mailbox) code(of string) string {
@@ -121,7 +121,7 @@ func (m *mailbox) serve(c net.Conn) {
 			say("250 yes")
 		case word == "DATA":
 			say("354 go on")
-			open = !m.take(in, to, helo, say)
+			open = !m.handle(in, to, helo, say)
 		case word == "QUIT":
 			say("221 bye")
 			return
@@ -131,7 +131,7 @@ func (m *mailbox) serve(c net.Conn) {
 	}
 }
 
-func (m *mailbox) take(in *bufio.Reader, to, helo string, say func(string)) bool {
+func (m *mailbox) handle(in *bufio.Reader, to, helo string, say func(string)) bool {
 	text, longest := "", 0
 	for {
 		line, err := in.ReadString('\n')
@@ -159,7 +159,7 @@ func (m *mailbox) take(in *bufio.Reader, to, helo string, say func(string)) bool
 		head, body, _ := strings.Cut(text, "\r\n\r\n")
 		plain, _ := io.ReadAll(quotedprintable.NewReader(strings.NewReader(body)))
 		m.mu.Lock()
-		m.letters = append(m.letters, letter{to, strings.ReplaceAll(head, "\r\n ", " ") + "\n\n" + string(plain), helo})
+		m.emails = append(m.emails, email{to, strings.ReplaceAll(head, "\r\n ", " ") + "\n\n" + string(plain), helo})
 		m.mu.Unlock()
 	}
 	say(code)
@@ -191,7 +191,7 @@ func mailTo(t *testing.T, m *mailbox, l net.Listener, user, to string) string {
 	})
 	t.Cleanup(func() { _ = l.Close(); serving.Wait() })
 	url := "smtp://" + user + l.Addr().String() + "/?from=nodefence@example.com&to=" + to
-	return fmt.Sprintf("- {name: mail, kind: Shoutrrr, groupWait: 1s, credentials: {file: %s}}\n", file(t, url+"\n"))
+	return fmt.Sprintf("- {name: mail, kind: Shoutrrr, groupWait: 1s, credentials: {file: %s}}\n", secretFile(t, url+"\n"))
 }
 
 // TestMail checks that a single notice is an email with the headline as its subject, and that a burst becomes one
@@ -199,13 +199,13 @@ func mailTo(t *testing.T, m *mailbox, l net.Listener, user, to string) string {
 func TestMail(t *testing.T) {
 	m := &mailbox{}
 	b := start(t, serveMail(t, m, "oncall@example.com"))
-	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
+	b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 	await(t, "an email arrives", func() bool { return len(m.all()) == 1 })
 	if mail := m.all()[0].text; !strings.Contains(mail, "Subject: node-1: The node is unresponsive, but its machine is powered on. Repair the machine") || !strings.Contains(mail, "nodefence fence node-1") {
 		t.Errorf("want the headline as the subject, and the fence command; got:\n%s", mail)
 	}
 	for i := range 20 {
-		b.Tell(message.OfDecision(held(fmt.Sprintf("node-%d", i+2), time.Now()))...)
+		b.Tell(message.OfDecision(heldCase(fmt.Sprintf("node-%d", i+2), time.Now()))...)
 	}
 	await(t, "the digest arrives", func() bool { return len(m.all()) == 2 })
 	if mail := m.all()[1].text; !strings.Contains(mail, "20 notifications about 20 nodes") {
@@ -255,7 +255,7 @@ func TestMailServers(t *testing.T) {
 			t.Parallel()
 			m := tt.server
 			bench := start(t, serveMail(t, m, a+","+gone+","+b+"&timeout="+timeout.String()), func(s *notify.Settings) { s.Patience = timeout })
-			bench.Tell(message.OfDecision(held("node-1", time.Now()))...)
+			bench.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 			if tt.heals {
 				await(t, "a delivery fails", func() bool { return bench.count(t, "mail", "failed") > 0 })
 				m.mu.Lock()
@@ -270,8 +270,8 @@ func TestMailServers(t *testing.T) {
 			if got := strings.Join(slices.Sorted(slices.Values(to)), " "); got != strings.Join(slices.Sorted(slices.Values(strings.Fields(tt.want))), " ") {
 				t.Errorf("the email reached %s, want %s", got, tt.want)
 			}
-			await(t, "the notifier reports: "+tt.said, func() bool { return strings.Contains(bench.said(), tt.said) })
-			if said := bench.said(); strings.Contains(said, "example.com") {
+			await(t, "the notifier reports: "+tt.said, func() bool { return strings.Contains(bench.diagnostics(), tt.said) })
+			if said := bench.diagnostics(); strings.Contains(said, "example.com") {
 				t.Errorf("the diagnostics contain an address:\n%s", said)
 			}
 		})

@@ -27,10 +27,10 @@ import (
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
-// patience is how long a test waits for an expected event.
-const patience = 2 * time.Minute
+// awaitTimeout is how long a test waits for an expected event.
+const awaitTimeout = 2 * time.Minute
 
-const head = `apiVersion: nodefence.io/v1alpha1
+const configHeader = `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers:
 - {name: bmcs, driver: none, credentials: {file: /none}}
@@ -49,15 +49,15 @@ func (noDriver) PowerOn(context.Context, providers.Machine) error { return error
 
 func parse(t *testing.T, notifications string) *config.Configuration {
 	t.Helper()
-	c, err := config.Parse([]byte(head+notifications), providers.Registry{"none": func(providers.Settings) (providers.Driver, error) { return noDriver{}, nil }})
+	c, err := config.Parse([]byte(configHeader+notifications), providers.Registry{"none": func(providers.Settings) (providers.Driver, error) { return noDriver{}, nil }})
 	if err != nil {
 		t.Fatal(err)
 	}
 	return c
 }
 
-// file writes a secret to a temporary file and returns its path.
-func file(t *testing.T, text string) string {
+// secretFile writes a secret to a temporary file and returns its path.
+func secretFile(t *testing.T, text string) string {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "secret")
 	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
@@ -66,8 +66,8 @@ func file(t *testing.T, text string) string {
 	return path
 }
 
-// bench is a leader's running Notifier, with its metrics, logs and reports of channel failures.
-type bench struct {
+// testNotifier is a leader's running Notifier, with its metrics, logs and reports of channel failures.
+type testNotifier struct {
 	*notify.Notifier
 	store   *config.Store
 	reg     *prometheus.Registry
@@ -77,10 +77,10 @@ type bench struct {
 	trouble []string
 }
 
-func start(t *testing.T, notifications string, change ...func(*notify.Settings)) *bench {
+func start(t *testing.T, notifications string, change ...func(*notify.Settings)) *testNotifier {
 	t.Helper()
 	core, logs := observer.New(zap.DebugLevel)
-	b := &bench{store: config.NewStore(parse(t, notifications)), reg: prometheus.NewRegistry(), logs: logs}
+	b := &testNotifier{store: config.NewStore(parse(t, notifications)), reg: prometheus.NewRegistry(), logs: logs}
 	m, err := notify.NewMetrics(b.reg)
 	if err != nil {
 		t.Fatal(err)
@@ -104,7 +104,7 @@ func start(t *testing.T, notifications string, change ...func(*notify.Settings))
 	return b
 }
 
-func (b *bench) said() string {
+func (b *testNotifier) diagnostics() string {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	text := strings.Join(b.trouble, "\n")
@@ -115,7 +115,7 @@ func (b *bench) said() string {
 }
 
 // count returns a channel's counter for a result. An empty result selects nodefence_notifications_failed_total.
-func (b *bench) count(t *testing.T, channel, result string) float64 {
+func (b *testNotifier) count(t *testing.T, channel, result string) float64 {
 	t.Helper()
 	all, err := b.reg.Gather()
 	if err != nil {
@@ -142,15 +142,15 @@ func (b *bench) count(t *testing.T, channel, result string) float64 {
 
 func await(t *testing.T, what string, done func() bool) {
 	t.Helper()
-	for end := time.Now().Add(patience); !done(); time.Sleep(10 * time.Millisecond) {
+	for end := time.Now().Add(awaitTimeout); !done(); time.Sleep(10 * time.Millisecond) {
 		if time.Now().After(end) {
 			t.Fatalf("timed out waiting until %s", what)
 		}
 	}
 }
 
-// held returns a decision that raises the alert for a node's held case.
-func held(node string, now time.Time) fencing.Decision {
+// heldCase returns a decision that raises the alert for a node's held case.
+func heldCase(node string, now time.Time) fencing.Decision {
 	kase := message.SampleCase(now)
 	kase.Name, kase.Node = node+"-1", node
 	e := kase.Hold.Alert(now)
@@ -160,8 +160,8 @@ func held(node string, now time.Time) fencing.Decision {
 	return fencing.Decision{Case: kase, Entries: []fencing.Entry{entry}, Actions: []fencing.Action{{Kind: fencing.ActionAlert, Alert: e}}}
 }
 
-// over returns the decision that closes the case because the node has recovered.
-func over(dec fencing.Decision, now time.Time) fencing.Decision {
+// closeCase returns the decision that closes the case because the node has recovered.
+func closeCase(dec fencing.Decision, now time.Time) fencing.Decision {
 	e := fencing.Entry{At: now, Reason: fencing.ReasonClosedRecovered, Message: "the node is back"}
 	dec.Case = dec.Case.Clone()
 	dec.Case.State, dec.Case.ClosedAt, dec.Case.Hold = fencing.Closed, now, fencing.Hold{}
@@ -185,10 +185,10 @@ func TestHangingChannel(t *testing.T) {
 	works := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { got.Store(r.Header.Get("Content-Type"), true) }))
 	defer works.Close()
 	b := start(t, fmt.Sprintf("- {name: bad, kind: Webhook, url: '%s'}\n- {name: good, kind: Webhook, url: '%s'}\n- {name: chat, kind: Shoutrrr, groupWait: 0s, credentials: {file: %s}}\n",
-		hangs.URL, works.URL, file(t, "generic+"+hangs.URL+"/x")))
+		hangs.URL, works.URL, secretFile(t, "generic+"+hangs.URL+"/x")))
 	begin := time.Now()
 	for i := range 3000 {
-		b.Tell(message.OfDecision(held(fmt.Sprintf("node-%d", i), time.Now()))...)
+		b.Tell(message.OfDecision(heldCase(fmt.Sprintf("node-%d", i), time.Now()))...)
 	}
 	// Tell only queues notices, so a minute is about a thousand times what it needs.
 	if took := time.Since(begin); took > time.Minute {
@@ -198,14 +198,14 @@ func TestHangingChannel(t *testing.T) {
 	if n := b.count(t, "bad", "dropped"); n < 1900 || b.count(t, "bad", "") < n {
 		t.Errorf("got %v dropped notifications, want at least 1900, all counted as failures", n)
 	}
-	if !strings.Contains(b.said(), "dropped notifications") {
+	if !strings.Contains(b.diagnostics(), "dropped notifications") {
 		t.Error("the dropped notifications were not reported")
 	}
 	ended := make(chan struct{})
 	go func() { b.end(); close(ended) }()
 	select {
 	case <-ended:
-	case <-time.After(patience):
+	case <-time.After(awaitTimeout):
 		t.Fatal("the notifier did not stop")
 	}
 }
@@ -237,11 +237,11 @@ func TestWebhookComesBack(t *testing.T) {
 		ids = append(ids, e.ID())
 	}))
 	defer server.Close()
-	b := start(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s', cluster: prod, credentials: {file: %s}}\n", server.URL, file(t, "{username: me, password: "+key+"}")))
+	b := start(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s', cluster: prod, credentials: {file: %s}}\n", server.URL, secretFile(t, "{username: me, password: "+key+"}")))
 	now := time.Now()
-	dec := held("node-1", now)
+	dec := heldCase("node-1", now)
 	b.Tell(message.OfDecision(dec)...)
-	b.Tell(message.OfDecision(over(dec, now.Add(time.Second)))...)
+	b.Tell(message.OfDecision(closeCase(dec, now.Add(time.Second)))...)
 	await(t, "both events have arrived", func() bool { mu.Lock(); defer mu.Unlock(); return len(ids) == 2 })
 	await(t, "both events are counted", func() bool { return b.count(t, "hook", "sent") == 2 })
 	b.end()
@@ -251,7 +251,7 @@ func TestWebhookComesBack(t *testing.T) {
 	if b.count(t, "hook", "sent") != 2 || b.count(t, "hook", "failed") != 2 || b.count(t, "hook", "") != 2 {
 		t.Error("the metrics do not show 2 sent and 2 failed notifications")
 	}
-	said := b.said()
+	said := b.diagnostics()
 	if strings.Count(said, `notifications to channel "hook" are failing: the service returned status 503`) != 1 || !strings.Contains(said, `true notifications to channel "hook" are working again`) {
 		t.Errorf("want one report of the failure and one of the recovery, got:\n%s", said)
 	}
@@ -278,16 +278,16 @@ func TestRefusedMessage(t *testing.T) {
 		got = append(got, e.Subject())
 	}))
 	defer server.Close()
-	b := start(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s', cluster: prod, credentials: {file: %s}}\n", server.URL, file(t, "{username: me, password: key}")))
+	b := start(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s', cluster: prod, credentials: {file: %s}}\n", server.URL, secretFile(t, "{username: me, password: key}")))
 	for _, node := range []string{"node-1", "node-2", "node-3"} {
-		b.Tell(message.OfDecision(held(node, time.Now()))...)
+		b.Tell(message.OfDecision(heldCase(node, time.Now()))...)
 	}
 	await(t, "the other messages arrive", func() bool { mu.Lock(); defer mu.Unlock(); return len(got) == 2 })
 	if strings.Join(got, " ") != "node-2 node-3" || b.count(t, "hook", "dropped") != 1 {
 		t.Errorf("got %v and %v dropped, want [node-2 node-3] and 1", got, b.count(t, "hook", "dropped"))
 	}
-	if !strings.Contains(b.said(), `channel "hook" rejected a message (the service returned status 413`) {
-		t.Errorf("the rejection was not reported:\n%s", b.said())
+	if !strings.Contains(b.diagnostics(), `channel "hook" rejected a message (the service returned status 413`) {
+		t.Errorf("the rejection was not reported:\n%s", b.diagnostics())
 	}
 }
 
@@ -298,7 +298,7 @@ func TestReload(t *testing.T) {
 	server := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { mu.Lock(); defer mu.Unlock(); got++ }))
 	defer server.Close()
 	b := start(t, "- {name: hook, kind: Webhook, url: 'http://127.0.0.1:1/'}\n")
-	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
+	b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 	await(t, "a delivery fails", func() bool { return b.count(t, "hook", "failed") > 0 })
 	b.store.Set(parse(t, fmt.Sprintf("- {name: hook, kind: Webhook, url: '%s'}\n", server.URL)))
 	b.Reload()

@@ -86,17 +86,17 @@ func (m *microsoft365) isThrottled() bool {
 func (m *microsoft365) start(t *testing.T, lifetime int, secret string, encrypted bool) string {
 	t.Helper()
 	m.mail, m.minuteEnds = &mailbox{login: "none yet", submit: m.submit}, make(chan struct{})
-	newWorld(t).play("login.microsoftonline.com/tenant/oauth2/v2.0/token", &station{take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
+	newFakeInternet(t).addService("login.microsoftonline.com/tenant/oauth2/v2.0/token", &serviceSpec{handle: func(w http.ResponseWriter, _ *http.Request, body []byte) []delivery {
 		w.Header().Set("Content-Type", "application/json")
 		form, _ := url.ParseQuery(string(body))
 		if form.Get("grant_type") != "client_credentials" || form.Get("scope") != "https://outlook.office365.com/.default" ||
 			form.Get("client_id") != "app" || form.Get("client_secret") != "se~cret" {
-			answer(http.StatusUnauthorized, `{"error":"invalid_client","error_description":"AADSTS7000215: `+form.Get("client_secret")+`"}`)(w)
+			respond(http.StatusUnauthorized, `{"error":"invalid_client","error_description":"AADSTS7000215: `+form.Get("client_secret")+`"}`)(w)
 			return nil
 		}
 		token := fmt.Sprint("CANARY", m.issued.Add(1))
 		m.accept("AUTH XOAUTH2 " + base64.StdEncoding.EncodeToString([]byte("user=nodefence@example.com\x01auth=Bearer "+token+"\x01\x01")))
-		answer(http.StatusOK, fmt.Sprintf(`{"token_type":"Bearer","expires_in":%d,"access_token":%q}`, lifetime, token))(w)
+		respond(http.StatusOK, fmt.Sprintf(`{"token_type":"Bearer","expires_in":%d,"access_token":%q}`, lifetime, token))(w)
 		return nil
 	}})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
@@ -128,15 +128,15 @@ func TestOAuthTokens(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			m := &microsoft365{}
 			b := start(t, m.start(t, tt.lifetime, "se~cret", true))
-			dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonDetachAhead))
+			dec := b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonDetachAhead))
 			await(t, "the first message is sent", func() bool { return b.count(t, "mail", "sent") == 1 })
 			if tt.revoke {
 				m.accept("revoked")
 			}
 			b.decided(escalate(dec, fencing.ReasonDetachedUnproved))
 			await(t, "the second message is sent", func() bool { return b.count(t, "mail", "sent") == 2 })
-			if n := m.issued.Load(); n != tt.want || len(m.mail.all()) != 4 || strings.Contains(b.said(), "CANARY") {
-				t.Errorf("%d tokens for %d emails, want %d for 4: %s", n, len(m.mail.all()), tt.want, b.said())
+			if n := m.issued.Load(); n != tt.want || len(m.mail.all()) != 4 || strings.Contains(b.diagnostics(), "CANARY") {
+				t.Errorf("%d tokens for %d emails, want %d for 4: %s", n, len(m.mail.all()), tt.want, b.diagnostics())
 			}
 		})
 	}
@@ -171,7 +171,7 @@ func TestMicrosoft365RateLimit(t *testing.T) {
 			b := start(t, m.start(t, 3599, "se~cret", true))
 			defer m.nextMinute() // It releases a delayed submission if the test fails.
 			for i := range 50 {
-				b.decided(escalate(held(fmt.Sprint("node-", i), time.Now()), fencing.ReasonDetachAhead))
+				b.decided(escalate(heldCase(fmt.Sprint("node-", i), time.Now()), fencing.ReasonDetachAhead))
 			}
 			minutes := 0
 			await(t, "every recipient has every node", func() bool {
@@ -192,8 +192,8 @@ func TestMicrosoft365RateLimit(t *testing.T) {
 				}
 				return true
 			})
-			if minutes == 0 || b.count(t, "mail", "dropped") > 0 || strings.Contains(b.said(), "not reaching every recipient") {
-				t.Errorf("the limit was reached %d times, want at least once and no lost email: %s", minutes, b.said())
+			if minutes == 0 || b.count(t, "mail", "dropped") > 0 || strings.Contains(b.diagnostics(), "not reaching every recipient") {
+				t.Errorf("the limit was reached %d times, want at least once and no lost email: %s", minutes, b.diagnostics())
 			}
 		})
 	}

@@ -19,22 +19,22 @@ func lossOf(namespace string, dec fencing.Decision, now time.Time) message.Loss 
 // TestOwnersByEachService checks that each service delivers every stage of an outage to the workload's owners, and
 // nothing about machines or other namespaces.
 func TestOwnersByEachService(t *testing.T) {
-	x := newWorld(t)
-	for i, s := range stations() {
+	x := newFakeInternet(t)
+	for i, s := range allServices() {
 		id := fmt.Sprintf("TEAM%05d", i)
 		if s.sharedAddress != "" {
 			id = s.sharedAddress
 		}
-		t.Run(s.name, func(t *testing.T) { tellOwners(t, x, s, id) })
+		t.Run(s.name, func(t *testing.T) { checkOwnerNotifications(t, x, s, id) })
 	}
 }
 
-func tellOwners(t *testing.T, x *world, s *station, id string) {
-	p := x.play(id, s)
-	p.behave(takes)
+func checkOwnerNotifications(t *testing.T, x *fakeInternet, s *serviceSpec, id string) {
+	p := x.addService(id, s)
+	p.behave(accepts)
 	b := start(t, strings.Replace(channelTo(t, x, s, id), "{name: it, cluster: prod,", "{name: it, cluster: prod, namespaces: [shop],", 1))
 	now := time.Now()
-	dec := held("node-1", now)
+	dec := heldCase("node-1", now)
 	loss := lossOf("shop", dec, now)
 	tell := func(l message.Loss) {
 		t.Helper()
@@ -47,27 +47,27 @@ func tellOwners(t *testing.T, x *world, s *station, id string) {
 	b.Tell(message.OfDecision(dec)...)
 	tell(lossOf("blog", dec, now))
 	tell(loss)
-	await(t, "the need for manual action is reported", func() bool { return p.said("Failover needs") })
+	await(t, "the need for manual action is reported", func() bool { return p.received("Failover needs") })
 	loss.ReleasedAt = now
 	loss.Case.Verdict = fencing.Verdict{Kind: fencing.VerdictOff, Reason: fencing.ReasonProvedOff}
 	tell(loss)
-	await(t, "the failover is reported", func() bool { return p.said("the machine is off") })
+	await(t, "the failover is reported", func() bool { return p.received("the machine is off") })
 	loss.RunsSince, loss.RunsOn = now.Add(time.Second), fencing.Names{Total: 1, First: []string{"node-2"}}
 	tell(loss)
 	if s.alerts {
 		await(t, "the alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened == 1 })
 	} else {
-		await(t, "the recovery is reported", func() bool { return p.said("on node-2") })
+		await(t, "the recovery is reported", func() bool { return p.received("on node-2") })
 	}
 	for _, g := range p.all() {
-		if strings.Contains(g.text, "blog") || strings.Contains(g.text, "https://") || !g.ends && !strings.Contains(g.text, "shop") {
+		if strings.Contains(g.text, "blog") || strings.Contains(g.text, "https://") || !g.resolves && !strings.Contains(g.text, "shop") {
 			t.Errorf("the owners of shop got a message that is not meant for them: %s", g.text)
 		}
 	}
 }
 
-// said reports whether the service has accepted a message that contains words.
-func (p *player) said(words string) bool {
+// received reports whether the service has accepted a message that contains words.
+func (p *fakeService) received(words string) bool {
 	for _, g := range p.all() {
 		if strings.Contains(g.text, words) {
 			return true

@@ -31,7 +31,7 @@ func (p *proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Header.Get("Proxy-Authorization") != sender.BasicAuth("me", "CANARY"):
 		w.WriteHeader(http.StatusProxyAuthRequired)
 	case r.Method != http.MethodConnect:
-		answer(http.StatusOK, "{}")(w)
+		respond(http.StatusOK, "{}")(w)
 	case r.Host != "mail.test:587":
 		w.WriteHeader(http.StatusForbidden)
 	default:
@@ -64,7 +64,7 @@ func TestProxy(t *testing.T) {
 	net.DefaultResolver = &net.Resolver{PreferGo: true, Dial: func(context.Context, string, string) (net.Conn, error) {
 		return nil, errors.New("a channel bypassed the proxy")
 	}}
-	secret := func(url string) string { return "kind: Shoutrrr, credentials: {file: " + file(t, url) + "}" }
+	secret := func(url string) string { return "kind: Shoutrrr, credentials: {file: " + secretFile(t, url) + "}" }
 	for host, channel := range map[string]string{
 		"hook.test":       "kind: Webhook, url: 'http://hook.test/'",
 		"hook.test:443":   "kind: Webhook, url: 'https://hook.test/'",

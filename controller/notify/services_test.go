@@ -20,21 +20,21 @@ import (
 func TestRunbookLinks(t *testing.T) {
 	const link = "runbook.md#nodefencecontradiction"
 	eachService(t, anyService, func(t *testing.T, v virtual) {
-		b := v.lead(t, "")
-		dec := b.decided(escalate(held("node-1", time.Now()), fencing.ReasonContradiction))
-		pass(time.Second)
-		if n := strings.Count(v.requests(), link); n == 0 || n > 1 && notAlertmanager(v.station) { // Alertmanager gets each alert repeatedly.
+		b := v.startLeader(t, "")
+		dec := b.decided(escalate(heldCase("node-1", time.Now()), fencing.ReasonContradiction))
+		advance(time.Second)
+		if n := strings.Count(v.requests(), link); n == 0 || n > 1 && notAlertmanager(v.spec) { // Alertmanager gets each alert repeatedly.
 			t.Errorf("got %d runbook links, want one per message: %s", n, v.requests())
 		}
-		b.decided(over(dec, time.Now()))
-		pass(time.Second)
-		if notAlertmanager(v.station) && strings.Count(v.requests(), "runbook.md") != 1 {
+		b.decided(closeCase(dec, time.Now()))
+		advance(time.Second)
+		if notAlertmanager(v.spec) && strings.Count(v.requests(), "runbook.md") != 1 {
 			t.Errorf("the resolution has a link: %s", v.requests())
 		}
 	})
 	inVirtualTime(t, telegram(), func(t *testing.T, v virtual) {
-		v.lead(t, "template: '{{.Title}}',").decided(held("node-1", time.Now()))
-		pass(time.Second)
+		v.startLeader(t, "template: '{{.Title}}',").decided(heldCase("node-1", time.Now()))
+		advance(time.Second)
 		if got := v.requests(); got == "" || strings.Contains(got, "runbook") {
 			t.Errorf("a custom template's text was changed: %s", got)
 		}
@@ -45,11 +45,11 @@ func TestRunbookLinks(t *testing.T) {
 func TestSizeLimits(t *testing.T) {
 	for _, text := range longTexts {
 		eachService(t, anyService, func(t *testing.T, v virtual) {
-			b := v.lead(t, withText(text))
-			b.decided(held("node-1", time.Now()))
-			pass(time.Second)
-			if v.about("node-1") != 1 || b.count(t, "it", "failed") != 0 {
-				t.Errorf("text %.3q: want one delivery and no failure, got: %s", text, b.said())
+			b := v.startLeader(t, withText(text))
+			b.decided(heldCase("node-1", time.Now()))
+			advance(time.Second)
+			if v.countAbout("node-1") != 1 || b.count(t, "it", "failed") != 0 {
+				t.Errorf("text %.3q: want one delivery and no failure, got: %s", text, b.diagnostics())
 			}
 		})
 	}
@@ -60,7 +60,7 @@ func TestServiceURLs(t *testing.T) {
 	const flow = "https://a.b.environment.api.powerplatform.com/powerautomate/automations/direct/workflows/1/triggers/manual/paths/invoke?sig=s"
 	const pager = "pagerduty://events.eu.pagerduty.com/0123456789abcdef0123456789abcdef"
 	for address, tt := range map[string]struct {
-		s        *station
+		s        *serviceSpec
 		url, has string
 	}{
 		"https://hooks.slack.com/triggers/T1/2/s":         {slackWorkflow(), "https://hooks.slack.com/triggers/T1/2/s", ""},
@@ -71,19 +71,19 @@ func TestServiceURLs(t *testing.T) {
 		pager + `?details={"team":"a"}`:                   {pagerDuty(), "https://events.eu.pagerduty.com:443/v2/enqueue", `"custom_details":{"team":"a"}`},
 		pager + "?contexts=link:https://example.com/wiki": {pagerDuty(), "https://events.eu.pagerduty.com:443/v2/enqueue", `{"href":"https://example.com/wiki"}`},
 	} {
-		take := tt.s.take
+		handle := tt.s.handle
 		tt.s.channel = shoutrrrURL(address)
-		tt.s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+		tt.s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 			if r.URL.String() != tt.url || !bytes.Contains(body, []byte(tt.has)) {
 				t.Errorf("%s: got a request to %s with %s, want %s with %s", address, r.URL, body, tt.url, tt.has)
 			}
-			return take(w, r, body)
+			return handle(w, r, body)
 		}
 		inVirtualTime(t, tt.s, func(t *testing.T, v virtual) {
-			v.lead(t, "").decided(held("node-1", time.Now()))
-			pass(time.Hour)
-			if len(v.all()) != 1 || len(v.times()) != 1 {
-				t.Errorf("%s: got %d messages in %d requests, want 1 in 1", address, len(v.all()), len(v.times()))
+			v.startLeader(t, "").decided(heldCase("node-1", time.Now()))
+			advance(time.Hour)
+			if len(v.all()) != 1 || len(v.requestTimes()) != 1 {
+				t.Errorf("%s: got %d messages in %d requests, want 1 in 1", address, len(v.all()), len(v.requestTimes()))
 			}
 		})
 	}
@@ -93,17 +93,17 @@ func TestServiceURLs(t *testing.T) {
 func TestRefusalsNameTheCause(t *testing.T) {
 	retired := teams()
 	retired.channel = shoutrrrURL("https://prod-1.westeurope.logic.azure.com:443/workflows/1/triggers/manual/paths/invoke?sig=s")
-	for want, s := range map[string]*station{"copy the workflow's current URL": retired, `its only variable is "text"`: slackWorkflow()} {
-		s.refuse = answer(http.StatusBadRequest, `{"ok":false}`)
+	for want, s := range map[string]*serviceSpec{"copy the workflow's current URL": retired, `its only variable is "text"`: slackWorkflow()} {
+		s.refuse = respond(http.StatusBadRequest, `{"ok":false}`)
 		inVirtualTime(t, s, func(t *testing.T, v virtual) {
-			v.behave(refuses)
-			b := v.lead(t, "")
-			b.decided(held("node-1", time.Now()))
-			pass(time.Second)
-			v.behave(takes)
-			pass(time.Minute)
-			if !strings.Contains(b.said(), want) || v.about("node-1") != 1 {
-				t.Errorf("want %q and one message: %s", want, b.said())
+			v.behave(rejectsPermanently)
+			b := v.startLeader(t, "")
+			b.decided(heldCase("node-1", time.Now()))
+			advance(time.Second)
+			v.behave(accepts)
+			advance(time.Minute)
+			if !strings.Contains(b.diagnostics(), want) || v.countAbout("node-1") != 1 {
+				t.Errorf("want %q and one message: %s", want, b.diagnostics())
 			}
 		})
 	}
@@ -114,34 +114,34 @@ func TestRefusalsNameTheCause(t *testing.T) {
 func TestMatrixKeepsItsLogin(t *testing.T) {
 	s := matrix()
 	s.channel = shoutrrrURL("matrix://bot:password@ID.example.com/?rooms=oncall:example.com")
-	take, logins, valid := s.take, 0, false
+	handle, logins, valid := s.handle, 0, false
 	loginLimit := rate.NewLimiter(rate.Every(333*time.Second), 5)
-	s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+	s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 		switch {
 		case strings.HasSuffix(r.URL.Path, "/login") && !loginLimit.Allow():
 			s.limit(w)
 		case strings.HasSuffix(r.URL.Path, "/login"):
 			logins, valid = logins+1, true
-			answer(http.StatusOK, `{"access_token":"token"}`)(w)
+			respond(http.StatusOK, `{"access_token":"token"}`)(w)
 		case !valid:
-			answer(http.StatusUnauthorized, `{"errcode":"M_UNKNOWN_TOKEN"}`)(w)
+			respond(http.StatusUnauthorized, `{"errcode":"M_UNKNOWN_TOKEN"}`)(w)
 		default:
-			return take(w, r, body)
+			return handle(w, r, body)
 		}
 		return nil
 	}
 	inVirtualTime(t, s, func(t *testing.T, v virtual) {
-		if err := notify.Check(t.Context(), &parse(t, v.channel).Notifications[0], nil); err != nil || len(v.times()) > 0 {
-			t.Errorf("Check returned %v after %d requests, want no error and no request", err, len(v.times()))
+		if err := notify.Check(t.Context(), &parse(t, v.channel).Notifications[0], nil); err != nil || len(v.requestTimes()) > 0 {
+			t.Errorf("Check returned %v after %d requests, want no error and no request", err, len(v.requestTimes()))
 		}
-		b := v.lead(t, "")
+		b := v.startLeader(t, "")
 		for i := range 12 {
 			valid = valid && i != 6
-			b.decided(held(fmt.Sprint("node-", i), time.Now()))
-			pass(time.Minute)
+			b.decided(heldCase(fmt.Sprint("node-", i), time.Now()))
+			advance(time.Minute)
 		}
 		if logins != 2 || len(v.all()) != 12 || b.count(t, "it", "failed") != 0 {
-			t.Errorf("got %d logins for %d messages, want 2 for 12 and no failure: %s", logins, len(v.all()), b.said())
+			t.Errorf("got %d logins for %d messages, want 2 for 12 and no failure: %s", logins, len(v.all()), b.diagnostics())
 		}
 	})
 }
@@ -151,7 +151,7 @@ func TestPushPriority(t *testing.T) {
 	quiet := ntfy()
 	quiet.channel = selfHosted("ntfy://HOST/ID?scheme=http&priority=2")
 	for _, tt := range []struct {
-		s                 *station
+		s                 *serviceSpec
 		warning, critical string
 	}{
 		{ntfy(), "Priority:[Default]", "Priority:[Max]"},
@@ -159,20 +159,20 @@ func TestPushPriority(t *testing.T) {
 		{gotify(), `"priority": 0`, `"priority": 8`},
 		{pushover(), "", "priority=1"},
 	} {
-		take := tt.s.take
-		tt.s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
-			taken := take(w, r, body)
+		handle := tt.s.handle
+		tt.s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
+			taken := handle(w, r, body)
 			for i := range taken {
 				taken[i].text = fmt.Sprint(r.Header, string(body))
 			}
 			return taken
 		}
 		inVirtualTime(t, tt.s, func(t *testing.T, v virtual) {
-			b := v.lead(t, "")
-			dec := b.decided(held("node-1", time.Now()))
-			pass(time.Second)
+			b := v.startLeader(t, "")
+			dec := b.decided(heldCase("node-1", time.Now()))
+			advance(time.Second)
 			b.decided(escalate(dec, fencing.ReasonContradiction))
-			pass(time.Second)
+			advance(time.Second)
 			if all := v.all(); len(all) != 2 || !strings.Contains(all[0].text, tt.warning) || !strings.Contains(all[1].text, tt.critical) {
 				t.Errorf("%s: got %v, want two messages with %q and %q", tt.s.name, all, tt.warning, tt.critical)
 			}
@@ -183,11 +183,11 @@ func TestPushPriority(t *testing.T) {
 // TestDiscordRetriesEndWithTheAttempt checks that no retry duplicates a message.
 func TestDiscordRetriesEndWithTheAttempt(t *testing.T) {
 	inVirtualTime(t, discord(), func(t *testing.T, v virtual) {
-		v.behave(breaks)
-		v.lead(t, "").decided(held("node-1", time.Now()))
-		pass(20 * time.Second)
-		v.behave(takes)
-		pass(10 * time.Minute)
+		v.behave(returns500)
+		v.startLeader(t, "").decided(heldCase("node-1", time.Now()))
+		advance(20 * time.Second)
+		v.behave(accepts)
+		advance(10 * time.Minute)
 		if n := len(v.all()); n != 1 {
 			t.Errorf("got %d messages, want 1", n)
 		}
@@ -209,17 +209,17 @@ func TestDiscordOptions(t *testing.T) {
 		{"?json=yes", "", "", `"description":"[prod] node-1: `},
 	} {
 		s := discord()
-		take := s.take
+		handle := s.handle
 		s.channel = shoutrrrURL("discord://token@123" + tt.options)
-		s.take = func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+		s.handle = func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 			if r.URL.String() != "https://discord.com/api/webhooks/123/token?"+tt.query+"wait=true" {
 				t.Errorf("%q: got a request to %s, want the webhook with the query %swait=true", tt.options, r.URL, tt.query)
 			}
-			return take(w, r, body)
+			return handle(w, r, body)
 		}
 		inVirtualTime(t, s, func(t *testing.T, v virtual) {
-			v.lead(t, tt.settings).decided(held("node-1", time.Now()))
-			pass(time.Second)
+			v.startLeader(t, tt.settings).decided(heldCase("node-1", time.Now()))
+			advance(time.Second)
 			if got := v.requests(); len(v.all()) != 1 || !strings.Contains(got, tt.has) {
 				t.Errorf("%q: got %s, want one message with %s", tt.options, got, tt.has)
 			}

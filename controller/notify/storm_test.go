@@ -41,7 +41,7 @@ func (h *hook) Do(_ context.Context, r providers.Request) (providers.Answer, err
 
 func (h *hook) Close() {}
 
-func (h *hook) said() string {
+func (h *hook) events() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return strings.Join(h.types, ", ")
@@ -62,7 +62,7 @@ func TestStormAndTheNextLeader(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				h := &hook{}
-				lead := func() *bench {
+				lead := func() *testNotifier {
 					return start(t, "- {name: hook, kind: Webhook, url: 'http://hook.example.com/'}\n", func(s *notify.Settings) {
 						s.Connect = func(*tls.Config) notify.Connection { return h }
 					})
@@ -82,7 +82,7 @@ func TestStormAndTheNextLeader(t *testing.T) {
 				}
 				time.Sleep(10 * time.Minute)
 				synctest.Wait()
-				if said := h.said(); said != tt.want {
+				if said := h.events(); said != tt.want {
 					t.Errorf("got the events %s; want %s", said, tt.want)
 				}
 				second.end()

@@ -22,14 +22,14 @@ func stuck(kase fencing.Case) (warning, end message.Notice) {
 // closed case's critical notice, and that the new leader can resolve it.
 func TestStuckOutlivesItsCase(t *testing.T) {
 	eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
-		first := v.lead(t, "")
-		dec := first.decided(escalate(first.decided(held("node-1", time.Now())), fencing.ReasonDetachedUnproved))
+		first := v.startLeader(t, "")
+		dec := first.decided(escalate(first.decided(heldCase("node-1", time.Now())), fencing.ReasonDetachedUnproved))
 		warning, _ := stuck(dec.Case)
 		first.Tell(warning)
-		pass(time.Minute)
-		dec = first.decided(over(dec, time.Now()))
-		pass(10 * time.Minute)
-		if !v.said("have not recovered") {
+		advance(time.Minute)
+		dec = first.decided(closeCase(dec, time.Now()))
+		advance(10 * time.Minute)
+		if !v.received("have not recovered") {
 			t.Error("the warning was not delivered")
 		}
 		record := first.Record()
@@ -39,7 +39,7 @@ func TestStuckOutlivesItsCase(t *testing.T) {
 		_, end := stuck(dec.Case)
 		end.Quiet = true
 		second.Tell(end)
-		pass(time.Minute)
+		advance(time.Minute)
 		v.wantPages(t, fencing.ReasonDetachedUnproved, 1)
 		v.wantAllResolved(t)
 	})

@@ -19,8 +19,8 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-// inMemory carries requests to a world without a network, so that tests can use virtual time.
-type inMemory struct{ x *world }
+// inMemory carries requests to a fakeInternet without a network, so that tests can use virtual time.
+type inMemory struct{ x *fakeInternet }
 
 func (m inMemory) RoundTrip(r *http.Request) (*http.Response, error) {
 	if err := r.Context().Err(); err != nil {
@@ -44,13 +44,13 @@ func (inMemory) Close() {}
 
 // virtual is one channel to a fake service that enforces its vendor's rate limit, in virtual time.
 type virtual struct {
-	*player
-	x       *world
+	*fakeService
+	x       *fakeInternet
 	channel string
 }
 
-// lead starts a leader. settings are added to the channel, and may replace its groupWait.
-func (v virtual) lead(t *testing.T, settings string) *bench {
+// startLeader starts a leader. settings are added to the channel, and may replace its groupWait.
+func (v virtual) startLeader(t *testing.T, settings string) *testNotifier {
 	t.Helper()
 	channel := strings.Replace(v.channel, "name: it,", "name: it, "+settings, 1)
 	if strings.Contains(settings, "groupWait") {
@@ -61,14 +61,14 @@ func (v virtual) lead(t *testing.T, settings string) *bench {
 	})
 }
 
-func inVirtualTime(t *testing.T, s *station, test func(*testing.T, virtual)) {
+func inVirtualTime(t *testing.T, s *serviceSpec, test func(*testing.T, virtual)) {
 	t.Helper()
-	x := &world{players: map[string]*player{}, plain: &httptest.Server{URL: "http://service.test"}}
+	x := &fakeInternet{fakes: map[string]*fakeService{}, plain: &httptest.Server{URL: "http://service.test"}}
 	before := http.DefaultTransport
 	http.DefaultTransport = inMemory{x}
 	defer func() { http.DefaultTransport = before }()
 	synctest.Test(t, func(t *testing.T) {
-		p := x.play("", s)
+		p := x.addService("", s)
 		if s.burst > 0 {
 			p.limiters = append(p.limiters, rate.NewLimiter(rate.Every(s.every), s.burst))
 		}
@@ -83,42 +83,42 @@ func inVirtualTime(t *testing.T, s *station, test func(*testing.T, virtual)) {
 }
 
 // eachService runs a test in virtual time for each service that wanted accepts.
-func eachService(t *testing.T, wanted func(*station) bool, test func(*testing.T, virtual)) {
+func eachService(t *testing.T, wanted func(*serviceSpec) bool, test func(*testing.T, virtual)) {
 	t.Helper()
-	for _, s := range stations() {
+	for _, s := range allServices() {
 		if wanted(s) {
 			t.Run(s.name, func(t *testing.T) { inVirtualTime(t, s, test) })
 		}
 	}
 }
 
-func anyService(*station) bool { return true }
+func anyService(*serviceSpec) bool { return true }
 
-func isPager(s *station) bool { return s.alerts && s.name != "Alertmanager" }
+func isPager(s *serviceSpec) bool { return s.alerts && s.name != "Alertmanager" }
 
-func notAlertmanager(s *station) bool { return s.name != "Alertmanager" }
+func notAlertmanager(s *serviceSpec) bool { return s.name != "Alertmanager" }
 
-// pass advances virtual time.
-func pass(d time.Duration) {
+// advance advances virtual time.
+func advance(d time.Duration) {
 	time.Sleep(d)
 	synctest.Wait()
 }
 
 // notifications returns the texts that would notify a user. A service that tracks alerts notifies only when an alert
 // opens.
-func (p *player) notifications() (texts []string) {
+func (p *fakeService) notifications() (texts []string) {
 	open := map[string]bool{}
 	for _, g := range p.all() {
-		if !g.ends && !open[g.key] {
+		if !g.resolves && !open[g.key] {
 			texts = append(texts, g.text)
 		}
-		open[g.key] = p.station.alerts && !g.ends
+		open[g.key] = p.spec.alerts && !g.resolves
 	}
 	return texts
 }
 
 // requests returns the bodies of all accepted requests.
-func (p *player) requests() string {
+func (p *fakeService) requests() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return strings.Join(p.bodies, "\n")

@@ -35,14 +35,14 @@ type apiServer struct {
 	machines  map[string]string // why each machine is not fenceable; empty if it is
 	watchdogs map[string]string
 	misbehave http.HandlerFunc
-	asked     atomic.Int32
+	requests  atomic.Int32
 	outages   []message.Outage
 	fragile   impact.Fragile
 	problems  []message.View
 }
 
 func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	a.asked.Add(1)
+	a.requests.Add(1)
 	if a.misbehave != nil {
 		a.misbehave(w, r)
 		return
@@ -59,7 +59,7 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 			t.add(c.ObjectMeta, c.Spec.NodeName, c.Status.State, held, c.Status.Namespaces, c.CreationTimestamp, cmp.Or(c.ResourceVersion, "1"))
 		}
-		answer(w, t.page(r))
+		writeJSON(w, t.page(r))
 	case path == "fencingmachines" && r.Header.Get("Accept") == cases.AsTable:
 		t := newTable("Fenceable", "Reason", "Why", "Watchdog")
 		for _, node := range slices.Sorted(maps.Keys(a.machines)) { // Pagination needs a stable order.
@@ -70,26 +70,26 @@ func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			}
 			t.add(metav1.ObjectMeta{Name: node}, status, reason, why, a.watchdogs[node])
 		}
-		answer(w, t.page(r))
+		writeJSON(w, t.page(r))
 	case strings.HasPrefix(path, "fencingcases/"):
 		for _, c := range a.cases {
 			if c.Name == strings.TrimPrefix(path, "fencingcases/") {
 				if c.Name == a.broken {
-					answer(w, map[string]any{"status": "open"})
+					writeJSON(w, map[string]any{"status": "open"})
 					return
 				}
-				answer(w, c)
+				writeJSON(w, c)
 				return
 			}
 		}
 		w.WriteHeader(http.StatusNotFound)
-		answer(w, metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonNotFound, Code: http.StatusNotFound})
+		writeJSON(w, metav1.Status{Status: metav1.StatusFailure, Reason: metav1.StatusReasonNotFound, Code: http.StatusNotFound})
 	default:
 		http.Error(w, "unexpected request for "+r.URL.Path, http.StatusBadRequest)
 	}
 }
 
-func answer(w http.ResponseWriter, o any) { _ = json.NewEncoder(w).Encode(o) }
+func writeJSON(w http.ResponseWriter, o any) { _ = json.NewEncoder(w).Encode(o) }
 
 type table struct{ metav1.Table }
 
@@ -153,7 +153,7 @@ func (s *site) get(t *testing.T, path string) (status int, body string) {
 	return w.Code, w.Body.String()
 }
 
-func wellNode(name, domain string) Node {
+func healthyNode(name, domain string) Node {
 	return Node{Name: name, Domain: domain, Ready: fencing.ReadyTrue}
 }
 

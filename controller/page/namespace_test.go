@@ -14,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/controller/inspect"
 )
 
-// hit adds an affected workload to a case. The workload recovers after the given time, or stays down if that is zero.
-func hit(fc *v1alpha1.FencingCase, namespace, name string, after time.Duration) {
+// addWorkload adds an affected workload to a case. The workload recovers after the given time, or stays down if that is zero.
+func addWorkload(fc *v1alpha1.FencingCase, namespace, name string, after time.Duration) {
 	w := v1alpha1.WorkloadOutage{Kind: "StatefulSet", Namespace: namespace, Name: name, Pods: v1alpha1.Names{Total: 1, Names: []string{name + "-0"}}, DownSince: fc.Status.OpenedAt}
 	if after > 0 {
 		at := metav1.NewMicroTime(fc.Status.OpenedAt.Add(after))
@@ -34,9 +34,9 @@ func TestNamespace(t *testing.T) {
 	fc.Status.Hold.Message = secret
 	fc.Status.Verdict.Message = secret
 	fc.Status.Timeline[0].Message = secret
-	hit(fc, "shop", "db", 0)
-	hit(fc, "shop", "web", 90*time.Second)
-	hit(fc, "bank", "ledger", 0)
+	addWorkload(fc, "shop", "db", 0)
+	addWorkload(fc, "shop", "web", 90*time.Second)
+	addWorkload(fc, "bank", "ledger", 0)
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	status, body := s.get(t, "/namespaces/shop")
 	if status != http.StatusOK {
@@ -67,7 +67,7 @@ func TestNamespace(t *testing.T) {
 // authorization, however the path is encoded.
 func TestOnlyTheNamespaceThatWasReviewed(t *testing.T) {
 	fc := openCase("node-1")
-	hit(fc, "bank", "ledger", 0)
+	addWorkload(fc, "bank", "ledger", 0)
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
 	for _, path := range []string{
 		"/namespaces/shop%2F..%2Fbank", "/namespaces/shop%2F..%2Fbank/outages", "/namespaces/shop%2Fbank", "/namespaces/bank%2F", "/namespaces/%62ank", "/namespaces/BANK", "/namespaces/bank,shop", "/namespaces/",
@@ -90,7 +90,7 @@ func TestNamespaceAmongManyCases(t *testing.T) {
 	for i := range 5000 {
 		c := openCase(fmt.Sprintf("node-%d", i))
 		c.Status.State = "Closed"
-		hit(c, fmt.Sprint("team-", i%500), "db", time.Minute)
+		addWorkload(c, fmt.Sprint("team-", i%500), "db", time.Minute)
 		api.cases = append(api.cases, c)
 	}
 	s := newSite(t, api)
@@ -99,7 +99,7 @@ func TestNamespaceAmongManyCases(t *testing.T) {
 			t.Fatalf("got status %d, want 200 and 10 rows: %s", status, body)
 		}
 	}
-	if asked := api.asked.Load(); asked != 10+10 {
+	if asked := api.requests.Load(); asked != 10+10 {
 		t.Errorf("got %d API requests, want 10 for the list and 10 for the cases", asked)
 	}
 }

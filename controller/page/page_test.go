@@ -14,12 +14,12 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// joined removes the spans that prevent line breaks within the words of a command.
-var joined = strings.NewReplacer("<span>", "", "</span>", "")
+// stripSpans removes the spans that prevent line breaks within the words of a command.
+var stripSpans = strings.NewReplacer("<span>", "", "</span>", "")
 
 func contains(t *testing.T, body string, wanted ...string) {
 	t.Helper()
-	body = joined.Replace(body)
+	body = stripSpans.Replace(body)
 	for _, want := range wanted {
 		if !strings.Contains(body, want) {
 			t.Errorf("the page does not say %q:\n%s", want, body)
@@ -28,12 +28,12 @@ func contains(t *testing.T, body string, wanted ...string) {
 }
 
 func TestFleet(t *testing.T) {
-	silent := wellNode("node-3", "zone-b")
-	silent.Ready = fencing.ReadyUnknown
-	late := wellNode("node-4", "zone-b")
+	unresponsive := healthyNode("node-3", "zone-b")
+	unresponsive.Ready = fencing.ReadyUnknown
+	late := healthyNode("node-4", "zone-b")
 	late.Late = true
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1")}, machines: map[string]string{"node-1": "", "node-2": "no route", "node-5": ""}},
-		wellNode("node-1", "zone-a"), wellNode("node-2", "zone-a"), silent, late, wellNode("node-5", ""), wellNode("node-6", ""))
+		healthyNode("node-1", "zone-a"), healthyNode("node-2", "zone-a"), unresponsive, late, healthyNode("node-5", ""), healthyNode("node-6", ""))
 	status, body := s.get(t, "/fleet")
 	if status != http.StatusOK {
 		t.Errorf("got status %d, want 200", status)
@@ -48,7 +48,7 @@ func TestFleet(t *testing.T) {
 
 // TestBrokenCase checks that an unreadable case does not hide the others.
 func TestBrokenCase(t *testing.T) {
-	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1"), openCase("node-2")}, broken: "node-2-0123456789"}, wellNode("node-1", ""), wellNode("node-2", ""))
+	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{openCase("node-1"), openCase("node-2")}, broken: "node-2-0123456789"}, healthyNode("node-1", ""), healthyNode("node-2", ""))
 	status, body := s.get(t, "/fleet")
 	if status != http.StatusOK {
 		t.Errorf("got status %d, want 200", status)
@@ -72,13 +72,13 @@ func TestOutages(t *testing.T) {
 		"nodefence notify test oncall", "Some notifications are not being delivered")
 }
 
-// TestNobodyLeads checks that the overview warns about unresponsive nodes that have no case.
-func TestNobodyLeads(t *testing.T) {
-	silent := wellNode("node-1", "")
-	silent.Ready = fencing.ReadyUnknown
-	_, body := newSite(t, &apiServer{}, silent).get(t, "/fleet")
+// TestUnresponsiveNodeWithoutCase checks that the overview warns about unresponsive nodes that have no case.
+func TestUnresponsiveNodeWithoutCase(t *testing.T) {
+	unresponsive := healthyNode("node-1", "")
+	unresponsive.Ready = fencing.ReadyUnknown
+	_, body := newSite(t, &apiServer{}, unresponsive).get(t, "/fleet")
 	contains(t, body, "1 node is unresponsive, and no case is open for it", "nodefence may have no leader")
-	_, body = newSite(t, &apiServer{}, wellNode("node-1", "")).get(t, "/fleet")
+	_, body = newSite(t, &apiServer{}, healthyNode("node-1", "")).get(t, "/fleet")
 	contains(t, body, "No action needed now", "1 of 1 node healthy")
 }
 
@@ -87,7 +87,7 @@ func TestNodesAreFound(t *testing.T) {
 	machines := map[string]string{}
 	for i := range 1200 {
 		name := fmt.Sprintf("node-%04d", i)
-		nodes = append(nodes, wellNode(name, fmt.Sprint("zone-", i%3)))
+		nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%3)))
 		machines[name] = ""
 	}
 	machines["node-0007"] = "no route"
@@ -143,7 +143,7 @@ func TestManyCases(t *testing.T) {
 		}
 	}
 	// Expect one page of machines, two pages of cases, and one request for each case that is shown in full.
-	if asked := api.asked.Load(); asked > 3+maxOpenInFull+maxClosedInFull {
+	if asked := api.requests.Load(); asked > 3+maxOpenInFull+maxClosedInFull {
 		t.Errorf("got %d API requests, want at most %d", asked, 3+maxOpenInFull+maxClosedInFull)
 	}
 	if status, body := s.get(t, "/fleet/cases/"+api.cases[650].Name); status != http.StatusOK || !strings.Contains(body, "node-650") {
@@ -159,7 +159,7 @@ func TestLargeOutage(t *testing.T) {
 	for i := range lost {
 		name := fmt.Sprintf("node-%d", i)
 		api.cases = append(api.cases, openCase(name))
-		nodes = append(nodes, wellNode(name, fmt.Sprint("zone-", i%5)))
+		nodes = append(nodes, healthyNode(name, fmt.Sprint("zone-", i%5)))
 	}
 	begin := time.Now()
 	status, body := newSite(t, api, nodes...).get(t, "/fleet")
@@ -186,7 +186,7 @@ func TestAPIServerFails(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			s := newSite(t, &apiServer{misbehave: misbehave}, wellNode("node-1", ""))
+			s := newSite(t, &apiServer{misbehave: misbehave}, healthyNode("node-1", ""))
 			status, body := s.get(t, "/fleet")
 			if name == "half a table" {
 				contains(t, body, "1 not checked")
@@ -202,8 +202,8 @@ func TestAPIServerFails(t *testing.T) {
 	}
 }
 
-// TestReaderHangsUp checks that a hanging API request is cancelled when the client disconnects.
-func TestReaderHangsUp(t *testing.T) {
+// TestClientDisconnects checks that a hanging API request is cancelled when the client disconnects.
+func TestClientDisconnects(t *testing.T) {
 	var first sync.Once
 	gone := make(chan struct{})
 	s := newSite(t, &apiServer{misbehave: func(_ http.ResponseWriter, r *http.Request) { <-r.Context().Done(); first.Do(func() { close(gone) }) }})

@@ -16,7 +16,7 @@ func TestStormCardStartsWithTheOutage(t *testing.T) {
 		fc.Status.Workloads = []v1alpha1.WorkloadOutage{{Kind: "Deployment", Namespace: "shop", Name: "web", Pods: v1alpha1.Names{Total: 1}, DownSince: fc.Status.OpenedAt}}
 		api.cases = append(api.cases, fc)
 	}
-	s := newSite(t, api, wellNode("node-1", ""), wellNode("node-2", ""))
+	s := newSite(t, api, healthyNode("node-1", ""), healthyNode("node-2", ""))
 	_, body := s.get(t, "/fleet")
 	inOrder(t, body, "1 workload is down", "2 nodes are down.", "shop deployment/web", "powered on", "power its machine off", "When many nodes fail together")
 	if strings.Contains(body, "confirm-off") {

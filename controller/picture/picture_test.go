@@ -67,8 +67,8 @@ func TestEmpty(t *testing.T) {
 	}
 }
 
-// TestAnything checks that random pictures stay within their width, have no overlapping labels, and escape their text.
-func TestAnything(t *testing.T) {
+// TestArbitraryPictures checks that random pictures stay within their width, have no overlapping labels, and escape their text.
+func TestArbitraryPictures(t *testing.T) {
 	const trap = "</text><script>\x1b[2J\u202e&\n\xff"
 	label := []string{"silent", "", "a name that is so long that it has no room beside anything else, wherever it stands, and goes on", trap, "…", "é漢"}
 	for seed := range uint64(400) {
@@ -109,7 +109,7 @@ func TestAnything(t *testing.T) {
 		}
 		c := canvas{width: 300, textWidth: textWidth, sign: 14, gap: 8, edge: 14}
 		for _, row := range p.layOut(c).rows {
-			if err := apart(c, row); err != nil {
+			if err := checkLabels(c, row); err != nil {
 				t.Fatalf("seed %d: %v", seed, err)
 			}
 		}
@@ -134,8 +134,8 @@ func wellFormed(svg string) error {
 	}
 }
 
-// apart returns an error if a row's labels overlap or extend beyond the canvas.
-func apart(c canvas, r row) error {
+// checkLabels returns an error if a row's labels overlap or extend beyond the canvas.
+func checkLabels(c canvas, r row) error {
 	type label struct {
 		from, to float64
 		label    string

@@ -16,7 +16,7 @@ func TestOwnShare(t *testing.T) {
 	p := NewPacer(func() time.Time { return now }, func(own time.Duration) { noted = append(noted, own) }, func(time.Duration) {})
 	after := func(ms time.Duration) { now = now.Add(ms * time.Millisecond) }
 	taint := fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Tainting}, Actions: []fencing.Action{{Kind: fencing.ActionTaint}}}
-	turn := func(dec fencing.Decision) {
+	reconcile := func(dec fencing.Decision) {
 		p.Due("n")
 		after(3)
 		p.Decided("n", dec)
@@ -26,19 +26,19 @@ func TestOwnShare(t *testing.T) {
 		after(2)
 		p.Turned("n")
 	}
-	turn(fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Suspected}})
+	reconcile(fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Suspected}})
 	after(10000) // not permitted yet
-	turn(taint)
+	reconcile(taint)
 	p.Forbidden("n") // a reading has become too old
 	after(5000)
-	turn(taint)
+	reconcile(taint)
 	p.Refused("n")
 	after(7000) // until it is tried again
-	turn(taint)
+	reconcile(taint)
 	p.Tainted("n")
 	p.Tainted("n")
-	turn(taint)
-	turn(fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Suspected}}) // withdrawn
+	reconcile(taint)
+	reconcile(fencing.Decision{Case: fencing.Case{Name: "k", State: fencing.Suspected}}) // withdrawn
 	p.Tainted("n")
 	if want := []time.Duration{10 * time.Millisecond}; !slices.Equal(noted, want) {
 		t.Errorf("measured %v, want %v", noted, want)

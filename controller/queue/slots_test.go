@@ -76,8 +76,8 @@ func TestWaitsInOrder(t *testing.T) {
 	}
 }
 
-// TestUrgentMeanwhile checks that a waiting node that becomes urgent moves to the urgent lane, and is woken only once.
-func TestUrgentMeanwhile(t *testing.T) {
+// TestWaitingNodeBecomesUrgent checks that a waiting node that becomes urgent moves to the urgent lane, and is woken only once.
+func TestWaitingNodeBecomesUrgent(t *testing.T) {
 	var woken []string
 	p := NewPlaces(1, func(node string) { woken = append(woken, node) })
 	p.Enter("z", Others)
@@ -92,11 +92,11 @@ func TestUrgentMeanwhile(t *testing.T) {
 	}
 }
 
-// TestSlowServerHasFewer checks that a slow API server reduces the number of concurrent reconciles, and that waiting
+// TestSlowServerReducesSlots checks that a slow API server reduces the number of concurrent reconciles, and that waiting
 // nodes proceed when it recovers.
-func TestSlowServerHasFewer(t *testing.T) { synctest.Test(t, slowServerHasFewer) }
+func TestSlowServerReducesSlots(t *testing.T) { synctest.Test(t, slowServerReducesSlots) }
 
-func slowServerHasFewer(t *testing.T) {
+func slowServerReducesSlots(t *testing.T) {
 	woken := 0
 	p := NewPlaces(9, func(string) { woken++ })
 	for range 1000 {
@@ -120,9 +120,9 @@ func slowServerHasFewer(t *testing.T) {
 	}
 }
 
-// TestReleasesWaitForNobodyElse checks that a taint waits neither for other nodes' slots, nor because of responses
+// TestTaintsDoNotWaitForOtherWork checks that a taint waits neither for other nodes' slots, nor because of responses
 // that are slow but would not fail it. During the taints, only a few other nodes proceed.
-func TestReleasesWaitForNobodyElse(t *testing.T) {
+func TestTaintsDoNotWaitForOtherWork(t *testing.T) {
 	woken := 0
 	p := NewPlaces(32, func(string) { woken++ })
 	var rest []string
@@ -152,8 +152,8 @@ func TestReleasesWaitForNobodyElse(t *testing.T) {
 	}
 }
 
-// TestStallTakesFewPlaces checks that many slow responses that arrive together count as one signal.
-func TestStallTakesFewPlaces(t *testing.T) {
+// TestStallRemovesFewSlots checks that many slow responses that arrive together count as one signal.
+func TestStallRemovesFewSlots(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := NewPlaces(32, func(string) {})
 		for range 100 {

@@ -25,8 +25,8 @@ func reading(provider string, second int, power fencing.PowerState) fencing.Read
 	}
 }
 
-// way returns a management path with three readings.
-func way(provider string, power fencing.PowerState) Way {
+// managementPath returns a management path with three readings.
+func managementPath(provider string, power fencing.PowerState) Way {
 	w := Way{Source: fencing.Source{Provider: provider, Expected: fencing.Expectation{Identity: fencing.Identity{UUID: uuid}}}}
 	for _, second := range []int{0, 5, 10} {
 		w.Readings = append(w.Readings, reading(provider, second, power))
@@ -34,8 +34,8 @@ func way(provider string, power fencing.PowerState) Way {
 	return w
 }
 
-// seen returns the observations of a node that runs a database and has the given management paths.
-func seen(p fencing.Policy, ways ...Way) Seen {
+// observedNode returns the observations of a node that runs a database and has the given management paths.
+func observedNode(p fencing.Policy, ways ...Way) Seen {
 	p.Group = "workers"
 	s := Seen{Policy: p, Ways: ways, RenewedEvery: 10 * time.Second, GracePeriod: 50 * time.Second, GraceKnown: true}
 	s.Observation = fencing.Observation{
@@ -56,16 +56,16 @@ func seen(p fencing.Policy, ways ...Way) Seen {
 	return s
 }
 
-func with(change func(*fencing.Policy)) fencing.Policy {
+func policyWith(change func(*fencing.Policy)) fencing.Policy {
 	p := fencing.DefaultPolicy()
 	change(&p)
 	return p
 }
 
 func TestPage(t *testing.T) {
-	bmc := way("bmcs", fencing.On)
+	bmc := managementPath("bmcs", fencing.On)
 	bmc.Access = fencing.Access{PowerOff: fencing.Permitted, TrustedUntil: noon.AddDate(2, 0, 0)}
-	r, err := Of(seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), bmc))
+	r, err := Of(observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), bmc))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,18 +77,18 @@ func TestPage(t *testing.T) {
 // TestOf checks the predicted outcomes of a power loss and a hang for various policies and management paths. It also
 // checks that the exported scenario reproduces them.
 func TestOf(t *testing.T) {
-	flaky := way("bmcs", fencing.On)
+	flaky := managementPath("bmcs", fencing.On)
 	flaky.Readings[1].Failure = fencing.Failure{Kind: fencing.TimedOut, Message: "no answer in time"}
-	chassis := way("bmcs", fencing.On)
+	chassis := managementPath("bmcs", fencing.On)
 	chassis.Access = fencing.Access{Foreseen: "set ignoreChassis", OfChassis: true}
-	forbidden := way("bmcs", fencing.On)
+	forbidden := managementPath("bmcs", fencing.On)
 	forbidden.Access.PowerOff = fencing.Denied
-	outlet := way("pdu", fencing.On)
+	outlet := managementPath("pdu", fencing.On)
 	outlet.Supply = true
-	alone := seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), way("bmcs", fencing.On))
+	alone := observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), managementPath("bmcs", fencing.On))
 	alone.Observation.Node.ControlPlane = true
 	alone.Observation.Quorum = fencing.QuorumFacts{Members: 1}
-	leads := seen(with(func(*fencing.Policy) {}), way("bmcs", fencing.On))
+	leads := observedNode(policyWith(func(*fencing.Policy) {}), managementPath("bmcs", fencing.On))
 	leads.LeaderLost = 33 * time.Second
 	only := leads
 	only.LeaderAlone = true
@@ -97,18 +97,18 @@ func TestOf(t *testing.T) {
 		// power and hang are the seconds until failover, or the reason for which the case is held.
 		power, hang any
 	}{
-		"defaults":                {seen(with(func(*fencing.Policy) {}), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
-		"Observe mode":            {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Observe }), way("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
-		"the fast lane":           {seen(with(func(p *fencing.Policy) { p.Fast = true }), way("bmcs", fencing.On)), 60, fencing.ReasonPoweredOn},
-		"Fence mode":              {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), way("bmcs", fencing.On)), 75, 361},
-		"a BMC that often fails":  {seen(with(func(*fencing.Policy) {}), flaky), 75, fencing.ReasonPoweredOn},
-		"a chassis always on":     {seen(with(func(*fencing.Policy) {}), chassis), fencing.ReasonWitnessConflict, fencing.ReasonPoweredOn},
-		"may not power off":       {seen(with(func(p *fencing.Policy) { p.Mode = fencing.Fence }), forbidden), 75, fencing.ReasonPowerOffFailed},
+		"defaults":                {observedNode(policyWith(func(*fencing.Policy) {}), managementPath("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
+		"Observe mode":            {observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Observe }), managementPath("bmcs", fencing.On)), 75, fencing.ReasonPoweredOn},
+		"the fast lane":           {observedNode(policyWith(func(p *fencing.Policy) { p.Fast = true }), managementPath("bmcs", fencing.On)), 60, fencing.ReasonPoweredOn},
+		"Fence mode":              {observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), managementPath("bmcs", fencing.On)), 75, 361},
+		"a BMC that often fails":  {observedNode(policyWith(func(*fencing.Policy) {}), flaky), 75, fencing.ReasonPoweredOn},
+		"a chassis always on":     {observedNode(policyWith(func(*fencing.Policy) {}), chassis), fencing.ReasonWitnessConflict, fencing.ReasonPoweredOn},
+		"may not power off":       {observedNode(policyWith(func(p *fencing.Policy) { p.Mode = fencing.Fence }), forbidden), 75, fencing.ReasonPowerOffFailed},
 		"the leader's node":       {leads, 75, fencing.ReasonPoweredOn},
 		"the only replica's node": {only, 440, fencing.ReasonPoweredOn},
 		"the only control plane":  {alone, 75, fencing.ReasonQuorum},
-		"an outlet that is on":    {seen(with(func(p *fencing.Policy) { p.Combine = fencing.CombineAll }), way("bmcs", fencing.On), outlet), fencing.ReasonSupplied, fencing.ReasonPoweredOn},
-		"a NoSchedule taint":      {seen(with(func(p *fencing.Policy) { p.TaintEffect = fencing.NoSchedule }), way("bmcs", fencing.On)), 375, fencing.ReasonPoweredOn},
+		"an outlet that is on":    {observedNode(policyWith(func(p *fencing.Policy) { p.Combine = fencing.CombineAll }), managementPath("bmcs", fencing.On), outlet), fencing.ReasonSupplied, fencing.ReasonPoweredOn},
+		"a NoSchedule taint":      {observedNode(policyWith(func(p *fencing.Policy) { p.TaintEffect = fencing.NoSchedule }), managementPath("bmcs", fencing.On)), 375, fencing.ReasonPoweredOn},
 	} {
 		t.Run(name, func(t *testing.T) {
 			r, err := Of(k.seen)
@@ -146,7 +146,7 @@ func TestOf(t *testing.T) {
 
 func TestWhenSilentShortensTheHang(t *testing.T) {
 	for problem, fast := range map[string]bool{"": true, "the port is filtered": false} {
-		s := seen(with(func(p *fencing.Policy) { p.Mode, p.PowerOffWhenSilent = fencing.Fence, true }), way("bmcs", fencing.On))
+		s := observedNode(policyWith(func(p *fencing.Policy) { p.Mode, p.PowerOffWhenSilent = fencing.Fence, true }), managementPath("bmcs", fencing.On))
 		s.portProblem = problem
 		r, err := Of(s)
 		if err != nil {

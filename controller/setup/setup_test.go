@@ -84,7 +84,7 @@ func TestMatch(t *testing.T) {
 		m.Rows = []inventory.Machine{{Node: node, Serial: serial}}
 		return m
 	}
-	told := func(id fencing.Identity) setup.Machine {
+	reporting := func(id fencing.Identity) setup.Machine {
 		m := machine(7, "redfish")
 		m.Identity = id
 		return m
@@ -100,16 +100,16 @@ func TestMatch(t *testing.T) {
 		m     setup.Machine
 		want  string
 	}{
-		"the UUID":                               {[]setup.Node{node(0), node(1)}, told(fencing.Identity{UUID: uuid(1)}), "node-1"},
-		"in another byte order":                  {[]setup.Node{node(0), node(1)}, told(fencing.Identity{UUID: swapped}), "node-1"},
-		"listed as another node":                 {[]setup.Node{node(0), node(1)}, listed(told(fencing.Identity{UUID: uuid(1)}), "node-0", ""), "node-1"},
-		"a name alone":                           {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "CZ2D1507XK"}), "node-1", ""), ""},
-		"a name, and the serial number":          {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "CZ2D1507XK"}), "NODE-1.example.com", "cz2d1507xk"), "node-1"},
-		"a serial number that the cluster knows": {[]setup.Node{known}, told(fencing.Identity{Serial: "CZ2D1507XK"}), "node-1"},
-		"the serial number, but another UUID":    {[]setup.Node{node(1)}, listed(told(fencing.Identity{UUID: uuid(9), Serial: "CZ2D1507XK"}), "node-1", "CZ2D1507XK"), ""},
-		"a vendor's placeholder":                 {[]setup.Node{blank}, listed(told(fencing.Identity{Serial: "To be filled by O.E.M."}), "node-1", "To be filled by O.E.M."), ""},
-		"a UUID that two nodes have":             {[]setup.Node{node(1), twin}, told(fencing.Identity{UUID: uuid(1)}), ""},
-		"no identity":                            {[]setup.Node{node(1)}, told(fencing.Identity{}), ""},
+		"the UUID":                               {[]setup.Node{node(0), node(1)}, reporting(fencing.Identity{UUID: uuid(1)}), "node-1"},
+		"in another byte order":                  {[]setup.Node{node(0), node(1)}, reporting(fencing.Identity{UUID: swapped}), "node-1"},
+		"listed as another node":                 {[]setup.Node{node(0), node(1)}, listed(reporting(fencing.Identity{UUID: uuid(1)}), "node-0", ""), "node-1"},
+		"a name alone":                           {[]setup.Node{blank}, listed(reporting(fencing.Identity{Serial: "CZ2D1507XK"}), "node-1", ""), ""},
+		"a name, and the serial number":          {[]setup.Node{blank}, listed(reporting(fencing.Identity{Serial: "CZ2D1507XK"}), "NODE-1.example.com", "cz2d1507xk"), "node-1"},
+		"a serial number that the cluster knows": {[]setup.Node{known}, reporting(fencing.Identity{Serial: "CZ2D1507XK"}), "node-1"},
+		"the serial number, but another UUID":    {[]setup.Node{node(1)}, listed(reporting(fencing.Identity{UUID: uuid(9), Serial: "CZ2D1507XK"}), "node-1", "CZ2D1507XK"), ""},
+		"a vendor's placeholder":                 {[]setup.Node{blank}, listed(reporting(fencing.Identity{Serial: "To be filled by O.E.M."}), "node-1", "To be filled by O.E.M."), ""},
+		"a UUID that two nodes have":             {[]setup.Node{node(1), twin}, reporting(fencing.Identity{UUID: uuid(1)}), ""},
+		"no identity":                            {[]setup.Node{node(1)}, reporting(fencing.Identity{}), ""},
 	} {
 		got := ""
 		for _, p := range setup.Match(c.nodes, []setup.Machine{c.m}) {

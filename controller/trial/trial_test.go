@@ -54,7 +54,7 @@ func TestRefusals(t *testing.T) {
 		w.pod.Spec.Volumes[0].VolumeSource = corev1.VolumeSource{NFS: &corev1.NFSVolumeSource{}}
 	}
 	for _, c := range []struct {
-		says   string
+		want   string
 		change func(*world)
 	}{
 		{ordered, func(*world) {}},
@@ -84,9 +84,9 @@ func TestRefusals(t *testing.T) {
 			_, err := Trial{Client: client, Node: "n1", Drain: w.drain, Progress: io.Discard}.Run(ctx)
 			n, _ := client.CoreV1().Nodes().Get(t.Context(), "n1", metav1.GetOptions{})
 			l, _ := client.CoordinationV1().Leases(protocol.Namespace).Get(t.Context(), w.leases[0].Name, metav1.GetOptions{})
-			goes := c.says == ordered
-			if err == nil || !strings.Contains(err.Error(), c.says) || errors.Is(err, ErrRefused) == goes || n.Spec.Unschedulable != goes || (l.Annotations[protocol.OrderKey] != "") != goes {
-				t.Errorf("want %q, got %v; cordoned: %t; Lease annotations: %v", c.says, err, n.Spec.Unschedulable, l.Annotations)
+			proceeds := c.want == ordered
+			if err == nil || !strings.Contains(err.Error(), c.want) || errors.Is(err, ErrRefused) == proceeds || n.Spec.Unschedulable != proceeds || (l.Annotations[protocol.OrderKey] != "") != proceeds {
+				t.Errorf("want %q, got %v; cordoned: %t; Lease annotations: %v", c.want, err, n.Spec.Unschedulable, l.Annotations)
 			}
 		})
 	}

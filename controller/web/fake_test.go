@@ -25,10 +25,10 @@ import (
 
 // The test tokens, and their permissions in the fake API server.
 const (
-	readerToken = "token-of-a-reader"   // may get /metrics
-	ownerToken  = "token-of-an-owner"   // may list pods in the namespace shop
-	otherToken  = "token-of-another"    // may do nothing
-	strange     = "token-of-a-stranger" // fails authentication
+	readerToken  = "token-of-a-reader"   // may get /metrics
+	ownerToken   = "token-of-an-owner"   // may list pods in the namespace shop
+	otherToken   = "token-of-another"    // may do nothing
+	unknownToken = "token-of-a-stranger" // fails authentication
 )
 
 // apiServer is a fake API server for TokenReviews and SubjectAccessReviews.
@@ -36,7 +36,7 @@ type apiServer struct {
 	*httptest.Server
 	// misbehave can replace the response. It reports whether it did.
 	misbehave func(w http.ResponseWriter, r *http.Request, kind, token string) bool
-	asked     atomic.Int32
+	reviews   atomic.Int32
 	token     atomic.Value
 }
 
@@ -48,7 +48,7 @@ func newAPIServer(t *testing.T) *apiServer {
 }
 
 func (a *apiServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	a.asked.Add(1)
+	a.reviews.Add(1)
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return
@@ -91,8 +91,8 @@ func writeJSON(w http.ResponseWriter, answer any) {
 	_ = json.NewEncoder(w).Encode(answer) // The client may have disconnected.
 }
 
-// served is a site under test.
-type served struct {
+// testSite is a site under test.
+type testSite struct {
 	*Site
 	api    *apiServer
 	client *http.Client
@@ -101,9 +101,9 @@ type served struct {
 }
 
 // serve serves a site until the test ends.
-func serve(t *testing.T, o Options) *served {
+func serve(t *testing.T, o Options) *testSite {
 	t.Helper()
-	s := &served{api: newAPIServer(t)}
+	s := &testSite{api: newAPIServer(t)}
 	var core zapcore.Core
 	core, s.logs = observer.New(zap.DebugLevel)
 	o.Log, o.Cluster = zap.New(core), &rest.Config{Host: s.api.URL}
@@ -135,20 +135,20 @@ func serve(t *testing.T, o Options) *served {
 }
 
 // at returns the site's address on the loopback interface, whichever address it listens on.
-func (s *served) at() string {
+func (s *testSite) at() string {
 	_, port, _ := net.SplitHostPort(s.Addr().String())
 	return "127.0.0.1:" + port
 }
 
-func (s *served) url(path string) string {
+func (s *testSite) url(path string) string {
 	if s.Encrypted() {
 		return "https://" + s.at() + path
 	}
 	return "http://" + s.at() + path
 }
 
-// ask sends a request and returns the status and the body.
-func (s *served) ask(t *testing.T, method, path, token string, body io.Reader) (int, string) {
+// request sends a request and returns the status and the body.
+func (s *testSite) request(t *testing.T, method, path, token string, body io.Reader) (int, string) {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), method, s.url(path), body)
 	if err != nil {
@@ -170,7 +170,7 @@ func (s *served) ask(t *testing.T, method, path, token string, body io.Reader) (
 }
 
 // log returns everything that was logged, at any level.
-func (s *served) log() string {
+func (s *testSite) log() string {
 	var b strings.Builder
 	for _, e := range s.logs.All() {
 		fmt.Fprintln(&b, e.Level, e.Message, e.ContextMap())

@@ -20,7 +20,7 @@ import (
 	"github.com/nodefence/nodefence/controller/metrics"
 )
 
-func TestWhoSeesWhat(t *testing.T) {
+func TestAccessRules(t *testing.T) {
 	const local, anywhere = "127.0.0.1:0", ":0"
 	for _, c := range []struct {
 		address     string
@@ -31,13 +31,13 @@ func TestWhoSeesWhat(t *testing.T) {
 		{local, false, "/healthz", "", 200},
 		{local, false, "/readyz", "", 200},
 		{local, false, "/metrics", "", 200},
-		{local, false, "/metrics", strange, 200},
+		{local, false, "/metrics", unknownToken, 200},
 		{local, false, "/later", "", 401},
 		{"[::1]:0", false, "/metrics", "", 200},
 		{anywhere, false, "/healthz", "", 200},
-		{anywhere, false, "/readyz", strange, 200},
+		{anywhere, false, "/readyz", unknownToken, 200},
 		{anywhere, false, "/metrics", "", 401},
-		{anywhere, false, "/metrics", strange, 401},
+		{anywhere, false, "/metrics", unknownToken, 401},
 		{anywhere, false, "/metrics", otherToken, 403},
 		{anywhere, false, "/metrics", readerToken, 200},
 		{anywhere, false, "/later", readerToken, 403},
@@ -59,7 +59,7 @@ func TestWhoSeesWhat(t *testing.T) {
 			if s.Encrypted() != (c.address == anywhere) {
 				t.Errorf("got encrypted %t, want %t", s.Encrypted(), c.address == anywhere)
 			}
-			if got, body := s.ask(t, http.MethodGet, c.path, c.token, nil); got != c.want {
+			if got, body := s.request(t, http.MethodGet, c.path, c.token, nil); got != c.want {
 				t.Errorf("status %d, want %d: %s", got, c.want, body)
 			}
 		})
@@ -128,9 +128,9 @@ var clientMetrics = sync.OnceValues(func() (*prometheus.Registry, error) {
 	return reg, metrics.RegisterClientMetrics(reg)
 })
 
-// TestDoubtLetsNobodyIn checks that access is denied if a review fails or is inconclusive, and that the token appears
+// TestReviewFailsClosed checks that access is denied if a review fails or is inconclusive, and that the token appears
 // in no log, response or metric.
-func TestDoubtLetsNobodyIn(t *testing.T) {
+func TestReviewFailsClosed(t *testing.T) {
 	reg, err := clientMetrics()
 	if err != nil {
 		t.Fatal(err)
@@ -142,13 +142,13 @@ func TestDoubtLetsNobodyIn(t *testing.T) {
 				reviewer(t, s).deadline = time.Second
 			}
 			s.api.misbehave = misbehave
-			status, body := s.ask(t, http.MethodGet, "/metrics", readerToken, nil)
-			if status != http.StatusServiceUnavailable || s.api.asked.Load() == 0 {
-				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.asked.Load(), body)
+			status, body := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
+			if status != http.StatusServiceUnavailable || s.api.reviews.Load() == 0 {
+				t.Errorf("got status %d after %d reviews, want 503 after at least one: %s", status, s.api.reviews.Load(), body)
 			}
 			s.api.misbehave = nil
 			reviewer(t, s).deadline = reviewDeadline
-			status, metrics := s.ask(t, http.MethodGet, "/metrics", readerToken, nil)
+			status, metrics := s.request(t, http.MethodGet, "/metrics", readerToken, nil)
 			if status != http.StatusOK || !strings.Contains(metrics, "rest_client_requests_total") {
 				t.Errorf("after recovery: got status %d, want 200 with the client metrics: %s", status, metrics)
 			}
@@ -164,7 +164,7 @@ func TestDoubtLetsNobodyIn(t *testing.T) {
 	}
 }
 
-func reviewer(t *testing.T, s *served) *Reviewer {
+func reviewer(t *testing.T, s *testSite) *Reviewer {
 	t.Helper()
 	g, ok := s.handler.(*Gate)
 	if !ok {
@@ -176,27 +176,27 @@ func reviewer(t *testing.T, s *served) *Reviewer {
 func TestNoAPIServer(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	s.api.Close()
-	if status, body := s.ask(t, http.MethodGet, "/metrics", readerToken, nil); status != http.StatusServiceUnavailable || !strings.Contains(s.log(), "refused") {
+	if status, body := s.request(t, http.MethodGet, "/metrics", readerToken, nil); status != http.StatusServiceUnavailable || !strings.Contains(s.log(), "refused") {
 		t.Errorf("got status %d, want 503 and the refusal logged: %s%s", status, body, s.log())
 	}
-	if status, _ := s.ask(t, http.MethodGet, "/healthz", "", nil); status != http.StatusOK {
+	if status, _ := s.request(t, http.MethodGet, "/healthz", "", nil); status != http.StatusOK {
 		t.Errorf("/healthz: got status %d, want 200", status)
 	}
 }
 
-// TestPermitLasts checks that a successful review is cached for permitTTL, and that a denial is not cached.
-func TestPermitLasts(t *testing.T) {
+// TestPermitIsCached checks that a successful review is cached for permitTTL, and that a denial is not cached.
+func TestPermitIsCached(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	clock := clocktesting.NewFakeClock(time.Now())
 	reviewer(t, s).permits = cache.NewLRUExpireCacheWithClock(maxPermits, clock)
-	expect := func(what string, status int, questions int32) {
+	expect := func(what string, status int, wantReviews int32) {
 		t.Helper()
-		before := s.api.asked.Load()
-		if got, _ := s.ask(t, http.MethodGet, "/metrics", readerToken, nil); got != status {
+		before := s.api.reviews.Load()
+		if got, _ := s.request(t, http.MethodGet, "/metrics", readerToken, nil); got != status {
 			t.Errorf("%s: status %d, want %d", what, got, status)
 		}
-		if asked := s.api.asked.Load() - before; asked != questions {
-			t.Errorf("%s: got %d reviews, want %d", what, asked, questions)
+		if asked := s.api.reviews.Load() - before; asked != wantReviews {
+			t.Errorf("%s: got %d reviews, want %d", what, asked, wantReviews)
 		}
 	}
 	no := func(w http.ResponseWriter, _ *http.Request, _, _ string) bool {
@@ -214,17 +214,17 @@ func TestPermitLasts(t *testing.T) {
 	expect("revoked", 401, 1)
 }
 
-// TestStormOfStrangers checks that many unknown tokens cause few reviews. The excess requests fail instead of waiting.
-func TestStormOfStrangers(t *testing.T) {
+// TestReviewsAreRateLimited checks that many unknown tokens cause few reviews. The excess requests fail instead of waiting.
+func TestReviewsAreRateLimited(t *testing.T) {
 	s := serve(t, Options{Address: ":0"})
 	begin := time.Now()
 	statuses := map[int]int{}
 	for i := range 100 {
-		status, _ := s.ask(t, http.MethodGet, "/metrics", fmt.Sprint(strange, i), nil)
+		status, _ := s.request(t, http.MethodGet, "/metrics", fmt.Sprint(unknownToken, i), nil)
 		statuses[status]++
 	}
 	most := reviewBurst + int(time.Since(begin).Seconds()*reviewsPerSecond) + 1
-	if asked := int(s.api.asked.Load()); asked > most || statuses[401] != asked || statuses[503] != 100-asked {
+	if asked := int(s.api.reviews.Load()); asked > most || statuses[401] != asked || statuses[503] != 100-asked {
 		t.Errorf("got %d reviews, want at most %d; got statuses %v, want 401 if reviewed and otherwise 503", asked, most, statuses)
 	}
 	if complaints := s.logs.FilterMessageSnippet("refused").Len(); complaints != 1 {
@@ -232,16 +232,16 @@ func TestStormOfStrangers(t *testing.T) {
 	}
 }
 
-func TestOnlyReading(t *testing.T) {
+func TestOnlyReadRequestsAreAccepted(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0"})
 	for _, path := range []string{"/healthz", "/metrics", "/later"} {
-		if status, _ := s.ask(t, http.MethodDelete, path, readerToken, nil); status != http.StatusMethodNotAllowed {
+		if status, _ := s.request(t, http.MethodDelete, path, readerToken, nil); status != http.StatusMethodNotAllowed {
 			t.Errorf("DELETE %s: got status %d, want 405", path, status)
 		}
-		if status, _ := s.ask(t, http.MethodGet, path, readerToken, strings.NewReader("x")); status != http.StatusRequestEntityTooLarge {
+		if status, _ := s.request(t, http.MethodGet, path, readerToken, strings.NewReader("x")); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("GET %s with a body: got status %d, want 413", path, status)
 		}
-		if status, _ := s.ask(t, http.MethodGet, path, readerToken, io.MultiReader(strings.NewReader("x"))); status != http.StatusRequestEntityTooLarge {
+		if status, _ := s.request(t, http.MethodGet, path, readerToken, io.MultiReader(strings.NewReader("x"))); status != http.StatusRequestEntityTooLarge {
 			t.Errorf("GET %s with a body of unknown length: got status %d, want 413", path, status)
 		}
 	}
@@ -257,7 +257,7 @@ func TestOnlyReading(t *testing.T) {
 			t.Errorf("a header of 32 KiB: got status %d, want 431", res.StatusCode)
 		}
 	}
-	if s.api.asked.Load() != 0 {
+	if s.api.reviews.Load() != 0 {
 		t.Error("an invalid request caused a review")
 	}
 }
@@ -283,7 +283,7 @@ func TestBrowsers(t *testing.T) {
 	if status, asked := get(""); status != http.StatusUnauthorized || !strings.Contains(asked, "Bearer; Basic realm=") {
 		t.Errorf("without a password: got status %d and the challenges %s, want 401 with Bearer and Basic", status, asked)
 	}
-	for password, want := range map[string]int{readerToken: http.StatusOK, otherToken: http.StatusForbidden, strange: http.StatusUnauthorized} {
+	for password, want := range map[string]int{readerToken: http.StatusOK, otherToken: http.StatusForbidden, unknownToken: http.StatusUnauthorized} {
 		if status, _ := get(password); status != want {
 			t.Errorf("with %s as the password: status %d, want %d", password, status, want)
 		}
@@ -296,16 +296,16 @@ func TestLocalPages(t *testing.T) {
 	for address, open := range map[string]int{"127.0.0.1:0": http.StatusOK, ":0": http.StatusUnauthorized} {
 		s := serve(t, Options{Address: address, Local: []string{"/fleet", "/fleet/"}})
 		for path, want := range map[string]int{"/fleet": open, "/fleet/cases/x": open, "/fleets": 401, "/": 401, "/metrics/fleet/": 401} {
-			if status, _ := s.ask(t, http.MethodGet, path, "", http.NoBody); status != want {
+			if status, _ := s.request(t, http.MethodGet, path, "", http.NoBody); status != want {
 				t.Errorf("%s on %s: status %d, want %d", path, address, status, want)
 			}
 		}
 	}
 }
 
-// TestNamesOfStrangers checks that anonymous access requires a loopback Host header. Otherwise a website could resolve
+// TestDNSRebindingIsRefused checks that anonymous access requires a loopback Host header. Otherwise a website could resolve
 // its own name to this machine, and read the pages through the user's browser.
-func TestNamesOfStrangers(t *testing.T) {
+func TestDNSRebindingIsRefused(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0", Local: []string{"/fleet"}})
 	for host, want := range map[string]int{
 		"127.0.0.1": 200, "127.0.0.1:9469": 200, "[::1]:9469": 200, "[::1]": 200, "localhost:9469": 200,

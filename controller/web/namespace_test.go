@@ -8,8 +8,8 @@ import (
 	authorizationv1 "k8s.io/api/authorization/v1"
 )
 
-// ofOwners serves a site with a page for each namespace.
-func ofOwners(t *testing.T) *served {
+// serveNamespaces serves a site with a page for each namespace.
+func serveNamespaces(t *testing.T) *testSite {
 	t.Helper()
 	return serve(t, Options{Address: ":0", Namespace: func(path string) string {
 		below, _ := strings.CutPrefix(path, "/namespaces/")
@@ -21,7 +21,7 @@ func ofOwners(t *testing.T) *served {
 // TestOwners checks that a namespace's page requires permission to list its pods; access to other pages is not enough.
 // The denial does not reveal whether the namespace exists.
 func TestOwners(t *testing.T) {
-	s := ofOwners(t)
+	s := serveNamespaces(t)
 	refusals := map[string]bool{}
 	for _, c := range []struct {
 		path, token string
@@ -29,9 +29,9 @@ func TestOwners(t *testing.T) {
 	}{
 		{"/namespaces/shop", ownerToken, 200}, {"/namespaces/shop/outages", ownerToken, 200}, {"/namespaces/bank", ownerToken, 403}, {"/namespaces/none", ownerToken, 403},
 		{"/namespaces/shop/../bank", ownerToken, 200}, // Both the review and the pages treat this path as shop's.
-		{"/metrics", ownerToken, 403}, {"/namespaces/shop", readerToken, 403}, {"/namespaces/shop", strange, 401}, {"/namespaces/shop", "", 401},
+		{"/metrics", ownerToken, 403}, {"/namespaces/shop", readerToken, 403}, {"/namespaces/shop", unknownToken, 401}, {"/namespaces/shop", "", 401},
 	} {
-		status, body := s.ask(t, http.MethodGet, c.path, c.token, nil)
+		status, body := s.request(t, http.MethodGet, c.path, c.token, nil)
 		if status != c.want {
 			t.Errorf("%s with %q: status %d, want %d", c.path, c.token, status, c.want)
 		}
@@ -44,9 +44,9 @@ func TestOwners(t *testing.T) {
 	}
 }
 
-// TestAnswersToOtherQuestions checks that a review is rejected if its response permits something other than what was
+// TestMismatchedReviewIsRejected checks that a review is rejected if its response permits something other than what was
 // requested.
-func TestAnswersToOtherQuestions(t *testing.T) {
+func TestMismatchedReviewIsRejected(t *testing.T) {
 	for name, spec := range map[string]authorizationv1.SubjectAccessReviewSpec{
 		"another namespace": {User: "owner", ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "list", Version: "v1", Resource: "pods", Namespace: "bank"}},
 		"another verb":      {User: "owner", ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "create", Version: "v1", Resource: "pods", Namespace: "shop"}},
@@ -54,14 +54,14 @@ func TestAnswersToOtherQuestions(t *testing.T) {
 		"another user":      {User: "admin", ResourceAttributes: &authorizationv1.ResourceAttributes{Verb: "list", Version: "v1", Resource: "pods", Namespace: "shop"}},
 		"nothing":           {User: "owner"},
 	} {
-		s := ofOwners(t)
+		s := serveNamespaces(t)
 		s.api.misbehave = func(w http.ResponseWriter, _ *http.Request, kind, _ string) bool {
 			if kind == "subjectaccessreviews" {
 				writeJSON(w, authorizationv1.SubjectAccessReview{Spec: spec, Status: authorizationv1.SubjectAccessReviewStatus{Allowed: true}})
 			}
 			return kind == "subjectaccessreviews"
 		}
-		if status, _ := s.ask(t, http.MethodGet, "/namespaces/shop", ownerToken, nil); status != http.StatusServiceUnavailable {
+		if status, _ := s.request(t, http.MethodGet, "/namespaces/shop", ownerToken, nil); status != http.StatusServiceUnavailable {
 			t.Errorf("%s: got status %d, want 503", name, status)
 		}
 	}
@@ -69,15 +69,15 @@ func TestAnswersToOtherQuestions(t *testing.T) {
 
 // TestPermitIsForOneNamespace checks that a cached permit for one namespace does not apply to another.
 func TestPermitIsForOneNamespace(t *testing.T) {
-	s := ofOwners(t)
+	s := serveNamespaces(t)
 	for _, c := range []struct {
-		path      string
-		questions int32
+		path        string
+		wantReviews int32
 	}{{"/namespaces/shop", 2}, {"/namespaces/shop/outages", 0}, {"/namespaces/bank", 2}} {
-		before := s.api.asked.Load()
-		s.ask(t, http.MethodGet, c.path, ownerToken, nil)
-		if asked := s.api.asked.Load() - before; asked != c.questions {
-			t.Errorf("%s: got %d reviews, want %d", c.path, asked, c.questions)
+		before := s.api.reviews.Load()
+		s.request(t, http.MethodGet, c.path, ownerToken, nil)
+		if asked := s.api.reviews.Load() - before; asked != c.wantReviews {
+			t.Errorf("%s: got %d reviews, want %d", c.path, asked, c.wantReviews)
 		}
 	}
 }

@@ -21,8 +21,8 @@ import (
 	"k8s.io/client-go/util/cert"
 )
 
-// pair writes a self-signed certificate for name, and its key.
-func pair(t *testing.T, crtFile, keyFile, name string) {
+// writeKeyPair writes a self-signed certificate for name, and its key.
+func writeKeyPair(t *testing.T, crtFile, keyFile, name string) {
 	t.Helper()
 	crt, key, err := cert.GenerateSelfSignedCertKey(name, nil, nil)
 	if err != nil {
@@ -52,13 +52,13 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	if _, err := FromFiles(crt, key, zap.New(core)); err == nil {
 		t.Error("got no error for missing files")
 	}
-	pair(t, crt, key, "first")
+	writeKeyPair(t, crt, key, "first")
 	now := time.Now()
 	f := &keyPairFiles{certificate: crt, key: key, log: zap.New(core)}
 	if err := f.load(now); err != nil {
 		t.Fatal(err)
 	}
-	pair(t, crt, key, "second")
+	writeKeyPair(t, crt, key, "second")
 	if name := nameOf(t, f.current(now.Add(rereadEvery-time.Second))); name != "first" {
 		t.Errorf("before rereadEvery: got certificate %s, want first", name)
 	}
@@ -66,7 +66,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	if name := nameOf(t, f.current(now)); name != "second" {
 		t.Errorf("after the renewal: got certificate %s, want second", name)
 	}
-	pair(t, crt, filepath.Join(t.TempDir(), "other.key"), "third")
+	writeKeyPair(t, crt, filepath.Join(t.TempDir(), "other.key"), "third")
 	for range 3 {
 		now = now.Add(rereadEvery)
 		if name := nameOf(t, f.current(now)); name != "second" {
@@ -76,7 +76,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 	if logs.Len() != 1 {
 		t.Errorf("got %d log entries, want 1", logs.Len())
 	}
-	pair(t, crt, key, "fourth")
+	writeKeyPair(t, crt, key, "fourth")
 	if name := nameOf(t, f.current(now.Add(rereadEvery))); name != "fourth" {
 		t.Errorf("after the files were fixed: got certificate %s, want fourth", name)
 	}
@@ -85,7 +85,7 @@ func TestCertificateIsReadAgain(t *testing.T) {
 // TestTLS checks that certificate files are used even on a loopback address, and that TLS 1.2 is the minimum version.
 func TestTLS(t *testing.T) {
 	crt, key := filepath.Join(t.TempDir(), "tls.crt"), filepath.Join(t.TempDir(), "tls.key")
-	pair(t, crt, key, "nodefence.example")
+	writeKeyPair(t, crt, key, "nodefence.example")
 	s := serve(t, Options{Address: "127.0.0.1:0", CertFile: crt, KeyFile: key})
 	for version, want := range map[uint16]bool{tls.VersionTLS11: false, tls.VersionTLS12: true, tls.VersionTLS13: true} {
 		c, err := tls.Dial("tcp", s.at(), &tls.Config{InsecureSkipVerify: true, MinVersion: tls.VersionTLS10, MaxVersion: version}) //nolint:gosec // that is the test
@@ -141,9 +141,9 @@ func TestProfilesStayLocal(t *testing.T) {
 	}
 }
 
-// TestNobodyTakesAllConnections checks that a client with many connections does not lock others out, and loses its own
+// TestOneClientCannotTakeAllConnections checks that a client with many connections does not lock others out, and loses its own
 // oldest connections.
-func TestNobodyTakesAllConnections(t *testing.T) {
+func TestOneClientCannotTakeAllConnections(t *testing.T) {
 	s := serve(t, Options{Address: "127.0.0.1:0"})
 	from := func(address string) *net.Dialer {
 		return &net.Dialer{LocalAddr: &net.TCPAddr{IP: net.ParseIP(address)}}

@@ -44,15 +44,15 @@ func dashboard(t *testing.T) (panels []panel) {
 	return panels
 }
 
-// TestDashboardFitsTheProgram checks that the panels use only metrics and labels that nodefence exports.
-func TestDashboardFitsTheProgram(t *testing.T) {
+// TestDashboardUsesExistingMetrics checks that the panels use only metrics and labels that nodefence exports.
+func TestDashboardUsesExistingMetrics(t *testing.T) {
 	series := labels(t)
 	for _, p := range dashboard(t) {
 		if len(p.Targets) == 0 {
 			t.Errorf("%s has no query", p.Title)
 		}
 		for _, target := range p.Targets {
-			for _, problem := range wrongWith(target.Expr, series) {
+			for _, problem := range queryProblems(target.Expr, series) {
 				t.Errorf("%s: %s", p.Title, problem)
 			}
 			for _, l := range regexp.MustCompile(`{{(\w+)}}`).FindAllStringSubmatch(target.LegendFormat, -1) {
@@ -93,8 +93,8 @@ var fleet = map[string]string{
 	`nodefence_failure_to_recovery_seconds_bucket{le="+Inf",pod="a"}`:                              "0x50 1x9",
 }
 
-// shown has, for some panels, the expected sum of the first query's results on fleet.
-var shown = map[string]float64{
+// panelValues has, for some panels, the expected sum of the first query's results on fleet.
+var panelValues = map[string]float64{
 	"Leader elected": 1, "Storm": 0, "Open cases": 2, "Held cases": 1, "Longest hold": 1800, "Fenceable nodes": 0.75,
 	"Fenceable nodes by failure domain": 1.5, "Reading latency": 0.5, "Time to taint": 52.5, "Time to evacuation": 67.5, "Time to recovery": 450,
 }
@@ -125,14 +125,14 @@ func TestDashboardShowsTheFleet(t *testing.T) {
 			expr := grafana.Replace(target.Expr)
 			// The comparison filters out NaN, which does not count as a result.
 			all = append(all, expect{fmt.Sprintf("count((%s) > -1) > bool 0", expr), "1h", []sample{{"{}", 1}}})
-			if want, known := shown[p.Title]; known && i == 0 {
+			if want, known := panelValues[p.Title]; known && i == 0 {
 				all = append(all, expect{fmt.Sprintf("round(sum(%s), 0.01)", expr), "1h", []sample{{"{}", want}}})
 				found++
 			}
 		}
 	}
-	if found != len(shown) {
-		t.Errorf("found %d of the %d expected panels: %v", found, len(shown), shown)
+	if found != len(panelValues) {
+		t.Errorf("found %d of the %d expected panels: %v", found, len(panelValues), panelValues)
 	}
 	body, err := yaml.Marshal(map[string]any{"tests": []any{map[string]any{"interval": "1m", "input_series": input, "promql_expr_test": all}}})
 	if err != nil {

@@ -59,8 +59,8 @@ func kindOf(c prometheus.Collector) string {
 	return "gauge" // A custom collector. The end-to-end tests compare this with the served type.
 }
 
-// known returns all metrics that nodefence exports.
-func known(t *testing.T) []metric {
+// allMetrics returns all metrics that nodefence exports.
+func allMetrics(t *testing.T) []metric {
 	t.Helper()
 	var c catalogue
 	if err := metrics.RegisterBuild(&c, metrics.Build{}); err != nil {
@@ -88,7 +88,7 @@ const (
 func TestMetricsPage(t *testing.T) {
 	var want strings.Builder
 	want.WriteString("| Metric | Type | Labels | Unit | Description |\n|---|---|---|---|---|\n")
-	for _, m := range known(t) {
+	for _, m := range allMetrics(t) {
 		labels := "–"
 		if len(m.labels) > 0 {
 			labels = "`" + strings.Join(m.labels, "`, `") + "`"

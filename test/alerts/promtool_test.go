@@ -11,8 +11,8 @@ import (
 	"github.com/nodefence/nodefence/test/peers"
 )
 
-// stories is the content of a file for `promtool test rules`.
-type stories struct {
+// ruleTests is the content of a file for `promtool test rules`.
+type ruleTests struct {
 	Tests []struct {
 		Name        string
 		InputSeries []struct{ Series string } `json:"input_series"`
@@ -25,7 +25,7 @@ type stories struct {
 	}
 }
 
-func storyFiles(t *testing.T) []string {
+func ruleTestFiles(t *testing.T) []string {
 	t.Helper()
 	files, err := filepath.Glob("testdata/*.yaml")
 	if err != nil || len(files) == 0 {
@@ -44,27 +44,27 @@ func promtool(t *testing.T, args ...string) {
 
 // TestRules checks the rules and runs their unit tests with promtool.
 func TestRules(t *testing.T) {
-	for _, file := range append(storyFiles(t), rulesFile) { // Reading the files makes a change invalidate the test cache.
+	for _, file := range append(ruleTestFiles(t), rulesFile) { // Reading the files makes a change invalidate the test cache.
 		read(t, file)
 	}
 	promtool(t, "check", "rules", rulesFile)
-	promtool(t, append([]string{"test", "rules"}, storyFiles(t)...)...)
+	promtool(t, append([]string{"test", "rules"}, ruleTestFiles(t)...)...)
 }
 
-// TestEachAlertHasItsStory checks that the rule tests cover each alert both firing and not firing, and use only series
+// TestEachAlertHasARuleTest checks that the rule tests cover each alert both firing and not firing, and use only series
 // that nodefence can export.
-func TestEachAlertHasItsStory(t *testing.T) {
+func TestEachAlertHasARuleTest(t *testing.T) {
 	fires, quiet, series := map[string]bool{}, map[string]bool{}, labels(t)
-	for _, file := range storyFiles(t) {
-		var s stories
+	for _, file := range ruleTestFiles(t) {
+		var s ruleTests
 		if err := yaml.Unmarshal([]byte(read(t, file)), &s); err != nil {
 			t.Fatal(err)
 		}
-		for _, story := range s.Tests {
-			for _, in := range story.InputSeries {
-				checkSample(t, story.Name, in.Series, series)
+		for _, ruleTest := range s.Tests {
+			for _, in := range ruleTest.InputSeries {
+				checkSample(t, ruleTest.Name, in.Series, series)
 			}
-			for _, a := range story.Alerts {
+			for _, a := range ruleTest.Alerts {
 				quiet[a.Alertname] = quiet[a.Alertname] || len(a.Expected) == 0
 				for _, e := range a.Expected {
 					fires[a.Alertname+" "+e.Labels["severity"]] = true
@@ -83,7 +83,7 @@ func TestEachAlertHasItsStory(t *testing.T) {
 // adds.
 func checkSample(t *testing.T, where, sample string, series map[string][]string) {
 	t.Helper()
-	for _, problem := range wrongWith(strings.Replace(sample, `pod="`, `="`, 1), series) {
+	for _, problem := range queryProblems(strings.Replace(sample, `pod="`, `="`, 1), series) {
 		t.Errorf("%s: %s: %s", where, sample, problem)
 	}
 	name, has, _ := strings.Cut(sample, "{")

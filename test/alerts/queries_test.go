@@ -15,7 +15,7 @@ import (
 func labels(t *testing.T) map[string][]string {
 	t.Helper()
 	all := map[string][]string{}
-	for _, m := range known(t) {
+	for _, m := range allMetrics(t) {
 		all[m.name] = m.labels
 		if m.kind == "histogram" {
 			all[m.name+"_sum"], all[m.name+"_count"] = m.labels, m.labels
@@ -31,8 +31,8 @@ var (
 	grouping = regexp.MustCompile(`\b(?:by|on|ignoring|without)\s*\(([^)]*)\)`)
 )
 
-// wrongWith reports the metrics, labels and label values in a query that nodefence does not export.
-func wrongWith(query string, series map[string][]string) (problems []string) {
+// queryProblems reports the metrics, labels and label values in a query that nodefence does not export.
+func queryProblems(query string, series map[string][]string) (problems []string) {
 	add := func(format string, args ...any) { problems = append(problems, fmt.Sprintf(format, args...)) }
 	var all []string
 	selectors := selector.FindAllStringSubmatch(query, -1)
@@ -96,7 +96,7 @@ func values(metric, label string) (all []string) {
 	return all
 }
 
-// TestQueriesAreChecked checks that wrongWith detects each kind of mistake.
+// TestQueriesAreChecked checks that queryProblems detects each kind of mistake.
 func TestQueriesAreChecked(t *testing.T) {
 	series := labels(t)
 	for query, want := range map[string]string{
@@ -112,7 +112,7 @@ func TestQueriesAreChecked(t *testing.T) {
 		`nodefence_storm_bucket`:                      "no metric nodefence_storm_bucket",
 		`vector(1)`:                                   "no metric in it",
 	} {
-		got := strings.Join(wrongWith(query, series), "; ")
+		got := strings.Join(queryProblems(query, series), "; ")
 		if got != "" && want == "" || !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", query, got, want)
 		}

@@ -57,7 +57,7 @@ func alerts(t *testing.T) (all []alert) {
 func TestAlerts(t *testing.T) {
 	series, runbook := labels(t), runbookSections(t)
 	for _, a := range alerts(t) {
-		for _, problem := range wrongWith(a.Expr, series) {
+		for _, problem := range queryProblems(a.Expr, series) {
 			t.Errorf("%s: %s", a.Alert, problem)
 		}
 		if !slices.Contains([]string{"critical", "warning", "info"}, a.Labels["severity"]) {

@@ -33,7 +33,7 @@ func asString(text string) string { return "config: " + strconv.Quote(text) + "\
 
 func rendered(t *testing.T, values string) objects {
 	t.Helper()
-	all, _, err := helmed(t, "fencing", values)
+	all, _, err := renderChart(t, "fencing", values)
 	if err != nil {
 		t.Fatalf("got error %v, want none, for\n%.2000s", err, values)
 	}
@@ -106,13 +106,13 @@ func TestInvalidConfigurationFailsTheRelease(t *testing.T) {
 		minimal + "- {name: all, selector: {}, provider: bmcs}":            "appears twice",
 	} {
 		for _, values := range []string{asMapping(text), asString(text)} {
-			if _, _, err := helmed(t, "fencing", values); err == nil || !strings.Contains(err.Error(), want) {
+			if _, _, err := renderChart(t, "fencing", values); err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("got error %v, want %q, for\n%s", err, want, values)
 			}
 		}
 	}
 	for _, text := range []string{"not yaml: [", "nodefence.yaml"} {
-		if _, _, err := helmed(t, "fencing", asString(text)); err == nil || !strings.Contains(err.Error(), "not a YAML mapping") {
+		if _, _, err := renderChart(t, "fencing", asString(text)); err == nil || !strings.Contains(err.Error(), "not a YAML mapping") {
 			t.Errorf("%q: got error %v, want one about YAML", text, err)
 		}
 	}

@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 )
 
-// TestNamesFit checks that the bindings and the Deployment refer only to objects that exist.
-func TestNamesFit(t *testing.T) {
+// TestReferencesResolve checks that the bindings and the Deployment refer only to objects that exist.
+func TestReferencesResolve(t *testing.T) {
 	all := kustomized(t, "testdata/everything")
 	for id, u := range all {
 		var role rbacv1.RoleRef
@@ -55,10 +55,10 @@ func TestNamesFit(t *testing.T) {
 	}
 }
 
-// TestOperatorsMayLook checks that the operator role has every permission of the viewer role.
-func TestOperatorsMayLook(t *testing.T) {
+// TestOperatorRoleIncludesViewer checks that the operator role has every permission of the viewer role.
+func TestOperatorRoleIncludesViewer(t *testing.T) {
 	all := kustomized(t, kustomization)
-	rights := func(role string) map[string]bool {
+	permissions := func(role string) map[string]bool {
 		r, ok := decode(t, all["ClusterRole//"+role]).(*rbacv1.ClusterRole)
 		if !ok {
 			t.Fatalf("there is no ClusterRole %s", role)
@@ -73,13 +73,13 @@ func TestOperatorsMayLook(t *testing.T) {
 		}
 		return may
 	}
-	operator, viewer := rights("nodefence-operator"), rights("nodefence-viewer")
+	operator, viewer := permissions("nodefence-operator"), permissions("nodefence-viewer")
 	if len(viewer) < 10 {
 		t.Errorf("the viewer role has only %v, want at least 10 permissions", viewer)
 	}
-	for right := range viewer {
-		if !operator[right] {
-			t.Errorf("a viewer may %s, and an operator may not", right)
+	for permission := range viewer {
+		if !operator[permission] {
+			t.Errorf("a viewer may %s, and an operator may not", permission)
 		}
 	}
 }
@@ -117,9 +117,9 @@ func TestSelectors(t *testing.T) {
 	}
 }
 
-// TestWhileNodesFail checks that a replica is evicted from a failed node within a minute, and does not tolerate the
+// TestReplicaLeavesAFailedNode checks that a replica is evicted from a failed node within a minute, and does not tolerate the
 // out-of-service taint.
-func TestWhileNodesFail(t *testing.T) {
+func TestReplicaLeavesAFailedNode(t *testing.T) {
 	pod := find[appsv1.Deployment](t, kustomized(t, kustomization)).Spec.Template.Spec
 	// stays returns how many seconds the pod tolerates a taint, or nil if there is no limit.
 	stays := func(taint corev1.Taint) *int64 {
@@ -170,7 +170,7 @@ func TestSlowStartIsTolerated(t *testing.T) {
 // TestOtherNamespace checks that a release in another namespace does not use the namespace nodefence. The namespaces
 // for Node Events and for other components' Leases are fixed.
 func TestOtherNamespace(t *testing.T) {
-	all, notes, err := helmed(t, "fencing", "{retire: true, fast: true, alerts: true, medik8s: true}")
+	all, notes, err := renderChart(t, "fencing", "{retire: true, fast: true, alerts: true, medik8s: true}")
 	if err != nil {
 		t.Fatal(err)
 	}

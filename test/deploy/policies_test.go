@@ -75,8 +75,8 @@ func TestPolicies(t *testing.T) {
 	}
 }
 
-// aNode returns a Node with the given Ready status and changes.
-func aNode(ready corev1.ConditionStatus, changes ...func(*corev1.Node)) *corev1.Node {
+// newNode returns a Node with the given Ready status and changes.
+func newNode(ready corev1.ConditionStatus, changes ...func(*corev1.Node)) *corev1.Node {
 	n := &corev1.Node{
 		TypeMeta:   metav1.TypeMeta{APIVersion: "v1", Kind: "Node"},
 		ObjectMeta: metav1.ObjectMeta{Name: "node-1", Labels: map[string]string{"pool": "workers"}, Annotations: map[string]string{"example.com/a": "b"}},
@@ -108,8 +108,8 @@ func updateOf(who, what string, old, object *corev1.Node, refused string) reques
 }
 
 func onNodes() []request {
-	silent, well := aNode(corev1.ConditionUnknown), aNode(corev1.ConditionTrue)
-	ours := aNode(corev1.ConditionUnknown, tainted, marked)
+	notReady, healthy := newNode(corev1.ConditionUnknown), newNode(corev1.ConditionTrue)
+	ours := newNode(corev1.ConditionUnknown, tainted, marked)
 	cordon := func(n *corev1.Node) { n.Spec.Unschedulable = true }
 	status := func(r request) request {
 		r.subresource = "status"
@@ -119,29 +119,29 @@ func onNodes() []request {
 		return request{what: what, who: nodefence, operation: admission.Delete, resource: "nodes", old: n, refused: refused}
 	}
 	return []request{
-		updateOf(nodefence, "taints a NotReady node", silent, ours, ""),
-		updateOf(nodefence, "taints a Ready node", well, aNode(corev1.ConditionTrue, tainted, marked), "only a node that is not Ready"),
-		updateOf(nodefence, "removes its taint", aNode(corev1.ConditionTrue, tainted, marked), well, ""),
-		updateOf(nodefence, "removes a foreign taint", aNode(corev1.ConditionUnknown, tainted), silent, "may remove only its own out-of-service taint"),
-		updateOf(nodefence, "adopts a foreign taint", aNode(corev1.ConditionUnknown, tainted), ours, "only when it applies the taint"),
-		updateOf(nodefence, "sets another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
+		updateOf(nodefence, "taints a NotReady node", notReady, ours, ""),
+		updateOf(nodefence, "taints a Ready node", healthy, newNode(corev1.ConditionTrue, tainted, marked), "only a node that is not Ready"),
+		updateOf(nodefence, "removes its taint", newNode(corev1.ConditionTrue, tainted, marked), healthy, ""),
+		updateOf(nodefence, "removes a foreign taint", newNode(corev1.ConditionUnknown, tainted), notReady, "may remove only its own out-of-service taint"),
+		updateOf(nodefence, "adopts a foreign taint", newNode(corev1.ConditionUnknown, tainted), ours, "only when it applies the taint"),
+		updateOf(nodefence, "sets another taint", notReady, newNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Spec.Taints = append(n.Spec.Taints, corev1.Taint{Key: "mine", Effect: corev1.TaintEffectNoExecute})
 		}), "may change only the taint node.kubernetes.io"),
-		updateOf(nodefence, "removes another taint", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Spec.Taints = nil }), "may change only the taint node.kubernetes.io"),
-		updateOf(nodefence, "changes the BMC address", silent, aNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "may change only the annotations"),
-		updateOf(nodefence, "removes an annotation", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Annotations = nil }), "may change only the annotations"),
-		updateOf(nodefence, "changes a label", silent, aNode(corev1.ConditionUnknown, labelled("pool", "mine")), "may not change the labels"),
-		updateOf(nodefence, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), "only the taints and its own cordon in a Node's spec"),
-		updateOf(operator, "cordons", silent, aNode(corev1.ConditionUnknown, cordon), ""),
-		status(updateOf(nodefence, "marks a node NotReady", well, silent, "")),
-		status(updateOf(nodefence, "marks a NotReady node Ready", silent, well, "to Unknown")),
-		status(updateOf(nodefence, "changes an address", silent, aNode(corev1.ConditionUnknown, func(n *corev1.Node) {
+		updateOf(nodefence, "removes another taint", notReady, newNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Spec.Taints = nil }), "may change only the taint node.kubernetes.io"),
+		updateOf(nodefence, "changes the BMC address", notReady, newNode(corev1.ConditionUnknown, annotated("nodefence.io/bmc-address", "192.0.2.1")), "may change only the annotations"),
+		updateOf(nodefence, "removes an annotation", notReady, newNode(corev1.ConditionUnknown, func(n *corev1.Node) { n.Annotations = nil }), "may change only the annotations"),
+		updateOf(nodefence, "changes a label", notReady, newNode(corev1.ConditionUnknown, labelled("pool", "mine")), "may not change the labels"),
+		updateOf(nodefence, "cordons", notReady, newNode(corev1.ConditionUnknown, cordon), "only the taints and its own cordon in a Node's spec"),
+		updateOf(operator, "cordons", notReady, newNode(corev1.ConditionUnknown, cordon), ""),
+		status(updateOf(nodefence, "marks a node NotReady", healthy, notReady, "")),
+		status(updateOf(nodefence, "marks a NotReady node Ready", notReady, healthy, "to Unknown")),
+		status(updateOf(nodefence, "changes an address", notReady, newNode(corev1.ConditionUnknown, func(n *corev1.Node) {
 			n.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: "192.0.2.1"}}
 		}), "only the Ready condition in a Node's status")),
 		deletion("deletes a node that is off", ours, ""),
-		deletion("deletes an untainted NotReady node", silent, "may delete a Node only if it is not Ready and has"),
-		deletion("deletes a Ready node", aNode(corev1.ConditionTrue, tainted, marked), "may delete a Node only if it is not Ready and has"),
-		{what: "registers a node", who: nodefence, operation: admission.Create, resource: "nodes", object: silent, refused: "may only update or delete Nodes"},
+		deletion("deletes an untainted NotReady node", notReady, "may delete a Node only if it is not Ready and has"),
+		deletion("deletes a Ready node", newNode(corev1.ConditionTrue, tainted, marked), "may delete a Node only if it is not Ready and has"),
+		{what: "registers a node", who: nodefence, operation: admission.Create, resource: "nodes", object: notReady, refused: "may only update or delete Nodes"},
 	}
 }
 
@@ -157,15 +157,15 @@ func onPods() []request {
 }
 
 func byKubelets() []request {
-	well := aNode(corev1.ConditionTrue)
-	elsewhere := aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"))
+	healthy := newNode(corev1.ConditionTrue)
+	elsewhere := newNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"))
 	return []request{
-		updateOf(kubelet, "points at another machine", well, elsewhere, "may not change nodefence.io annotations"),
-		updateOf(kubelet, "removes its BMC address", elsewhere, well, "may not change nodefence.io annotations"),
-		updateOf(kubelet, "changes its group", well, aNode(corev1.ConditionTrue, labelled("nodefence.io/group", "x")), "may not change nodefence.io labels"),
-		updateOf(kubelet, "writes another annotation", elsewhere, aNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"), annotated("example.com/a", "c")), ""),
+		updateOf(kubelet, "points at another machine", healthy, elsewhere, "may not change nodefence.io annotations"),
+		updateOf(kubelet, "removes its BMC address", elsewhere, healthy, "may not change nodefence.io annotations"),
+		updateOf(kubelet, "changes its group", healthy, newNode(corev1.ConditionTrue, labelled("nodefence.io/group", "x")), "may not change nodefence.io labels"),
+		updateOf(kubelet, "writes another annotation", elsewhere, newNode(corev1.ConditionTrue, annotated("nodefence.io/bmc-address", "192.0.2.1"), annotated("example.com/a", "c")), ""),
 		{what: "registers with a machine", who: kubelet, operation: admission.Create, resource: "nodes", object: elsewhere, refused: "may not change nodefence.io annotations"},
-		{what: "registers", who: kubelet, operation: admission.Create, resource: "nodes", object: well},
+		{what: "registers", who: kubelet, operation: admission.Create, resource: "nodes", object: healthy},
 	}
 }
 

@@ -71,8 +71,8 @@ func kustomized(t *testing.T, dir string) objects {
 	return parse(t, string(text))
 }
 
-// helmed returns the objects that `helm install` applies, and the notes that it prints.
-func helmed(t *testing.T, namespace, values string) (out objects, printed string, err error) {
+// renderChart returns the objects that `helm install` applies, and the notes that it prints.
+func renderChart(t *testing.T, namespace, values string) (out objects, printed string, err error) {
 	t.Helper()
 	chart, err := loader.LoadDir(chartDir)
 	if err != nil {

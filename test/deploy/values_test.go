@@ -11,7 +11,7 @@ import (
 
 // TestValues checks that each chart value sets the intended field.
 func TestValues(t *testing.T) {
-	all, notes, err := helmed(t, "nodefence", asString("# mine\n"+minimal)+`
+	all, notes, err := renderChart(t, "nodefence", asString("# mine\n"+minimal)+`
 files: {bmc-ca.pem: "-----BEGIN CERTIFICATE-----\n"}
 image: {repository: registry.example.com/nodefence, tag: v1.2.3}
 imagePullSecrets: [{name: registry}]
@@ -86,7 +86,7 @@ func TestValuesAreRefused(t *testing.T) {
 		"tolerations: [{key: node.kubernetes.io/out-of-service, operator: Exists}]": "/tolerations/0/key",
 		"tolerations: [{key: a, effect: noexecute}]":                                "/tolerations/0/effect",
 	} {
-		if _, _, err := helmed(t, "nodefence", values); err == nil || !strings.Contains(err.Error(), want) {
+		if _, _, err := renderChart(t, "nodefence", values); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got error %v, want one that names %s", values, err, want)
 		}
 	}
@@ -98,7 +98,7 @@ func TestUnpublishedImage(t *testing.T) {
 		"": true, "image: {tag: mine}": true, "image: {tag: v0.0.0-mine}": true, "image: {tag: v1.2.3-5-gc2ee4c6}": true,
 		"image: {tag: v1.2.3}": false, "image: {repository: registry.example.com/nodefence}": false,
 	} {
-		if _, notes, err := helmed(t, "nodefence", values); err != nil || strings.Contains(notes, "is not published") != warns {
+		if _, notes, err := renderChart(t, "nodefence", values); err != nil || strings.Contains(notes, "is not published") != warns {
 			t.Errorf("%s: got error %v, want none and a warning: %t; notes:\n%s", values, err, warns, notes)
 		}
 	}
@@ -116,7 +116,7 @@ func TestSizeLimits(t *testing.T) {
 		"config: H4sI" + text(459_996):                                   "",
 		"config: H4sI" + text(459_997):                                   "nodefence manifests",
 	} {
-		if _, _, err := helmed(t, "nodefence", values); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
+		if _, _, err := renderChart(t, "nodefence", values); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%d bytes of values: got error %v, want %q", len(values), err, want)
 		}
 	}

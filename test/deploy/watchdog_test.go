@@ -9,11 +9,11 @@ import (
 
 // TestWatchdogObjects checks that the chart adds exactly the agent's manifests, whatever the release's namespace is.
 func TestWatchdogObjects(t *testing.T) {
-	without, _, err := helmed(t, "fencing", "")
+	without, _, err := renderChart(t, "fencing", "")
 	if err != nil {
 		t.Fatal(err)
 	}
-	got, _, err := helmed(t, "fencing", "watchdog: {enabled: true}")
+	got, _, err := renderChart(t, "fencing", "watchdog: {enabled: true}")
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -37,7 +37,7 @@ func TestWatchdogObjects(t *testing.T) {
 }
 
 func TestWatchdogValues(t *testing.T) {
-	all, _, err := helmed(t, "nodefence", `
+	all, _, err := renderChart(t, "nodefence", `
 image: {repository: registry.example.com/nodefence, tag: v1.2.3}
 imagePullSecrets: [{name: registry}]
 watchdog: {enabled: true, extraArgs: [--timeout=20s]}

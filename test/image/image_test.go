@@ -38,7 +38,7 @@ func TestBuild(t *testing.T) {
 	from := buildContext(t)
 	build := func() (string, []byte) {
 		dir := t.TempDir()
-		take(t, steps, from, dir)
+		runSteps(t, steps, from, dir)
 		program := filepath.Join(dir, "src", "bin", "nodefence")
 		body, err := os.ReadFile(program)
 		if err != nil {
@@ -90,7 +90,7 @@ func TestPlatforms(t *testing.T) {
 				t.Errorf("target %s: got a compiler image for %s, want the builder's amd64", p.Architecture, s.Platform.Architecture)
 			}
 		}
-		got := take(t, steps, buildContext(t), t.TempDir(), "PATH="+tools+":"+os.Getenv("PATH"))
+		got := runSteps(t, steps, buildContext(t), t.TempDir(), "PATH="+tools+":"+os.Getenv("PATH"))
 		if want := "linux/" + p.Architecture + " build\n"; got != want {
 			t.Errorf("for %s: make runs as %q, want %q", p.Architecture, got, want)
 		}
@@ -200,12 +200,12 @@ func script(t *testing.T, dir, name, body string) {
 	}
 }
 
-// TestParts checks that the image has the licences of Go and of linked modules, and that `make sbom` lists the
+// TestLicensesAndSBOM checks that the image has the licences of Go and of linked modules, and that `make sbom` lists the
 // modules.
-func TestParts(t *testing.T) {
+func TestLicensesAndSBOM(t *testing.T) {
 	dir := t.TempDir()
 	steps, _ := convert(t, "licenses", amd64, map[string]string{"VERSION": "v1.2.3"})
-	take(t, steps, buildContext(t), dir)
+	runSteps(t, steps, buildContext(t), dir)
 	src := filepath.Join(dir, "src")
 	for _, name := range []string{"go.LICENSE", "github.com/nodefence/nodefence/LICENSE", "k8s.io/client-go/LICENSE"} {
 		if body, err := os.ReadFile(filepath.Join(src, "bin", "licenses", name)); err != nil || len(body) < 500 {

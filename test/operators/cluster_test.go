@@ -28,8 +28,8 @@ import (
 // documentation.
 var users = map[string]string{"cAnArY-op": "fencer", "cAnArY-rd": "watcher", "cAnArY-half": "halfway"}
 
-// halfway is a role with only the permissions that are needed to read a running virtual machine.
-const halfway = `apiVersion: rbac.authorization.k8s.io/v1
+// partialRole is a role with only the permissions that are needed to read a running virtual machine.
+const partialRole = `apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata: {name: halfway}
 rules:
@@ -101,13 +101,13 @@ func startCluster(t *testing.T) error {
 			}
 		}
 	}
-	if err := apply(ctx, halfway); err != nil {
+	if err := apply(ctx, partialRole); err != nil {
 		return err
 	}
 	if err := bind(ctx, "halfway", []string{"halfway"}); err != nil {
 		return err
 	}
-	return served(ctx, c)
+	return awaitCRDs(ctx, c)
 }
 
 type writer struct{ t *testing.T }
@@ -164,8 +164,8 @@ func subjects(names []string) (out []any) {
 	return out
 }
 
-// served waits until the API server serves the CRDs.
-func served(ctx context.Context, c *controlplane.Cluster) error {
+// awaitCRDs waits until the API server serves the CRDs.
+func awaitCRDs(ctx context.Context, c *controlplane.Cluster) error {
 	d, err := discovery.NewDiscoveryClientForConfig(c.RESTConfig())
 	if err != nil {
 		return err
@@ -196,14 +196,14 @@ func served(ctx context.Context, c *controlplane.Cluster) error {
 // object is a shorthand for the fields of objects.
 type object = map[string]any
 
-// thing refers to one object in the API server.
-type thing struct {
+// objectRef refers to one object in the API server.
+type objectRef struct {
 	t    *testing.T
 	in   dynamic.ResourceInterface
 	name string
 }
 
-func create(t *testing.T, admin dynamic.Interface, kind schema.GroupVersionResource, o object) thing {
+func create(t *testing.T, admin dynamic.Interface, kind schema.GroupVersionResource, o object) objectRef {
 	t.Helper()
 	u := &unstructured.Unstructured{Object: o}
 	var in dynamic.ResourceInterface = admin.Resource(kind)
@@ -213,11 +213,11 @@ func create(t *testing.T, admin dynamic.Interface, kind schema.GroupVersionResou
 	if _, err := in.Create(context.Background(), u, metav1.CreateOptions{}); err != nil {
 		t.Fatal(err)
 	}
-	return thing{t, in, u.GetName()}
+	return objectRef{t, in, u.GetName()}
 }
 
 // patch applies a merge patch, in which nil removes a field.
-func (x thing) patch(fields object, subresources ...string) {
+func (x objectRef) patch(fields object, subresources ...string) {
 	body, err := json.Marshal(fields)
 	if err == nil {
 		_, err = x.in.Patch(context.Background(), x.name, types.MergePatchType, body, metav1.PatchOptions{}, subresources...)
@@ -227,7 +227,7 @@ func (x thing) patch(fields object, subresources ...string) {
 	}
 }
 
-func (x thing) get() *unstructured.Unstructured {
+func (x objectRef) get() *unstructured.Unstructured {
 	o, err := x.in.Get(context.Background(), x.name, metav1.GetOptions{})
 	if err != nil {
 		x.t.Errorf("get %s: %v", x.name, err)

@@ -20,8 +20,8 @@ import (
 
 var namespaces = schema.GroupVersionResource{Version: "v1", Resource: "namespaces"}
 
-// made counts machines, so that namespaces stay unique if a test runs more than once.
-var made atomic.Int32
+// machineCount counts machines, so that namespaces stay unique if a test runs more than once.
+var machineCount atomic.Int32
 
 // newMachine creates a running lab machine, and a namespace for its objects.
 func newMachine(t *testing.T, spec providertest.Spec) (admin *dynamic.DynamicClient, m *lab.Machine, namespace string) {
@@ -29,7 +29,7 @@ func newMachine(t *testing.T, spec providertest.Spec) (admin *dynamic.DynamicCli
 	admin = server(t)
 	m = lab.New(lab.Config{Name: spec.Serial, UUID: lab.MustUUID(spec.UUID), Serial: spec.Serial, Running: true, ShutdownTime: time.Hour})
 	t.Cleanup(m.Close)
-	namespace = fmt.Sprintf("%s-%d", strings.ToLower(spec.Serial), made.Add(1))
+	namespace = fmt.Sprintf("%s-%d", strings.ToLower(spec.Serial), machineCount.Add(1))
 	create(t, admin, namespaces, object{"apiVersion": "v1", "kind": "Namespace", "metadata": object{"name": namespace}})
 	return admin, m, namespace
 }

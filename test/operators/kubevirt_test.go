@@ -35,18 +35,18 @@ var (
 	accounts        = schema.GroupVersionResource{Version: "v1", Resource: "serviceaccounts"}
 )
 
-// virt simulates KubeVirt for one virtual machine: its controller, virt-handler, and the start and stop API.
-type virt struct {
+// fakeKubeVirt simulates KubeVirt for one virtual machine: its controller, virt-handler, and the start and stop API.
+type fakeKubeVirt struct {
 	t       *testing.T
 	mu      sync.Mutex
-	vm      thing
+	vm      objectRef
 	runs    dynamic.ResourceInterface // instances of the namespace
 	machine *lab.Machine
 	uuid    string
 	workers workers
 }
 
-func (v *virt) instance() *unstructured.Unstructured {
+func (v *fakeKubeVirt) instance() *unstructured.Unstructured {
 	o, err := v.runs.Get(context.Background(), "worker", metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
 		return nil
@@ -58,10 +58,10 @@ func (v *virt) instance() *unstructured.Unstructured {
 }
 
 // reconcile makes the machine and its instance match the run strategy.
-func (v *virt) reconcile() {
+func (v *fakeKubeVirt) reconcile() {
 	want := field(v.vm.get(), "spec", "runStrategy") == "Always"
 	i := v.instance()
-	run := thing{v.t, v.runs, "worker"}
+	run := objectRef{v.t, v.runs, "worker"}
 	switch {
 	case want && i == nil:
 		_ = v.machine.PowerOn("kubevirt")
@@ -82,15 +82,15 @@ func (v *virt) reconcile() {
 			_ = v.machine.ForceOff("kubevirt")
 		} else if v.machine.Power() != lab.Off {
 			_ = v.machine.GracefulShutdown("kubevirt")
-			v.called("Stopping")
+			v.setStatus("Stopping")
 			return
 		}
 		run.patch(object{"metadata": object{"finalizers": nil}})
 	}
 	if want {
-		v.called("Running")
+		v.setStatus("Running")
 	} else {
-		v.called("Stopped")
+		v.setStatus("Stopped")
 	}
 }
 
@@ -99,13 +99,13 @@ func gracePeriod(instance *unstructured.Unstructured) int64 {
 	return seconds
 }
 
-func (v *virt) called(status string) {
+func (v *fakeKubeVirt) setStatus(status string) {
 	if field(v.vm.get(), "status", "printableStatus") != status {
 		v.vm.patch(object{"status": object{"printableStatus": status}}, "status")
 	}
 }
 
-func (v *virt) set(p fencing.PowerState) {
+func (v *fakeKubeVirt) set(p fencing.PowerState) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	strategy := map[fencing.PowerState]string{fencing.Off: "Halted", fencing.PoweringOff: "Halted"}[p]
@@ -116,13 +116,13 @@ func (v *virt) set(p fencing.PowerState) {
 	labend.SetPower(v.machine, p)
 	v.reconcile()
 	if p == fencing.Suspended {
-		thing{v.t, v.runs, "worker"}.patch(object{"status": object{"conditions": []any{object{"type": "Paused", "status": "True"}}}})
+		objectRef{v.t, v.runs, "worker"}.patch(object{"status": object{"conditions": []any{object{"type": "Paused", "status": "True"}}}})
 	}
 }
 
 // command serves the start and stop API (pkg/virt-api/rest/lifecycle.go in KubeVirt's source). Like virt-api, it
 // delegates authorization to the API server.
-func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
+func (v *fakeKubeVirt) command(f *faultProxy, w http.ResponseWriter, r *http.Request) bool {
 	if !strings.HasPrefix(r.URL.Path, "/apis/subresources.kubevirt.io/") {
 		return false
 	}
@@ -165,7 +165,7 @@ func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
 		return refuse(http.StatusConflict, "Conflict", "Halted only supports manual stop requests with a shorter graceperiod")
 	default:
 		if i != nil && options.GracePeriod != nil {
-			thing{v.t, v.runs, "worker"}.patch(object{"spec": object{"terminationGracePeriodSeconds": *options.GracePeriod}})
+			objectRef{v.t, v.runs, "worker"}.patch(object{"spec": object{"terminationGracePeriodSeconds": *options.GracePeriod}})
 		}
 		v.vm.patch(object{"spec": object{"runStrategy": "Halted"}})
 	}
@@ -175,8 +175,8 @@ func (v *virt) command(f *front, w http.ResponseWriter, r *http.Request) bool {
 
 var infraOnce sync.Once
 
-// infra creates a Node that hosts virtual machines.
-func infra(t *testing.T, name string) thing {
+// createHostNode creates a Node that hosts virtual machines.
+func createHostNode(t *testing.T, name string) objectRef {
 	n := create(t, server(t), nodes, object{"apiVersion": "v1", "kind": "Node", "metadata": object{
 		"name": name, "labels": object{"kubevirt.io/schedulable": "true"},
 	}})
@@ -184,7 +184,7 @@ func infra(t *testing.T, name string) thing {
 	return n
 }
 
-func setNode(n thing, ready string, heartbeat time.Time) {
+func setNode(n objectRef, ready string, heartbeat time.Time) {
 	n.patch(object{"metadata": object{"annotations": object{"kubevirt.io/heartbeat": heartbeat.UTC().Format(time.RFC3339)}}})
 	n.patch(object{"status": object{"conditions": []any{object{"type": "Ready", "status": ready}}}}, "status")
 }
@@ -194,12 +194,12 @@ func startKubeVirt(t *testing.T, spec providertest.Spec) *providertest.Endpoint 
 	return end
 }
 
-func newVM(t *testing.T, spec providertest.Spec) (*virt, *providertest.Endpoint) {
+func newVM(t *testing.T, spec providertest.Spec) (*fakeKubeVirt, *providertest.Endpoint) {
 	t.Helper()
 	admin, m, namespace := newMachine(t, spec)
-	infraOnce.Do(func() { infra(t, "infra-1") })
-	setNode(thing{t, admin.Resource(nodes), "infra-1"}, "True", time.Now())
-	v := &virt{t: t, machine: m, workers: make(workers, 3), uuid: spec.UUID, runs: admin.Resource(instances).Namespace(namespace)}
+	infraOnce.Do(func() { createHostNode(t, "infra-1") })
+	setNode(objectRef{t, admin.Resource(nodes), "infra-1"}, "True", time.Now())
+	v := &fakeKubeVirt{t: t, machine: m, workers: make(workers, 3), uuid: spec.UUID, runs: admin.Resource(instances).Namespace(namespace)}
 	v.vm = create(t, admin, virtualMachines, object{
 		"apiVersion": "kubevirt.io/v1", "kind": "VirtualMachine", "metadata": object{"namespace": namespace, "name": "worker"},
 		"spec": object{"runStrategy": "Always", "template": object{"spec": object{"domain": object{"firmware": object{"uuid": spec.UUID}}}}},
@@ -210,7 +210,7 @@ func newVM(t *testing.T, spec providertest.Spec) (*virt, *providertest.Endpoint)
 		defer v.mu.Unlock()
 		v.reconcile()
 	})
-	f := newFront(t)
+	f := newFaultProxy(t)
 	f.isCommand = func(r *http.Request) bool { return writes(r, "virtualmachines") }
 	f.extra = func(w http.ResponseWriter, r *http.Request) bool { return v.command(f, w, r) }
 	f.strip = func(o object) {
@@ -234,9 +234,9 @@ func TestKubeVirt(t *testing.T) {
 	}})
 }
 
-// TestKubeVirtSilentNode covers a machine that keeps running on an unresponsive host node while a user force-deletes
+// TestKubeVirtUnresponsiveHost covers a machine that keeps running on an unresponsive host node while a user force-deletes
 // its pod. KubeVirt then reports the machine as stopped.
-func TestKubeVirtSilentNode(t *testing.T) {
+func TestKubeVirtUnresponsiveHost(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90002", Serial: "SILENT-1", Operator: credentials("cAnArY-op")}
 	v, end := newVM(t, spec)
 	m := end.Machine
@@ -248,7 +248,7 @@ func TestKubeVirtSilentNode(t *testing.T) {
 			t.Errorf("%s: got %s (%s), want %s with %q", what, r.Power, r.Failure.Message, p, words)
 		}
 	}
-	node := thing{t, server(t).Resource(nodes), "infra-1"}
+	node := objectRef{t, server(t).Resource(nodes), "infra-1"}
 	setNode(node, "Unknown", time.Now().Add(-time.Minute))
 	want("unresponsive host", fencing.Unknown, "infra-1 is unresponsive")
 	if err := end.Driver.PowerOff(t.Context(), m); err == nil || !strings.Contains(err.Error(), "nothing was sent") {
@@ -256,11 +256,11 @@ func TestKubeVirtSilentNode(t *testing.T) {
 	}
 	// After a forced deletion, the instance is marked Failed and then removed.
 	v.mu.Lock()
-	thing{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
+	objectRef{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
 	v.vm.patch(object{"spec": object{"runStrategy": "Manual"}})
-	v.called("Stopped")
+	v.setStatus("Stopped")
 	want("instance failed on an unresponsive host", fencing.Unknown, "may still be running on host node infra-1")
-	thing{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
+	objectRef{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
 	_ = v.runs.Delete(t.Context(), "worker", metav1.DeleteOptions{})
 	want("instance deleted on an unresponsive host", fencing.Unknown, "may still be running on host node infra-1")
 	setNode(node, "True", time.Now().Add(-time.Hour))
@@ -285,7 +285,7 @@ func TestKubeVirtLauncher(t *testing.T) {
 		"metadata": object{"namespace": namespace, "name": "virt-launcher-worker-abcde", "labels": object{"kubevirt.io": "virt-launcher"}, "annotations": object{"kubevirt.io/domain": "worker"}},
 		"spec":     object{"nodeName": "infra-1", "containers": []any{object{"name": "compute", "image": "example.com/virt-launcher"}}},
 	})
-	say := func(phase string, state object) {
+	setPodStatus := func(phase string, state object) {
 		launcher.patch(object{"status": object{"phase": phase, "containerStatuses": []any{
 			object{"name": "compute", "image": "", "imageID": "", "ready": false, "restartCount": 0, "state": state},
 		}}}, "status")
@@ -298,25 +298,25 @@ func TestKubeVirtLauncher(t *testing.T) {
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	thing{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
+	objectRef{t, v.runs, "worker"}.patch(object{"status": object{"phase": "Failed"}})
 	v.vm.patch(object{"spec": object{"runStrategy": "Manual"}})
-	v.called("Stopped")
-	say("Running", object{"running": object{}})
+	v.setStatus("Stopped")
+	setPodStatus("Running", object{"running": object{}})
 	want("its pod is running", fencing.PoweringOff)
-	say("Failed", object{"running": object{}})
+	setPodStatus("Failed", object{"running": object{}})
 	want("its pod has failed, but the container is running", fencing.PoweringOff)
-	say("Failed", object{"terminated": object{"exitCode": 137}})
+	setPodStatus("Failed", object{"terminated": object{"exitCode": 137}})
 	want("its pod has ended", fencing.Off)
-	say("Running", object{"running": object{}})
-	thing{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
+	setPodStatus("Running", object{"running": object{}})
+	objectRef{t, v.runs, "worker"}.patch(object{"metadata": object{"finalizers": nil}})
 	_ = v.runs.Delete(t.Context(), "worker", metav1.DeleteOptions{})
 	want("its instance was removed by force", fencing.PoweringOff)
 	launcher.patch(object{"metadata": object{"annotations": object{"kubevirt.io/domain": "another"}}})
 	want("another machine's pod runs", fencing.Off)
 }
 
-// TestKubeVirtRights covers an account that can read a running machine, but lacks the permissions to prove it off.
-func TestKubeVirtRights(t *testing.T) {
+// TestKubeVirtPermissions covers an account that can read a running machine, but lacks the permissions to prove it off.
+func TestKubeVirtPermissions(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90004", Serial: "RIGHTS-1", Operator: credentials("cAnArY-half")}
 	_, end := newVM(t, spec)
 	m := end.Machine
@@ -331,7 +331,7 @@ func TestKubeVirtRights(t *testing.T) {
 	if r := end.Driver.Read(t.Context(), m); r.Power != fencing.Unknown || r.Failure.Kind != fencing.Forbidden {
 		t.Errorf("without access to pods and nodes: got %s (%s), want Unknown and Forbidden", r.Power, r.Failure.Message)
 	}
-	trusting := end.Driver.(loggedIn).f.endpoint(t, kubevirt.New, `{"trustNodes": true}`, m.Address).Driver
+	trusting := end.Driver.(kubeconfigDriver).f.endpoint(t, kubevirt.New, `{"trustNodes": true}`, m.Address).Driver
 	if r := trusting.Read(t.Context(), m); r.Power != fencing.Off {
 		t.Errorf("with trustNodes: got %s (%s), want Off", r.Power, r.Failure.Message)
 	}

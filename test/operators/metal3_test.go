@@ -29,7 +29,7 @@ var (
 // host (manageHostPower in its internal/controller/metal3.io/baremetalhost_controller.go).
 type bareMetalOperator struct {
 	mu      sync.Mutex
-	host    thing
+	host    objectRef
 	machine *lab.Machine
 	workers workers
 }
@@ -94,7 +94,7 @@ func renewLease(t *testing.T) {
 }
 
 func setLease(t *testing.T, holder string, renewed time.Time) {
-	thing{t, server(t).Resource(leases).Namespace("baremetal-operator-system"), "baremetal-operator"}.patch(
+	objectRef{t, server(t).Resource(leases).Namespace("baremetal-operator-system"), "baremetal-operator"}.patch(
 		object{"spec": object{"holderIdentity": holder, "leaseDurationSeconds": 15, "renewTime": renewed.UTC().Format("2006-01-02T15:04:05.000000Z07:00")}})
 }
 
@@ -121,7 +121,7 @@ func newHost(t *testing.T, spec providertest.Spec) (*bareMetalOperator, *provide
 		defer b.mu.Unlock()
 		b.reconcile()
 	})
-	f := newFront(t)
+	f := newFaultProxy(t)
 	f.isCommand = func(r *http.Request) bool { return writes(r, "baremetalhosts") }
 	f.strip = func(o object) { unstructured.RemoveNestedField(o, "status", "poweredOn") }
 	end := f.endpoint(t, metal3.New, "", "metal3://"+namespace+"/host/worker")
@@ -192,7 +192,7 @@ func TestOpenShift(t *testing.T) {
 	m := end.Machine
 	m.Node, m.Credentials = "node-1", spec.Operator
 	m.Address = "baremetalhost:///" + host.GetNamespace() + "/" + host.GetName() + "/" + string(host.GetUID())
-	m.Expected.InstanceID = end.Driver.(loggedIn).Driver.(providers.Namer).InstanceID(m.Address)
+	m.Expected.InstanceID = end.Driver.(kubeconfigDriver).Driver.(providers.Namer).InstanceID(m.Address)
 	r := end.Driver.Read(t.Context(), m)
 	if match, why := m.Expected.Match(r.Identity); r.Power != fencing.On || match != fencing.IdentityProved {
 		t.Errorf("got %s with identity %s (%s) and failure %s, want On with a proved identity", r.Power, match, why, r.Failure.Message)
@@ -207,11 +207,11 @@ func TestWithoutCredentials(t *testing.T) {
 	spec := providertest.Spec{UUID: "7c9e6679-7425-40de-944b-e07fc1f90005", Serial: "AMBIENT-1"}
 	_, end := newHost(t, spec)
 	file := filepath.Join(t.TempDir(), "config")
-	if err := os.WriteFile(file, []byte(end.Driver.(loggedIn).f.kubeconfig("cAnArY-rd")), 0o600); err != nil {
+	if err := os.WriteFile(file, []byte(end.Driver.(kubeconfigDriver).f.kubeconfig("cAnArY-rd")), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	t.Setenv("KUBECONFIG", file)
-	if r := end.Driver.(loggedIn).Driver.Read(t.Context(), end.Machine); r.Power != fencing.On {
+	if r := end.Driver.(kubeconfigDriver).Driver.Read(t.Context(), end.Machine); r.Power != fencing.On {
 		t.Errorf("got %s (%s), want On", r.Power, r.Failure.Message)
 	}
 }

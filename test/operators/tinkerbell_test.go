@@ -28,7 +28,7 @@ var (
 // rufio simulates Tinkerbell's BMC controller for one BMC (rufio/controller in its source). It queries the BMC when
 // the Machine changes, and writes only the status fields that differ.
 type rufio struct {
-	bmc     thing
+	bmc     objectRef
 	machine *lab.Machine
 	down    atomic.Bool
 	// idle is set if Rufio accepts no Jobs.
@@ -41,7 +41,7 @@ type rufio struct {
 	machineWorkers, taskWorkers workers
 }
 
-func (r *rufio) look(o *unstructured.Unstructured) {
+func (r *rufio) queryBMC(o *unstructured.Unstructured) {
 	if r.down.Load() {
 		return
 	}
@@ -78,7 +78,7 @@ func (r *rufio) look(o *unstructured.Unstructured) {
 }
 
 // accept is the Job controller. It marks a Job as Running, and leaves its Task to another controller.
-func (r *rufio) accept(job thing, o *unstructured.Unstructured) {
+func (r *rufio) accept(job objectRef, o *unstructured.Unstructured) {
 	if len(jobConditions(o)) == 0 && !r.down.Load() && !r.idle.Load() {
 		job.patch(object{"status": object{"conditions": []any{running}}}, "status")
 	}
@@ -91,8 +91,8 @@ func jobConditions(o *unstructured.Unstructured) []any {
 	return conditions
 }
 
-// work is the Task controller. A running Job represents its Task, which Kubernetes deletes with it.
-func (r *rufio) work(job thing, o *unstructured.Unstructured) {
+// runTask is the Task controller. A running Job represents its Task, which Kubernetes deletes with it.
+func (r *rufio) runTask(job objectRef, o *unstructured.Unstructured) {
 	if len(jobConditions(o)) != 1 {
 		return
 	}
@@ -124,14 +124,14 @@ func newBMC(t *testing.T, spec providertest.Spec, options string) (*rufio, *prov
 		"spec": object{"bmcRef": object{"apiGroup": "bmc.tinkerbell.org", "kind": "Machine", "name": "server-bmc"}}})
 	r := &rufio{machine: m, machineWorkers: make(workers, 1), taskWorkers: make(workers, 1), bmc: create(t, admin, bmcs, object{"apiVersion": "bmc.tinkerbell.org/v1alpha1", "kind": "Machine",
 		"metadata": object{"namespace": namespace, "name": "server-bmc"}, "spec": object{"connection": object{"host": "192.0.2.1", "insecureTLS": true}}})}
-	follow(t, admin, bmcs, namespace, r.machineWorkers, r.look)
+	follow(t, admin, bmcs, namespace, r.machineWorkers, r.queryBMC)
 	follow(t, admin, jobs, namespace, make(workers, 1), func(o *unstructured.Unstructured) {
-		r.accept(thing{t, admin.Resource(jobs).Namespace(namespace), o.GetName()}, o)
+		r.accept(objectRef{t, admin.Resource(jobs).Namespace(namespace), o.GetName()}, o)
 	})
 	follow(t, admin, jobs, namespace, r.taskWorkers, func(o *unstructured.Unstructured) {
-		r.work(thing{t, admin.Resource(jobs).Namespace(namespace), o.GetName()}, o)
+		r.runTask(objectRef{t, admin.Resource(jobs).Namespace(namespace), o.GetName()}, o)
 	})
-	f := newFront(t)
+	f := newFaultProxy(t)
 	f.isCommand = func(r *http.Request) bool { return writes(r, "jobs") }
 	f.strip = func(o object) { unstructured.RemoveNestedField(o, "status", "powerState") }
 	end := f.endpoint(t, tinkerbell.New, options, "tinkerbell://"+namespace+"/server")

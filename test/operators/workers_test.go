@@ -97,9 +97,9 @@ func TestRufioQueuesTheTask(t *testing.T) {
 			// Cancel the driver's context when it polls the Job again after it has seen Running.
 			var seen atomic.Int32
 			ownJobs := server(t).Resource(jobs).Namespace(r.bmc.get().GetNamespace())
-			end.Driver.(loggedIn).f.extra = func(_ http.ResponseWriter, req *http.Request) bool {
+			end.Driver.(kubeconfigDriver).f.extra = func(_ http.ResponseWriter, req *http.Request) bool {
 				if _, name, polls := strings.Cut(req.URL.Path, "/jobs/"); polls && req.Method == http.MethodGet &&
-					len(jobConditions(thing{t, ownJobs, name}.get())) > 0 && seen.Add(1) == 2 {
+					len(jobConditions(objectRef{t, ownJobs, name}.get())) > 0 && seen.Add(1) == 2 {
 					cancel()
 				}
 				return false

@@ -64,18 +64,18 @@ func TestMeaning(t *testing.T) {
 	}
 	var facts []string
 	for _, file := range files(t, "configs/every-*.yaml") {
-		c, err := config.Load(placed(t, file), all.Registry())
+		c, err := config.Load(copyConfig(t, file), all.Registry())
 		if err != nil {
 			t.Fatal(err)
 		}
 		for i := range c.Groups {
 			g := &c.Groups[i]
 			about := filepath.Base(file) + " " + g.Name
-			facts = append(facts, told(t, about+" policy ", g.Policy())...)
+			facts = append(facts, flatten(t, about+" policy ", g.Policy())...)
 			for _, w := range g.Ways() {
-				facts = append(facts, told(t, about+" source ", w.Source())...)
+				facts = append(facts, flatten(t, about+" source ", w.Source())...)
 				m, err := w.Machine(node)
-				facts = append(facts, told(t, about+" machine ", map[string]any{"machine": m, "known": err == nil})...)
+				facts = append(facts, flatten(t, about+" machine ", map[string]any{"machine": m, "known": err == nil})...)
 			}
 		}
 	}
@@ -87,8 +87,8 @@ func TestMeaning(t *testing.T) {
 	stillPresent(t, "reasons.txt", reasons)
 }
 
-// told returns one "path = value" line for each non-zero field in a value's JSON form.
-func told(t *testing.T, about string, v any) (facts []string) {
+// flatten returns one "path = value" line for each non-zero field in a value's JSON form.
+func flatten(t *testing.T, about string, v any) (facts []string) {
 	t.Helper()
 	text, err := json.Marshal(v)
 	if err != nil {

@@ -17,7 +17,7 @@ func TestCommands(t *testing.T) {
 	for _, line := range slices.Compact(slices.Sorted(slices.Values(recorded))) {
 		command, flag, has := strings.Cut(line, " --")
 		if flags[command] = slices.Clip(flags[command]); has {
-			flags[command] = append(flags[command], given(flag))
+			flags[command] = append(flags[command], flagArgs(flag))
 		}
 	}
 	for command, all := range flags {
@@ -47,8 +47,8 @@ func TestCommands(t *testing.T) {
 	}
 }
 
-// given returns the arguments that set a flag, given its description "NAME KIND [-SHORT]".
-func given(flag string) []string {
+// flagArgs returns the arguments that set a flag, given its description "NAME KIND [-SHORT]".
+func flagArgs(flag string) []string {
 	f := strings.Fields(flag)
 	value, words := map[string]string{"int": "1", "uint": "1", "float32": "1", "duration": "1s", "string": "x", "stringArray": "x"}[f[1]], []string{"--" + f[0]}
 	if value != "" {

@@ -12,9 +12,9 @@ import (
 )
 
 var (
-	changedRule  = regexp.MustCompile(`^(S\d+): \S`)
-	changedStory = regexp.MustCompile(`^  ([0-9a-f]{8}) (\S+)$`)
-	storyTitle   = regexp.MustCompile(`(?m)^# (\S+)\.txt$`)
+	changedRule     = regexp.MustCompile(`^(S\d+): \S`)
+	changedScenario = regexp.MustCompile(`^  ([0-9a-f]{8}) (\S+)$`)
+	scenarioTitle   = regexp.MustCompile(`(?m)^# (\S+)\.txt$`)
 	// decision matches a transcript line about the case. Alerts and answers are excluded, because their wording may
 	// change.
 	decision = regexp.MustCompile(`(?m)^ *\d+:[\d:]+ +case +.*$`)
@@ -24,9 +24,9 @@ var (
 // it under the rule that changed.
 func TestDecisions(t *testing.T) {
 	changed := changes(t)
-	all := stories(t)
+	all := baselineScenarios(t)
 	for name, steps := range all {
-		was, is := play(t, name, steps)
+		was, is := runScenario(t, name, steps)
 		digest := fmt.Sprintf("%.4x", sha256.Sum256([]byte(strings.Join(is, "\n"))))
 		excused, listed := changed[name]
 		switch difference := firstDifference(was, is); {
@@ -55,14 +55,14 @@ func changes(t *testing.T) map[string]string {
 	named := false
 	for _, line := range lines(t, "testdata/changed.txt") {
 		rule := changedRule.FindStringSubmatch(line)
-		story := changedStory.FindStringSubmatch(line)
+		entry := changedScenario.FindStringSubmatch(line)
 		switch {
 		case line == "" || strings.HasPrefix(line, "#"):
 			named = false
 		case rule != nil && strings.Contains(string(rules), "\n| "+rule[1]+" |"):
 			named = true
-		case story != nil && named:
-			digests[story[2]] = story[1]
+		case entry != nil && named:
+			digests[entry[2]] = entry[1]
 		default:
 			t.Fatalf("testdata/changed.txt: got %q, want a rule of docs/safety.md with a description of the change, or a scenario below one", line)
 		}
@@ -70,8 +70,8 @@ func changes(t *testing.T) map[string]string {
 	return digests
 }
 
-// stories returns the steps of each baseline scenario, by name.
-func stories(t *testing.T) map[string][]scenario.Step {
+// baselineScenarios returns the steps of each baseline scenario, by name.
+func baselineScenarios(t *testing.T) map[string][]scenario.Step {
 	t.Helper()
 	steps, err := scenario.Parse(strings.NewReader(strings.Join(lines(t, "testdata/scenarios/all.txt"), "\n")))
 	if err != nil {
@@ -80,7 +80,7 @@ func stories(t *testing.T) map[string][]scenario.Step {
 	all := map[string][]scenario.Step{}
 	name := ""
 	for _, s := range steps {
-		if m := storyTitle.FindStringSubmatch(s.Comment); m != nil {
+		if m := scenarioTitle.FindStringSubmatch(s.Comment); m != nil {
 			name = m[1]
 		}
 		all[name] = append(all[name], s)
@@ -91,8 +91,8 @@ func stories(t *testing.T) map[string][]scenario.Step {
 	return all
 }
 
-// play runs a scenario, and returns its recorded and its current decisions.
-func play(t *testing.T, name string, steps []scenario.Step) (was, is []string) {
+// runScenario runs a scenario, and returns its recorded and its current decisions.
+func runScenario(t *testing.T, name string, steps []scenario.Step) (was, is []string) {
 	t.Helper()
 	w := scenario.New()
 	for _, s := range steps {

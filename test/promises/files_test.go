@@ -12,14 +12,14 @@ import (
 // options, and the samples.
 func TestConfigurations(t *testing.T) {
 	for _, file := range files(t, "configs/*.yaml") {
-		if code, _, errs := nodefence(t, "check", "--file-only", "--config", placed(t, file)); code != 0 {
+		if code, _, errs := nodefence(t, "check", "--file-only", "--config", copyConfig(t, file)); code != 0 {
 			t.Errorf("%s is rejected: %s", filepath.Base(file), errs)
 		}
 	}
 }
 
-// placed copies a configuration to a temporary directory with its credential files, and returns the copy's path.
-func placed(t *testing.T, file string) string {
+// copyConfig copies a configuration to a temporary directory with its credential files, and returns the copy's path.
+func copyConfig(t *testing.T, file string) string {
 	t.Helper()
 	dir := t.TempDir()
 	text, err := os.ReadFile(file)

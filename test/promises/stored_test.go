@@ -109,11 +109,11 @@ func TestStoredCases(t *testing.T) {
 		}
 		_, again := v1alpha1.FromCase(kase)
 		again.SetOutcome()
-		written := told(t, "", again)
+		written := flatten(t, "", again)
 		if h := o.Status.Hold; h != nil && again.Hold != nil && again.Hold.Remedy != "" {
 			h.Remedy = again.Hold.Remedy // Each write derives it from the reason, in the current wording.
 		}
-		for _, fact := range told(t, "", o.Status) {
+		for _, fact := range flatten(t, "", o.Status) {
 			if !slices.Contains(written, fact) && !outsideCase.MatchString(fact) {
 				t.Errorf("case %s: %s is lost when it is written back", o.Name, fact)
 			}

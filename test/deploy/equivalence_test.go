@@ -27,7 +27,7 @@ func TestSameObjects(t *testing.T) {
 				t.Errorf("kustomize creates no namespace")
 			}
 			delete(want, namespaceObject)
-			got, _, err := helmed(t, "nodefence", c.values)
+			got, _, err := renderChart(t, "nodefence", c.values)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -85,7 +85,7 @@ func TestConfigurationIsTheSample(t *testing.T) {
 // TestKeptResources checks that `helm uninstall` keeps the CRDs. Deleting them would delete all cases, which record
 // which nodes are tainted and why.
 func TestKeptResources(t *testing.T) {
-	all, _, err := helmed(t, "nodefence", "")
+	all, _, err := renderChart(t, "nodefence", "")
 	if err != nil {
 		t.Fatal(err)
 	}

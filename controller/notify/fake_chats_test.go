@@ -9,25 +9,25 @@ import (
 )
 
 // bot returns a chat service that accepts JSON messages, and reports success or failure in the body of a 200 response.
-func bot(name, url, taken, dressed string, text func(body []byte) string) *station {
-	return &station{
+func bot(name, url, taken, failure string, text func(body []byte) string) *serviceSpec {
+	return &serviceSpec{
 		name: name, channel: shoutrrrURL(url),
-		take: func(w http.ResponseWriter, _ *http.Request, body []byte) []taking {
+		handle: func(w http.ResponseWriter, _ *http.Request, body []byte) []delivery {
 			said := text(body)
 			if said == "" {
-				answer(http.StatusBadRequest, "")(w)
+				respond(http.StatusBadRequest, "")(w)
 				return nil
 			}
-			answer(http.StatusOK, taken)(w)
-			return []taking{{text: said}}
+			respond(http.StatusOK, taken)(w)
+			return []delivery{{text: said}}
 		},
-		limit: answer(http.StatusTooManyRequests, ""), dress: answer(http.StatusOK, dressed),
+		limit: respond(http.StatusTooManyRequests, ""), errorAs200: respond(http.StatusOK, failure),
 	}
 }
 
 // lark has the format of Shoutrrr 0.13.2's client. The limits of 100 messages a minute and 5 a second are from
 // copies of open.feishu.cn/document/client-docs/bot-v3/add-custom-bot.
-func lark() *station {
+func lark() *serviceSpec {
 	s := bot("Lark", "lark://open.larksuite.com/ID?secret=abc", `{"code":0,"msg":"success"}`, `{"code":19021,"msg":"sign match fail"}`, func(body []byte) string {
 		var m struct {
 			MsgType         string `json:"msg_type"`
@@ -45,7 +45,7 @@ func lark() *station {
 
 // wecom has the format of Shoutrrr 0.13.2's client. The limits of 2048 bytes and 20 messages a minute are from
 // copies of developer.work.weixin.qq.com/document/path/91770.
-func wecom() *station {
+func wecom() *serviceSpec {
 	s := bot("WeCom", "wecom://ID", `{"errcode":0,"errmsg":"ok"}`, `{"errcode":93000,"errmsg":"invalid webhook url"}`, func(body []byte) string {
 		var m struct {
 			MsgType string
@@ -61,7 +61,7 @@ func wecom() *station {
 }
 
 // signal follows SendV2 in bbernhard/signal-cli-rest-api at a08db23, which sets no limits of its own.
-func signal() *station {
+func signal() *serviceSpec {
 	s := bot("Signal", "signal://ID.example.com:443/+49123456789/+49987654321", `{"timestamp":"1"}`, "", func(body []byte) string {
 		var m struct {
 			Message, Number string
@@ -72,17 +72,17 @@ func signal() *station {
 		}
 		return m.Message
 	})
-	s.dress = nil
+	s.errorAs200 = nil
 	return s
 }
 
 // discord follows discord/discord-api-docs at c98d64bc: 2000 characters of content, and 10 embeds with 4096 characters
 // each and 6000 in total. Without wait=true, it reports success even if it does not save the message. The documentation
 // gives no rate for webhooks. A maintainer states 5 in 2 seconds and 30 a minute, in the tracker of that repository.
-func discord() *station {
-	return &station{
+func discord() *serviceSpec {
+	return &serviceSpec{
 		name: "Discord", burst: 5, every: 2 * time.Second / 5, perMinute: 30, channel: shoutrrrURL("https://discord.com/api/webhooks/ID/token"),
-		take: func(w http.ResponseWriter, r *http.Request, body []byte) []taking {
+		handle: func(w http.ResponseWriter, r *http.Request, body []byte) []delivery {
 			var m struct {
 				Content string
 				Embeds  []struct{ Title, Description string }
@@ -94,17 +94,17 @@ func discord() *station {
 				valid = valid && utf8.RuneCountInString(e.Description) <= 4096 && total <= 6000
 			}
 			if !valid || text == "" {
-				answer(http.StatusBadRequest, `{"message":"Invalid Form Body","code":50035}`)(w)
+				respond(http.StatusBadRequest, `{"message":"Invalid Form Body","code":50035}`)(w)
 				return nil
 			}
 			if r.URL.Query().Get("wait") == "true" {
-				answer(http.StatusOK, `{"id":"1"}`)(w)
+				respond(http.StatusOK, `{"id":"1"}`)(w)
 			} else {
 				w.WriteHeader(http.StatusNoContent)
 			}
-			return []taking{{text: text}}
+			return []delivery{{text: text}}
 		},
-		limit: answer(http.StatusTooManyRequests, `{"message":"You are being rate limited.","retry_after":2,"global":false}`),
+		limit: respond(http.StatusTooManyRequests, `{"message":"You are being rate limited.","retry_after":2,"global":false}`),
 	}
 }
 
@@ -118,9 +118,9 @@ func textField(body []byte) string {
 // mattermost follows server/channels/app/webhook.go in mattermost/mattermost at 7c5ae8dd, which splits a long text
 // instead of rejecting it. Mattermost has no rate limit by default. The fake enforces the defaults that apply once
 // RateLimitSettings is enabled: 10 requests a second, with bursts of 100.
-func mattermost() *station {
+func mattermost() *serviceSpec {
 	s := bot("Mattermost", "", "ok", "", textField)
-	s.channel, s.dress = selfHosted("mattermost://HOST/ID?disabletls=yes"), nil
+	s.channel, s.errorAs200 = selfHosted("mattermost://HOST/ID?disabletls=yes"), nil
 	s.burst, s.every = 100, time.Second/10
 	return s
 }
@@ -128,13 +128,13 @@ func mattermost() *station {
 // rocketChat follows app/integrations/server/api/api.ts in RocketChat/Rocket.Chat at d7b682d9. By default, a webhook
 // accepts 10 requests a minute (server/settings/rate.ts at 77ac9d91) and sends no Retry-After. Message_MaxAllowedSize
 // defaults to 5000 UTF-16 code units; the fake assumes that it also applies to webhooks.
-func rocketChat() *station {
+func rocketChat() *serviceSpec {
 	s := bot("Rocket.Chat", "rocketchat://ID.example.com/integration/token", `{"success":true}`, "", func(body []byte) string {
 		if text := textField(body); len(utf16.Encode([]rune(text))) <= 5000 {
 			return text
 		}
 		return ""
 	})
-	s.perMinute, s.bare, s.dress = 10, true, nil
+	s.perMinute, s.noRetryAfter, s.errorAs200 = 10, true, nil
 	return s
 }

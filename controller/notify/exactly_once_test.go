@@ -12,48 +12,48 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// TestCounted checks that each case and its resolution are notified once, and that no alert stays open, although the
+// TestExactlyOnceWithFlakyService checks that each case and its resolution are notified once, and that no alert stays open, although the
 // service fails at random and the leader changes.
-func TestCounted(t *testing.T) {
+func TestExactlyOnceWithFlakyService(t *testing.T) {
 	eachService(t, anyService, func(t *testing.T, v virtual) {
-		p := v.player
+		p := v.fakeService
 		const cases = 20
 		seed := rand.Uint64()
-		chance := rand.New(rand.NewPCG(seed, 0))
-		// moody calls its argument for each case, and changes the service's behaviour at random before each call.
-		moody := func(say func(i int)) {
-			ways := []string{takes, takes, breaks, hangs}
+		rng := rand.New(rand.NewPCG(seed, 0))
+		// withRandomFaults calls its argument for each case, and changes the service's behaviour at random before each call.
+		withRandomFaults := func(say func(i int)) {
+			behaviours := []string{accepts, accepts, returns500, hangs}
 			for i := range cases {
-				p.behave(ways[chance.IntN(len(ways))])
+				p.behave(behaviours[rng.IntN(len(behaviours))])
 				say(i)
-				pass(time.Duration(chance.Int64N(int64(notify.AttemptTimeout / 3))))
+				advance(time.Duration(rng.Int64N(int64(notify.AttemptTimeout / 3))))
 			}
-			p.behave(takes)
+			p.behave(accepts)
 		}
 		v.channel = strings.Replace(v.channel, "cluster: prod, kind: Shoutrrr,", "cluster: prod, kind: Shoutrrr, groupAbove: 1000,", 1)
-		first, all := v.lead(t, ""), make([]fencing.Decision, cases)
-		moody(func(i int) {
-			all[i] = held(fmt.Sprint("node-", i), time.Now())
+		first, all := v.startLeader(t, ""), make([]fencing.Decision, cases)
+		withRandomFaults(func(i int) {
+			all[i] = heldCase(fmt.Sprint("node-", i), time.Now())
 			first.Tell(message.OfDecision(all[i])...)
 		})
-		told := func(node string) bool { return p.about(node) > 0 }
+		notified := func(node string) bool { return p.countAbout(node) > 0 }
 		for i := range cases {
-			await(t, fmt.Sprintf("node-%d is reported (seed %d)", i, seed), func() bool { return told(fmt.Sprint("node-", i)) })
+			await(t, fmt.Sprintf("node-%d is reported (seed %d)", i, seed), func() bool { return notified(fmt.Sprint("node-", i)) })
 		}
 		await(t, "the channel has recovered", func() bool { return len(notify.Outages(first.Record())) == 0 })
-		pass(time.Minute)
+		advance(time.Minute)
 		record := first.Record()
 		first.end()
 
-		second := v.lead(t, "")
+		second := v.startLeader(t, "")
 		second.Resume(record)
 		for _, dec := range all[1:] { // The first case was deleted.
 			second.Tell(message.OfResumed(dec.Case, time.Now())...)
 		}
 		second.Settle(func(kase string) bool { return kase != all[0].Case.Name }, func(string) bool { return true })
-		moody(func(i int) {
+		withRandomFaults(func(i int) {
 			if i > 0 {
-				second.Tell(message.OfDecision(over(all[i], time.Now()))...)
+				second.Tell(message.OfDecision(closeCase(all[i], time.Now()))...)
 			}
 		})
 		ended := func(node string) (n int) {
@@ -64,16 +64,16 @@ func TestCounted(t *testing.T) {
 			}
 			return n
 		}
-		for i := 1; i < cases && !p.station.alerts; i++ {
+		for i := 1; i < cases && !p.spec.alerts; i++ {
 			await(t, fmt.Sprintf("the recovery of node-%d is reported (seed %d)", i, seed), func() bool { return ended(fmt.Sprint("node-", i)) > 0 })
 		}
-		if p.station.alerts && p.station.name != "Alertmanager" { // Alertmanager lets a deleted case's alert expire.
-			p.ended(t, cases)
+		if p.spec.alerts && p.spec.name != "Alertmanager" { // Alertmanager lets a deleted case's alert expire.
+			p.awaitResolved(t, cases)
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		for i := range cases {
-			if node := fmt.Sprint("node-", i); p.about(node) != 1 || ended(node) > 1 {
-				t.Errorf("seed %d: %s was reported %d times and its recovery %d times, want 1 and at most 1", seed, node, p.about(node), ended(node))
+			if node := fmt.Sprint("node-", i); p.countAbout(node) != 1 || ended(node) > 1 {
+				t.Errorf("seed %d: %s was reported %d times and its recovery %d times, want 1 and at most 1", seed, node, p.countAbout(node), ended(node))
 			}
 		}
 	})
@@ -85,7 +85,7 @@ func TestMailAndTheNextLeader(t *testing.T) {
 	m := &mailbox{}
 	channel := serveMail(t, m, "oncall@example.com")
 	first := start(t, channel)
-	stays, goes := held("node-1", time.Now()), held("node-2", time.Now())
+	stays, goes := heldCase("node-1", time.Now()), heldCase("node-2", time.Now())
 	first.Tell(append(message.OfDecision(stays), message.OfDecision(goes)...)...)
 	await(t, "both emails are sent", func() bool { return first.count(t, "mail", "sent") == 2 })
 	record := first.Record()
@@ -94,7 +94,7 @@ func TestMailAndTheNextLeader(t *testing.T) {
 	second.Resume(record)
 	second.Tell(message.OfResumed(stays.Case, time.Now())...)
 	second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
-	second.Tell(message.OfDecision(over(stays, time.Now()))...)
+	second.Tell(message.OfDecision(closeCase(stays, time.Now()))...)
 	await(t, "the resolution arrives", func() bool { return len(m.all()) > 2 })
 	if all := m.all(); len(all) != 3 || !strings.Contains(all[2].text, "node-1: The node is back") {
 		t.Errorf("got %d emails, want 3, ending with the recovery of node-1: %v", len(all), all)

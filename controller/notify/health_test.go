@@ -15,24 +15,24 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// ahead is a clock that runs ahead of real time by an adjustable offset.
-type ahead struct {
+// offsetClock is a clock that runs ahead of real time by an adjustable offset.
+type offsetClock struct {
 	mu sync.Mutex
 	by time.Duration
 }
 
-func (a *ahead) forward(by time.Duration) {
+func (a *offsetClock) forward(by time.Duration) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.by += by
 }
 
-func (a *ahead) use(s *notify.Settings) {
+func (a *offsetClock) use(s *notify.Settings) {
 	s.Now = func() time.Time { a.mu.Lock(); defer a.mu.Unlock(); return time.Now().Add(a.by) }
 }
 
-// outage waits until exactly one channel outage is recorded, and returns it.
-func outage(t *testing.T, b *bench) message.Outage {
+// awaitOutage waits until exactly one channel outage is recorded, and returns it.
+func awaitOutage(t *testing.T, b *testNotifier) message.Outage {
 	t.Helper()
 	await(t, "an outage is recorded", func() bool { return len(notify.Outages(b.Record())) == 1 })
 	return notify.Outages(b.Record())[0]
@@ -41,13 +41,13 @@ func outage(t *testing.T, b *bench) message.Outage {
 // TestOutage checks that a failing channel is recorded with the start time, the response and a remedy. The record
 // survives a change of leader, and ends when the channel recovers.
 func TestOutage(t *testing.T) {
-	with(t, func(s *station) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *fakeService, channel string) {
 		t.Parallel()
-		p.behave(breaks)
+		p.behave(returns500)
 		begin := time.Now()
 		first := start(t, channel)
-		first.Tell(message.OfDecision(held("node-1", begin))...)
-		seen := outage(t, first)
+		first.Tell(message.OfDecision(heldCase("node-1", begin))...)
+		seen := awaitOutage(t, first)
 		if seen.Channel != "it" || seen.Partly || seen.Since.Before(begin) || seen.Tried.Before(seen.Since) || !strings.Contains(seen.Answer, "500") || seen.Remedy == "" {
 			t.Errorf("got %+v, want a total outage with its times, status 500 and a remedy", seen)
 		}
@@ -55,34 +55,34 @@ func TestOutage(t *testing.T) {
 		first.end()
 		second := start(t, channel)
 		second.Resume(record)
-		if again := outage(t, second); !again.Since.Equal(seen.Since) {
+		if again := awaitOutage(t, second); !again.Since.Equal(seen.Since) {
 			t.Errorf("the next leader recorded %+v, want the original start time %s", again, seen.Since)
 		}
-		p.behave(takes)
-		second.Tell(message.OfDecision(held("node-1", begin))...)
+		p.behave(accepts)
+		second.Tell(message.OfDecision(heldCase("node-1", begin))...)
 		await(t, "the outage ends", func() bool { return len(notify.Outages(second.Record())) == 0 })
 	})
 }
 
 // TestRemedies checks that the remedy matches the failure, and names the setting or file to fix.
 func TestRemedies(t *testing.T) {
-	x := newWorld(t)
-	p := x.play("REMEDIES1", &station{refuse: answer(http.StatusUnauthorized, "")})
-	p.behave(refuses)
+	x := newFakeInternet(t)
+	p := x.addService("REMEDIES1", &serviceSpec{refuse: respond(http.StatusUnauthorized, "")})
+	p.behave(rejectsPermanently)
 	missing := t.TempDir() + "/missing"
-	strange := httptest.NewTLSServer(http.NotFoundHandler())
-	defer strange.Close()
-	strange.Config.ErrorLog = log.New(io.Discard, "", 0) // It would log the aborted handshakes.
+	untrusted := httptest.NewTLSServer(http.NotFoundHandler())
+	defer untrusted.Close()
+	untrusted.Config.ErrorLog = log.New(io.Discard, "", 0) // It would log the aborted handshakes.
 	for channel, want := range map[string][]string{
-		"kind: Webhook, url: 'http://127.0.0.1:1/'":                                             {"cannot connect", "NetworkPolicy"},
-		"kind: Webhook, url: '" + x.plain.URL + "/REMEDIES1'":                                   {"401 (Unauthorized)", "the URL and the credentials in the configuration"},
-		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + missing + "}":                   {"no such file", "the URL and the credentials in the file " + missing},
-		"kind: Webhook, url: '" + strange.URL + "'":                                             {"certificate is not trusted", "the channel's tls"},
-		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + file(t, "nonsense://x/y") + "}": {"not a valid Shoutrrr URL", "the URL and the credentials in the file "},
+		"kind: Webhook, url: 'http://127.0.0.1:1/'":                                                   {"cannot connect", "NetworkPolicy"},
+		"kind: Webhook, url: '" + x.plain.URL + "/REMEDIES1'":                                         {"401 (Unauthorized)", "the URL and the credentials in the configuration"},
+		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + missing + "}":                         {"no such file", "the URL and the credentials in the file " + missing},
+		"kind: Webhook, url: '" + untrusted.URL + "'":                                                 {"certificate is not trusted", "the channel's tls"},
+		"kind: Shoutrrr, groupWait: 0s, credentials: {file: " + secretFile(t, "nonsense://x/y") + "}": {"not a valid Shoutrrr URL", "the URL and the credentials in the file "},
 	} {
 		b := start(t, "- {name: it, "+channel+"}\n")
-		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-		if o := outage(t, b); !strings.Contains(o.Answer, want[0]) || !strings.Contains(o.Remedy, want[1]) {
+		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+		if o := awaitOutage(t, b); !strings.Contains(o.Answer, want[0]) || !strings.Contains(o.Remedy, want[1]) {
 			t.Errorf("%s: got %+v, want %q", channel, o, want)
 		}
 		b.end()
@@ -94,51 +94,51 @@ func TestRemedies(t *testing.T) {
 func TestPartlyReached(t *testing.T) {
 	m := &mailbox{codes: map[string]string{"gone@example.com": "550 5.1.1 user unknown"}}
 	b := start(t, serveMail(t, m, "gone@example.com,a@example.com"))
-	b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-	if o := outage(t, b); !o.Partly || !strings.Contains(o.Answer, "550") {
+	b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+	if o := awaitOutage(t, b); !o.Partly || !strings.Contains(o.Answer, "550") {
 		t.Errorf("got %+v, want a partial outage with code 550", o)
 	}
 	m.mu.Lock()
 	m.codes = nil
 	m.mu.Unlock()
-	b.Tell(message.OfDecision(held("node-2", time.Now()))...)
+	b.Tell(message.OfDecision(heldCase("node-2", time.Now()))...)
 	await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
 }
 
-// TestChannelProvesItself checks that a channel's recovery is detected even if all of its queued messages have
+// TestRecoveryIsDetectedWithEmptyQueue checks that a channel's recovery is detected even if all of its queued messages have
 // expired. A chat is notified of the recovery; a pager opens no alert.
-func TestChannelProvesItself(t *testing.T) {
-	with(t, func(s *station) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
+func TestRecoveryIsDetectedWithEmptyQueue(t *testing.T) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.name != "Slack by a bot" }, func(t *testing.T, p *fakeService, channel string) {
 		t.Parallel()
-		p.behave(breaks)
-		clock := &ahead{}
+		p.behave(returns500)
+		clock := &offsetClock{}
 		b := start(t, channel, clock.use)
-		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
-		outage(t, b)
-		if p.station.name != "Alertmanager" {
+		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
+		awaitOutage(t, b)
+		if p.spec.name != "Alertmanager" {
 			clock.forward(2 * time.Hour)
 			await(t, "the message is dropped", func() bool { return b.count(t, "it", "dropped") == 1 })
 		}
-		p.behave(takes)
+		p.behave(accepts)
 		await(t, "the outage ends", func() bool { return len(notify.Outages(b.Record())) == 0 })
 		await(t, "the recovery is reported", func() bool {
-			return strings.Contains(b.said(), `true notifications to channel "it" are working again`)
+			return strings.Contains(b.diagnostics(), `true notifications to channel "it" are working again`)
 		})
-		if _, opened := p.open(); p.station.alerts && p.station.name != "Alertmanager" && opened > 0 {
+		if _, opened := p.open(); p.spec.alerts && p.spec.name != "Alertmanager" && opened > 0 {
 			t.Errorf("got %v, want no alert opened", p.all())
 		}
-		if all := fmt.Sprint(p.all()); !p.station.alerts && !strings.Contains(all, `Notifications to channel "it" are working again.`) {
+		if all := fmt.Sprint(p.all()); !p.spec.alerts && !strings.Contains(all, `Notifications to channel "it" are working again.`) {
 			t.Errorf("got %s, want a message about the recovery", all)
 		}
 	})
 }
 
-// TestRemovedChannelIsNoAlert checks that the alert about a failing channel is resolved when that channel is removed
+// TestRemovingAFailingChannelResolvesItsAlert checks that the alert about a failing channel is resolved when that channel is removed
 // from the configuration.
-func TestRemovedChannelIsNoAlert(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+func TestRemovingAFailingChannelResolvesItsAlert(t *testing.T) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		const bad = "- {name: bad, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"
-		clock := &ahead{}
+		clock := &offsetClock{}
 		b := start(t, channel+bad, clock.use)
 		b.Tell(message.OfMachine("node-1", "workers", unreachable, time.Now()))
 		await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
@@ -154,7 +154,7 @@ func TestRemovedChannelIsNoAlert(t *testing.T) {
 		next := start(t, channel) // as if the channel was removed while there was no leader
 		next.Resume(record)
 		await(t, "the next leader resolves the alert", func() bool { return len(p.all()) > before })
-		if last := p.all()[len(p.all())-1]; !last.ends {
+		if last := p.all()[len(p.all())-1]; !last.resolves {
 			t.Errorf("the next leader sent %v, want a resolution", last)
 		}
 	})
@@ -163,13 +163,13 @@ func TestRemovedChannelIsNoAlert(t *testing.T) {
 // TestNextLeaderAndMachines checks that the next leader repeats no notification about a machine, and resolves the
 // alerts of machines whose Nodes were deleted.
 func TestNextLeaderAndMachines(t *testing.T) {
-	with(t, func(s *station) bool { return s.name != "Alertmanager" && s.name != "Slack by a bot" }, func(t *testing.T, p *player, channel string) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.name != "Alertmanager" && s.name != "Slack by a bot" }, func(t *testing.T, p *fakeService, channel string) {
 		first := start(t, channel)
 		now := time.Now()
 		for _, node := range []string{"node-1", "node-2"} {
 			first.Tell(message.OfMachine(node, "workers", unreachable, now))
 		}
-		await(t, "both machines are reported", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
+		await(t, "both machines are reported", func() bool { return p.countAbout("node-1") == 1 && p.countAbout("node-2") == 1 })
 		await(t, "both messages are counted", func() bool { return first.count(t, "it", "sent") == 2 })
 		record := first.Record()
 		first.end()
@@ -180,8 +180,8 @@ func TestNextLeaderAndMachines(t *testing.T) {
 		second.Settle(func(string) bool { return true }, func(node string) bool { return node != "node-2" })
 		second.Tell(message.OfMachine("node-1", "workers", unreachable, now.Add(time.Minute)))
 		second.Tell(message.OfMachine("node-3", "workers", unreachable, now.Add(time.Minute)))
-		await(t, "the third machine is reported", func() bool { return p.about("node-3") == 1 })
-		if p.station.alerts {
+		await(t, "the third machine is reported", func() bool { return p.countAbout("node-3") == 1 })
+		if p.spec.alerts {
 			await(t, "the deleted Node's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
 			before++
 		}
@@ -194,13 +194,13 @@ func TestNextLeaderAndMachines(t *testing.T) {
 // TestRecordFits checks that the record of 1,500 alerts fits into an annotation, and that the next leader can resolve
 // them all. A corrupt record is read as having no outages.
 func TestRecordFits(t *testing.T) {
-	x := newWorld(t)
+	x := newFakeInternet(t)
 	s := pagerDuty()
-	p := x.play("RECORDFIT", s)
+	p := x.addService("RECORDFIT", s)
 	b := start(t, channelTo(t, x, s, "RECORDFIT"))
 	const most = 1500
 	for i := range most {
-		b.Tell(message.OfDecision(held(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
+		b.Tell(message.OfDecision(heldCase(fmt.Sprintf("ip-10-%d-%d-%d.eu-central-1.compute.internal", i%7, i/250, i%250), time.Now()))...)
 		if i%500 == 499 {
 			await(t, "the alerts are open", func() bool { _, opened := p.open(); return opened == i+1 })
 		}

@@ -24,26 +24,26 @@ func storm(reason fencing.Reason) fencing.Entry {
 }
 
 // eachPager runs a test against each paging service.
-func eachPager(t *testing.T, test func(t *testing.T, p *player, channel string)) {
+func eachPager(t *testing.T, test func(t *testing.T, p *fakeService, channel string)) {
 	t.Helper()
-	with(t, func(s *station) bool { return s.alerts && s.name != "Alertmanager" }, test)
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts && s.name != "Alertmanager" }, test)
 }
 
-// with runs a test in real time against each service that wanted selects.
-func with(t *testing.T, wanted func(*station) bool, test func(t *testing.T, p *player, channel string)) {
+// eachServiceInRealTime runs a test in real time against each service that wanted selects.
+func eachServiceInRealTime(t *testing.T, wanted func(*serviceSpec) bool, test func(t *testing.T, p *fakeService, channel string)) {
 	t.Helper()
-	x := newWorld(t)
-	for i, s := range stations() {
+	x := newFakeInternet(t)
+	for i, s := range allServices() {
 		if !wanted(s) {
 			continue
 		}
 		id := cmp.Or(s.sharedAddress, fmt.Sprintf("LIFE%05d", i))
-		t.Run(s.name, func(t *testing.T) { test(t, x.play(id, s), channelTo(t, x, s, id)) })
+		t.Run(s.name, func(t *testing.T) { test(t, x.addService(id, s), channelTo(t, x, s, id)) })
 	}
 }
 
-// ended waits until no alert is open, and checks that exactly want alerts were opened.
-func (p *player) ended(t *testing.T, want int) {
+// awaitResolved waits until no alert is open, and checks that exactly want alerts were opened.
+func (p *fakeService) awaitResolved(t *testing.T, want int) {
 	t.Helper()
 	await(t, "every alert is resolved", func() bool { open, opened := p.open(); return len(open) == 0 && opened >= want })
 	if _, opened := p.open(); opened != want {
@@ -54,17 +54,17 @@ func (p *player) ended(t *testing.T, want int) {
 // TestEveryAlertEnds checks that an alert is resolved when the problem ends, when its case or Node is deleted, when
 // its machine is no longer checked, and when its channel is removed.
 func TestEveryAlertEnds(t *testing.T) {
-	with(t, func(s *station) bool { return s.alerts }, func(t *testing.T, p *player, channel string) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts }, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
 		now := time.Now()
-		good, deleted, gone, last := held("node-1", now), held("node-2", now), held("node-3", now), held("node-4", now)
+		good, deleted, gone, last := heldCase("node-1", now), heldCase("node-2", now), heldCase("node-3", now), heldCase("node-4", now)
 		for _, dec := range []fencing.Decision{good, deleted, gone, last} {
 			b.Tell(message.OfDecision(dec)...)
 		}
 		b.Tell(message.OfMachine("node-5", "workers", unreachable, now), message.OfMachine("node-6", "workers", unreachable, now), message.OfStorm(storm(fencing.ReasonStorm)))
 		await(t, "all alerts are open", func() bool { open, _ := p.open(); return len(open) == 7 })
 
-		b.Tell(message.OfDecision(over(good, now))...)
+		b.Tell(message.OfDecision(closeCase(good, now))...)
 		b.Tell(message.OfDeleted(deleted.Case, now))
 		b.Tell(message.OfDecision(nodeDeleted(gone, now))...)
 		b.Tell(message.OfForgotten("node-5", now), message.OfMachine("node-6", "workers", fencing.Readiness{}, now), message.OfStorm(storm(fencing.ReasonStormOver)))
@@ -72,59 +72,59 @@ func TestEveryAlertEnds(t *testing.T) {
 
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
 		b.Reload()
-		p.ended(t, 7)
+		p.awaitResolved(t, 7)
 	})
 }
 
 // TestRenamedCluster checks that renaming the cluster resolves the alerts that have the former name.
 func TestRenamedCluster(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
 		b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
 		await(t, "the alert is sent", func() bool { return b.count(t, "it", "sent") == 1 })
 		b.store.Set(parse(t, strings.Replace(channel, "prod", "west", 1)))
 		b.Reload()
-		p.ended(t, 1)
+		p.awaitResolved(t, 1)
 	})
 }
 
 // TestRing checks that a test alert stays open so that a phone can ring, and is resolved even if the test is
 // cancelled.
 func TestRing(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		ctx, stop := context.WithCancel(t.Context())
 		result := make(chan error, 1)
 		go func() {
-			result <- notify.Test(ctx, notify.Settings{Ring: patience}, &parse(t, channel).Notifications[0])
+			result <- notify.Test(ctx, notify.Settings{Ring: awaitTimeout}, &parse(t, channel).Notifications[0])
 		}()
 		await(t, "the test alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 		stop()
 		if err := <-result; err != nil {
 			t.Error(err)
 		}
-		p.ended(t, 1)
+		p.awaitResolved(t, 1)
 	})
 }
 
-// TestRemovedWhileItIsSent checks that an alert is resolved if its channel is removed before the service has
+// TestChannelRemovedDuringDelivery checks that an alert is resolved if its channel is removed before the service has
 // acknowledged the alert.
-func TestRemovedWhileItIsSent(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
-		p.behave(silently)
+func TestChannelRemovedDuringDelivery(t *testing.T) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
+		p.behave(acceptsAndHangs)
 		b := start(t, channel)
-		b.Tell(message.OfDecision(held("node-1", time.Now()))...)
+		b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 		await(t, "the alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
-		p.behave(takes)
+		p.behave(accepts)
 		b.store.Set(parse(t, "- {name: other, kind: Webhook, url: 'http://127.0.0.1:1/'}\n"))
 		b.Reload()
-		p.ended(t, 1)
+		p.awaitResolved(t, 1)
 	})
 }
 
 // nodeDeleted returns a decision that closes the case with a warning, because the Node was deleted while its machine
 // was running.
 func nodeDeleted(dec fencing.Decision, at time.Time) fencing.Decision {
-	next := over(dec, at)
+	next := closeCase(dec, at)
 	alert := fencing.Entry{At: at, Severity: fencing.Warning, Reason: fencing.ReasonClosedNodeDeleted, Message: "the Node object was deleted while its machine was not off"}
 	next.Entries[0].Reason = alert.Reason
 	next.Case.Timeline[len(next.Case.Timeline)-1].Reason = alert.Reason
@@ -135,59 +135,59 @@ func nodeDeleted(dec fencing.Decision, at time.Time) fencing.Decision {
 // TestNextLeader checks that the next leader does not page for closed cases, and resolves the alerts that its
 // predecessor left open.
 func TestNextLeader(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		first := start(t, channel)
 		now := time.Now()
-		told, untold := held("node-1", now.Add(-20*time.Second)), held("node-2", now.Add(-20*time.Second))
-		first.Tell(message.OfDecision(told)...)
-		first.Tell(message.OfDecision(untold)...)
+		notified, unnotified := heldCase("node-1", now.Add(-20*time.Second)), heldCase("node-2", now.Add(-20*time.Second))
+		first.Tell(message.OfDecision(notified)...)
+		first.Tell(message.OfDecision(unnotified)...)
 		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
-		first.Tell(message.OfDecision(over(told, now))...)
+		first.Tell(message.OfDecision(closeCase(notified, now))...)
 		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
 		first.end()
 		second := start(t, channel)
 		refused := fencing.Entry{At: now, Severity: fencing.Warning, Reason: fencing.ReasonPowerOffRefused, Message: "attempt 1"}
-		for _, dec := range []fencing.Decision{told, untold} {
+		for _, dec := range []fencing.Decision{notified, unnotified} {
 			dec.Case = dec.Case.Clone()
 			dec.Case.Timeline = append(dec.Case.Timeline, refused)
-			second.Tell(message.OfResumed(over(dec, now).Case, time.Now())...)
+			second.Tell(message.OfResumed(closeCase(dec, now).Case, time.Now())...)
 		}
-		p.ended(t, 2)
+		p.awaitResolved(t, 2)
 	})
 }
 
 // TestGoodNewsPagesNobody checks that a successful fence, a machine's recovery and the end of a storm open no alert.
 func TestGoodNewsPagesNobody(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
-		dec := held("node-1", time.Now())
+		dec := heldCase("node-1", time.Now())
 		e := fencing.Entry{At: time.Now(), Reason: fencing.ReasonTaintApplied, Message: "the out-of-service taint is on the node"}
 		dec.Case.Hold, dec.Case.Timeline, dec.Entries, dec.Actions = fencing.Hold{}, []fencing.Entry{e}, []fencing.Entry{e}, nil
 		b.Tell(message.OfDecision(dec)...)
-		b.Tell(message.OfDecision(over(dec, time.Now()))...)
+		b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
 		b.Tell(message.OfMachine("node-3", "workers", fencing.Readiness{}, time.Now()), message.OfStorm(storm(fencing.ReasonStormOver)))
 		await(t, "the resolutions arrive", func() bool { return len(p.all()) == 3 })
-		p.ended(t, 0)
+		p.awaitResolved(t, 0)
 	})
 }
 
 // TestAfterAnOutageOfThePager checks that a pager that recovers gets the most severe notice first. A problem that
 // began and ended during the outage pages only if it was critical.
 func TestAfterAnOutageOfThePager(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
-		p.behave(breaks)
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
+		p.behave(returns500)
 		b := start(t, channel)
 		now := time.Now()
-		dec := held("node-1", now)
+		dec := heldCase("node-1", now)
 		b.Tell(message.OfDecision(dec)...)
-		b.Tell(message.OfDecision(over(dec, now))...)
+		b.Tell(message.OfDecision(closeCase(dec, now))...)
 		b.Tell(message.OfMachine("node-2", "workers", unreachable, now))
-		grave := held("node-3", now)
-		grave.Actions[0].Alert.Severity = fencing.Critical
-		b.Tell(message.OfDecision(grave)...)
-		b.Tell(message.OfDecision(over(grave, now))...)
+		severe := heldCase("node-3", now)
+		severe.Actions[0].Alert.Severity = fencing.Critical
+		b.Tell(message.OfDecision(severe)...)
+		b.Tell(message.OfDecision(closeCase(severe, now))...)
 		await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
-		p.behave(takes)
+		p.behave(accepts)
 		await(t, "all messages arrive", func() bool { return len(p.all()) == 4 })
 		if open, opened := p.open(); opened != 2 || len(open) != 1 || !strings.Contains(p.all()[0].text, "node-3") {
 			t.Errorf("got %d alerts opened and %v still open, want 2 and one, with node-3 first: %v", opened, open, p.all())
@@ -198,15 +198,15 @@ func TestAfterAnOutageOfThePager(t *testing.T) {
 // TestKeys checks that two clusters that share a pager do not resolve each other's alerts, and that a very long node
 // name does not make the alert key too long.
 func TestKeys(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		east, west := start(t, strings.Replace(channel, "prod", "east", 1)), start(t, strings.Replace(channel, "prod", "west", 1))
-		for _, b := range []*bench{east, west} {
+		for _, b := range []*testNotifier{east, west} {
 			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
 		}
 		await(t, "both storm alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
 		east.Tell(message.OfStorm(storm(fencing.ReasonStormOver)))
 		await(t, "one alert is resolved", func() bool { open, _ := p.open(); return len(open) == 1 })
-		long := held(strings.Repeat("n23456789.", 25), time.Now())
+		long := heldCase(strings.Repeat("n23456789.", 25), time.Now())
 		west.Tell(message.OfDecision(long)...)
 		await(t, "the alert with the long name is open", func() bool { open, _ := p.open(); return len(open) == 2 })
 	})
@@ -214,7 +214,7 @@ func TestKeys(t *testing.T) {
 
 // TestNamelessClusters checks that the installation ID distinguishes the alerts of clusters that have no name.
 func TestNamelessClusters(t *testing.T) {
-	eachPager(t, func(t *testing.T, p *player, channel string) {
+	eachPager(t, func(t *testing.T, p *fakeService, channel string) {
 		for _, installation := range []string{"5f1e", "ee70"} {
 			b := start(t, strings.Replace(channel, "cluster: prod, ", "", 1), func(s *notify.Settings) { s.Installation = installation })
 			b.Tell(message.OfStorm(storm(fencing.ReasonStorm)))
@@ -225,16 +225,16 @@ func TestNamelessClusters(t *testing.T) {
 
 // TestAfterAnOutageOfTheChat checks that a chat that recovers gets no warning about a case that has since closed.
 func TestAfterAnOutageOfTheChat(t *testing.T) {
-	x := newWorld(t)
+	x := newFakeInternet(t)
 	s := slackWebhook()
-	p := x.play("CHATAWAY1", s)
-	p.behave(breaks)
+	p := x.addService("CHATAWAY1", s)
+	p.behave(returns500)
 	b := start(t, channelTo(t, x, s, "CHATAWAY1"))
-	dec := held("node-1", time.Now())
+	dec := heldCase("node-1", time.Now())
 	b.Tell(message.OfDecision(dec)...)
 	await(t, "a delivery fails", func() bool { return b.count(t, "it", "failed") > 0 })
-	b.Tell(message.OfDecision(over(dec, time.Now()))...)
-	p.behave(takes)
+	b.Tell(message.OfDecision(closeCase(dec, time.Now()))...)
+	p.behave(accepts)
 	await(t, "the resolution arrives", func() bool { return len(p.all()) > 0 })
 	if all := p.all(); len(all) != 1 || !strings.Contains(all[0].text, "is back") {
 		t.Errorf("got %v, want only the resolution", all)
@@ -244,22 +244,22 @@ func TestAfterAnOutageOfTheChat(t *testing.T) {
 // TestChatsAndTheNextLeader checks that a new leader sends chats only the resolution of a closed case, and nothing
 // about a deleted case.
 func TestChatsAndTheNextLeader(t *testing.T) {
-	x := newWorld(t)
-	for i, s := range stations() {
+	x := newFakeInternet(t)
+	for i, s := range allServices() {
 		if s.alerts || s.name == "Slack by a bot" {
 			continue
 		}
 		id := cmp.Or(s.sharedAddress, fmt.Sprintf("CHAT%05d", i))
 		t.Run(s.name, func(t *testing.T) {
-			p, channel := x.play(id, s), channelTo(t, x, s, id)
+			p, channel := x.addService(id, s), channelTo(t, x, s, id)
 			b := start(t, channel)
-			dec := held("node-1", time.Now())
+			dec := heldCase("node-1", time.Now())
 			refused := fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: fencing.ReasonPowerOffRefused, Message: "attempt 1"}
 			dec.Case.Timeline = append(dec.Case.Timeline, refused)
-			b.Tell(message.OfResumed(over(dec, time.Now()).Case, time.Now())...)
-			b.Tell(message.OfDeleted(held("node-2", time.Now()).Case, time.Now()))
-			b.Tell(message.OfDecision(held("node-3", time.Now()))...)
-			await(t, "the open case is reported", func() bool { return p.about("node-3") == 1 })
+			b.Tell(message.OfResumed(closeCase(dec, time.Now()).Case, time.Now())...)
+			b.Tell(message.OfDeleted(heldCase("node-2", time.Now()).Case, time.Now()))
+			b.Tell(message.OfDecision(heldCase("node-3", time.Now()))...)
+			await(t, "the open case is reported", func() bool { return p.countAbout("node-3") == 1 })
 			if all := p.all(); len(all) != 2 || !strings.Contains(all[0].text, "node-1: The node is back.") {
 				t.Errorf("got %v, want the resolution of node-1 and the warning about node-3", all)
 			}
@@ -271,31 +271,31 @@ func TestChatsAndTheNextLeader(t *testing.T) {
 // deleted while there was no leader.
 func TestLeaderChanges(t *testing.T) {
 	eachService(t, notAlertmanager, func(t *testing.T, v virtual) {
-		p, first := v.player, v.lead(t, "")
+		p, first := v.fakeService, v.startLeader(t, "")
 		now := time.Now()
-		stays, goes, untold := held("node-1", now), held("node-2", now), held("node-3", now)
+		stays, goes, unnotified := heldCase("node-1", now), heldCase("node-2", now), heldCase("node-3", now)
 		for _, dec := range []fencing.Decision{stays, goes} {
 			first.Tell(message.OfDecision(dec)...)
 		}
-		await(t, "two cases are reported", func() bool { return p.about("node-1") == 1 && p.about("node-2") == 1 })
-		pass(time.Second)
+		await(t, "two cases are reported", func() bool { return p.countAbout("node-1") == 1 && p.countAbout("node-2") == 1 })
+		advance(time.Second)
 		record := first.Record()
 		first.end()
 
-		second := v.lead(t, "")
+		second := v.startLeader(t, "")
 		second.Resume(record)
-		for _, kase := range []fencing.Case{stays.Case, untold.Case} {
+		for _, kase := range []fencing.Case{stays.Case, unnotified.Case} {
 			second.Tell(message.OfResumed(kase, time.Now())...)
 		}
 		second.Settle(func(kase string) bool { return kase != goes.Case.Name }, func(string) bool { return true })
-		await(t, "the third case is reported", func() bool { return p.about("node-3") == 1 })
-		if p.station.alerts {
+		await(t, "the third case is reported", func() bool { return p.countAbout("node-3") == 1 })
+		if p.spec.alerts {
 			await(t, "the deleted case's alert is resolved", func() bool { open, _ := p.open(); return len(open) == 2 })
 		}
-		pass(time.Minute)
+		advance(time.Minute)
 		messages := 0
 		for _, g := range p.all() {
-			if !g.ends {
+			if !g.resolves {
 				messages++
 			}
 		}

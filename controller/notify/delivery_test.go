@@ -75,10 +75,10 @@ func TestManyAlerts(t *testing.T) {
 	}
 }
 
-// TestEndlessAnswerToTheLibrary checks that the response size is also limited for the services that use Shoutrrr's
+// TestEndlessResponseToShoutrrr checks that the response size is also limited for the services that use Shoutrrr's
 // clients.
-func TestEndlessAnswerToTheLibrary(t *testing.T) {
-	x := newWorld(t)
+func TestEndlessResponseToShoutrrr(t *testing.T) {
+	x := newFakeInternet(t)
 	host := strings.TrimPrefix(x.plain.URL, "http://")
 	for name, url := range map[string]string{
 		"mattermost": "mattermost://" + host + "/ENDLESSmattermost?disabletls=yes",
@@ -87,9 +87,9 @@ func TestEndlessAnswerToTheLibrary(t *testing.T) {
 		"rocketchat": "rocketchat://ENDLESSrocketchat/8eGdRzc9r4YYNyvge/2XYQcX9NBwJBKfQnphpebPcnXZcPEi32Nt4NKJfrnbhsbRfX",
 	} {
 		t.Run(name, func(t *testing.T) {
-			p := x.play("ENDLESS"+name, &station{})
-			p.behave(endless)
-			c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
+			p := x.addService("ENDLESS"+name, &serviceSpec{})
+			p.behave(respondsEndlessly)
+			c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", secretFile(t, url)))
 			_ = notify.Test(t.Context(), notify.Settings{}, &c.Notifications[0]) // Some clients succeed on the status alone.
 			await(t, "the client stops reading", func() bool { p.mu.Lock(); defer p.mu.Unlock(); return p.written > 0 })
 			if p.written > 16<<20 {
@@ -99,11 +99,11 @@ func TestEndlessAnswerToTheLibrary(t *testing.T) {
 	}
 }
 
-// TestOthersTellOfAFailure checks that the other channels report when a channel fails and when it recovers.
-func TestOthersTellOfAFailure(t *testing.T) {
-	x := newWorld(t)
-	bad, good := x.play("BADCHANNEL", cloudEvents()), x.play("GOODCHANNEL", cloudEvents())
-	bad.behave(breaks)
+// TestOtherChannelsReportAFailure checks that the other channels report when a channel fails and when it recovers.
+func TestOtherChannelsReportAFailure(t *testing.T) {
+	x := newFakeInternet(t)
+	bad, good := x.addService("BADCHANNEL", cloudEvents()), x.addService("GOODCHANNEL", cloudEvents())
+	bad.behave(returns500)
 	begin := time.Now()
 	var mu sync.Mutex
 	ahead := time.Duration(0)
@@ -111,16 +111,16 @@ func TestOthersTellOfAFailure(t *testing.T) {
 		func(s *notify.Settings) {
 			s.Now = func() time.Time { mu.Lock(); defer mu.Unlock(); return time.Now().Add(ahead) }
 		})
-	b.Tell(message.OfDecision(held("node-1", begin))...)
+	b.Tell(message.OfDecision(heldCase("node-1", begin))...)
 	await(t, "a delivery fails", func() bool { return b.count(t, "bad", "failed") > 0 })
 	mu.Lock()
 	ahead = time.Minute
 	mu.Unlock()
-	says := func(p *player, text string) func() bool {
+	says := func(p *fakeService, text string) func() bool {
 		return func() bool { return strings.Contains(fmt.Sprint(p.all()), text) }
 	}
 	await(t, "the other channel reports the failure", says(good, `Notifications to channel "bad" are failing.`))
-	bad.behave(takes)
+	bad.behave(accepts)
 	await(t, "the other channel reports the recovery", says(good, `Notifications to channel "bad" are working again.`))
 	if says(bad, "channel bad")() {
 		t.Error("the failing channel was notified about itself")
@@ -155,7 +155,7 @@ func TestCheck(t *testing.T) {
 		"smtp://:587/?from=a@b.example&to=c@d.example":                                          "no host",
 		"logger://": "nobody would be notified",
 	} {
-		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", file(t, url)))
+		c := parse(t, fmt.Sprintf("- {name: chat, kind: Shoutrrr, credentials: {file: %s}}\n", secretFile(t, url)))
 		err := notify.Check(t.Context(), &c.Notifications[0], nil)
 		if (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%.40s: got error %v, want %q", url, err, want)
@@ -169,46 +169,46 @@ func TestCheck(t *testing.T) {
 	}
 }
 
-// TestMendableRefusal checks that a message that is rejected because of a wrong key or setting is kept until the cause
+// TestFixableRejectionIsRetried checks that a message that is rejected because of a wrong key or setting is kept until the cause
 // is fixed.
-func TestMendableRefusal(t *testing.T) {
-	x := newWorld(t)
+func TestFixableRejectionIsRetried(t *testing.T) {
+	x := newFakeInternet(t)
 	for i, tt := range []struct {
-		s      *station
+		s      *serviceSpec
 		answer func(http.ResponseWriter)
 	}{
-		{pagerDuty(), answer(http.StatusBadRequest, `{"status":"invalid event","errors":["Invalid routing key"]}`)},
-		{opsgenie("Opsgenie", "opsgenie://ID.opsgenie.com/key"), answer(http.StatusUnprocessableEntity, `{"message":"Could not authenticate"}`)},
-		{teams(), answer(http.StatusBadRequest, `{"error":{"code":"WorkflowTriggerIsNotEnabled"}}`)},
-		{telegram(), answer(http.StatusBadRequest, `{"ok":false,"error_code":400,"description":"Bad Request: message thread not found"}`)},
+		{pagerDuty(), respond(http.StatusBadRequest, `{"status":"invalid event","errors":["Invalid routing key"]}`)},
+		{opsgenie("Opsgenie", "opsgenie://ID.opsgenie.com/key"), respond(http.StatusUnprocessableEntity, `{"message":"Could not authenticate"}`)},
+		{teams(), respond(http.StatusBadRequest, `{"error":{"code":"WorkflowTriggerIsNotEnabled"}}`)},
+		{telegram(), respond(http.StatusBadRequest, `{"ok":false,"error_code":400,"description":"Bad Request: message thread not found"}`)},
 	} {
 		id := fmt.Sprintf("MEND%05d", i)
 		t.Run(tt.s.name, func(t *testing.T) {
 			tt.s.refuse = tt.answer
-			p := x.play(id, tt.s)
-			p.behave(refuses)
+			p := x.addService(id, tt.s)
+			p.behave(rejectsPermanently)
 			b := start(t, channelTo(t, x, tt.s, id))
-			b.Tell(message.OfDecision(held("node-1", time.Now()))...)
+			b.Tell(message.OfDecision(heldCase("node-1", time.Now()))...)
 			await(t, "the message is rejected", func() bool { return b.count(t, "it", "failed") > 0 })
-			p.behave(takes)
-			await(t, "the message arrives", func() bool { return p.about("node-1") == 1 })
+			p.behave(accepts)
+			await(t, "the message arrives", func() bool { return p.countAbout("node-1") == 1 })
 		})
 	}
 }
 
-// TestManyEnds checks that a new leader's many resolutions do not displace a warning from the queue.
-func TestManyEnds(t *testing.T) {
-	x := newWorld(t)
+// TestResolutionsDoNotDisplaceWarnings checks that a new leader's many resolutions do not displace a warning from the queue.
+func TestResolutionsDoNotDisplaceWarnings(t *testing.T) {
+	x := newFakeInternet(t)
 	s := pagerDuty()
-	p := x.play("MANYENDS", s)
-	p.behave(breaks)
+	p := x.addService("MANYENDS", s)
+	p.behave(returns500)
 	b := start(t, channelTo(t, x, s, "MANYENDS"))
 	now := time.Now()
-	b.Tell(message.OfDecision(held("node-0", now))...)
+	b.Tell(message.OfDecision(heldCase("node-0", now))...)
 	for i := range 1500 {
-		b.Tell(message.OfResumed(over(held(fmt.Sprintf("old-%d", i), now.Add(-time.Hour)), now.Add(-30*time.Minute)).Case, now)...)
+		b.Tell(message.OfResumed(closeCase(heldCase(fmt.Sprintf("old-%d", i), now.Add(-time.Hour)), now.Add(-30*time.Minute)).Case, now)...)
 	}
-	p.behave(takes)
+	p.behave(accepts)
 	await(t, "the warning arrives first", func() bool { return len(p.all()) > 0 })
 	if first := p.all()[0]; !strings.Contains(first.text, "node-0") || b.count(t, "it", "dropped") != 0 {
 		t.Errorf("got %v first and %v dropped, want the warning about node-0 and none dropped", first, b.count(t, "it", "dropped"))

@@ -50,13 +50,13 @@ func buildContext(t *testing.T) string {
 	return dir
 }
 
-// take executes the steps with dir as the container's root. It creates directories, copies files from the build
+// runSteps executes the steps with dir as the container's root. It creates directories, copies files from the build
 // context, and runs commands with the host's tools.
-func take(t *testing.T, steps []*pb.Op, from, dir string, env ...string) (output string) {
+func runSteps(t *testing.T, steps []*pb.Op, from, dir string, env ...string) (output string) {
 	t.Helper()
 	for _, s := range steps {
 		for _, a := range s.GetFile().GetActions() {
-			if err := act(t.Context(), a, from, dir); err != nil {
+			if err := applyFileAction(t.Context(), a, from, dir); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -71,7 +71,7 @@ func take(t *testing.T, steps []*pb.Op, from, dir string, env ...string) (output
 	return output
 }
 
-func act(ctx context.Context, a *pb.FileAction, from, dir string) error {
+func applyFileAction(ctx context.Context, a *pb.FileAction, from, dir string) error {
 	if m := a.GetMkdir(); m != nil {
 		return os.MkdirAll(filepath.Join(dir, m.Path), 0o755)
 	}

@@ -16,17 +16,17 @@ import (
 	"github.com/nodefence/nodefence/providers"
 )
 
-func ill(node string, r fencing.Reason) message.Notice {
+func degradedNotice(node string, r fencing.Reason) message.Notice {
 	return message.OfIllness(node, "workers", fencing.Entry{At: time.Now(), Severity: fencing.Warning, Reason: r})
 }
 
-// TestIllnessHasItsOwnAlert checks that a degraded node's alert is separate from the alert about its machine.
-func TestIllnessHasItsOwnAlert(t *testing.T) {
-	with(t, func(s *station) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *player, channel string) {
+// TestDegradedNodeHasItsOwnAlert checks that a degraded node's alert is separate from the alert about its machine.
+func TestDegradedNodeHasItsOwnAlert(t *testing.T) {
+	eachServiceInRealTime(t, func(s *serviceSpec) bool { return s.alerts && s.name != "Alertmanager" }, func(t *testing.T, p *fakeService, channel string) {
 		b := start(t, channel)
-		b.Tell(ill("node-1", fencing.ReasonIll), message.OfMachine("node-1", "workers", unreachable, time.Now()))
+		b.Tell(degradedNotice("node-1", fencing.ReasonIll), message.OfMachine("node-1", "workers", unreachable, time.Now()))
 		await(t, "both alerts are open", func() bool { open, _ := p.open(); return len(open) == 2 })
-		b.Tell(ill("node-1", fencing.ReasonWell))
+		b.Tell(degradedNotice("node-1", fencing.ReasonWell))
 		await(t, "one alert is open", func() bool { open, _ := p.open(); return len(open) == 1 })
 	})
 }
@@ -43,9 +43,9 @@ func (in inbox) Do(_ context.Context, q providers.Request) (providers.Answer, er
 	return providers.Answer{Status: http.StatusOK}, err
 }
 
-// TestNextLeaderAndIllness checks that the next leader does not report a degraded node again, and resolves the alert
+// TestNextLeaderAndDegradedNodes checks that the next leader does not report a degraded node again, and resolves the alert
 // of a node that has recovered.
-func TestNextLeaderAndIllness(t *testing.T) {
+func TestNextLeaderAndDegradedNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		in := make(inbox, 100)
 		var record []byte
@@ -56,7 +56,7 @@ func TestNextLeaderAndIllness(t *testing.T) {
 			b.Resume(record)
 			b.Settle(func(string) bool { return true }, func(string) bool { return true })
 			for _, node := range nodes {
-				b.Tell(ill(node, fencing.ReasonIll))
+				b.Tell(degradedNotice(node, fencing.ReasonIll))
 			}
 			time.Sleep(10 * time.Minute)
 			record = b.Record()

@@ -25,8 +25,8 @@ import (
 	"github.com/nodefence/nodefence/providers/providertest"
 )
 
-// front is a proxy between a driver and the API server. It counts requests and injects faults.
-type front struct {
+// faultProxy is a proxy between a driver and the API server. It counts requests and injects faults.
+type faultProxy struct {
 	*httptest.Server
 	api *httputil.ReverseProxy
 	// strip removes the power state from an object.
@@ -43,7 +43,7 @@ type front struct {
 	closed            bool
 }
 
-func newFront(t *testing.T) *front {
+func newFaultProxy(t *testing.T) *faultProxy {
 	t.Helper()
 	cfg := cluster.running.RESTConfig()
 	tlsConfig, err := rest.TLSConfigFor(cfg)
@@ -55,12 +55,12 @@ func newFront(t *testing.T) *front {
 		t.Fatal(err)
 	}
 	transport := &http.Transport{TLSClientConfig: tlsConfig}
-	f := &front{api: &httputil.ReverseProxy{
+	f := &faultProxy{api: &httputil.ReverseProxy{
 		Rewrite:      func(r *httputil.ProxyRequest) { r.SetURL(to) },
 		Transport:    transport,
 		ErrorHandler: func(http.ResponseWriter, *http.Request, error) {}, // The driver has disconnected.
 	}}
-	f.api.ModifyResponse = f.answered
+	f.api.ModifyResponse = f.modifyResponse
 	f.Server = httptest.NewTLSServer(f)
 	t.Cleanup(func() {
 		f.close()
@@ -69,7 +69,7 @@ func newFront(t *testing.T) *front {
 	return f
 }
 
-func (f *front) close() {
+func (f *faultProxy) close() {
 	f.mu.Lock()
 	closed := f.closed
 	f.closed = true
@@ -79,8 +79,8 @@ func (f *front) close() {
 	}
 }
 
-// play injects a fault.
-func (f *front) play(c providertest.Capability) {
+// inject injects a fault.
+func (f *faultProxy) inject(c providertest.Capability) {
 	if c == providertest.Closed {
 		f.close()
 		return
@@ -91,7 +91,7 @@ func (f *front) play(c providertest.Capability) {
 }
 
 // ServeHTTP forwards a request, unless a fault replaces the response.
-func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f *faultProxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	f.mu.Lock()
 	fault, delay := f.fault, f.delay
 	if f.isCommand(r) {
@@ -123,8 +123,8 @@ func (f *front) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// answered counts failed logins, and applies the faults that modify the API server's response.
-func (f *front) answered(resp *http.Response) error {
+// modifyResponse counts failed logins, and applies the faults that modify the API server's response.
+func (f *faultProxy) modifyResponse(resp *http.Response) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	if resp.StatusCode == http.StatusUnauthorized {
@@ -156,7 +156,7 @@ func (f *front) answered(resp *http.Response) error {
 }
 
 // kubeconfig returns a kubeconfig that connects through the proxy with the given token.
-func (f *front) kubeconfig(token string) string {
+func (f *faultProxy) kubeconfig(token string) string {
 	ca := pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: f.Certificate().Raw})
 	return fmt.Sprintf(`apiVersion: v1
 kind: Config
@@ -167,35 +167,35 @@ users: [{name: u, user: {token: %q}}]
 `, f.URL, base64.StdEncoding.EncodeToString(ca), token)
 }
 
-// loggedIn wraps a driver, and converts each machine's password to a kubeconfig with that token.
-type loggedIn struct {
+// kubeconfigDriver wraps a driver, and converts each machine's password to a kubeconfig with that token.
+type kubeconfigDriver struct {
 	providers.Driver
-	f *front
+	f *faultProxy
 }
 
-func (d loggedIn) with(m providers.Machine) providers.Machine {
+func (d kubeconfigDriver) with(m providers.Machine) providers.Machine {
 	m.Credentials = providers.Credentials{Username: "kubeconfig", Password: d.f.kubeconfig(m.Credentials.Password)}
 	return m
 }
 
-func (d loggedIn) Read(ctx context.Context, m providers.Machine) fencing.Reading {
+func (d kubeconfigDriver) Read(ctx context.Context, m providers.Machine) fencing.Reading {
 	return d.Driver.Read(ctx, d.with(m))
 }
 
-func (d loggedIn) PowerOff(ctx context.Context, m providers.Machine) error {
+func (d kubeconfigDriver) PowerOff(ctx context.Context, m providers.Machine) error {
 	return d.Driver.PowerOff(ctx, d.with(m))
 }
 
-func (d loggedIn) PowerOn(ctx context.Context, m providers.Machine) error {
+func (d kubeconfigDriver) PowerOn(ctx context.Context, m providers.Machine) error {
 	return d.Driver.PowerOn(ctx, d.with(m))
 }
 
-func (d loggedIn) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
+func (d kubeconfigDriver) Survey(ctx context.Context, m providers.Machine, powerOff bool) (fencing.Reading, fencing.Access) {
 	return d.Driver.(providers.Surveyor).Survey(ctx, d.with(m), powerOff)
 }
 
 // endpoint returns a conformance endpoint with the fields that all drivers share.
-func (f *front) endpoint(t *testing.T, factory providers.Factory, options, address string) *providertest.Endpoint {
+func (f *faultProxy) endpoint(t *testing.T, factory providers.Factory, options, address string) *providertest.Endpoint {
 	t.Helper()
 	d, err := factory(providers.Settings{Name: "lab", Now: time.Now, Options: []byte(options)})
 	if err != nil {
@@ -209,8 +209,8 @@ func (f *front) endpoint(t *testing.T, factory providers.Factory, options, addre
 		}
 	}
 	return &providertest.Endpoint{
-		Driver: loggedIn{d, f}, Machine: providers.Machine{Address: address},
-		Play: f.play,
+		Driver: kubeconfigDriver{d, f}, Machine: providers.Machine{Address: address},
+		Play: f.inject,
 		Delay: func(d time.Duration) {
 			f.mu.Lock()
 			defer f.mu.Unlock()

@@ -17,33 +17,33 @@ import (
 
 // The behaviours of a fake service. The values appear in subtest names.
 const (
-	takes      = "accepts"
-	refuses    = "rejects permanently"
-	limits     = "returns 429 with a delay"
-	limitsBare = "returns 429 without a delay"
-	breaks     = "returns 500"
-	endless    = "sends an endless response"
-	hangs      = "hangs"
-	dressed    = "returns an error with status 200"
-	silently   = "accepts and hangs"
+	accepts                = "accepts"
+	rejectsPermanently     = "rejects permanently"
+	rateLimits             = "returns 429 with a delay"
+	rateLimitsWithoutDelay = "returns 429 without a delay"
+	returns500             = "returns 500"
+	respondsEndlessly      = "sends an endless response"
+	hangs                  = "hangs"
+	errorWith200           = "returns an error with status 200"
+	acceptsAndHangs        = "accepts and hangs"
 )
 
-// pause is the delay that a rate-limited service requests.
-const pause = 2 * time.Second
+// retryAfter is the delay that a rate-limited service requests.
+const retryAfter = 2 * time.Second
 
-// taking is something that a service has accepted: a message, or the opening or resolution of an alert.
-type taking struct {
+// delivery is something that a service has accepted: a message, or the opening or resolution of an alert.
+type delivery struct {
 	key, text string
-	ends      bool
+	resolves  bool
 }
 
-// player is a running fake of one service for one channel.
-type player struct {
-	station *station
-	mu      sync.Mutex
-	how     string
-	asked   []time.Time
-	got     []taking
+// fakeService is a running fake of one service for one channel.
+type fakeService struct {
+	spec      *serviceSpec
+	mu        sync.Mutex
+	behaviour string
+	asked     []time.Time
+	got       []delivery
 	// written is the number of bytes of an endless response that were sent before the client disconnected.
 	written int
 	// bodies has the body of each accepted request.
@@ -54,29 +54,29 @@ type player struct {
 
 type limiter interface{ Allow() bool }
 
-func (p *player) behave(how string) {
+func (p *fakeService) behave(behaviour string) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	p.how = how
+	p.behaviour = behaviour
 }
 
-func (p *player) times() []time.Time {
+func (p *fakeService) requestTimes() []time.Time {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return append([]time.Time(nil), p.asked...)
 }
 
-func (p *player) all() []taking {
+func (p *fakeService) all() []delivery {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return append([]taking(nil), p.got...)
+	return append([]delivery(nil), p.got...)
 }
 
 // open returns the unresolved alerts, and the total number of alerts that were opened.
-func (p *player) open() (open map[string]bool, opened int) {
+func (p *fakeService) open() (open map[string]bool, opened int) {
 	open = map[string]bool{}
 	for _, g := range p.all() {
-		if g.ends {
+		if g.resolves {
 			delete(open, g.key)
 		} else if !open[g.key] {
 			open[g.key], opened = true, opened+1
@@ -85,38 +85,38 @@ func (p *player) open() (open map[string]bool, opened int) {
 	return open, opened
 }
 
-func (p *player) serve(w http.ResponseWriter, r *http.Request) {
+func (p *fakeService) serve(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	p.mu.Lock()
 	p.asked = append(p.asked, time.Now())
-	how := p.how
-	if how == takes && !strings.Contains(r.URL.Path, "/join/") && slices.ContainsFunc(p.limiters, func(l limiter) bool { return !l.Allow() }) {
-		how = limits
-		if p.station.bare {
-			how = limitsBare
+	behaviour := p.behaviour
+	if behaviour == accepts && !strings.Contains(r.URL.Path, "/join/") && slices.ContainsFunc(p.limiters, func(l limiter) bool { return !l.Allow() }) {
+		behaviour = rateLimits
+		if p.spec.noRetryAfter {
+			behaviour = rateLimitsWithoutDelay
 		}
 	}
-	if how == takes || how == silently {
-		taken := p.station.take(w, r, body)
+	if behaviour == accepts || behaviour == acceptsAndHangs {
+		taken := p.spec.handle(w, r, body)
 		if p.got = append(p.got, taken...); len(taken) > 0 {
 			p.bodies = append(p.bodies, readable(r, body))
 		}
 	}
 	p.mu.Unlock()
-	switch how {
-	case refuses:
-		p.station.refuse(w)
-	case limits:
-		p.station.limit(w)
-	case limitsBare:
+	switch behaviour {
+	case rejectsPermanently:
+		p.spec.refuse(w)
+	case rateLimits:
+		p.spec.limit(w)
+	case rateLimitsWithoutDelay:
 		w.WriteHeader(http.StatusTooManyRequests)
-	case breaks:
+	case returns500:
 		http.Error(w, "<html>500</html>", http.StatusInternalServerError)
-	case dressed:
-		p.station.dress(w)
-	case hangs, silently:
+	case errorWith200:
+		p.spec.errorAs200(w)
+	case hangs, acceptsAndHangs:
 		<-r.Context().Done()
-	case endless:
+	case respondsEndlessly:
 		for n := 0; ; {
 			some, err := w.Write(make([]byte, 32<<10))
 			if n += some; err != nil {
@@ -138,19 +138,19 @@ func readable(r *http.Request, body []byte) string {
 	return r.Header.Get("Title") + text
 }
 
-// world is a loopback server that receives every connection from http.DefaultTransport. It routes each request to the
+// fakeInternet is a loopback server that receives every connection from http.DefaultTransport. It routes each request to the
 // fake whose ID appears in the host or URL.
-type world struct {
-	mu      sync.Mutex
-	players map[string]*player
-	plain   *httptest.Server
+type fakeInternet struct {
+	mu    sync.Mutex
+	fakes map[string]*fakeService
+	plain *httptest.Server
 }
 
-func (x *world) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (x *fakeInternet) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	where := strings.ToLower(r.Host + r.URL.String())
 	x.mu.Lock()
-	var meant *player
-	for id, p := range x.players {
+	var meant *fakeService
+	for id, p := range x.fakes {
 		if strings.Contains(where, id) {
 			meant = p
 		}
@@ -163,17 +163,17 @@ func (x *world) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	meant.serve(w, r)
 }
 
-func (x *world) play(id string, s *station) *player {
+func (x *fakeInternet) addService(id string, s *serviceSpec) *fakeService {
 	x.mu.Lock()
 	defer x.mu.Unlock()
-	p := &player{station: s, how: takes}
-	x.players[strings.ToLower(id)] = p
+	p := &fakeService{spec: s, behaviour: accepts}
+	x.fakes[strings.ToLower(id)] = p
 	return p
 }
 
-func newWorld(t *testing.T) *world {
+func newFakeInternet(t *testing.T) *fakeInternet {
 	t.Helper()
-	x := &world{players: map[string]*player{}}
+	x := &fakeInternet{fakes: map[string]*fakeService{}}
 	secure := httptest.NewTLSServer(x)
 	x.plain = httptest.NewServer(x)
 	before := http.DefaultTransport

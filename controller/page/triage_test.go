@@ -37,15 +37,15 @@ func nightSite(t *testing.T) *site {
 		}
 		fc.ResourceVersion = "1"
 		fc.Status.Workloads = []v1alpha1.WorkloadOutage{w}
-		nodes = append(nodes, wellNode(fc.Spec.NodeName, ""))
+		nodes = append(nodes, healthyNode(fc.Spec.NodeName, ""))
 	}
-	return newSite(t, api, append(nodes, wellNode("node-8", ""), wellNode("node-9", ""))...)
+	return newSite(t, api, append(nodes, healthyNode("node-8", ""), healthyNode("node-9", ""))...)
 }
 
 // inOrder checks that a page contains the texts in the given order.
 func inOrder(t *testing.T, body string, wanted ...string) {
 	t.Helper()
-	rest := joined.Replace(body)
+	rest := stripSpans.Replace(body)
 	for _, want := range wanted {
 		_, after, found := strings.Cut(rest, want)
 		if !found {
@@ -55,9 +55,9 @@ func inOrder(t *testing.T, body string, wanted ...string) {
 	}
 }
 
-// TestNight checks that the overview starts with the nodes that need an operator, each with its command and affected
+// TestOverviewIsOrderedByUrgency checks that the overview starts with the nodes that need an operator, each with its command and affected
 // workloads, and then lists what can wait.
-func TestNight(t *testing.T) {
+func TestOverviewIsOrderedByUrgency(t *testing.T) {
 	_, body := nightSite(t).get(t, "/fleet")
 	inOrder(t, body, "<h1>3 nodes need attention</h1>", "4 workloads are down", "Needs attention",
 		"its machine is powered on", "node-5", "shop statefulset/db-of-node-5", `<code class="command">nodefence fence node-5 --reason WHY</code>`,
@@ -69,9 +69,9 @@ func TestNight(t *testing.T) {
 	}
 }
 
-// TestFreed checks that an evacuated workload is first shown as in progress, and needs attention if it does not
+// TestEvacuatedWorkloads checks that an evacuated workload is first shown as in progress, and needs attention if it does not
 // restart.
-func TestFreed(t *testing.T) {
+func TestEvacuatedWorkloads(t *testing.T) {
 	for name, tt := range map[string]struct {
 		after  time.Duration
 		closed bool
@@ -126,8 +126,8 @@ var (
 	stops = regexp.MustCompile(`[.:]\s|\n`)
 )
 
-// TestNothingTwice checks that the overview repeats no sentence.
-func TestNothingTwice(t *testing.T) {
+// TestNoRepeatedSentences checks that the overview repeats no sentence.
+func TestNoRepeatedSentences(t *testing.T) {
 	s := nightSite(t)
 	_, body := s.get(t, "/fleet")
 	seen := map[string]bool{}
@@ -153,8 +153,8 @@ func TestCasePicture(t *testing.T) {
 	}
 }
 
-// TestNext checks that the pages show the next step of a case in progress, and when it is due.
-func TestNext(t *testing.T) {
+// TestNextStep checks that the pages show the next step of a case in progress, and when it is due.
+func TestNextStep(t *testing.T) {
 	fc := night.Play(t, "node-1", "machine loses-power\nrun 20s")
 	fc.ResourceVersion = "1"
 	s := newSite(t, &apiServer{cases: []*v1alpha1.FencingCase{fc}})
