@@ -122,7 +122,7 @@ func TestOtherChannelsReportAFailure(t *testing.T) {
 	await(t, "the other channel reports the failure", says(good, `Notifications to channel "bad" are failing.`))
 	bad.behave(accepts)
 	await(t, "the other channel reports the recovery", says(good, `Notifications to channel "bad" are working again.`))
-	if says(bad, "channel bad")() {
+	if says(bad, `channel "bad" are failing`)() {
 		t.Error("the failing channel was notified about itself")
 	}
 }
@@ -182,7 +182,7 @@ func TestFixableRejectionIsRetried(t *testing.T) {
 		{teams(), respond(http.StatusBadRequest, `{"error":{"code":"WorkflowTriggerIsNotEnabled"}}`)},
 		{telegram(), respond(http.StatusBadRequest, `{"ok":false,"error_code":400,"description":"Bad Request: message thread not found"}`)},
 	} {
-		id := fmt.Sprintf("MEND%05d", i)
+		id := fmt.Sprintf("RETRY%04d", i)
 		t.Run(tt.s.name, func(t *testing.T) {
 			tt.s.refuse = tt.answer
 			p := x.addService(id, tt.s)
