@@ -41,7 +41,7 @@ providers:
 groups:
 - {name: all, selector: {}, provider: bmcs, machine: {nodes: {node-1: {address: "`+bmc.Addr()+`"}}}}
 `)
-	kubeconfig := clitest.Kubeconfig(t, oneNode(t, uuid, v1alpha1.MachineProvider{}).URL)
+	kubeconfig := oneNode(t, uuid, v1alpha1.MachineProvider{})
 	name := filepath.Join(t.TempDir(), "capture.json")
 	take := func(more ...string) (string, string, error) {
 		return run(t, append([]string{"capture", "node-1", "--config", cfg, "--kubeconfig", kubeconfig, "--file", name}, more...)...)
@@ -102,8 +102,8 @@ func TestCaptureWatch(t *testing.T) {
 	m := r.node("worker-7")
 	b := r.redfish(m)
 	r.nodes[0].TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
-	r.objects["/api/v1/nodes/worker-7"] = r.nodes[0]
-	r.objects["/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-7"] = coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"}}
+	r.api.Set("/api/v1/nodes/worker-7", r.nodes[0])
+	r.api.Set("/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases/worker-7", coordinationv1.Lease{})
 	cfg, _, err := r.init("--inventory", clitest.File(t, "list", b.Addr()+"\n"), "--account", r.account("bmc"))
 	r.must(err)
 	name := filepath.Join(t.TempDir(), "capture.json")

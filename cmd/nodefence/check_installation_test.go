@@ -2,8 +2,6 @@ package main
 
 import (
 	"fmt"
-	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -24,22 +22,14 @@ groups:
 // everything. Every other request gets the given status.
 func installedInFencing(t *testing.T, resource, managedBy string, status int) string {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		switch {
-		case clitest.ServeVersion(w, r):
-		case strings.HasSuffix(r.URL.Path, "/v1/"+resource):
-			fmt.Fprintf(w, `{"apiVersion":"v1","kind":"List","items":[{"subjects":[{"kind":"ServiceAccount","name":"nodefence","namespace":"fencing"}],
-				"metadata":{"name":"nodefence","namespace":"fencing","labels":{"app.kubernetes.io/managed-by":%q}}}]}`, managedBy)
-		case strings.HasSuffix(r.URL.Path, "/subjectaccessreviews"):
-			fmt.Fprint(w, `{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview"}`)
-		default:
-			w.WriteHeader(status)
-			fmt.Fprintf(w, `{"apiVersion":"v1","kind":"Status","status":"Failure","code":%d}`, status)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return clitest.Kubeconfig(t, server.URL)
+	return clitest.NewAPIServer(t, clitest.Routes{
+		"/apis/" + resource: fmt.Sprintf(`{"apiVersion":"v1","kind":"List","items":[{"subjects":[{"kind":"ServiceAccount","name":"nodefence","namespace":"fencing"}],
+			"metadata":{"name":"nodefence","namespace":"fencing","labels":{"app.kubernetes.io/managed-by":%q}}}]}`, managedBy),
+		"POST /apis/authorization.k8s.io/v1/subjectaccessreviews": `{"apiVersion":"authorization.k8s.io/v1","kind":"SubjectAccessReview"}`,
+
+		"*":      clitest.Failure(status, ""),
+		"POST *": clitest.Failure(status, ""),
+	}).Kubeconfig
 }
 
 func TestAdviceFitsTheInstallation(t *testing.T) {
@@ -50,10 +40,10 @@ func TestAdviceFitsTheInstallation(t *testing.T) {
 		want                      []string
 		never                     string
 	}{
-		"Helm":            {"deployments", "Helm", "", 404, []string{"set the value fast to true", "add idrac to the value secrets", "idrac --namespace fencing --from-file=user "}, "nodefence manifests"},
-		"kubectl":         {"clusterrolebindings", "", "", 404, []string{"manifests --namespace fencing rbac/fast/fast.yaml"}, "serviceaccount:nodefence:"},
-		"wrong namespace": {"deployments", "", "nodefence", 404, []string{"is installed in fencing"}, "kubectl"},
-		"viewer":          {"leases", "", "", 403, []string{"serviceaccount:fencing:", "who can list Deployments"}, "kubectl"},
+		"Helm":            {"apps/v1/deployments", "Helm", "", 404, []string{"set the value fast to true", "add idrac to the value secrets", "idrac --namespace fencing --from-file=user "}, "nodefence manifests"},
+		"kubectl":         {"rbac.authorization.k8s.io/v1/clusterrolebindings", "", "", 404, []string{"manifests --namespace fencing rbac/fast/fast.yaml"}, "serviceaccount:nodefence:"},
+		"wrong namespace": {"apps/v1/deployments", "", "nodefence", 404, []string{"is installed in fencing"}, "kubectl"},
+		"viewer":          {"coordination.k8s.io/v1/leases", "", "", 403, []string{"serviceaccount:fencing:", "who can list Deployments"}, "kubectl"},
 	} {
 		out, errs, err := run(t, "check", file, "--cluster", "-o", "json", "--namespace="+c.flag, "--kubeconfig", installedInFencing(t, c.resource, c.managedBy, c.status))
 		for _, want := range c.want {
@@ -67,7 +57,7 @@ func TestAdviceFitsTheInstallation(t *testing.T) {
 func TestManifestsFindTheNamespace(t *testing.T) {
 	file := clitest.File(t, "nodefence.yaml", strings.Replace(portableConfig, "caFile: /etc/nodefence/absent.pem", "caSecret: {name: ca}", 1))
 	out, errs, err := run(t, "manifests", "--config", file, "--image", "registry.example.com/nodefence:mine",
-		"--account", "idrac="+clitest.File(t, "a.yaml", "username: a\npassword: b\n"), "--kubeconfig", installedInFencing(t, "deployments", "Helm", 404))
+		"--account", "idrac="+clitest.File(t, "a.yaml", "username: a\npassword: b\n"), "--kubeconfig", installedInFencing(t, "apps/v1/deployments", "Helm", 404))
 	if err != nil || strings.Contains(out, "namespace: nodefence") || !strings.Contains(errs, "Helm manages") {
 		t.Errorf("got error %v and %q, want manifests for the namespace fencing, and a warning about Helm", err, errs)
 	}

@@ -2,8 +2,6 @@ package main
 
 import (
 	"encoding/json"
-	"net/http"
-	"net/http/httptest"
 	"slices"
 	"strings"
 	"testing"
@@ -59,8 +57,8 @@ providers:
 groups:
 - {name: all, selector: {}, provider: bmcs, mode: `+k.mode+`, machine: {nodes: {node-1: {address: "`+bmc.Addr()+`"}}}}
 `)
-			server := oneNode(t, k.uuid, v1alpha1.MachineProvider{Provider: "bmcs", Address: bmc.Addr(), Serial: k.learned})
-			out, errs, err := run(t, "check", "--config", cfg, "--kubeconfig", clitest.Kubeconfig(t, server.URL), "-o", "json")
+			kubeconfig := oneNode(t, k.uuid, v1alpha1.MachineProvider{Provider: "bmcs", Address: bmc.Addr(), Serial: k.learned})
+			out, errs, err := run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig, "-o", "json")
 			var got []check.Result
 			if err := json.Unmarshal([]byte(out), &got); err != nil || len(got) != 1 {
 				t.Fatalf("%v\n%s%s", err, out, errs)
@@ -88,37 +86,20 @@ groups:
 	}
 }
 
-// oneNode is an API server with one node and what was learned of its machine.
-func oneNode(t *testing.T, uuid string, learned v1alpha1.MachineProvider) *httptest.Server {
+// oneNode returns the kubeconfig of a cluster with one node and the recorded identity of its machine.
+func oneNode(t *testing.T, uuid string, learned v1alpha1.MachineProvider) string {
 	t.Helper()
 	n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "node-1", UID: "uid-1"}}
 	n.Status.NodeInfo.SystemUUID = uuid
-	alone := n
-	alone.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
 	gv := v1alpha1.GroupVersion.String()
 	fm := v1alpha1.FencingMachine{TypeMeta: metav1.TypeMeta{APIVersion: gv, Kind: "FencingMachine"}, ObjectMeta: metav1.ObjectMeta{Name: "node-1"}}
 	fm.Status = v1alpha1.FencingMachineStatus{NodeUID: "uid-1", Providers: []v1alpha1.MachineProvider{learned}}
-	objects := map[string]any{
-		"/api/v1/nodes/node-1": alone,
-		"/api/v1/nodes":        corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}, Items: []corev1.Node{n}},
-		"/apis/nodefence.io/v1alpha1/fencingmachines": v1alpha1.FencingMachineList{
-			TypeMeta: metav1.TypeMeta{APIVersion: gv, Kind: "FencingMachineList"}, Items: []v1alpha1.FencingMachine{fm},
-		},
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		if r.Method != http.MethodGet || objects[r.URL.Path] == nil {
-			t.Errorf("check sent %s %s", r.Method, r.URL)
-		}
-		if err := json.NewEncoder(w).Encode(objects[r.URL.Path]); err != nil {
-			t.Error(err)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return server
+	return clitest.NewAPIServer(t, clitest.Routes{
+		"/api/v1/nodes/node-1":         n,
+		"/api/v1/nodes":                clitest.List("v1", "Node", n),
+		fencingAPI + "fencingmachines": clitest.List(gv, "FencingMachine", fm),
+		"*":                            clitest.Unexpected(t),
+	}).Kubeconfig
 }
 
 // TestCheckFindsWeaknesses: what is weak is told with its remedy and fails nothing.
@@ -150,7 +131,7 @@ groups:
   machine: {nodes: {node-1: {address: "`+rf.Addr()+`"}}}
   also: [{provider: old, machine: {nodes: {node-1: {address: "`+ipmi.Addr()+`"}}}}]
 `)
-	kubeconfig := clitest.Kubeconfig(t, oneNode(t, uuid, v1alpha1.MachineProvider{}).URL)
+	kubeconfig := oneNode(t, uuid, v1alpha1.MachineProvider{})
 	out, errs, err := run(t, "check", "--config", cfg, "--kubeconfig", kubeconfig, "-o", "json")
 	var got []check.Result
 	if decodeErr := json.Unmarshal([]byte(out), &got); err != nil || decodeErr != nil || len(got) != 2 {

@@ -2,9 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"strings"
 	"testing"
@@ -67,7 +65,7 @@ func TestCheckWithoutACluster(t *testing.T) {
 // TestCheckFindings: what cannot be fenced is told node by node, with the reason,
 // and which groups and nodes have nothing to do with each other.
 func TestCheckFindings(t *testing.T) {
-	kubeconfig := clitest.Kubeconfig(t, apiServer(t).URL)
+	kubeconfig := misconfiguredCluster(t)
 	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", kubeconfig, "-o", "json")
 	if clitest.ExitStatus(err) != cli.ExitFindings {
 		t.Errorf("%v, want status %d", err, cli.ExitFindings)
@@ -114,7 +112,7 @@ func TestCheckFindings(t *testing.T) {
 
 // TestCheckNamesTheSecret: the message says which Secret, which key, and no value.
 func TestCheckNamesTheSecret(t *testing.T) {
-	kubeconfig := clitest.Kubeconfig(t, apiServer(t).URL)
+	kubeconfig := misconfiguredCluster(t)
 	for secret, want := range map[string]string{
 		"missing":     `the Secret fence/missing: read secret fence/missing: secrets "missing" not found`,
 		"forbidden":   "the Secret fence/forbidden: read secret fence/forbidden: ",
@@ -139,24 +137,15 @@ func TestCheckNamesTheSecret(t *testing.T) {
 }
 
 func TestCheckOfAnEmptyCluster(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		if _, err := w.Write([]byte(`{"kind":"NodeList","apiVersion":"v1","items":[]}`)); err != nil {
-			t.Error(err)
-		}
-	}))
-	defer server.Close()
-	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", clitest.Kubeconfig(t, server.URL), "-o", "json")
+	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.List[any]("v1", "Node")})
+	out, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig, "-o", "json")
 	if err != nil || out != "[]\n" || strings.Count(errs, "selects no node") != 3 {
 		t.Errorf("%v\n%s%s", err, out, errs)
 	}
 }
 
-// apiServer has nodes and Secrets, and nothing else.
-func apiServer(t *testing.T) *httptest.Server {
+// misconfiguredCluster returns the kubeconfig of a cluster whose nodes and Secrets have typical mistakes.
+func misconfiguredCluster(t *testing.T) string {
 	t.Helper()
 	node := func(name, address string, labels ...string) corev1.Node {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, Labels: map[string]string{}}}
@@ -179,46 +168,21 @@ func apiServer(t *testing.T) *httptest.Server {
 	secret := func(data map[string][]byte) corev1.Secret {
 		return corev1.Secret{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Secret"}, Data: data}
 	}
-	objects := map[string]any{
+	return clitest.NewAPIServer(t, clitest.Routes{
 		"/api/v1/nodes":                                nodes,
 		"/api/v1/namespaces/fence/secrets/good":        secret(map[string][]byte{"username": []byte("root"), "password": []byte(clitest.Canary)}),
 		"/api/v1/namespaces/fence/secrets/no-password": secret(map[string][]byte{"username": []byte("root"), "pasword": []byte(clitest.Canary)}),
 		"/api/v1/namespaces/fence/secrets/empty":       secret(map[string][]byte{"username": []byte(clitest.Canary), "password": nil}),
 		"/api/v1/namespaces/fence/secrets/two-lines":   secret(map[string][]byte{"username": []byte("root"), "password": []byte(clitest.Canary + "\n" + clitest.Canary)}),
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		o, ok := objects[r.URL.Path]
-		if !ok {
-			name := r.URL.Path[strings.LastIndexByte(r.URL.Path, '/')+1:]
-			code, reason, text := http.StatusNotFound, metav1.StatusReasonNotFound, `secrets "`+name+`" not found`
-			if name == "forbidden" {
-				code, reason, text = http.StatusForbidden, metav1.StatusReasonForbidden, "secrets is forbidden"
-			}
-			w.WriteHeader(code)
-			o = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: int32(code), Reason: reason, Message: text}
-		}
-		if err := json.NewEncoder(w).Encode(o); err != nil {
-			t.Error(err)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return server
+		"/api/v1/namespaces/fence/secrets/missing":     clitest.Failure(http.StatusNotFound, `secrets "missing" not found`),
+		"/api/v1/namespaces/fence/secrets/forbidden":   clitest.Forbidden,
+	}).Kubeconfig
 }
 
 // TestCheckOfAnOldCluster: where the taint does nothing, no mode that sets it is fine.
 func TestCheckOfAnOldCluster(t *testing.T) {
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.URL.Path != "/version" {
-			t.Errorf("asked for %s", r.URL)
-		}
-		_, _ = fmt.Fprint(w, `{"major":"1","minor":"25","gitVersion":"v1.25.16"}`)
-	}))
-	defer server.Close()
-	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", clitest.Kubeconfig(t, server.URL))
+	api := clitest.NewAPIServer(t, clitest.Routes{"/version": `{"major":"1","minor":"25","gitVersion":"v1.25.16"}`, "*": clitest.Unexpected(t)})
+	_, errs, err := run(t, "check", "--config", configWith(t, "good"), "--kubeconfig", api.Kubeconfig)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "1.26") {
 		t.Errorf("%v\n%s", err, errs)
 	}

@@ -10,6 +10,9 @@ import (
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
+// fencingAPI is the path prefix of nodefence's resources.
+const fencingAPI = "/apis/nodefence.io/v1alpha1/"
+
 // run runs the command in this process and gives what it wrote and how it ended.
 func run(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()

@@ -2,9 +2,7 @@ package main
 
 import (
 	"encoding/json"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
@@ -16,8 +14,8 @@ import (
 	"github.com/nodefence/nodefence/controller/impact"
 )
 
-// pagedServer is the API server of a cluster without nodefence: two nodes in two racks, and a bare pod on each. It gives one
-// object a page. What is forbidden is refused.
+// pagedServer starts the API server of a cluster without nodefence: two nodes in two racks, with a bare pod on each. It
+// returns one object per page, and denies access to the path forbidden.
 func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 	t.Helper()
 	var nodes, pods []any
@@ -27,43 +25,25 @@ func pagedServer(t *testing.T, forbidden string) (kubeconfig string) {
 		nodes = append(nodes, n)
 		pods = append(pods, corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "team-" + name, Name: "alone"}, Spec: corev1.PodSpec{NodeName: name}})
 	}
-	type kind struct {
-		version, name string
-		items         []any
-	}
-	objects := map[string]kind{
-		"/api/v1/nodes": {"v1", "NodeList", nodes}, "/api/v1/pods": {"v1", "PodList", pods}, "/api/v1/persistentvolumes": {"v1", "PersistentVolumeList", nil},
-		"/api/v1/namespaces": {"v1", "NamespaceList", nil}, "/apis/policy/v1/poddisruptionbudgets": {"policy/v1", "PodDisruptionBudgetList", nil},
-	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		all, there := objects[r.URL.Path]
-		refusal := metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound, Message: "not found"}
-		if forbidden != "" && strings.HasSuffix(r.URL.Path, forbidden) {
-			there = false
-			refusal.Code, refusal.Reason, refusal.Message = http.StatusForbidden, metav1.StatusReasonForbidden, "you may not list "+forbidden
-		}
-		if !there {
-			w.WriteHeader(int(refusal.Code))
-			_ = json.NewEncoder(w).Encode(refusal) // a client that is gone asks no more
-			return
-		}
-		at := 0
-		_, _ = fmt.Sscan(r.URL.Query().Get("continue"), &at)
-		list := map[string]any{"apiVersion": all.version, "kind": all.name, "metadata": map[string]any{}}
-		if len(all.items) > 0 {
-			list["items"] = all.items[at : at+1]
-			if at+1 < len(all.items) {
-				list["metadata"] = map[string]any{"continue": fmt.Sprint(at + 1)}
+	paged := func(kind string, items []any) any {
+		return func(r *http.Request) any {
+			if r.URL.Query().Get("continue") == "next" {
+				return clitest.List("v1", kind, items[1])
 			}
+			first := clitest.List("v1", kind, items[0])
+			first["metadata"] = metav1.ListMeta{Continue: "next"}
+			return first
 		}
-		_ = json.NewEncoder(w).Encode(list) // as above
-	}))
-	t.Cleanup(server.Close)
-	return clitest.Kubeconfig(t, server.URL)
+	}
+	api := clitest.NewAPIServer(t, clitest.Routes{
+		"/api/v1/nodes":                        paged("Node", nodes),
+		"/api/v1/pods":                         paged("Pod", pods),
+		"/api/v1/persistentvolumes":            corev1.PersistentVolumeList{},
+		"/api/v1/namespaces":                   clitest.List[any]("v1", "Namespace"),
+		"/apis/policy/v1/poddisruptionbudgets": clitest.List[any]("policy/v1", "PodDisruptionBudget"),
+	})
+	api.Set(forbidden, clitest.Failure(http.StatusForbidden, "you may not list "+forbidden))
+	return api.Kubeconfig
 }
 
 // TestImpact: the command asks for the loss that is meant, also where nodefence is not installed.
@@ -106,10 +86,10 @@ func TestImpactRefused(t *testing.T) {
 			t.Errorf("nodefence impact %s: %v, want %q", args, err, want)
 		}
 	}
-	if _, _, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, "persistentvolumes")); err == nil || !strings.Contains(err.Error(), "you may not list persistentvolumes") {
+	if _, _, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, "/api/v1/persistentvolumes")); err == nil || !strings.Contains(err.Error(), "you may not list /api/v1/persistentvolumes") {
 		t.Errorf("%v", err)
 	}
-	out, errs, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, "fencingcases"))
+	out, errs, err := run(t, "impact", "a", "--kubeconfig", pagedServer(t, fencingAPI+"fencingcases"))
 	if err != nil || !strings.Contains(errs, "the times assume Kubernetes alone") || !strings.Contains(out, "BarePod") {
 		t.Errorf("%v %s\n%s", err, errs, out)
 	}

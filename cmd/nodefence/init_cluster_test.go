@@ -1,13 +1,12 @@
 package main
 
 import (
-	"net/http"
 	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/test/lab/redfishbmc"
 )
 
@@ -19,11 +18,11 @@ func TestInitObjects(t *testing.T) {
 	metal.Set(redfishbmc.UUIDMissing)
 	r.nodes[0].Spec.ProviderID = "baremetalhost:///openshift-machine-api/host-7/uid"
 	r.nodes[1].Annotations = map[string]string{"example.com/bmc-address": annotated.Addr()}
-	r.objects["/apis/metal3.io/v1alpha1/baremetalhosts"] = map[string]any{"apiVersion": "metal3.io/v1alpha1", "kind": "BareMetalHostList", "items": []any{map[string]any{
+	r.api.Set("/apis/metal3.io/v1alpha1/baremetalhosts", clitest.List("metal3.io/v1alpha1", "BareMetalHost", map[string]any{
 		"apiVersion": "metal3.io/v1alpha1", "kind": "BareMetalHost", "metadata": map[string]any{"namespace": "openshift-machine-api", "name": "host-7"},
 		"spec":   map[string]any{"bmc": map[string]any{"address": "redfish-virtualmedia://" + metal.Addr() + "/redfish/v1/Systems/1"}},
 		"status": map[string]any{"hardware": map[string]any{"systemVendor": map[string]any{"serialNumber": "SN-metal"}}},
-	}}}
+	}))
 	out, errs, err := r.init("--account", r.account("bmc"))
 	if err != nil {
 		t.Fatalf("%v\n%s", err, errs)
@@ -34,15 +33,10 @@ func TestInitObjects(t *testing.T) {
 	}
 }
 
-// object puts an object into the API server of the room.
+// object serves a list with one object at path.
 func (r *room) object(path, apiVersion, kind, name string, fields map[string]any) {
-	list, _ := r.objects[path].(map[string]any)
-	if list == nil {
-		list = map[string]any{"apiVersion": apiVersion, "kind": kind + "List", "items": []any{}}
-		r.objects[path] = list
-	}
 	fields["apiVersion"], fields["kind"], fields["metadata"] = apiVersion, kind, map[string]any{"namespace": "infra", "name": name}
-	list["items"] = append(list["items"].([]any), fields)
+	r.api.Set(path, clitest.List(apiVersion, kind, fields))
 }
 
 // TestInitOperators: which Node a machine of Cluster API is, its Machine says; and Tinkerbell's hardware names its BMC. The
@@ -77,9 +71,7 @@ func TestInitOperators(t *testing.T) {
 func TestInitForbidden(t *testing.T) {
 	r := newRoom(t)
 	r.cloudNode("node-1", "aws:///eu-west-1a/i-0123456789abcdef0")
-	r.objects["/apis/metal3.io/v1alpha1/baremetalhosts"] = metav1.Status{
-		TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: "jane may not",
-	}
+	r.api.Set("/apis/metal3.io/v1alpha1/baremetalhosts", clitest.Forbidden)
 	_, errs, err := r.init()
 	if err != nil || strings.Count(errs, "skipped") != 1 || !strings.Contains(errs, "baremetalhosts.metal3.io") {
 		t.Errorf("%v\n%s", err, errs)

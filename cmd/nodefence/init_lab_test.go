@@ -1,10 +1,8 @@
 package main
 
 import (
-	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"time"
@@ -24,43 +22,18 @@ import (
 
 // room is a machine room, with the API server of the cluster that runs there.
 type room struct {
-	t     *testing.T
-	nodes []corev1.Node
-	// objects are further ones of the API server, by their path.
-	objects    map[string]any
+	t          *testing.T
+	nodes      []corev1.Node
+	api        *clitest.APIServer
 	kubeconfig string
 }
 
 func newRoom(t *testing.T) *room {
 	t.Helper()
-	r := &room{t: t, objects: map[string]any{}}
-	server := httptest.NewServer(http.HandlerFunc(r.serve))
-	t.Cleanup(server.Close)
-	r.kubeconfig = clitest.Kubeconfig(t, server.URL)
+	r := &room{t: t}
+	r.api = clitest.NewAPIServer(t, clitest.Routes{"/api/v1/nodes": func(*http.Request) any { return clitest.List("v1", "Node", r.nodes...) }})
+	r.kubeconfig = r.api.Kubeconfig
 	return r
-}
-
-func (r *room) serve(w http.ResponseWriter, req *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	if clitest.ServeVersion(w, req) {
-		return
-	}
-	if req.Method != http.MethodGet {
-		r.t.Errorf("init sent %s %s", req.Method, req.URL)
-	}
-	var answer any = corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}, Items: r.nodes}
-	if req.URL.Path != "/api/v1/nodes" {
-		answer = r.objects[req.URL.Path]
-	}
-	if answer == nil {
-		answer = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound}
-	}
-	if refusal, ok := answer.(metav1.Status); ok {
-		w.WriteHeader(int(refusal.Code))
-	}
-	if err := json.NewEncoder(w).Encode(answer); err != nil {
-		r.t.Error(err)
-	}
 }
 
 // node adds a Node with a machine that runs.

@@ -18,9 +18,7 @@ func (r *room) recordsUntrusted(node, address, fingerprint string) {
 	m := v1alpha1.FencingMachine{ObjectMeta: metav1.ObjectMeta{Name: node}}
 	m.Status.Conditions = []metav1.Condition{{Type: "Fenceable", Status: metav1.ConditionFalse, Reason: "Untrusted"}}
 	m.Status.Providers = []v1alpha1.MachineProvider{{Provider: "redfish", Address: address, UntrustedCertificate: &v1alpha1.MachineCertificate{Fingerprint: fingerprint}}}
-	r.objects["/apis/nodefence.io/v1alpha1/fencingmachines"] = v1alpha1.FencingMachineList{
-		TypeMeta: metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingMachineList"}, Items: []v1alpha1.FencingMachine{m},
-	}
+	r.api.Set(fencingAPI+"fencingmachines", clitest.List("nodefence.io/v1alpha1", "FencingMachine", m))
 }
 
 func TestNoPasswordIsSentBeforeACertificateIsPinned(t *testing.T) {

@@ -34,7 +34,6 @@ func TestPin(t *testing.T) {
 		}
 	}
 	show(redfishbmc.CertSelfSigned)
-	server := oneNode(t, uuid, v1alpha1.MachineProvider{})
 	account := redfishbmc.DefaultAccounts()[2]
 	before := `apiVersion: nodefence.io/v1alpha1
 kind: Configuration
@@ -48,7 +47,7 @@ groups:
   provider: bmcs
   `
 	text := before + "machine: {nodes: {node-1: {address: \"" + bmc.Addr() + "\", uuid: " + uuid + "}}}\n"
-	kubeconfig := clitest.Kubeconfig(t, server.URL)
+	kubeconfig := oneNode(t, uuid, v1alpha1.MachineProvider{})
 	if _, _, err := run(t, "check", "--config", clitest.File(t, "c.yaml", text), "--kubeconfig", kubeconfig); clitest.ExitStatus(err) != cli.ExitFindings {
 		t.Fatalf("a certificate that nobody signed is trusted: %v", err)
 	}

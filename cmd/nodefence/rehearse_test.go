@@ -4,14 +4,12 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"sync"
 	"testing"
 	"time"
 	"unicode/utf8"
@@ -23,7 +21,6 @@ import (
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
-	"github.com/nodefence/nodefence/config/v1alpha1"
 	"github.com/nodefence/nodefence/controller/inspect/night"
 	"github.com/nodefence/nodefence/controller/rehearsal"
 	"github.com/nodefence/nodefence/test/lab"
@@ -51,19 +48,11 @@ groups:
 
 // theatre is a cluster of two nodes, whose kubelets renew their Leases each time that somebody looks, and a machine.
 type theatre struct {
-	mu      sync.Mutex
+	api     *clitest.APIServer
 	nodes   []corev1.Node
 	renewed time.Time
 	// silent is set when the kubelet of node-1 has stopped.
-	silent bool
-	// idle: nothing runs there.
-	idle bool
-	// cases are those that the API server has.
-	cases []*v1alpha1.FencingCase
-	// leader is the identity of the nodefence that leads; empty for none.
-	leader string
-	// written are the requests that could have changed something.
-	written    []string
+	silent     bool
 	bmc        *rf.BMC
 	machine    *lab.Machine
 	config     string
@@ -96,104 +85,60 @@ func newTheatre(t *testing.T, mode string, quirks ...rf.Quirk) *theatre {
 	}
 	h.nodes[1].Labels = nil
 	h.nodes[1].Status.NodeInfo.SystemUUID = "4c4c4544-0039-5910-804a-b9c04f4c3699"
-	server := httptest.NewServer(h)
-	t.Cleanup(server.Close)
-	h.kubeconfig = clitest.Kubeconfig(t, server.URL)
+	h.api = clitest.NewAPIServer(t, h.routes())
+	h.kubeconfig = h.api.Kubeconfig
 	h.config = clitest.File(t, "nodefence.yaml", strings.NewReplacer("MODE", mode, "ADDRESS", h.bmc.Addr(), "CA", clitest.File(t, "ca.pem", string(h.bmc.CAPEM())),
 		"CREDENTIALS", clitest.File(t, "credentials.yaml", "username: "+account.Name+"\npassword: "+account.Password+"\n")).Replace(rehearsed))
 	return h
 }
 
-func (h *theatre) ServeHTTP(w http.ResponseWriter, r *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	if clitest.ServeVersion(w, r) {
-		return
+func (h *theatre) routes() clitest.Routes {
+	const leases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
+	claim := &corev1.ObjectReference{Namespace: "shop", Name: "data-db-0"}
+	volume := corev1.PersistentVolume{ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{ClaimRef: claim}}
+	attachment := storagev1.VolumeAttachment{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}}
+	attachment.Spec = storagev1.VolumeAttachmentSpec{NodeName: "node-1", Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &volume.Name}}
+	manager := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: "kube-controller-manager-node-2"}}
+	manager.Spec.Containers = []corev1.Container{{Command: []string{"kube-controller-manager", "--node-monitor-grace-period=1m40s"}}}
+	var replicas corev1.PodList
+	for i, n := range h.nodes {
+		p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "nodefence", Name: fmt.Sprintf("nodefence-%d", i+1), GenerateName: "nodefence-"}}
+		p.Spec.NodeName = n.Name
+		p.Status.Phase = corev1.PodRunning
+		replicas.Items = append(replicas.Items, p)
 	}
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if r.Method != http.MethodGet {
-		h.written = append(h.written, r.Method+" "+r.URL.Path)
+	return clitest.Routes{
+		"/api/v1/namespaces/kube-system/pods/" + manager.Name: manager,
+
+		"/api/v1/nodes":                             clitest.List("v1", "Node", &h.nodes[0], &h.nodes[1]),
+		"/api/v1/nodes/node-1":                      &h.nodes[0],
+		leases:                                      h.nodeLeases,
+		leases + "/*":                               h.nodeLeases,
+		"/api/v1/namespaces":                        clitest.List[any]("v1", "Namespace"),
+		"/api/v1/namespaces/nodefence/pods":         replicas,
+		"/api/v1/pods":                              clitest.List("v1", "Pod", database()),
+		"/api/v1/persistentvolumes":                 clitest.List("v1", "PersistentVolume", volume),
+		"/api/v1/persistentvolumes/pv-1":            volume,
+		"/apis/storage.k8s.io/v1/volumeattachments": clitest.List("storage.k8s.io/v1", "VolumeAttachment", attachment),
+		"/apis/policy/v1/poddisruptionbudgets":      clitest.List[any]("policy/v1", "PodDisruptionBudget"),
+		fencingAPI + "*":                            clitest.List[any]("nodefence.io/v1alpha1", ""),
 	}
-	code, o := h.answer(r)
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(o) // a client that is gone asks no more
 }
 
-func (h *theatre) answer(r *http.Request) (int, any) {
-	const leases, ours = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases", "/apis/nodefence.io/v1alpha1/"
-	claim := &corev1.ObjectReference{Namespace: "shop", Name: "data-db-0"}
-	volume := corev1.PersistentVolume{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolume"}, ObjectMeta: metav1.ObjectMeta{Name: "pv-1"}, Spec: corev1.PersistentVolumeSpec{ClaimRef: claim}}
-	switch at := r.URL.Path; at {
-	case "/api/v1/nodes":
-		return http.StatusOK, corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}, Items: h.nodes}
-	case "/api/v1/nodes/node-1":
-		n := h.nodes[0]
-		n.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
-		return http.StatusOK, n
-	case leases, leases + "/node-1", leases + "/node-2":
-		if !h.silent {
-			h.renewed = h.renewed.Add(10 * time.Second)
-		}
-		lease := func(name string, at time.Time) coordinationv1.Lease {
-			lasts := int32(40)
-			return coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"}, ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}, LeaseDurationSeconds: &lasts}}
-		}
-		if at != leases {
-			return http.StatusOK, lease(path.Base(at), h.renewed)
-		}
-		newest := h.renewed
-		if h.silent {
-			newest = newest.Add(time.Minute)
-		}
-		return http.StatusOK, coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}, Items: []coordinationv1.Lease{lease("node-1", h.renewed), lease("node-2", newest)}}
-	case "/apis/coordination.k8s.io/v1/namespaces/nodefence/leases/nodefence":
-		if h.leader == "" {
-			break
-		}
-		lasts := int32(30)
-		spec := coordinationv1.LeaseSpec{HolderIdentity: &h.leader, RenewTime: &metav1.MicroTime{Time: time.Now()}, LeaseDurationSeconds: &lasts}
-		return http.StatusOK, coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"}, Spec: spec}
-	case "/api/v1/namespaces/nodefence/pods":
-		pods := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
-		for i, n := range h.nodes {
-			p := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "nodefence", Name: fmt.Sprintf("nodefence-%d", i+1), GenerateName: "nodefence-"}}
-			p.Spec.NodeName = n.Name
-			p.Status.Phase = corev1.PodRunning
-			pods.Items = append(pods.Items, p)
-		}
-		return http.StatusOK, pods
-	case "/api/v1/pods":
-		pods := corev1.PodList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PodList"}}
-		if !h.idle {
-			pods.Items = append(pods.Items, *database())
-		}
-		return http.StatusOK, pods
-	case "/apis/storage.k8s.io/v1/volumeattachments":
-		all := storagev1.VolumeAttachmentList{TypeMeta: metav1.TypeMeta{APIVersion: "storage.k8s.io/v1", Kind: "VolumeAttachmentList"}}
-		if !h.idle {
-			all.Items = []storagev1.VolumeAttachment{{ObjectMeta: metav1.ObjectMeta{Name: "csi-1"}, Spec: storagev1.VolumeAttachmentSpec{NodeName: "node-1", Source: storagev1.VolumeAttachmentSource{PersistentVolumeName: &volume.Name}}}}
-		}
-		return http.StatusOK, all
-	case "/api/v1/namespaces/kube-system/pods/kube-controller-manager-node-2":
-		p := corev1.Pod{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Pod"}, ObjectMeta: metav1.ObjectMeta{Namespace: "kube-system", Name: path.Base(at)}}
-		p.Spec.Containers = []corev1.Container{{Command: []string{"kube-controller-manager", "--node-monitor-grace-period=1m40s"}}}
-		return http.StatusOK, p
-	case "/api/v1/persistentvolumes/pv-1":
-		return http.StatusOK, volume
-	case "/api/v1/persistentvolumes":
-		return http.StatusOK, corev1.PersistentVolumeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "PersistentVolumeList"}, Items: []corev1.PersistentVolume{volume}}
-	case "/api/v1/namespaces":
-		return http.StatusOK, corev1.NamespaceList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NamespaceList"}}
-	case "/apis/policy/v1/poddisruptionbudgets":
-		return http.StatusOK, map[string]any{"apiVersion": "policy/v1", "kind": "PodDisruptionBudgetList", "items": []any{}}
-	case ours + "fencingcases":
-		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingCaseList", "items": append([]*v1alpha1.FencingCase{}, h.cases...)}
-	case ours + "fencingmachines":
-		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingMachineList", "items": []any{}}
-	case ours + "fencingrequests":
-		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRequestList", "items": []any{}}
+// nodeLeases serves one kubelet's Lease, or the list of both.
+func (h *theatre) nodeLeases(r *http.Request) any {
+	lease := func(name string, at time.Time) coordinationv1.Lease {
+		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: at}, LeaseDurationSeconds: new(int32(40))}}
 	}
-	return clitest.Refusal(http.StatusNotFound, metav1.StatusReasonNotFound)
+	newest := h.renewed.Add(time.Minute)
+	if !h.silent {
+		h.renewed = h.renewed.Add(10 * time.Second)
+		newest = h.renewed
+	}
+	if name := path.Base(r.URL.Path); name != "leases" {
+		return lease(name, h.renewed)
+	}
+	return clitest.List("coordination.k8s.io/v1", "Lease", lease("node-1", h.renewed), lease("node-2", newest))
 }
 
 // database is a pod of a StatefulSet with a volume.
@@ -206,15 +151,11 @@ func database() *corev1.Pod {
 	return p
 }
 
-// rehearse runs the command, and makes sure that it has changed nothing.
+// rehearse runs the command, and checks that it changed nothing on the BMC. The API server itself fails the test on any
+// write.
 func (h *theatre) rehearse(t *testing.T, args ...string) (out, errs string, err error) {
 	t.Helper()
 	out, errs, err = run(t, slices.Concat([]string{"rehearse", "--config", h.config, "--kubeconfig", h.kubeconfig}, args)...)
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	if len(h.written) > 0 {
-		t.Errorf("the API server was written to: %v", h.written)
-	}
 	for _, r := range h.bmc.Requests() {
 		session := strings.Contains(r.Path, "/Sessions") // to log in and out
 		if r.Method != http.MethodGet && !session {
@@ -311,7 +252,9 @@ func TestRehearseForPeople(t *testing.T) {
 	// The standby's proof is complete before Kubernetes marks the node NotReady, so losing the leader costs no time.
 	const want = "1:15 (min:s) after a power loss"
 	for leader, lost := range map[string]bool{"nodefence-1-17": true, "nodefence-2-17": false} {
-		h.leader = leader
+		h.api.Set("/apis/coordination.k8s.io/v1/namespaces/nodefence/leases/nodefence", func(*http.Request) any {
+			return coordinationv1.Lease{Spec: coordinationv1.LeaseSpec{HolderIdentity: &leader, RenewTime: new(metav1.NowMicro()), LeaseDurationSeconds: new(int32(30))}}
+		})
 		out, _, err := h.rehearse(t, "node-1")
 		if err != nil || !strings.Contains(out, want) || strings.Contains(out, "no controller leads") || strings.Contains(out, "another nodefence replica") != lost {
 			t.Errorf("where %s leads: %v, want %q and a takeover: %t\n%s", leader, err, want, lost, out)
@@ -321,7 +264,8 @@ func TestRehearseForPeople(t *testing.T) {
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "1:40  ") || !strings.Contains(out, "NotReady after 1m40s") {
 		t.Errorf("where kube-controller-manager can be seen: %v\n%s", err, out)
 	}
-	h.idle = true
+	h.api.Set("/api/v1/pods", clitest.List[any]("v1", "Pod"))
+	h.api.Set("/apis/storage.k8s.io/v1/volumeattachments", clitest.List[any]("storage.k8s.io/v1", "VolumeAttachment"))
 	if out, _, err := h.rehearse(t, "node-1"); err != nil || !strings.Contains(out, "has nothing to fail over") {
 		t.Errorf("of a node without workloads: %v\n%s", err, out)
 	}
@@ -335,12 +279,14 @@ func TestNotRehearsed(t *testing.T) {
 		change func(*theatre)
 		want   string
 	}{
-		"no such node":  {"node-9", func(*theatre) {}, `there is no node "node-9"`},
-		"capitals":      {"Node-1", func(*theatre) {}, `there is no node "Node-1"; did you mean "node-1"?`},
-		"no group":      {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
-		"not Ready":     {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
-		"silent":        {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
-		"an open case":  {"node-1", func(h *theatre) { h.cases = append(h.cases, night.Play(t, "node-1", clitest.PowerLost)) }, "node node-1 has recovered, but its last case is still open"},
+		"no such node": {"node-9", func(*theatre) {}, `there is no node "node-9"`},
+		"capitals":     {"Node-1", func(*theatre) {}, `there is no node "Node-1"; did you mean "node-1"?`},
+		"no group":     {"node-2", func(*theatre) {}, "no group of the configuration selects node node-2"},
+		"not Ready":    {"node-1", func(h *theatre) { h.nodes[0].Status.Conditions[0].Status = corev1.ConditionUnknown }, "node node-1 has already failed"},
+		"silent":       {"node-1", func(h *theatre) { h.silent = true }, "node node-1 is already unresponsive"},
+		"an open case": {"node-1", func(h *theatre) {
+			h.api.Set(fencingAPI+"fencingcases", clitest.List("nodefence.io/v1alpha1", "FencingCase", night.Play(t, "node-1", clitest.PowerLost)))
+		}, "node node-1 has recovered, but its last case is still open"},
 		"out of bounds": {"--grace-period=-1s", func(*theatre) {}, "missing argument NODE"},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -87,7 +87,7 @@ func aboutShop(w http.ResponseWriter, r *http.Request) {
 // ownersKubeconfig is that of somebody who may do nothing at the API server but has a token.
 func ownersKubeconfig(t *testing.T, server string) string {
 	t.Helper()
-	return clitest.File(t, "kubeconfig", fmt.Sprintf(`{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: %q}}], users: [{name: u, user: {token: %s}}], contexts: [{name: c, context: {cluster: c, user: u, namespace: shop}}]}`, server, secretToken))
+	return clitest.Context{Server: server, Namespace: "shop", User: "token: " + secretToken}.Kubeconfig(t)
 }
 
 // TestOwnersAskThePage: who has no rights in the cluster learns what happened to their workloads, by each of the commands.
@@ -159,10 +159,10 @@ func TestTokenOfAPlugin(t *testing.T) {
 	p := newPage(t, true, aboutShop)
 	const credential = `{"apiVersion":"client.authentication.k8s.io/v1","kind":"ExecCredential","status":{"token":"token-of-a-plugin"}}`
 	for user, want := range map[string]string{
-		fmt.Sprintf(`{exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [%q]}}`, credential): "",
-		`{username: u, password: p}`: "has no token",
+		fmt.Sprintf(`exec: {apiVersion: client.authentication.k8s.io/v1, interactiveMode: Never, command: echo, args: [%q]}`, credential): "",
+		`username: u, password: p`: "has no token",
 	} {
-		kubeconfig := clitest.File(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}], contexts: [{name: c, context: {cluster: c, user: u}}], users: [{name: u, user: `+user+`}]}`)
+		kubeconfig := clitest.Context{Server: "https://127.0.0.1:1", User: user}.Kubeconfig(t)
 		_, _, err := run(t, "status", "-n", "shop", "--kubeconfig", kubeconfig, "--server", p.URL)
 		if want == "" && err != nil || want != "" && (err == nil || !strings.Contains(err.Error(), want)) {
 			t.Errorf("%s: %v", user, err)
@@ -207,27 +207,7 @@ func TestPageRefuses(t *testing.T) {
 // TestForbidden: a command that ends so names the way that is left; and who may list cases needs no page.
 func TestForbidden(t *testing.T) {
 	fc := lostShop()
-	permitted := false
-	api := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		var answer any = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusForbidden, Reason: metav1.StatusReasonForbidden, Message: "it is forbidden"}
-		switch {
-		case !permitted:
-			w.WriteHeader(http.StatusForbidden)
-		case strings.HasSuffix(r.URL.Path, "/fencingcases"):
-			answer = metav1.Table{
-				TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}, ColumnDefinitions: []metav1.TableColumnDefinition{{Name: "State"}, {Name: "Namespaces"}},
-				Rows: []metav1.TableRow{{Cells: []any{fc.Status.State, fc.Status.Namespaces}, Object: runtime.RawExtension{Object: &metav1.PartialObjectMetadata{ObjectMeta: fc.ObjectMeta}}}},
-			}
-		case strings.HasSuffix(r.URL.Path, fc.Name):
-			answer = fc
-		}
-		_ = json.NewEncoder(w).Encode(answer)
-	}))
-	defer api.Close()
+	api := clitest.NewAPIServer(t, clitest.Routes{"*": clitest.Forbidden})
 	kubeconfig := ownersKubeconfig(t, api.URL)
 	for _, args := range []string{"status", "history", "explain node-1", "report x", "status -n shop", "history --workload db"} {
 		_, _, err := run(t, append(strings.Fields(args), "--kubeconfig", kubeconfig)...)
@@ -235,7 +215,11 @@ func TestForbidden(t *testing.T) {
 			t.Errorf("nodefence %s: %v", args, err)
 		}
 	}
-	permitted = true
+	api.Set(fencingAPI+"fencingcases/"+fc.Name, fc)
+	api.Set(fencingAPI+"fencingcases", metav1.Table{
+		TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}, ColumnDefinitions: []metav1.TableColumnDefinition{{Name: "State"}, {Name: "Namespaces"}},
+		Rows: []metav1.TableRow{{Cells: []any{fc.Status.State, fc.Status.Namespaces}, Object: runtime.RawExtension{Object: &metav1.PartialObjectMetadata{ObjectMeta: fc.ObjectMeta}}}},
+	})
 	out, _, err := run(t, "history", "-n", "bank", "--kubeconfig", kubeconfig)
 	if err != nil || !strings.Contains(out, "statefulset/ledger") || strings.Contains(out, "shop") {
 		t.Errorf("%v\n%s", err, out)

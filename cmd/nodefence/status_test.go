@@ -5,9 +5,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
-	"net/http/httputil"
-	"net/url"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -26,32 +23,24 @@ import (
 // leases is nil.
 func withLeaderLeases(t *testing.T, leases []coordinationv1.Lease) string {
 	t.Helper()
-	kubeconfig, _ := nightServer(t, true, make(chan any))
-	cfg, err := cli.RESTConfig(&cli.Access{Kubeconfig: kubeconfig})
-	if err != nil {
-		t.Fatal(err)
-	}
-	api := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(cfg.Host, "http://")})
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	routes, _ := nightRoutes(t, true)
+	api := clitest.NewAPIServer(t, routes)
+	api.Set(fencingAPI+"fencingcases", func(r *http.Request) any {
 		if strings.Contains(r.Header.Get("Accept"), "as=Table") { // status --namespace finds no case
-			w.Header().Set("Content-Type", "application/json")
-			_ = json.NewEncoder(w).Encode(metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}})
-			return
+			return metav1.Table{TypeMeta: metav1.TypeMeta{APIVersion: "meta.k8s.io/v1", Kind: "Table"}}
 		}
-		if r.URL.Query().Get("fieldSelector") != "metadata.name=nodefence" {
-			api.ServeHTTP(w, r)
-			return
+		return routes[r.URL.Path]
+	})
+	api.Set("/apis/coordination.k8s.io/v1/leases", func(r *http.Request) any {
+		switch {
+		case r.URL.Query().Get("fieldSelector") != "metadata.name=nodefence":
+			return routes[r.URL.Path]
+		case leases == nil:
+			return clitest.Forbidden
 		}
-		code, body := clitest.Refusal(http.StatusForbidden, metav1.StatusReasonForbidden)
-		if leases != nil {
-			code, body = http.StatusOK, coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}, Items: leases}
-		}
-		w.Header().Set("Content-Type", "application/json")
-		w.WriteHeader(code)
-		_ = json.NewEncoder(w).Encode(body) // the command reports a broken response
-	}))
-	t.Cleanup(server.Close)
-	return clitest.Kubeconfig(t, server.URL)
+		return clitest.List("coordination.k8s.io/v1", "Lease", leases...)
+	})
+	return api.Kubeconfig
 }
 
 func TestStatusStartsWithAMissingController(t *testing.T) {
@@ -111,33 +100,25 @@ func TestStatusStartsWithTheLeadersProblem(t *testing.T) {
 
 // TestStatusAsksForOpenCases, and shows them also where the API server cannot select them.
 func TestStatusAsksForOpenCases(t *testing.T) {
-	kubeconfig, _ := nightServer(t, true, make(chan any))
-	cfg, err := cli.RESTConfig(&cli.Access{Kubeconfig: kubeconfig})
-	if err != nil {
-		t.Fatal(err)
-	}
-	api := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: strings.TrimPrefix(cfg.Host, "http://")})
+	routes, _ := nightRoutes(t, true)
+	serve := withWatches(routes, nil)
 	for _, selects := range []bool{true, false} {
 		for _, watch := range []bool{true, false} {
 			t.Run(fmt.Sprint("selects ", selects, ", watch ", watch), func(t *testing.T) {
 				var askedForAll atomic.Bool
-				server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-					switch {
-					case !strings.HasSuffix(r.URL.Path, "/fencingcases"):
-					case r.URL.Query().Get("fieldSelector") == "":
+				api := clitest.NewAPIServer(t, clitest.Routes{"*": serve, fencingAPI + "fencingcases": func(r *http.Request) any {
+					if r.URL.Query().Get("fieldSelector") == "" {
 						askedForAll.Store(true)
-					case !selects:
-						http.Error(w, "field label not supported: status.state", http.StatusBadRequest)
-						return
+					} else if !selects {
+						return clitest.Failure(http.StatusBadRequest, "field label not supported: status.state")
 					}
-					api.ServeHTTP(w, r)
-				}))
-				defer server.Close()
+					return serve(r)
+				}})
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
 				out := &untilShown{text: "node-3  Suspected", stop: cancel}
 				root := newRootCommand()
-				root.SetArgs([]string{"status", fmt.Sprint("--watch=", watch), "--kubeconfig", clitest.Kubeconfig(t, server.URL)})
+				root.SetArgs([]string{"status", fmt.Sprint("--watch=", watch), "--kubeconfig", api.Kubeconfig})
 				root.SetOut(out)
 				if err := root.ExecuteContext(ctx); err != nil || !out.shown || askedForAll.Load() == selects {
 					t.Errorf("%v; the open case is shown: %t; all cases were asked for: %t", err, out.shown, askedForAll.Load())

@@ -9,17 +9,28 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
-// watched tells of the events of cases, as long as somebody listens. It cannot begin with
-// what there is: the client has to list that.
-func watched(w http.ResponseWriter, r *http.Request, events <-chan any) {
-	if r.URL.Query().Get("sendInitialEvents") != "" {
-		http.Error(w, `{"kind":"Status","apiVersion":"v1","status":"Failure","reason":"Invalid","code":422}`, http.StatusUnprocessableEntity)
-		return
+// withWatches serves the routes and watches of them. It does not support initial events, so the client must list first.
+func withWatches(routes clitest.Routes, events <-chan any) func(*http.Request) any {
+	return func(r *http.Request) any {
+		switch query := r.URL.Query(); {
+		case query.Has("sendInitialEvents"):
+			return clitest.Failure(http.StatusUnprocessableEntity, "sendInitialEvents is not supported")
+		case query.Has("watch"):
+			return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { serveWatch(w, r, events) })
+		case routes[r.URL.Path] == nil:
+			return clitest.NotFound
+		}
+		return routes[r.URL.Path]
 	}
-	w.WriteHeader(http.StatusOK)
-	_ = http.NewResponseController(w).Flush() // a client that is gone hears nothing
+}
+
+// serveWatch keeps a watch open until the client disconnects. Only a watch of cases receives the events.
+func serveWatch(w http.ResponseWriter, r *http.Request, events <-chan any) {
+	_ = http.NewResponseController(w).Flush() // fails only if the client has disconnected
 	if !strings.HasSuffix(r.URL.Path, "/fencingcases") {
 		events = nil
 	}
@@ -55,7 +66,8 @@ func (p *writtenSoFar) String() string {
 // TestWatch: a change is shown when the API server tells of it, and stopping is no failure.
 func TestWatch(t *testing.T) {
 	events := make(chan any)
-	kubeconfig, cases := nightServer(t, true, events)
+	routes, cases := nightRoutes(t, true)
+	kubeconfig := clitest.NewAPIServer(t, clitest.Routes{"*": withWatches(routes, events)}).Kubeconfig
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
 	out, ended := &writtenSoFar{}, make(chan error, 1)

@@ -6,8 +6,6 @@ import (
 	"encoding/base64"
 	"encoding/json"
 	"errors"
-	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"strings"
@@ -25,9 +23,16 @@ import (
 	"github.com/nodefence/nodefence/fencing/message"
 )
 
-// nightServer is the API server of a cluster after a bad night; one without nodefence's
-// resources when they are left out. events are what a watch of the cases tells.
-func nightServer(t *testing.T, installed bool, events ...<-chan any) (kubeconfig string, cases []*v1alpha1.FencingCase) {
+// nightServer starts an API server with nightRoutes.
+func nightServer(t *testing.T, installed bool) (kubeconfig string, cases []*v1alpha1.FencingCase) {
+	t.Helper()
+	routes, cases := nightRoutes(t, installed)
+	return clitest.NewAPIServer(t, routes).Kubeconfig, cases
+}
+
+// nightRoutes returns the objects of night.Cluster, a cluster after several failures. It includes nodefence's own
+// resources only if installed is true.
+func nightRoutes(t *testing.T, installed bool) (clitest.Routes, []*v1alpha1.FencingCase) {
 	t.Helper()
 	c := night.Cluster(t)
 	nodes := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}
@@ -39,44 +44,22 @@ func nightServer(t *testing.T, installed bool, events ...<-chan any) (kubeconfig
 		}
 		nodes.Items = append(nodes.Items, node)
 	}
-	objects := map[string]any{"/api/v1/nodes": nodes}
-	const group = "/apis/nodefence.io/v1alpha1/"
-	list := func(kind string, items any) map[string]any {
-		return map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": kind + "List", "metadata": map[string]any{"resourceVersion": "1"}, "items": items}
-	}
+	routes := clitest.Routes{"/api/v1/nodes": nodes}
 	if installed {
 		for _, fc := range c.Cases {
 			fc.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingCase"}
-			objects[group+"fencingcases/"+fc.Name] = fc
+			routes[fencingAPI+"fencingcases/"+fc.Name] = fc
 		}
 		for _, m := range c.Machines {
 			m.TypeMeta = metav1.TypeMeta{APIVersion: "nodefence.io/v1alpha1", Kind: "FencingMachine"}
 		}
-		objects[group+"fencingcases"], objects[group+"fencingmachines"] = list("FencingCase", c.Cases), list("FencingMachine", c.Machines)
-		objects[group+"fencingrequests"] = list("FencingRequest", []any{})
+		routes[fencingAPI+"fencingcases"] = clitest.List("nodefence.io/v1alpha1", "FencingCase", c.Cases...)
+		routes[fencingAPI+"fencingmachines"] = clitest.List("nodefence.io/v1alpha1", "FencingMachine", c.Machines...)
+		routes[fencingAPI+"fencingrequests"] = clitest.List[any]("nodefence.io/v1alpha1", "FencingRequest")
 	}
 	lease := coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: "nodefence-storm", Annotations: map[string]string{"nodefence.io/told": recorded(t, c.Outages[0])}}}
-	objects["/apis/coordination.k8s.io/v1/leases"] = coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}, Items: []coordinationv1.Lease{lease}}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		if clitest.ServeVersion(w, r) {
-			return
-		}
-		if r.URL.Query().Get("watch") != "" && len(events) > 0 {
-			watched(w, r, events[0])
-			return
-		}
-		o, there := objects[r.URL.Path]
-		if !there {
-			w.WriteHeader(http.StatusNotFound)
-			o = metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: http.StatusNotFound, Reason: metav1.StatusReasonNotFound, Message: "not found"}
-		}
-		if err := json.NewEncoder(w).Encode(o); err != nil {
-			t.Error(err)
-		}
-	}))
-	t.Cleanup(server.Close)
-	return clitest.Kubeconfig(t, server.URL), c.Cases
+	routes["/apis/coordination.k8s.io/v1/leases"] = clitest.List("coordination.k8s.io/v1", "Lease", lease)
+	return routes, c.Cases
 }
 
 // recorded gives what a leader writes down of a channel that fails.

@@ -4,13 +4,13 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config/installation"
 )
 
@@ -26,27 +26,24 @@ func toolFindings(t *testing.T, objects map[string][]string) []installation.Find
 	}
 	served := map[string][]string{"/apis": {`{"groups":[` + strings.Join(groups, ",") + `]}`}, deployments: {""}, daemonSets: {""}}
 	maps.Copy(served, objects)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
+	server := clitest.NewAPIServer(t, clitest.Routes{"*": func(r *http.Request) any {
 		items, token := served[r.URL.Path], r.URL.Query().Get("continue")
 		switch {
 		case len(items) == 0:
-			w.WriteHeader(http.StatusNotFound)
+			return clitest.NotFound
 		case items[0] == "403":
-			w.WriteHeader(http.StatusForbidden)
+			return clitest.Forbidden
 		case items[0] == "500":
-			w.WriteHeader(http.StatusInternalServerError)
+			return clitest.Failure(http.StatusInternalServerError, "internal error")
 		case !r.URL.Query().Has("limit"):
-			fmt.Fprint(w, items[0])
+			return items[0]
 		case strings.HasSuffix(r.URL.Path, "/settings") && !strings.Contains(items[len(token)], strings.TrimPrefix(r.URL.Query().Get("fieldSelector"), "metadata.name=")+`"`):
-			fmt.Fprint(w, `{"items":[]}`)
+			return `{"items":[]}`
 		case len(token)+1 < len(items):
-			fmt.Fprintf(w, `{"metadata":{"continue":"%sx"},"items":[%s]}`, token, items[len(token)])
-		default:
-			fmt.Fprintf(w, `{"items":[%s]}`, items[len(token)])
+			return fmt.Sprintf(`{"metadata":{"continue":"%sx"},"items":[%s]}`, token, items[len(token)])
 		}
-	}))
-	defer server.Close()
+		return fmt.Sprintf(`{"items":[%s]}`, items[len(token)])
+	}})
 	return failoverToolFindings(t.Context(), &toolScan{api: typedcorev1.NewForConfigOrDie(&rest.Config{Host: server.URL, QPS: -1}).RESTClient()})
 }
 

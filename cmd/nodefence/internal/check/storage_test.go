@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"strings"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	typedcorev1 "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/client-go/rest"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/config"
 	"github.com/nodefence/nodefence/config/installation"
 	"github.com/nodefence/nodefence/providers"
@@ -56,13 +56,11 @@ groups: [{name: workers, selector: {matchLabels: {pool: workers}}, provider: wat
 					"networkFenceClientStatus": [{"networkFenceClassName": "rbd", "ClientDetails": [{"cidrs": ["192.0.2.1/32"]}]}]}}`,
 			}
 			items[tt.resource] = tt.items
-			server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+			server := clitest.NewAPIServer(t, clitest.Routes{"*": func(r *http.Request) any {
 				resource := path.Base(r.URL.Path)
 				kind := cmp.Or(map[string]string{"nodes": "Node", "pods": "Pod"}[resource], "Custom")
-				w.Header().Set("Content-Type", "application/json")
-				fmt.Fprintf(w, `{"apiVersion": "v1", "kind": "%sList", "items": [%s]}`, kind, items[resource])
-			}))
-			defer server.Close()
+				return fmt.Sprintf(`{"apiVersion": "v1", "kind": "%sList", "items": [%s]}`, kind, items[resource])
+			}})
 			api := &rest.Config{Host: server.URL, QPS: -1}
 			wantWarning(t, storageFindings(t.Context(), cfg, typedcorev1.NewForConfigOrDie(api), dynamic.NewForConfigOrDie(api)), tt.want)
 		})

@@ -4,13 +4,11 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"testing"
 
 	"github.com/spf13/cobra"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
 )
@@ -52,27 +50,29 @@ groups:
 // Kubeconfig writes a kubeconfig for server and returns its path.
 func Kubeconfig(t *testing.T, server string) string {
 	t.Helper()
-	return File(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, contexts: [{name: c, context: {cluster: c, user: u}}], users: [{name: u, user: {}}], clusters: [{name: c, cluster: {server: "`+server+`"}}]}`)
+	return Context{Server: server}.Kubeconfig(t)
 }
 
-const serverVersion = "v1.37.2"
+// Context describes the only context of a kubeconfig.
+type Context struct {
+	Server, Namespace string
+	// User is the user's credentials in YAML, such as "token: abc".
+	User string
+	// Insecure disables verification of the server's certificate.
+	Insecure bool
+}
 
-// ServeVersion responds to a request for /version, and reports whether r was one.
-func ServeVersion(w http.ResponseWriter, r *http.Request) bool {
-	if r.URL.Path != "/version" {
-		return false
-	}
-	_, _ = fmt.Fprintf(w, `{"major":"1","minor":"37","gitVersion":%q}`, serverVersion) // fails only if the client is gone
-	return true
+// Kubeconfig writes the kubeconfig and returns its path.
+func (c Context) Kubeconfig(t *testing.T) string {
+	t.Helper()
+	return File(t, "kubeconfig", fmt.Sprintf(`current-context: c
+contexts: [{name: c, context: {cluster: c, user: u, namespace: %q}}]
+clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: %t}}]
+users: [{name: u, user: {%s}}]`, c.Namespace, c.Server, c.Insecure, c.User))
 }
 
 // PowerLost is the scenario of a machine that has lost power together with its BMC.
 const PowerLost = "bmc fails=Unreachable\nmachine loses-power\nrun 5m"
-
-// Refusal returns the status code and body of an API error.
-func Refusal(code int, reason metav1.StatusReason) (int, any) {
-	return code, metav1.Status{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "Status"}, Status: metav1.StatusFailure, Code: int32(code), Reason: reason, Message: string(reason)}
-}
 
 // Run executes a command in this process and returns its standard output, standard error and error.
 func Run(t *testing.T, root *cobra.Command, args ...string) (out, errs string, err error) {

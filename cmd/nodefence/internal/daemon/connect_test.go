@@ -3,38 +3,28 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
 	"go.uber.org/zap"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 // failingServer returns the access to an API server whose first responses are failures.
 func failingServer(t *testing.T, failures int32, fail http.HandlerFunc) *cli.Access {
 	t.Helper()
-	var requests atomic.Int32
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if requests.Add(1) <= failures {
-			fail(w, r)
-			return
+	api := clitest.NewAPIServer(t, clitest.Routes{"/version": func(*http.Request) any {
+		if failures--; failures >= 0 {
+			return fail
 		}
-		_, _ = w.Write([]byte(`{"gitVersion":"v1.37.2"}`))
-	}))
-	t.Cleanup(server.Close)
-	path := filepath.Join(t.TempDir(), "kubeconfig")
-	text := fmt.Sprintf("{current-context: c, contexts: [{name: c, context: {cluster: c}}], clusters: [{name: c, cluster: {server: %q}}]}", server.URL)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	return &cli.Access{Kubeconfig: path}
+		return `{"gitVersion":"v1.37.2"}`
+	}})
+	return &cli.Access{Kubeconfig: api.Kubeconfig}
 }
 
 func respondWith(status int) http.HandlerFunc {

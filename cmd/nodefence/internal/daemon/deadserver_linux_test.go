@@ -6,8 +6,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"os"
-	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -20,6 +18,7 @@ import (
 	typedcoordinationv1 "k8s.io/client-go/kubernetes/typed/coordination/v1"
 
 	"github.com/nodefence/nodefence/cmd/nodefence/internal/cli"
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/controller/kube"
 )
 
@@ -47,12 +46,7 @@ func connectToService(t *testing.T, handler http.HandlerFunc) (cl *cli.Cluster, 
 	t.Cleanup(func() { server.CloseClientConnections(); server.Close() })
 
 	var f controllerFlags
-	f.cluster.Kubeconfig = filepath.Join(t.TempDir(), "kubeconfig")
-	text := fmt.Sprintf("current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\n"+
-		"clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]\n", server.URL)
-	if err := os.WriteFile(f.cluster.Kubeconfig, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	f.cluster.Kubeconfig = clitest.Context{Server: server.URL, Insecure: true}.Kubeconfig(t)
 	cl, err := connect(t.Context(), f.accessWithLimit(200, 400), zap.NewNop(), time.Second)
 	if err != nil {
 		t.Fatal(err)

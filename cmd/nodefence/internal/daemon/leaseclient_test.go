@@ -3,7 +3,6 @@ package daemon
 import (
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -17,6 +16,8 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"k8s.io/client-go/rest"
 	restwatch "k8s.io/client-go/rest/watch"
+
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 )
 
 // arrivals is a connection on which there are always so many bytes.
@@ -60,7 +61,7 @@ func TestLeaseClientWatchesWithProtobuf(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Name: "node-1"},
 		Spec:       coordinationv1.LeaseSpec{RenewTime: &metav1.MicroTime{Time: time.Unix(1000, 123456000)}},
 	}
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := clitest.NewAPIServer(t, clitest.Routes{"*": http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if accept := r.Header.Get("Accept"); !strings.HasPrefix(accept, runtime.ContentTypeProtobuf) {
 			t.Errorf("the client accepts %q", accept)
 		}
@@ -70,8 +71,7 @@ func TestLeaseClientWatchesWithProtobuf(t *testing.T) {
 		if err := restwatch.NewEncoder(frames, codec.Serializer).Encode(&watch.Event{Type: watch.Modified, Object: want}); err != nil {
 			t.Error(err)
 		}
-	}))
-	defer server.Close()
+	})})
 	client, err := newLeaseClient(&rest.Config{Host: server.URL})
 	if err != nil {
 		t.Fatal(err)

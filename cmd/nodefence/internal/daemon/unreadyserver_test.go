@@ -8,9 +8,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
-	"os"
 	"os/exec"
-	"path/filepath"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -19,6 +17,7 @@ import (
 
 	"k8s.io/client-go/rest"
 
+	"github.com/nodefence/nodefence/cmd/nodefence/internal/clitest"
 	"github.com/nodefence/nodefence/test/controlplane"
 	"github.com/nodefence/nodefence/test/lab"
 	"github.com/nodefence/nodefence/test/lab/ipmibmc"
@@ -100,15 +99,13 @@ spec: {holderIdentity: node-1, leaseDurationSeconds: 40, renewTime: %q}
 	service.StartTLS()
 	defer service.Close()
 
-	kubeconfig, configuration := filepath.Join(t.TempDir(), "kubeconfig"), filepath.Join(t.TempDir(), "config.yaml")
-	must(os.WriteFile(kubeconfig, fmt.Appendf(nil, "current-context: c\ncontexts: [{name: c, context: {cluster: c}}]\n"+
-		"clusters: [{name: c, cluster: {server: %q, insecure-skip-tls-verify: true}}]\n", service.URL), 0o600))
-	must(os.WriteFile(configuration, fmt.Appendf(nil, `
+	kubeconfig := clitest.Context{Server: service.URL, Insecure: true}.Kubeconfig(t)
+	configuration := clitest.File(t, "config.yaml", fmt.Sprintf(`
 apiVersion: nodefence.io/v1alpha1
 kind: Configuration
 providers: [{name: ipmi, driver: ipmi, credentials: {secret: {namespace: default, name: bmc}}}]
 groups: [{name: all, selector: {}, provider: ipmi, mode: Confirm, machine: {nodes: {node-1: {address: %q}}}}]
-`, bmc.Addr()), 0o600))
+`, bmc.Addr()))
 	ctx, stop := context.WithCancel(t.Context())
 	var running sync.WaitGroup
 	defer running.Wait()

@@ -78,9 +78,10 @@ func TestConfirmRack(t *testing.T) {
 			t.Errorf("%s is not shown:\n%s", want, errs)
 		}
 	}
-	for call, n := range r.asked {
-		if n > 1 && !strings.HasPrefix(call, "POST /apis/nodefence.io/") {
-			t.Errorf("%s: %d times", call, n)
+	seen := map[string]int{}
+	for _, call := range r.api.Requests() {
+		if seen[call]++; seen[call] > 1 && !strings.HasPrefix(call, "POST /apis/nodefence.io/") {
+			t.Errorf("got %s %d times, want it once", call, seen[call])
 		}
 	}
 }
@@ -171,7 +172,7 @@ func TestConfirmStopped(t *testing.T) {
 // renewal that the case has.
 func TestConfirmWithoutLeases(t *testing.T) {
 	r := newRack(t)
-	r.hidden = true
+	r.api.Set(nodeLeases, clitest.Forbidden)
 	out, errs, err := clitest.Run(t, newConfirmOffCommand(), append(rack12, r.kubeconfig, "--yes")...)
 	if clitest.ExitStatus(err) != cli.ExitFindings || !strings.Contains(errs, "not allowed to list Leases") || !strings.Contains(out, "speaks-1: refused") || !strings.HasSuffix(out, "\n3 granted, 1 refused\n") {
 		t.Errorf("%v\n%s%s", err, errs, out)

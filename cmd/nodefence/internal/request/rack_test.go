@@ -4,14 +4,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"slices"
-	"sync"
 	"testing"
 	"time"
 
-	authenticationv1 "k8s.io/api/authentication/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -26,30 +23,30 @@ import (
 // rack is the API server of a cluster with a rack that has lost its power, and a nodefence that
 // answers requests at once.
 type rack struct {
-	mu       sync.Mutex
+	api      *clitest.APIServer
 	nodes    []corev1.Node
 	leases   map[string]*metav1.MicroTime
 	cases    []*v1alpha1.FencingCase
 	requests []v1alpha1.FencingRequest
-	// asked counts the calls, by method and path.
-	asked map[string]int
 	// forbidden are the nodes for which no request may be made, mute those that get no answer.
 	forbidden, mute map[string]bool
-	// hidden is set while Leases may not be listed.
-	hidden bool
 	// heard is called at each request.
 	heard      func()
 	kubeconfig string
 }
 
 const (
+	nodeLeases = "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
+
 	hangs   = "kubelet stops\nrun 70s"
 	tainted = "policy mode=Fence\nkubelet stops\nrun 8m"
 )
 
 func newRack(t *testing.T) *rack {
 	t.Helper()
-	r := &rack{heard: func() {}, leases: map[string]*metav1.MicroTime{}, asked: map[string]int{}, forbidden: map[string]bool{}, mute: map[string]bool{}}
+	r := &rack{heard: func() {}, leases: map[string]*metav1.MicroTime{}, forbidden: map[string]bool{}, mute: map[string]bool{}}
+	r.api = clitest.NewAPIServer(t, r.routes())
+	r.kubeconfig = r.api.Kubeconfig
 	for name, story := range map[string]string{"dead-1": clitest.PowerLost, "dead-2": clitest.PowerLost, "dead-3": clitest.PowerLost, "on-1": hangs, "tainted-1": tainted, "speaks-1": clitest.PowerLost, "new-1": "", "well-1": "", "other-1": clitest.PowerLost} {
 		n := corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name, UID: types.UID("uid-" + name), Labels: map[string]string{"rack": "r12"}}}
 		n.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionUnknown}}
@@ -69,23 +66,20 @@ func newRack(t *testing.T) *rack {
 		}
 		r.nodes = append(r.nodes, n)
 	}
-	server := httptest.NewServer(r)
-	t.Cleanup(server.Close)
-	r.kubeconfig = clitest.Kubeconfig(t, server.URL)
 	return r
 }
 
 // renew has a kubelet speak.
 func (r *rack) renew(node string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.api.Lock()
+	defer r.api.Unlock()
 	r.leases[node] = &metav1.MicroTime{Time: r.leases[node].Add(10 * time.Second)}
 }
 
 // made gives the requests by their nodes.
 func (r *rack) made() map[string]v1alpha1.FencingRequestSpec {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+	r.api.Lock()
+	defer r.api.Unlock()
 	specs := map[string]v1alpha1.FencingRequestSpec{}
 	for i := range r.requests {
 		specs[r.requests[i].Spec.NodeName] = r.requests[i].Spec
@@ -93,77 +87,57 @@ func (r *rack) made() map[string]v1alpha1.FencingRequestSpec {
 	return specs
 }
 
-func (r *rack) ServeHTTP(w http.ResponseWriter, q *http.Request) {
-	w.Header().Set("Content-Type", "application/json")
-	if clitest.ServeVersion(w, q) {
-		return
+func (r *rack) routes() clitest.Routes {
+	const version = "nodefence.io/v1alpha1"
+	const cases, requests = "/apis/" + version + "/fencingcases", "/apis/" + version + "/fencingrequests"
+	lease := func(name string) coordinationv1.Lease {
+		return coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: r.leases[name]}}
 	}
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.asked[q.Method+" "+q.URL.Path]++
-	code, o := r.answer(q)
-	w.WriteHeader(code)
-	_ = json.NewEncoder(w).Encode(o) // a client that is gone asks no more
+	return clitest.Routes{
+		"POST /apis/authentication.k8s.io/v1/selfsubjectreviews": `{"status":{"userInfo":{"username":"jane"}}}`,
+		"/api/v1/nodes": func(q *http.Request) any {
+			selector, err := labels.Parse(q.URL.Query().Get("labelSelector"))
+			if err != nil {
+				return clitest.Failure(http.StatusBadRequest, err.Error())
+			}
+			return corev1.NodeList{Items: slices.DeleteFunc(slices.Clone(r.nodes), func(n corev1.Node) bool { return !selector.Matches(labels.Set(n.Labels)) })}
+		},
+		"/api/v1/nodes/*": func(q *http.Request) any { return byName(q, r.nodes, (*corev1.Node).GetName) },
+		nodeLeases: func(*http.Request) any {
+			var list coordinationv1.LeaseList
+			for name := range r.leases {
+				list.Items = append(list.Items, lease(name))
+			}
+			return list
+		},
+		nodeLeases + "/*":  func(q *http.Request) any { return lease(path.Base(q.URL.Path)) },
+		cases:              func(*http.Request) any { return clitest.List(version, "FencingCase", r.cases...) },
+		requests:           func(*http.Request) any { return clitest.List(version, "FencingRequest", r.requests...) },
+		requests + "/*":    func(q *http.Request) any { return byName(q, r.requests, (*v1alpha1.FencingRequest).GetName) },
+		"POST " + requests: r.hear,
+	}
 }
 
-func (r *rack) answer(q *http.Request) (int, any) {
-	const group, leases = "/apis/nodefence.io/v1alpha1/", "/apis/coordination.k8s.io/v1/namespaces/kube-node-lease/leases"
-	dir, name := path.Split(q.URL.Path)
-	switch at := q.URL.Path; {
-	case at == "/apis/authentication.k8s.io/v1/selfsubjectreviews":
-		return http.StatusCreated, authenticationv1.SelfSubjectReview{Status: authenticationv1.SelfSubjectReviewStatus{UserInfo: authenticationv1.UserInfo{Username: "jane"}}}
-	case at == "/api/v1/nodes":
-		list := corev1.NodeList{TypeMeta: metav1.TypeMeta{APIVersion: "v1", Kind: "NodeList"}}
-		selector, err := labels.Parse(q.URL.Query().Get("labelSelector"))
-		if err != nil {
-			return clitest.Refusal(http.StatusBadRequest, metav1.StatusReasonBadRequest)
-		}
-		for i := range r.nodes {
-			if selector.Matches(labels.Set(r.nodes[i].Labels)) {
-				list.Items = append(list.Items, r.nodes[i])
-			}
-		}
-		return http.StatusOK, list
-	case at == leases && !r.hidden:
-		list := coordinationv1.LeaseList{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "LeaseList"}}
-		for name, at := range r.leases {
-			list.Items = append(list.Items, coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Name: name}, Spec: coordinationv1.LeaseSpec{RenewTime: at}})
-		}
-		return http.StatusOK, list
-	case at == leases:
-		return clitest.Refusal(http.StatusForbidden, metav1.StatusReasonForbidden)
-	case dir == leases+"/":
-		return http.StatusOK, coordinationv1.Lease{TypeMeta: metav1.TypeMeta{APIVersion: "coordination.k8s.io/v1", Kind: "Lease"}, Spec: coordinationv1.LeaseSpec{RenewTime: r.leases[name]}}
-	case at == group+"fencingcases":
-		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingCaseList", "items": r.cases}
-	case at == group+"fencingrequests" && q.Method == http.MethodPost:
-		return r.hear(q)
-	case at == group+"fencingrequests":
-		return http.StatusOK, map[string]any{"apiVersion": "nodefence.io/v1alpha1", "kind": "FencingRequestList", "items": r.requests}
-	case dir == "/api/v1/nodes/":
-		if i := slices.IndexFunc(r.nodes, func(n corev1.Node) bool { return n.Name == name }); i >= 0 {
-			n := r.nodes[i]
-			n.TypeMeta = metav1.TypeMeta{APIVersion: "v1", Kind: "Node"}
-			return http.StatusOK, n
-		}
-	case dir == group+"fencingrequests/":
-		if i := slices.IndexFunc(r.requests, func(r v1alpha1.FencingRequest) bool { return r.Name == name }); i >= 0 {
-			return http.StatusOK, r.requests[i]
+// byName returns the object that the request names, or a failure.
+func byName[T any](q *http.Request, objects []T, name func(*T) string) any {
+	for _, o := range objects {
+		if name(&o) == path.Base(q.URL.Path) {
+			return o
 		}
 	}
-	return clitest.Refusal(http.StatusNotFound, metav1.StatusReasonNotFound)
+	return clitest.NotFound
 }
 
 // hear stores a request, and answers it as nodefence does: not when the kubelet has spoken since.
-func (r *rack) hear(q *http.Request) (int, any) {
+func (r *rack) hear(q *http.Request) any {
 	r.heard()
 	var asked v1alpha1.FencingRequest
 	if err := json.NewDecoder(q.Body).Decode(&asked); err != nil {
-		return clitest.Refusal(http.StatusBadRequest, metav1.StatusReasonBadRequest)
+		return clitest.Failure(http.StatusBadRequest, err.Error())
 	}
 	node := asked.Spec.NodeName
 	if r.forbidden[node] {
-		return clitest.Refusal(http.StatusForbidden, metav1.StatusReasonForbidden)
+		return clitest.Forbidden
 	}
 	asked.Name = fmt.Sprintf("%s%d", asked.GenerateName, len(r.requests)+1)
 	switch {
@@ -174,5 +148,5 @@ func (r *rack) hear(q *http.Request) (int, any) {
 		asked.Status = v1alpha1.FencingRequestStatus{Answer: v1alpha1.RequestRefused, Message: "the kubelet has renewed its Lease"}
 	}
 	r.requests = append(r.requests, asked)
-	return http.StatusCreated, asked
+	return asked
 }

@@ -12,7 +12,7 @@ import (
 )
 
 func TestRemoteCertificateIsVerified(t *testing.T) {
-	kubeconfig := clitest.File(t, "kubeconfig", `{apiVersion: v1, kind: Config, current-context: c, clusters: [{name: c, cluster: {server: "https://127.0.0.1:1"}}], users: [{name: u, user: {token: secret}}], contexts: [{name: c, context: {cluster: c, user: u}}]}`)
+	kubeconfig := clitest.Context{Server: "https://127.0.0.1:1", User: "token: secret"}.Kubeconfig(t)
 	at, local, err := pageServer{address: "https://nodefence.example"}.parse()
 	if err != nil || local {
 		t.Fatalf("%v, a loopback address: %t", err, local)
